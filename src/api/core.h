@@ -109,6 +109,7 @@ struct core_recall {
     struct object_key_bytes gone;  /* Not `when`, but before this object began to go; empty: `when`.
                                     */
     struct object_key_range range; /* Its objects are wanted, */
+    struct object_key_bytes key;   /* or of them this one alone, unless it is empty, */
     struct object_key_range keys;  /* and these, */
     struct bytes namespace;        /* and this Namespace; empty: none. Stays until the answer. */
     struct fork_choice *fork;      /* What a fork of the state begins with is wanted, which gets

@@ -252,12 +252,17 @@ void exchange_write_access(struct exchange *exchange, exchange_step_fn on_step)
     propose(exchange, on_step, CORE_WRITE_ACCESS);
 }
 
-struct object *exchange_find_object(struct exchange *exchange)
+struct object_key exchange_key(const struct exchange *exchange, struct bytes name)
 {
-    struct object_key key = {.group = bytes_of_string(exchange->route.kind->stored_group),
+    return (struct object_key){.group = bytes_of_string(exchange->route.kind->stored_group),
         .resource = bytes_of_string(exchange->route.kind->plural),
         .namespace = exchange->route.namespace,
-        .name = exchange->route.name};
+        .name = name};
+}
+
+struct object *exchange_find_object(struct exchange *exchange)
+{
+    const struct object_key key = exchange_key(exchange, exchange->route.name);
 
     return view_get(exchange->view, &key);
 }

@@ -270,7 +270,9 @@ bool exchange_choose_media(struct exchange *exchange, unsigned can);
 /* 504: the revision lies in the future. */
 void exchange_fail_too_large(struct exchange *exchange, uint64_t revision);
 
-/* The object that the route names, in exchange->view; NULL where there is none. */
+/* The key of the object `name` of the route's kind and namespace; the object that the route names,
+ * in exchange->view, NULL where there is none. */
+struct object_key exchange_key(const struct exchange *exchange, struct bytes name);
 struct object *exchange_find_object(struct exchange *exchange);
 
 /* The object, or its table or metadata, as the client accepts it. */

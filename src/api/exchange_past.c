@@ -198,6 +198,12 @@ enum err exchange_past_ask(struct exchange *exchange)
     }
     err = object_key_range_of(bytes_of_string(route->kind->stored_group),
         bytes_of_string(route->kind->plural), route->namespace, &recall->range);
+    /* Of a name that no object can have nothing is found among all the others. */
+    if (err == ERR_OK && route->verb == ROUTE_GET) {
+        const struct object_key key = exchange_key(exchange, route->name);
+
+        (void)!object_key_encode(&key, &recall->key);
+    }
     return err == ERR_OK
                ? object_key_range_of(bytes_of_string(SEAL_KEYS_GROUP),
                      bytes_of_string(SEAL_KEYS_RESOURCE), bytes_of(NULL, 0), &recall->keys)

@@ -63,9 +63,6 @@ bool exchange_has_status(const struct exchange *exchange);
 /* Whether the route names the subresource `name`. */
 bool exchange_is_part(const struct exchange *exchange, const char *name);
 
-/* The key of the object `name` of the route's kind and namespace. */
-struct object_key exchange_key(const struct exchange *exchange, struct bytes name);
-
 /* -- Commands (exchange_writing.c) ------------------------------------------------------------- */
 
 /* Begin to write in the name of the client, from exchange->view. False where what it calls itself

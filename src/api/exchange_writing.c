@@ -99,11 +99,3 @@ enum err exchange_begin_command(struct exchange *exchange)
     buffer_commit(&exchange->command, SALT_SIZE);
     return ERR_OK;
 }
-
-struct object_key exchange_key(const struct exchange *exchange, struct bytes name)
-{
-    return (struct object_key){.group = bytes_of_string(exchange->route.kind->stored_group),
-        .resource = bytes_of_string(exchange->route.kind->plural),
-        .namespace = exchange->route.namespace,
-        .name = name};
-}

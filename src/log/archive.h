@@ -25,6 +25,7 @@
     (64u << 10) /* Bytes of one stored chunk of an image, the last smaller. */
 #define ARCHIVE_CONFIGURATION_MAX (64u << 10)
 #define ARCHIVE_SHELF_PART (2u << 20)
+#define ARCHIVE_CATALOG_MAX (16u << 20)
 
 /* Where replay of the journal starts. */
 struct journal_position {
@@ -148,6 +149,12 @@ struct archive_ops {
     enum err (*read)(struct archive *archive, uint64_t index, uint64_t entries_max,
         archive_entry_fn on_entry, void *data);
 
+    /* R. The same for all entries that are stored together with the one at `index`, so that who
+     * comes back to them need not have them unpacked again; without their chain values. None
+     * where it is not archived. NULL: read() takes no longer. */
+    enum err (*read_group)(
+        struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data);
+
     /* R. */
     enum err (*get_floor)(struct archive *archive, struct archive_floor *out_floor);
 
@@ -198,15 +205,24 @@ struct archive_ops {
     /* The shelf: what the log does not understand, in numbered parts that stand behind an entry. It
      * is said to be whole once part 0 is there, which comes last, and lets the entries behind be
      * played. It goes with the entries before it, or where a body before it is purged.
-     * put: W, at most ARCHIVE_SHELF_PART bytes; ERR_GONE where the part before it, or for part 0
-     * the first, is not there any more. get: R, appends; ERR_NOT_FOUND. find: R, the last entry up
-     * to `index` that has something whole, next: the first one from `index` on; ERR_NOT_FOUND. */
-    enum err (*shelf_put)(
-        struct archive *archive, uint64_t index, uint32_t part, struct bytes content);
+     * put: W, `count` parts from `part` on, at most ARCHIVE_SHELF_PART bytes each; ERR_GONE where
+     * the part before them, or for part 0 the first, is not there any more. get: R, appends;
+     * ERR_NOT_FOUND. find: R, the last entry up to `index` that has something whole, next: the
+     * first one from `index` on; ERR_NOT_FOUND. */
+    enum err (*shelf_put)(struct archive *archive, uint64_t index, uint32_t part,
+        const struct bytes *contents, uint32_t count);
     enum err (*shelf_get)(
         struct archive *archive, uint64_t index, uint32_t part, struct buffer *out_content);
     enum err (*shelf_find)(struct archive *archive, uint64_t index, uint64_t *out_index);
     enum err (*shelf_next)(struct archive *archive, uint64_t index, uint64_t *out_index);
+
+    /* Catalogs: what others have found out about the entries up to `index`, which the log does not
+     * understand either. One goes with that entry, and outlasts purges.
+     * put: W, from 1 to ARCHIVE_CATALOG_MAX bytes. get: R, appends `size` bytes from `offset` on;
+     * ERR_NOT_FOUND, and ERR_CORRUPT also where it has not so many. NULL: there are none. */
+    enum err (*catalog_put)(struct archive *archive, uint64_t index, struct bytes content);
+    enum err (*catalog_get)(
+        struct archive *archive, uint64_t index, size_t offset, size_t size, struct buffer *out);
 
     /* The tree over the log, of which something is kept for ever; a span is MERKLE_SPAN entries,
      * the first of span n is entry n * MERKLE_SPAN + 1. grow: W, keep the roots of whole spans that

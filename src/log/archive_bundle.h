@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A bundle: a thousand entries that lie far enough back, packed together as one record of the
+ * A bundle: some hundred entries that lie far enough back, packed together as one record of the
  * archive. Layout: docs/formats/archive.md.
  *
  * Thread   any: pure functions.
@@ -11,8 +11,9 @@
 
 #include "log/archive_tome.h"
 
-#define ARCHIVE_BUNDLE_ENTRIES 1024u   /* A bundle ends when it has so many, */
-#define ARCHIVE_BUNDLE_SIZE (1u << 20) /* or so many bytes of them. */
+/* Who wants one entry unpacks them all. */
+#define ARCHIVE_BUNDLE_ENTRIES 256u      /* A bundle ends when it has so many, */
+#define ARCHIVE_BUNDLE_SIZE (256u << 10) /* or so many bytes of them. */
 
 /* Whether a group's record is a bundle. */
 bool archive_bundle_is_one(struct bytes record);

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "log/archive_lmdb_append.h"
 #include "log/archive_lmdb_bundle.h"
+#include "log/archive_lmdb_catalog.h"
 #include "log/archive_lmdb_env.h"
 #include "log/archive_lmdb_image.h"
 #include "log/archive_lmdb_purge.h"
@@ -17,7 +18,7 @@
 #include "log/archive_lmdb_tree.h"
 
 #define PATH_SIZE 4096
-#define TABLES 7
+#define TABLES 8
 #define READERS_MAX 16
 #define LOCK_FILE_SIZE 8192 /* More than the table of so many readers takes. */
 #define SCRATCH_MAX (16u << 20)
@@ -98,7 +99,8 @@ static enum err make_tables(struct archive *archive, MDB_txn *txn, void *data)
     } tables[TABLES] = {{"meta", &archive->meta, NULL}, {"headers", &archive->headers, NULL},
         {"bodies", &archive->bodies, NULL}, {"revisions", &archive->revisions, NULL},
         {"images", &archive->images, NULL}, {"shelf", &archive->shelf, &archive->has_shelf},
-        {"tree", &archive->tree, &archive->has_tree}};
+        {"tree", &archive->tree, &archive->has_tree},
+        {"catalogs", &archive->catalogs, &archive->has_catalogs}};
 
     for (size_t i = 0; i < TABLES; i++) {
         int code = mdb_dbi_open(txn, tables[i].name, flags, tables[i].table);
@@ -463,6 +465,9 @@ static enum err trim_groups(struct archive *archive, MDB_txn *txn, void *data)
     if (err == ERR_OK) {
         err = archive_lmdb_shelf_trim(archive, txn, state.floor_index - 1);
     }
+    if (err == ERR_OK) {
+        err = archive_lmdb_catalog_trim(archive, txn, state.floor_index);
+    }
     return err == ERR_OK ? archive_state_put(archive, txn, &state) : err;
 }
 
@@ -484,7 +489,7 @@ static enum err archive_lmdb_trim(struct archive *archive, uint64_t index, bool 
 static MDB_dbi table_of(const struct archive *archive, size_t number)
 {
     const MDB_dbi tables[TABLES] = {archive->meta, archive->headers, archive->bodies,
-        archive->revisions, archive->images, archive->shelf, archive->tree};
+        archive->revisions, archive->images, archive->shelf, archive->tree, archive->catalogs};
 
     return tables[number];
 }
@@ -493,7 +498,7 @@ static MDB_dbi table_of(const struct archive *archive, size_t number)
 
 static enum err get_stat(struct archive *archive, MDB_txn *txn, void *data)
 {
-    unsigned count = TABLES - 2 + archive->has_shelf + archive->has_tree;
+    unsigned count = TABLES - 3 + archive->has_shelf + archive->has_tree + archive->has_catalogs;
     struct archive_stat *stat = data;
     struct archive_state state;
     MDB_envinfo info;
@@ -763,6 +768,7 @@ const struct archive_ops archive_lmdb_ops = {
     .get_floor = archive_lmdb_get_floor,
     .prepend = archive_lmdb_prepend,
     .read = archive_lmdb_read_entries,
+    .read_group = archive_lmdb_read_group,
     .find_revision = archive_lmdb_find_revision,
     .purge_body = archive_lmdb_purge_body,
     .rewrite = archive_lmdb_rewrite,
@@ -778,6 +784,8 @@ const struct archive_ops archive_lmdb_ops = {
     .shelf_get = archive_lmdb_shelf_get,
     .shelf_find = archive_lmdb_shelf_find,
     .shelf_next = archive_lmdb_shelf_next,
+    .catalog_put = archive_lmdb_catalog_put,
+    .catalog_get = archive_lmdb_catalog_get,
     .tree_grow = archive_lmdb_tree_grow,
     .tree_mark = archive_lmdb_tree_mark,
     .tree_roots = archive_lmdb_tree_roots,

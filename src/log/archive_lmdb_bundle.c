@@ -7,7 +7,10 @@
 #include "log/archive_lmdb_read.h"
 #include "log/archive_lmdb_tome.h"
 
-enum { SEEN_MAX = 1024 /* Groups that are stepped over at a time. */ };
+enum {
+    SEEN_MAX = 1024, /* Groups that are stepped over at a time. */
+    BUNDLES = 4      /* That are made in one step. */
+};
 
 /* Entries on their way from their groups into one bundle. */
 struct bundling {
@@ -166,9 +169,8 @@ static bool is_full(const struct run *run)
     return run_count(run) >= ARCHIVE_BUNDLE_ENTRIES || run_size(run) >= ARCHIVE_BUNDLE_SIZE;
 }
 
-static enum err bundle_next(struct archive *archive, MDB_txn *txn, void *data)
+static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundling *bundling)
 {
-    struct bundling *bundling = data;
     struct archive_state state;
     enum err err = archive_state_get(archive, txn, &state);
 
@@ -195,20 +197,33 @@ static enum err bundle_next(struct archive *archive, MDB_txn *txn, void *data)
     if (err == ERR_OK) {
         err = put_bundle(archive, txn, bundling);
     }
+    if (err == ERR_OK) {
+        bundling->next = bundling->head.first_index + run_count(bundling->run);
+    }
     return err == ERR_OK ? archive_state_put(archive, txn, &state) : err;
+}
+
+/* ERR_NOT_FOUND: none was made. */
+static enum err bundle_some(struct archive *archive, MDB_txn *txn, void *data)
+{
+    struct bundling *bundling = data;
+    unsigned made = 0;
+    enum err err = ERR_OK;
+
+    bundling->next = archive->bundled_next;
+    bundling->floor = archive->bundled_floor;
+    while (made < BUNDLES && (err = bundle_next(archive, txn, bundling)) == ERR_OK) {
+        made++;
+    }
+    return err == ERR_NOT_FOUND && made > 0 ? ERR_OK : err;
 }
 
 enum err archive_lmdb_bundle(struct archive *archive, uint64_t last, bool *out_done)
 {
-    AUTO(bundling_deinit)
-    struct bundling bundling = {
-        .last = last, .next = archive->bundled_next, .floor = archive->bundled_floor};
-    enum err err = archive_lmdb_write(archive, bundle_next, &bundling);
+    AUTO(bundling_deinit) struct bundling bundling = {.last = last};
+    enum err err = archive_lmdb_write(archive, bundle_some, &bundling);
 
     *out_done = bundling.is_done;
-    if (err == ERR_OK) {
-        bundling.next = bundling.head.first_index + run_count(bundling.run);
-    }
     if (err == ERR_OK || err == ERR_NOT_FOUND) {
         archive->bundled_next = bundling.next;
         archive->bundled_floor = bundling.floor;

@@ -250,6 +250,31 @@ enum err archive_lmdb_delete(struct archive *archive, MDB_txn *txn, MDB_dbi tabl
     return code == MDB_NOTFOUND ? ERR_OK : archive_lmdb_err(code);
 }
 
+enum err archive_lmdb_drop_some(struct archive *archive, MDB_txn *txn, MDB_dbi table, MDB_val from,
+    uint64_t end, bool *out_done)
+{
+    enum { DROPS = 64 };
+    MDB_cursor *cursor = NULL;
+    int code = mdb_cursor_open(txn, table, &cursor);
+
+    *out_done = false;
+    if (code != 0) {
+        return archive_lmdb_err(code);
+    }
+    for (int i = 0; code == 0 && i < DROPS && !*out_done; i++) {
+        MDB_val key = from, value;
+
+        code = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+        *out_done = code == MDB_NOTFOUND || (code == 0 && bytes_get_key_u64(key.mv_data) >= end);
+        if (code == 0 && !*out_done) {
+            code = mdb_cursor_del(cursor, 0);
+        }
+    }
+    mdb_cursor_close(cursor);
+    archive->is_map_full = archive->is_map_full || code == MDB_MAP_FULL;
+    return code == MDB_NOTFOUND ? ERR_OK : archive_lmdb_err(code);
+}
+
 enum err archive_meta_put(
     struct archive *archive, MDB_txn *txn, uint64_t name, struct bytes content)
 {

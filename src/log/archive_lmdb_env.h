@@ -37,7 +37,9 @@ struct archive {
     MDB_dbi shelf;
     bool has_shelf; /* False where it is only read, and was written before there was one. */
     MDB_dbi tree;
-    bool has_tree;          /* As has_shelf. */
+    bool has_tree; /* As has_shelf. */
+    MDB_dbi catalogs;
+    bool has_catalogs;      /* As has_shelf. */
     uint64_t tree_next;     /* Archive worker: spans before it have a root, or cannot have one */
     uint64_t tree_floor;    /* while the floor is not before this entry. */
     uint64_t bundled_next;  /* Archive worker: what stands before it is packed */
@@ -94,6 +96,11 @@ MUST_USE enum err archive_lmdb_get(
 /* ERR_OK also where there is no such record. */
 MUST_USE enum err archive_lmdb_delete(
     struct archive *archive, MDB_txn *txn, MDB_dbi table, MDB_val key);
+
+/* Delete a bounded number of records from the first one at or behind `from` on, as long as their
+ * keys begin with a number before `end`. `out_done`: no such one is left. */
+MUST_USE enum err archive_lmdb_drop_some(struct archive *archive, MDB_txn *txn, MDB_dbi table,
+    MDB_val from, uint64_t end, bool *out_done);
 
 enum archive_meta {
     ARCHIVE_META_STATE = 1,

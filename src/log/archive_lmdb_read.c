@@ -133,6 +133,7 @@ struct read {
     uint64_t left;
     archive_entry_fn on_entry;
     void *data;
+    bool is_group; /* The whole one that has `index`, and no other. */
     bool is_done;
     bool is_refused; /* By `on_entry`: the result is its own. */
 };
@@ -172,6 +173,12 @@ static enum err read_groups(struct archive *archive, MDB_txn *txn, void *data)
             return ERR_OK;
         }
         err = archive_lmdb_group(archive, txn, read->index, &read->reader, &view);
+        if (err == ERR_OK && read->is_group) {
+            view.tome.leaves_chain = true;
+            read->is_group = false;
+            read->index = view.first_index;
+            read->left = view.count;
+        }
         if (err == ERR_OK) {
             err = deliver(&view, read);
         }
@@ -187,27 +194,38 @@ static bool is_gone(struct archive *archive, uint64_t index)
     return archive_lmdb_get_floor(archive, &floor) == ERR_OK && index < floor.index;
 }
 
-enum err archive_lmdb_read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
-    archive_entry_fn on_entry, void *data)
+static enum err read_all(struct archive *archive, struct read *read)
 {
-    struct read read = {
-        .index = index,
-        .left = entries_max,
-        .on_entry = on_entry,
-        .data = data,
-    };
     uint64_t failed = 0;
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && !read.is_done) {
-        err = archive_lmdb_read(archive, read_groups, &read);
-        if (err == ERR_CORRUPT && !read.is_refused && read.index != failed) {
-            failed = read.index; /* A purge may have changed the tome: the tables know. */
+    while (err == ERR_OK && !read->is_done) {
+        err = archive_lmdb_read(archive, read_groups, read);
+        if (err == ERR_CORRUPT && !read->is_refused && read->index != failed) {
+            failed = read->index; /* A purge may have changed the tome: the tables know. */
             err = ERR_OK;
         }
     }
-    archive_reader_deinit(&read.reader);
-    return err == ERR_CORRUPT && !read.is_refused && is_gone(archive, read.index) ? ERR_GONE : err;
+    archive_reader_deinit(&read->reader);
+    return err == ERR_CORRUPT && !read->is_refused && is_gone(archive, read->index) ? ERR_GONE
+                                                                                    : err;
+}
+
+enum err archive_lmdb_read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
+    archive_entry_fn on_entry, void *data)
+{
+    struct read read = {.index = index, .left = entries_max, .on_entry = on_entry, .data = data};
+
+    return read_all(archive, &read);
+}
+
+enum err archive_lmdb_read_group(
+    struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data)
+{
+    struct read read = {
+        .index = index, .left = 1, .on_entry = on_entry, .data = data, .is_group = true};
+
+    return read_all(archive, &read);
 }
 
 static enum err salvage_group(struct archive *archive, MDB_txn *txn, void *data)
@@ -286,6 +304,7 @@ static enum err find_revision(struct archive *archive, MDB_txn *txn, void *data)
         return err == ERR_NOT_FOUND || err == ERR_OK ? ERR_CORRUPT : err;
     }
     err = archive_lmdb_group(archive, txn, bytes_get_u64(content.base), &find->reader, &view);
+    view.tome.leaves_chain = true;
     while (err == ERR_OK && archive_view_next(&view, &entry)) {
         if (find->revision >= entry.revision &&
             find->revision - entry.revision < entry.operations) {

@@ -23,6 +23,8 @@ MUST_USE enum err archive_lmdb_pass_bundle(
 
 MUST_USE enum err archive_lmdb_read_entries(struct archive *archive, uint64_t index,
     uint64_t entries_max, archive_entry_fn on_entry, void *data);
+MUST_USE enum err archive_lmdb_read_group(
+    struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data);
 MUST_USE enum err archive_lmdb_find_revision(
     struct archive *archive, uint64_t revision, uint64_t *out_index);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_shelf.h"
 
-enum { KEY_SIZE = 12, DROPS = 64 /* Records in one transaction. */ };
+enum { KEY_SIZE = 12 };
 
 struct shelf_key {
     uint8_t bytes[KEY_SIZE];
@@ -34,7 +34,8 @@ static uint64_t seed_of(uint64_t index, uint32_t part)
 struct record {
     uint64_t index;
     uint32_t part;
-    struct bytes content;
+    const struct bytes *contents; /* Of it and those behind it. */
+    uint32_t count;
     struct buffer *out;
 };
 
@@ -49,27 +50,30 @@ static enum err check_forerunner(struct archive *archive, MDB_txn *txn, const st
     return err == ERR_NOT_FOUND ? ERR_GONE : err;
 }
 
-static enum err put_record(struct archive *archive, MDB_txn *txn, void *data)
+static enum err put_records(struct archive *archive, MDB_txn *txn, void *data)
 {
     const struct record *record = data;
-    struct shelf_key key = key_of(record->index, record->part);
     enum err err = check_forerunner(archive, txn, record);
 
-    if (err == ERR_OK) {
-        err =
-            archive_seal(seed_of(record->index, record->part), record->content, &archive->scratch);
+    for (uint32_t i = 0; err == ERR_OK && i < record->count; i++) {
+        struct shelf_key key = key_of(record->index, record->part + i);
+
+        err = archive_seal(
+            seed_of(record->index, record->part + i), record->contents[i], &archive->scratch);
+        if (err == ERR_OK) {
+            err = archive_lmdb_put(
+                archive, txn, archive->shelf, val_of(&key), buffer_bytes(&archive->scratch));
+        }
     }
-    return err == ERR_OK ? archive_lmdb_put(archive, txn, archive->shelf, val_of(&key),
-                               buffer_bytes(&archive->scratch))
-                         : err;
+    return err;
 }
 
-enum err archive_lmdb_shelf_put(
-    struct archive *archive, uint64_t index, uint32_t part, struct bytes content)
+enum err archive_lmdb_shelf_put(struct archive *archive, uint64_t index, uint32_t part,
+    const struct bytes *contents, uint32_t count)
 {
-    struct record record = {.index = index, .part = part, .content = content};
+    struct record record = {.index = index, .part = part, .contents = contents, .count = count};
 
-    return archive_lmdb_write(archive, put_record, &record);
+    return archive_lmdb_write(archive, put_records, &record);
 }
 
 static enum err get_record(struct archive *archive, MDB_txn *txn, void *data)
@@ -191,31 +195,12 @@ enum err archive_lmdb_shelf_next(struct archive *archive, uint64_t index, uint64
 
 /* -- Taking away ------------------------------------------------------------------------------- */
 
-/* Delete at most DROPS records from the first one at or behind `from` on, before entry `end`. */
 static enum err drop_some(
     struct archive *archive, MDB_txn *txn, uint64_t from, uint64_t end, bool *out_done)
 {
-    MDB_cursor *cursor = NULL;
     struct shelf_key first = key_of(from, 0);
-    MDB_val key = val_of(&first);
-    MDB_val value;
-    int code = mdb_cursor_open(txn, archive->shelf, &cursor);
 
-    *out_done = false;
-    if (code != 0) {
-        return archive_lmdb_err(code);
-    }
-    for (int i = 0; code == 0 && i < DROPS && !*out_done; i++) {
-        code = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
-        *out_done = code == MDB_NOTFOUND || (code == 0 && bytes_get_key_u64(key.mv_data) >= end);
-        if (code == 0 && !*out_done) {
-            code = mdb_cursor_del(cursor, 0);
-            key = val_of(&first);
-        }
-    }
-    mdb_cursor_close(cursor);
-    archive->is_map_full = archive->is_map_full || code == MDB_MAP_FULL;
-    return code == MDB_NOTFOUND ? ERR_OK : archive_lmdb_err(code);
+    return archive_lmdb_drop_some(archive, txn, archive->shelf, val_of(&first), end, out_done);
 }
 
 enum err archive_lmdb_shelf_trim(struct archive *archive, MDB_txn *txn, uint64_t index)

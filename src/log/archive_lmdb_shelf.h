@@ -9,8 +9,8 @@
 
 #include "log/archive_lmdb_env.h"
 
-MUST_USE enum err archive_lmdb_shelf_put(
-    struct archive *archive, uint64_t index, uint32_t part, struct bytes content);
+MUST_USE enum err archive_lmdb_shelf_put(struct archive *archive, uint64_t index, uint32_t part,
+    const struct bytes *contents, uint32_t count);
 MUST_USE enum err archive_lmdb_shelf_get(
     struct archive *archive, uint64_t index, uint32_t part, struct buffer *out_content);
 MUST_USE enum err archive_lmdb_shelf_find(

@@ -154,8 +154,10 @@ bool archive_tome_view_next(struct archive_tome_view *view, struct archive_entry
         }
         entry.is_purged = entry.entry.body.size == 0; /* A whole one has its salt. */
     }
-    chain_step(&view->chain, &entry.entry);
-    entry.chain = view->chain;
+    if (!view->leaves_chain) {
+        chain_step(&view->chain, &entry.entry);
+        entry.chain = view->chain;
+    }
     view->revision += entry.operations;
     view->index++;
     *out_entry = entry;

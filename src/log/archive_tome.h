@@ -46,6 +46,7 @@ struct archive_tome_view {
     struct bytes packed; /* Of the run at hand, from the next entry on. */
     uint64_t packed_end; /* Where a later run takes over, or this one ends. */
     struct chain chain;
+    bool leaves_chain; /* May be set: nobody will look at it, and it is not worked out. */
     uint64_t revision;
 };
 

@@ -94,14 +94,26 @@ enum err chapter_shelf_as_of(
 }
 
 enum err chapter_shelf_piece(const struct recall_log *log, const struct chapter_head *head,
-    uint32_t number, struct buffer *out_piece)
+    uint32_t number, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = ARCHIVE_SHELF_PART};
     enum err err = log->ops->shelf_get(log->archive, head->index, number + 1, &packed);
 
-    buffer_clear(out_piece);
     if (err == ERR_OK) {
-        err = chapter_unpack(buffer_bytes(&packed), out_piece);
+        err = chapter_unpack(buffer_bytes(&packed), out);
     }
     return err == ERR_NOT_FOUND ? ERR_GONE : err;
+}
+
+enum err chapter_shelf_guide(
+    const struct recall_log *log, const struct chapter_head *head, struct chapter_guide *out_guide)
+{
+    enum err err;
+
+    out_guide->encoded.size_max = ARCHIVE_SHELF_PART;
+    err = log->ops->shelf_get(log->archive, head->index, head->pieces + 1, &out_guide->encoded);
+    if (err == ERR_OK || err == ERR_NOT_FOUND) {
+        err = chapter_guide_decode(out_guide, head->pieces);
+    }
+    return err == ERR_MALFORMED ? ERR_CORRUPT : err;
 }

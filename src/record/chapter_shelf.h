@@ -9,6 +9,7 @@
 #define RECORD_CHAPTER_SHELF_H
 
 #include "record/chapter.h"
+#include "record/chapter_guide.h"
 #include "record/recall_log.h"
 
 /* The last chapter whose state is that behind entry `index`, or an entry before it. */
@@ -26,9 +27,13 @@ MUST_USE enum err chapter_shelf_first(const struct recall_log *log, struct chapt
 MUST_USE enum err chapter_shelf_as_of(
     const struct recall_log *log, uint64_t time_ms, struct chapter_head *out_head);
 
-/* Replace what is in `out_piece` by piece `number`, from 0 on, of a chapter: CHAPTER_PIECE bytes at
- * most. ERR_GONE: it is no longer there. */
+/* Append piece `number`, from 0 on, of a chapter: CHAPTER_PIECE bytes at most. ERR_GONE: it is no
+ * longer there. */
 MUST_USE enum err chapter_shelf_piece(const struct recall_log *log, const struct chapter_head *head,
-    uint32_t number, struct buffer *out_piece);
+    uint32_t number, struct buffer *out);
+
+/* Its guide, into a zeroed one. A chapter that has none is one section. ERR_NO_MEMORY. */
+MUST_USE enum err chapter_shelf_guide(
+    const struct recall_log *log, const struct chapter_head *head, struct chapter_guide *out_guide);
 
 #endif

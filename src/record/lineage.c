@@ -8,8 +8,6 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 
-#define NODE_USER "system:node:"
-
 /* -- Who --------------------------------------------------------------------------------------- */
 
 /* What kubectl says that it does, or the name of another program. */
@@ -99,11 +97,6 @@ struct doc lineage_who(
     return who;
 }
 
-bool lineage_is_asked(const struct entry_header *header)
-{
-    return header->causes.reactor.size == 0 && !text_begins(header->actor.user, NODE_USER);
-}
-
 /* -- Objects ----------------------------------------------------------------------------------- */
 
 struct doc lineage_object(struct tree *tree, struct bytes key)
@@ -127,11 +120,10 @@ struct doc lineage_object(struct tree *tree, struct bytes key)
 
 bool lineage_is_told(const struct lineage *lineage, const struct recall_change *change)
 {
-    static const char *const noise[] = {"events", "leases", "endpoints", "endpointslices", NULL};
     struct object_key key;
 
     if (object_key_decode(change->key, &key) != ERR_OK || object_doc_kind(&key) == NULL ||
-        (!(lineage->flags & LINEAGE_ALL) && schema_list_has(noise, key.resource))) {
+        (!(lineage->flags & LINEAGE_ALL) && recall_scope_is_noise(&key))) {
         return false;
     }
     return lineage->is_allowed == NULL || lineage->is_allowed(lineage->data, change);

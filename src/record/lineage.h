@@ -68,7 +68,4 @@ bool lineage_is_told(const struct lineage *lineage, const struct recall_change *
 MUST_USE enum err lineage_tell(const struct lineage *lineage, struct tree *tree,
     struct arena *scratch, const struct recall_change *change, struct doc *out_told);
 
-/* Whether a person or program asked for it, not a reactor or node. */
-bool lineage_is_asked(const struct entry_header *header);
-
 #endif

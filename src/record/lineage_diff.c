@@ -47,7 +47,7 @@ static enum err collect(void *data, const struct recall_change *change)
             put(&differing->then, change->before);
         }
     }
-    if (lineage_is_asked(change->header)) {
+    if (recall_who_asks(change->header)) {
         put(&differing->asked, change->before == NULL ? change->after : change->before);
     }
     if (change->after != NULL) {
@@ -260,6 +260,26 @@ static enum err show(struct differing *differing, const struct item *item, struc
     return err != ERR_OK ? err : tree->err;
 }
 
+/* Only the versions of the objects that differ are looked at. */
+static enum err attribute_all(struct differing *differing, struct recall_walk walk)
+{
+    struct bytes *keys = arena_alloc_array(differing->tree->arena, differing->count, sizeof *keys);
+    enum err err;
+
+    if (keys == NULL) {
+        return ERR_TOO_BIG;
+    }
+    for (uint32_t i = 0; i < differing->count; i++) {
+        keys[i] = differing->items[i].key;
+    }
+    walk.scope.keys = keys;
+    walk.scope.keys_count = differing->count;
+    walk.is_newest_first = true;
+    walk.on_change = attribute;
+    err = recall_changes(differing->lineage->log, &walk);
+    return err == ERR_CANCELED && differing->open == 0 ? ERR_OK : err;
+}
+
 static enum err make(struct differing *differing, struct doc *out_answer)
 {
     struct recall_walk walk = {.scope = differing->diff->scope,
@@ -268,14 +288,13 @@ static enum err make(struct differing *differing, struct doc *out_answer)
         .on_change = collect,
         .data = differing};
     struct doc items = doc_array(), answer = doc_object();
-    enum err err = recall_changes(differing->lineage->log, &walk);
+    enum err err;
 
+    walk.scope.leaves_noise = !(differing->lineage->flags & LINEAGE_ALL);
+    err = recall_changes(differing->lineage->log, &walk);
     err = err == ERR_OK ? compare_all(differing) : err;
     if (err == ERR_OK && differing->open > 0) {
-        walk.is_newest_first = true;
-        walk.on_change = attribute;
-        err = recall_changes(differing->lineage->log, &walk);
-        err = err == ERR_CANCELED && differing->open == 0 ? ERR_OK : err;
+        err = attribute_all(differing, walk);
     }
     for (uint32_t i = 0; err == ERR_OK && i < differing->count; i++) {
         err = show(differing, &differing->items[i], &items);

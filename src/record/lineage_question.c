@@ -3,6 +3,7 @@
 
 #include <stddef.h>
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "record/lineage_blame.h"
 #include "record/lineage_diff.h"
@@ -190,11 +191,14 @@ enum err lineage_question_answer(const struct lineage_question *question,
     const struct lineage *lineage, uint64_t now_ms, struct arena *arena, struct doc *out_answer,
     struct error *error)
 {
+    AUTO(recall_cache_deinit) struct recall_cache cache = {0};
+    const struct recall_log log = recall_log_with(lineage->log, &cache);
     struct lineage asked = *lineage;
     struct lineage_subject subject;
     uint64_t from = 0, to = 0;
     enum err err = lineage_question_resolve(question, &subject, error);
 
+    asked.log = &log;
     asked.flags |= text_is(question->all, "true") ? LINEAGE_ALL : 0;
     asked.flags |= text_is(question->secrets, "true") ? LINEAGE_SECRETS : 0;
     err = err == ERR_OK ? find_moment(&asked, question->from, now_ms, &from, error) : err;

@@ -134,7 +134,7 @@ static const char *follow(struct tracing *tracing, const struct recall_change *c
     bool is_all = tracing->lineage->flags & LINEAGE_ALL;
     bool has_causes = false;
 
-    if (lineage_is_asked(change->header)) {
+    if (recall_who_asks(change->header)) {
         return "request";
     }
     target.key = about_of(tracing->lineage, change);

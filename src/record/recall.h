@@ -8,25 +8,18 @@
  *
  * Owner    the caller's storage; the log outlives every call (recall_log.h).
  * Thread   any that may call the archive's R functions; takes long: never the loop thread.
+ * Limit    time grows with what happened to the objects that are asked for, and with the entries
+ *          that have no catalog yet (catalog.h).
  * Promise  a state is that which every server had behind the same entry.
  */
 #ifndef RECORD_RECALL_H
 #define RECORD_RECALL_H
 
-#include "log/entry.h"
 #include "record/recall_log.h"
+#include "record/recall_scope.h"
 #include "state/origin.h"
 #include "state/view.h"
 #include "state/when.h"
-
-/* Which objects are asked for. Zeroed: all. */
-struct recall_scope {
-    struct bytes key;                     /* Encoded: this object alone. Empty: */
-    const struct object_key_range *range; /* those of a range, NULL: of all resources, */
-    struct bytes namespace;               /* and of them those in this namespace and the Namespace
-                                             itself; empty: wherever they are. */
-    const struct recall_scope *also;      /* And what this one asks for; NULL: no more. */
-};
 
 /* Behind an entry. */
 struct recall_point {
@@ -50,18 +43,13 @@ typedef enum err (*recall_change_fn)(void *data, const struct recall_change *cha
 
 struct recall_walk {
     struct recall_scope scope;
-    uint64_t after;       /* Changes behind this revision; 0: from the oldest that is kept on. */
-    uint64_t to;          /* Up to this one; 0: to the last. */
-    bool is_newest_first; /* Otherwise the oldest is. */
-    /* Whether an entry with this header may have what is wanted of them: a long log takes far less
-     * time where few do. NULL: each may. Others may be told all the same. */
-    bool (*may_have)(void *data, const struct entry_header *header);
+    uint64_t after;        /* Changes behind this revision; 0: from the oldest that is kept on. */
+    uint64_t to;           /* Up to this one; 0: to the last. */
+    bool is_newest_first;  /* Otherwise the oldest is. */
+    struct recall_who who; /* Whose. */
     recall_change_fn on_change;
     void *data;
 };
-
-/* Whether `key`, an encoded one, is asked for. */
-bool recall_scope_has(const struct recall_scope *scope, struct bytes key);
 
 /* The oldest moment that can be recalled. ERR_NOT_FOUND: there is no entry. */
 MUST_USE enum err recall_oldest(const struct recall_log *log, struct recall_point *out_point);

@@ -7,33 +7,48 @@
 struct reading {
     const struct recall_log *log;
     uint64_t next;     /* Entry to be read. */
+    uint64_t last;     /* Likewise. */
     uint64_t revision; /* First one that it takes; 0 until that is known. */
     archive_entry_fn on_entry;
     void *data;
     bool is_refused; /* By `on_entry`. */
 };
 
-static bool is_behind(const struct recall_log *log, uint64_t index)
-{
-    return log->last_index != 0 && index > log->last_index;
-}
-
+/* ERR_CANCELED behind the last one, too. */
 static enum err pass_on(void *data, const struct archive_entry *entry)
 {
     struct reading *reading = data;
-    enum err err = is_behind(reading->log, entry->index) ? ERR_CANCELED
-                                                         : reading->on_entry(reading->data, entry);
+    enum err err = reading->on_entry(reading->data, entry);
 
     reading->is_refused = err != ERR_OK;
     reading->next = entry->index + 1;
     reading->revision = entry->revision + entry->operations;
+    return err == ERR_OK && entry->index == reading->last ? ERR_CANCELED : err;
+}
+
+static enum err read_groups(struct reading *reading)
+{
+    AUTO(recall_cache_deinit) struct recall_cache own = {0};
+    const struct recall_log log = recall_log_with(reading->log, &own);
+    uint64_t index = 0;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && index < reading->next) {
+        index = reading->next;
+        err = log.stop != NULL && beacon_see(log.stop) != 0
+                  ? ERR_SHUTDOWN
+                  : recall_cache_read(log.cache, log.ops, log.archive, index, pass_on, reading);
+    }
     return err;
 }
 
 static enum err read_archived(struct reading *reading)
 {
-    enum err err =
-        reading->log->ops->read(reading->log->archive, reading->next, UINT64_MAX, pass_on, reading);
+    const struct recall_log *log = reading->log;
+    enum err err = log->ops->read_group != NULL
+                       ? read_groups(reading)
+                       : log->ops->read(log->archive, reading->next,
+                             reading->last - reading->next + 1, pass_on, reading);
 
     return err == ERR_NOT_FOUND && !reading->is_refused ? ERR_OK : err;
 }
@@ -55,16 +70,33 @@ static bool find_in_tail(const struct recall_log *log, uint64_t index, struct en
     return false;
 }
 
+static enum err get_mark(const struct recall_log *log, struct archive_mark *out_mark)
+{
+    AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    struct journal_position journal;
+    uint64_t index;
+
+    return log->ops->get_marks(log->archive, out_mark, &journal, &index, &configuration);
+}
+
+enum err recall_log_last(const struct recall_log *log, uint64_t *out_index)
+{
+    struct archive_mark mark = {.index = log->last_index};
+    uint64_t tail = log->tail_count == 0 ? 0 : run_last_index(log->tail[log->tail_count - 1]);
+    enum err err = log->last_index != 0 ? ERR_OK : get_mark(log, &mark);
+
+    if (err == ERR_OK) {
+        *out_index = log->last_index == 0 && tail > mark.index ? tail : mark.index;
+    }
+    return err;
+}
+
 /* Nothing is known of the revisions of what is not archived but that they go on from there. */
 static enum err find_revision(struct reading *reading)
 {
-    AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     struct archive_mark mark;
-    struct journal_position journal;
-    uint64_t configuration_index;
     struct entry entry;
-    enum err err = reading->log->ops->get_marks(
-        reading->log->archive, &mark, &journal, &configuration_index, &configuration);
+    enum err err = get_mark(reading->log, &mark);
 
     if (err != ERR_OK) {
         return err;
@@ -111,10 +143,22 @@ static enum err read_tail(struct reading *reading)
 enum err recall_log_read(
     const struct recall_log *log, uint64_t index, archive_entry_fn on_entry, void *data)
 {
-    struct reading reading = {
-        .log = log, .next = index == 0 ? 1 : index, .on_entry = on_entry, .data = data};
+    return recall_log_read_to(log, index, UINT64_MAX, on_entry, data);
+}
+
+enum err recall_log_read_to(const struct recall_log *log, uint64_t index, uint64_t last,
+    archive_entry_fn on_entry, void *data)
+{
+    struct reading reading = {.log = log,
+        .next = index == 0 ? 1 : index,
+        .last = recall_log_is_behind(log, last) ? log->last_index : last,
+        .on_entry = on_entry,
+        .data = data};
     enum err err;
 
+    if (reading.next > reading.last) {
+        return ERR_OK;
+    }
     do {
         err = read_archived(&reading);
         if (err == ERR_OK && reading.revision == 0 && log->tail_count > 0) {
@@ -124,6 +168,5 @@ enum err recall_log_read(
     if (err == ERR_OK && log->tail_count > 0) {
         err = read_tail(&reading);
     }
-    /* What lies behind the last entry that counts is no failure. */
-    return err == ERR_CANCELED && is_behind(log, reading.next - 1) ? ERR_OK : err;
+    return err == ERR_CANCELED && !reading.is_refused ? ERR_OK : err;
 }

@@ -9,7 +9,8 @@
 #define RECORD_RECALL_LOG_H
 
 #include "base/beacon.h"
-#include "log/archive.h"
+#include "record/effects.h"
+#include "record/recall_cache.h"
 
 struct recall_log {
     const struct archive_ops *ops;
@@ -20,12 +21,37 @@ struct recall_log {
     uint64_t last_index;       /* Entries behind it do not count yet; 0: all that are there do. */
     const struct beacon *stop; /* Once it shows anything, nobody waits any more; NULL: somebody does
                                   to the end. */
+    const struct effects *effects; /* What a server has noted of the newest entries; NULL: none. */
+    struct recall_cache *cache;    /* NULL: each call unpacks what it reads. */
 };
 
-/* Call `on_entry` for the entries from `index` on, until it fails: that code is returned. The chain
- * values of entries that are not archived are left out. ERR_GONE where `index` is older than what
- * is kept, ERR_CORRUPT, ERR_IO; ERR_SHUTDOWN where it was stopped. */
+/* The same log with `cache`, unless it has one. */
+static inline struct recall_log recall_log_with(
+    const struct recall_log *log, struct recall_cache *cache)
+{
+    struct recall_log cached = *log;
+
+    cached.cache = log->cache != NULL ? log->cache : cache;
+    return cached;
+}
+
+/* Whether the entry at `index` does not count yet. */
+static inline bool recall_log_is_behind(const struct recall_log *log, uint64_t index)
+{
+    return log->last_index != 0 && index > log->last_index;
+}
+
+/* The last entry that counts; 0: there is none. ERR_CORRUPT, ERR_IO. */
+MUST_USE enum err recall_log_last(const struct recall_log *log, uint64_t *out_index);
+
+/* Call `on_entry` for the entries from `index` on, until it fails: that code is returned. It may
+ * read the log itself. Chain values are left out. ERR_GONE where `index` is older than what is
+ * kept, ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY; ERR_SHUTDOWN where it was stopped. */
 MUST_USE enum err recall_log_read(
     const struct recall_log *log, uint64_t index, archive_entry_fn on_entry, void *data);
+
+/* The same up to entry `last`. */
+MUST_USE enum err recall_log_read_to(const struct recall_log *log, uint64_t index, uint64_t last,
+    archive_entry_fn on_entry, void *data);
 
 #endif

@@ -6,7 +6,7 @@
 #include "base/auto.h"
 #include "log/entry.h"
 #include "log/purge.h"
-#include "record/command_body.h"
+#include "record/catalog_shelf.h"
 #include "state/command.h"
 #include "state/delta.h"
 
@@ -100,16 +100,69 @@ static enum err look_for_taken(void *data, const struct archive_entry *entry)
     return err;
 }
 
-enum err redacted_collect(struct redacted *redacted, const struct recall_log *log, uint64_t index)
+static enum err look_through(
+    struct redacted *redacted, const struct recall_log *log, uint64_t first, uint64_t last)
+{
+    AUTO(catalog_shelf_deinit) struct catalog_shelf shelf = {.log = log};
+    enum err err = ERR_OK;
+
+    for (; err == ERR_OK && first <= last; first = catalog_last(first) + 1) {
+        uint32_t blocks = 0;
+
+        err = catalog_shelf_open(&shelf, first);
+        if (err == ERR_OK) {
+            err = catalog_shelf_find(&shelf, CATALOG_REDACTION, bytes_of(NULL, 0), &blocks);
+        }
+        if (err == ERR_OK && blocks != 0) {
+            err = recall_log_read_to(
+                log, first, shelf.last < last ? shelf.last : last, look_for_taken, redacted);
+        }
+    }
+    return err;
+}
+
+/* Have all entries behind the one at `index` looked through. */
+static enum err collect(struct redacted *redacted, const struct recall_log *log, uint64_t index)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE]; /* Nobody chooses indices. */
+    uint64_t last = 0;
+    enum err err = recall_log_last(log, &last);
 
-    if (redacted->is_collected) {
-        return ERR_OK;
+    if (redacted->first == 0) {
+        map_init(&redacted->taken, seed, TAKEN_MAX);
+        redacted->first = index + 1;
+        redacted->last = index;
     }
-    map_init(&redacted->taken, seed, TAKEN_MAX);
-    redacted->is_collected = true;
-    return recall_log_read(log, index + 1, look_for_taken, redacted);
+    if (err == ERR_OK) {
+        err = look_through(redacted, log, index + 1, redacted->first - 1);
+    }
+    if (err == ERR_OK) {
+        err = look_through(redacted, log, redacted->last + 1, last);
+    }
+    if (err == ERR_OK) {
+        redacted->first = index < redacted->first ? index + 1 : redacted->first;
+        redacted->last = last;
+    }
+    return err;
+}
+
+enum err redacted_open(struct redacted *redacted, const struct recall_log *log,
+    const struct archive_entry *entry, uint32_t kind, struct command_body *out_body)
+{
+    const struct taken *taken = NULL;
+    uint8_t key[8];
+    enum err err = entry->is_purged ? collect(redacted, log, entry->index) : ERR_OK;
+
+    if (err == ERR_OK && entry->is_purged) {
+        bytes_put_u64(key, entry->index);
+        taken = map_get(&redacted->taken, bytes_of(key, sizeof key));
+    }
+    if (taken != NULL) {
+        command_body_open_stripped(out_body, bytes_of(taken->operations, taken->size));
+    } else {
+        command_body_open_entry(out_body, kind, entry);
+    }
+    return err;
 }
 
 /* -- Operations -------------------------------------------------------------------------------- */
@@ -138,51 +191,42 @@ static enum err read_all(
     return ERR_OK;
 }
 
-enum err redacted_body(
-    const struct redacted *redacted, const struct state *state, uint64_t index, struct buffer *out)
+void redacted_stand_in(struct operation *operation, const struct object *before)
 {
-    AUTO(command_body_deinit) struct command_body body = {0};
-    struct operation *operations = NULL;
-    struct command_reader reader;
-    const struct taken *taken;
-    uint8_t key[8];
-    uint32_t count = 0;
-    enum err err;
-
-    bytes_put_u64(key, index);
-    taken = map_get(&redacted->taken, bytes_of(key, sizeof key));
-    if (taken == NULL) {
-        return ERR_NOT_FOUND;
+    if (operation->kind == OPERATION_DELETE) {
+        return;
     }
-    command_body_open_stripped(&body, bytes_of(taken->operations, taken->size));
-    command_body_read(&body, &reader);
-    err = read_all(&reader, &operations, &count);
-    for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
-        const struct object *before = state_get(state, &operations[i].key);
+    operation->kind = OPERATION_PUT;
+    operation->payload = redacted_bytes();
+    if (operation->uid == NULL && before != NULL) {
+        operation->uid = object_uid(before);
+    }
+}
 
-        if (operations[i].kind == OPERATION_DELETE) {
-            continue;
-        }
-        operations[i].kind = OPERATION_PUT;
-        operations[i].payload = redacted_bytes();
-        if (operations[i].uid == NULL && before != NULL) {
-            operations[i].uid = object_uid(before);
-        }
+bool redacted_spare(struct operation *operation, const struct object *before)
+{
+    AUTO(buffer_deinit) struct buffer made = {.size_max = OBJECT_BODY_MAX};
+
+    if (operation->kind != OPERATION_DELTA || before == NULL || !redacted_is(before) ||
+        delta_apply(object_body(before), operation->payload, &made) == ERR_OK) {
+        return false;
+    }
+    operation->payload = bytes_of(no_edit, sizeof no_edit);
+    return true;
+}
+
+enum err redacted_body(const struct state *state, struct command_reader *reader, struct buffer *out)
+{
+    struct operation *operations = NULL;
+    uint32_t count = 0;
+    enum err err = read_all(reader, &operations, &count);
+
+    for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
+        redacted_stand_in(&operations[i], state_get(state, &operations[i].key));
     }
     err = err == ERR_OK ? command_encode(operations, count, out) : err;
     free(operations);
     return err;
-}
-
-/* Whether the operation edits what a redacted object does not have. */
-static bool is_lacking(const struct state *state, const struct operation *operation)
-{
-    AUTO(buffer_deinit) struct buffer made = {.size_max = OBJECT_BODY_MAX};
-    const struct object *before =
-        operation->kind == OPERATION_DELTA ? state_get(state, &operation->key) : NULL;
-
-    return before != NULL && redacted_is(before) &&
-           delta_apply(object_body(before), operation->payload, &made) != ERR_OK;
 }
 
 enum err redacted_soften(
@@ -194,10 +238,7 @@ enum err redacted_soften(
     enum err err = read_all(reader, &operations, &count);
 
     for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
-        if (is_lacking(state, &operations[i])) {
-            operations[i].payload = bytes_of(no_edit, sizeof no_edit);
-            is_any = true;
-        }
+        is_any |= redacted_spare(&operations[i], state_get(state, &operations[i].key));
     }
     err = err != ERR_OK ? err : is_any ? command_encode(operations, count, out) : ERR_NOT_FOUND;
     free(operations);

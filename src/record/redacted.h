@@ -12,13 +12,13 @@
 #define RECORD_REDACTED_H
 
 #include "base/map.h"
+#include "record/command_body.h"
 #include "record/recall_log.h"
-#include "state/command.h"
 #include "state/state.h"
 
 struct redacted {
-    bool is_collected;
-    struct map taken; /* By index: struct taken. */
+    uint64_t first, last; /* Entries that were looked through; 0: none. */
+    struct map taken;     /* By index: struct taken. */
 };
 
 void redacted_deinit(struct redacted *redacted);
@@ -26,15 +26,22 @@ void redacted_deinit(struct redacted *redacted);
 /* Whether `object` is one that lacks data. */
 bool redacted_is(const struct object *object);
 
-/* Look through the log behind entry `index`, whose body is purged. Errors as recall_log_read(), and
- * ERR_NO_MEMORY. */
-MUST_USE enum err redacted_collect(
-    struct redacted *redacted, const struct recall_log *log, uint64_t index);
+/* As command_body_open_entry(); of an entry that was purged, what is left of its operations, which
+ * is looked for in the log behind it. Errors as recall_log_read(), and ERR_NO_MEMORY. */
+MUST_USE enum err redacted_open(struct redacted *redacted, const struct recall_log *log,
+    const struct archive_entry *entry, uint32_t kind, struct command_body *out_body);
 
-/* Append a body of kind 1 that does to `state` what is known of the purged one at `index`.
- * ERR_NOT_FOUND: nothing is. */
+/* Make of what is left of an operation one that does what is known of it. `before` is its object;
+ * NULL: there is none. */
+void redacted_stand_in(struct operation *operation, const struct object *before);
+
+/* Where `operation` edits what `before` lacks, have it give it a new revision and no more. */
+bool redacted_spare(struct operation *operation, const struct object *before);
+
+/* Append a body of kind 1 that does to `state` what is known of the operations that `reader`
+ * begins, which are what is left of purged ones. */
 MUST_USE enum err redacted_body(
-    const struct redacted *redacted, const struct state *state, uint64_t index, struct buffer *out);
+    const struct state *state, struct command_reader *reader, struct buffer *out);
 
 /* Append the operations that `reader` begins as a body of kind 1 where some of them edit what a
  * redacted object lacks: those only give it a new revision. ERR_NOT_FOUND: there are none. */

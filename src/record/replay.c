@@ -18,9 +18,8 @@ struct replay {
     struct recent *recent;
     uint64_t index; /* Of the last entry; the state knows of commands alone. */
     struct redacted redacted;
-    struct command_body opened; /* Of the last entry, */
-    bool is_told;               /* and it says where it comes from. */
-    struct buffer body;         /* In place of one that was purged, or that edits what was. */
+    bool is_lacking;
+    struct buffer body; /* In place of one that was purged, or that edits what was. */
 };
 
 /* -- Life -------------------------------------------------------------------------------------- */
@@ -105,7 +104,6 @@ void replay_destroy(struct replay **pointer)
         state_destroy(&replay->state);
         recent_destroy(&replay->recent);
         redacted_deinit(&replay->redacted);
-        command_body_deinit(&replay->opened);
         buffer_deinit(&replay->body);
         free(replay);
     }
@@ -160,6 +158,19 @@ enum err replay_load_image(struct replay *replay, const struct recall_log *log)
     return err;
 }
 
+/* A chapter that was made from the log has what was left there. */
+static bool has_redacted(const struct replay *replay)
+{
+    AUTO(view_release) struct view *view = state_view(replay->state);
+    struct object_map_cursor cursor;
+    const struct object *object;
+
+    object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL && !redacted_is(object)) {
+    }
+    return object != NULL;
+}
+
 enum err replay_load_chapter(
     struct replay *replay, const struct recall_log *log, const struct chapter_head *head)
 {
@@ -167,6 +178,7 @@ enum err replay_load_chapter(
     enum err err = install_begin(&replay->machine);
 
     for (uint32_t i = 0; err == ERR_OK && i < head->pieces; i++) {
+        buffer_clear(&piece);
         err = chapter_shelf_piece(log, head, i, &piece);
         if (err == ERR_OK) {
             err = install_feed(&replay->machine, buffer_bytes(&piece), NULL);
@@ -177,7 +189,78 @@ enum err replay_load_chapter(
         return err;
     }
     replay->index = head->index;
-    return install_finish(&replay->machine, NULL);
+    err = install_finish(&replay->machine, NULL);
+    replay->is_lacking = has_redacted(replay);
+    return err;
+}
+
+/* -- Where to begin ---------------------------------------------------------------------------- */
+
+enum err replay_find_base(const struct recall_log *log, uint64_t *out_index)
+{
+    AUTO(buffer_deinit) struct buffer members = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    struct archive_floor floor;
+    struct archive_image image;
+    struct chapter_head head;
+    enum err err = log->ops->get_floor(log->archive, &floor);
+
+    *out_index = 0;
+    if (err != ERR_OK || floor.index <= 1) {
+        return err;
+    }
+    err = chapter_shelf_first(log, &head);
+    if (err == ERR_OK) {
+        *out_index = head.index;
+    } else if (err == ERR_NOT_FOUND) {
+        err = log->ops->image_get(log->archive, &image, &members);
+        *out_index = image.index;
+    }
+    return err;
+}
+
+/* Begin behind the image where it is at or before entry `index`, and nearer than `near`. */
+static enum err try_image(
+    const struct recall_log *log, uint64_t index, uint64_t near, struct replay *replay)
+{
+    AUTO(buffer_deinit) struct buffer members = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    struct archive_image image;
+    enum err err = log->ops->image_get(log->archive, &image, &members);
+
+    if (err != ERR_OK || image.index > index || image.index <= near) {
+        return err == ERR_OK ? ERR_NOT_FOUND : err;
+    }
+    return replay_load_image(replay, log);
+}
+
+enum err replay_begin(const struct recall_log *log, uint64_t index, struct replay **out_replay)
+{
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    struct chapter_head head = {0};
+    uint64_t base = 0;
+    enum err found = chapter_shelf_last(log, index, &head);
+    enum err err = found == ERR_OK || found == ERR_NOT_FOUND ? replay_find_base(log, &base) : found;
+
+    if (err == ERR_OK) {
+        err = index < base ? ERR_GONE : replay_create(false, &replay);
+    }
+    if (err == ERR_OK) {
+        err = try_image(log, index, head.index, replay);
+    }
+    if (err == ERR_OK && replay_index(replay) > index) {
+        replay_destroy(&replay); /* The image was replaced meanwhile. */
+        err = replay_create(false, &replay);
+        err = err == ERR_OK ? ERR_NOT_FOUND : err;
+    }
+    if (err == ERR_NOT_FOUND) {
+        err = found == ERR_OK ? replay_load_chapter(replay, log, &head)
+              : base == 0     ? ERR_OK
+                              : ERR_GONE;
+    }
+    if (err == ERR_OK) {
+        *out_replay = replay;
+        replay = NULL;
+    }
+    return err;
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -188,89 +271,73 @@ uint64_t replay_index(const struct replay *replay)
 }
 
 /* The operations as they can be applied here: where data was purged, what is left of them. */
-static void choose_body(struct replay *replay, const struct archive_entry *entry,
-    const struct command_body *body, struct state_entry *state_entry)
+static void choose_body(struct replay *replay, bool is_purged, const struct command_body *body,
+    struct state_entry *state_entry)
 {
     struct command_reader reader;
-    enum err err;
 
     state_entry->body = body->bytes;
     state_entry->has_origin = body->has_origin;
-    if (!replay->redacted.is_collected) {
+    replay->is_lacking |= is_purged;
+    if (!replay->is_lacking) {
         return;
     }
     buffer_clear(&replay->body);
-    if (entry->is_purged) {
-        err = redacted_body(&replay->redacted, replay->state, entry->index, &replay->body);
-    } else {
-        command_body_read(body, &reader);
-        err = redacted_soften(replay->state, &reader, &replay->body);
-    }
-    if (err == ERR_OK) {
+    command_body_read(body, &reader);
+    if ((is_purged ? redacted_body : redacted_soften)(replay->state, &reader, &replay->body) ==
+        ERR_OK) {
         state_entry->body = buffer_bytes(&replay->body);
         state_entry->has_origin = false;
     }
 }
 
-enum err replay_apply(struct replay *replay, const struct archive_entry *entry,
-    struct change_list *changes, struct replay_step *out_step)
+static enum err apply_command(struct replay *replay, const struct recall_log *log,
+    const struct archive_entry *entry, struct change_list *changes, struct replay_step *step)
 {
-    struct command_body *body = &replay->opened;
-    struct entry_header *header = &out_step->header;
-    struct state_entry state_entry = {.index = entry->index, .first_revision = entry->revision};
+    AUTO(command_body_deinit) struct command_body body = {0};
+    const struct entry_header *header = &step->header;
+    struct state_entry state_entry = {
+        .index = entry->index, .first_revision = entry->revision, .operations = entry->operations};
     struct recent_result result = {.index = entry->index, .revision = entry->revision};
-    bool has_operations;
+    bool has_operations = command_body_is(header->kind);
     uint32_t failed;
 
-    change_list_clear(changes);
-    replay->is_told = false;
-    out_step->outcome = ERR_OK;
-    if (entry->is_purged && entry->operations > 0 && !replay->redacted.is_collected) {
-        return ERR_UNAVAILABLE;
+    if (has_operations) {
+        enum err err = redacted_open(&replay->redacted, log, entry, header->kind, &body);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        choose_body(replay, entry->is_purged, &body, &state_entry);
     }
+    step->outcome = state_apply(replay->state, &state_entry, changes, &failed);
+    step->outcome = has_operations ? step->outcome : ERR_OK;
+    result.outcome = step->outcome;
+    return recent_add(replay->recent, &header->id, header->time_ms, &result);
+}
+
+enum err replay_apply(struct replay *replay, const struct recall_log *log,
+    const struct archive_entry *entry, struct change_list *changes, struct replay_step *out_step)
+{
+    change_list_clear(changes);
+    out_step->outcome = ERR_OK;
     replay->index = entry->index;
     if (entry->entry.type != ENTRY_COMMAND) {
         return ERR_OK;
     }
-    if (entry_header_decode(entry->entry.header, header) != ERR_OK) {
+    if (entry_header_decode(entry->entry.header, &out_step->header) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    if (recent_find(replay->recent, &header->id) != NULL) {
+    if (recent_find(replay->recent, &out_step->header.id) != NULL) {
         out_step->outcome = ERR_DUPLICATE; /* Applied once already. */
         return ERR_OK;
     }
-    has_operations = command_body_is(header->kind);
-    state_entry.operations = entry->operations;
-    command_body_deinit(body);
-    *body = (struct command_body){0};
-    if (has_operations) {
-        command_body_open_entry(body, header->kind, entry);
-        choose_body(replay, entry, body, &state_entry);
-    }
-    out_step->outcome = state_apply(replay->state, &state_entry, changes, &failed);
-    replay->is_told = has_operations && out_step->outcome == ERR_OK && state_entry.has_origin;
-    out_step->outcome = has_operations ? out_step->outcome : ERR_OK;
-    result.outcome = out_step->outcome;
-    return recent_add(replay->recent, &header->id, header->time_ms, &result);
+    return apply_command(replay, log, entry, changes, out_step);
 }
 
-struct bytes replay_origin(const struct replay *replay)
+bool replay_is_lacking(const struct replay *replay)
 {
-    struct command_reader reader;
-    struct operation operation;
-
-    if (!replay->is_told) {
-        return bytes_of(NULL, 0);
-    }
-    command_body_read(&replay->opened, &reader);
-    while (command_reader_next(&reader, &operation)) {
-    }
-    return command_reader_end(&reader) == ERR_OK ? reader.origin : bytes_of(NULL, 0);
-}
-
-enum err replay_collect(struct replay *replay, const struct recall_log *log)
-{
-    return redacted_collect(&replay->redacted, log, replay->index + 1);
+    return replay->is_lacking;
 }
 
 struct view *replay_view(const struct replay *replay)

@@ -34,22 +34,25 @@ MUST_USE enum err replay_load_image(struct replay *replay, const struct recall_l
 MUST_USE enum err replay_load_chapter(
     struct replay *replay, const struct recall_log *log, const struct chapter_head *head);
 
+/* The oldest place where a replay can begin: before the first entry (0), behind a chapter, or at
+ * least behind the image. */
+MUST_USE enum err replay_find_base(const struct recall_log *log, uint64_t *out_index);
+
+/* One without an index that begins at or before entry `index`, as near to it as there is a state.
+ * ERR_GONE: there is none. */
+MUST_USE enum err replay_begin(
+    const struct recall_log *log, uint64_t index, struct replay **out_replay);
+
 /* The last entry that was applied; 0: none. */
 uint64_t replay_index(const struct replay *replay);
 
-/* Apply `entry`, the next one. `changes`, emptied first, takes what it changed. ERR_CORRUPT: it is
- * no entry. ERR_UNAVAILABLE: its body was purged, and it was not applied: replay_collect() first.
- */
-MUST_USE enum err replay_apply(struct replay *replay, const struct archive_entry *entry,
-    struct change_list *changes, struct replay_step *out_step);
+/* Apply `entry`, the next one of `log`. `changes`, emptied first, takes what it changed.
+ * ERR_CORRUPT: it is no entry. Where its body was purged, errors as redacted_open(). */
+MUST_USE enum err replay_apply(struct replay *replay, const struct recall_log *log,
+    const struct archive_entry *entry, struct change_list *changes, struct replay_step *out_step);
 
-/* Where the entry that was applied last says where its operations come from, else empty; until the
- * next one is. */
-struct bytes replay_origin(const struct replay *replay);
-
-/* Look behind the next entry for what is left of purged bodies, and go on. Errors as
- * recall_log_read(), ERR_NO_MEMORY. */
-MUST_USE enum err replay_collect(struct replay *replay, const struct recall_log *log);
+/* Whether objects may lack data that was purged. */
+bool replay_is_lacking(const struct replay *replay);
 
 /* The state as it is now, with a reference for the caller. */
 struct view *replay_view(const struct replay *replay);

@@ -59,7 +59,6 @@ struct running {
     struct retrial *retrial;
     struct replay *replay;
     struct change_list changes;
-    bool is_purged;      /* Some data is gone: objects may lack it. */
     struct list waiting; /* Of struct waiting. */
     uint32_t waiting_count;
     size_t waiting_size;
@@ -324,7 +323,7 @@ static enum err compare(
         running->retrial->same++;
         return ERR_OK;
     }
-    if (running->is_purged && is_lacking(waiting)) {
+    if (replay_is_lacking(running->replay) && is_lacking(waiting)) {
         running->retrial->purged++;
         return ERR_OK;
     }
@@ -438,15 +437,9 @@ static enum err play(struct running *running)
     struct retrial *retrial = running->retrial;
     uint64_t index = waiting->entry.index;
     struct replay_step step;
-    enum err err = replay_apply(running->replay, &waiting->entry, &running->changes, &step);
+    enum err err = replay_apply(
+        running->replay, running->task->log, &waiting->entry, &running->changes, &step);
 
-    if (err == ERR_UNAVAILABLE) {
-        running->is_purged = true;
-        err = replay_collect(running->replay, running->task->log);
-        err = err == ERR_OK
-                  ? replay_apply(running->replay, &waiting->entry, &running->changes, &step)
-                  : err;
-    }
     if (err == ERR_OK) {
         running->effects[index % EFFECTS] = running->changes.count > 0 ? EFFECT_SOME : EFFECT_NONE;
         if (index >= running->task->from) {

@@ -3,34 +3,30 @@
 
 #include "base/auto.h"
 #include "log/entry.h"
+#include "record/catalog_shelf.h"
 #include "record/chapter_shelf.h"
 #include "record/replay.h"
 #include "state/image.h"
+#include "state/object_record.h"
 
 enum {
-    SHARE = 4,                /* Of the entries' bytes: one in so many at most. */
-    FAR = 4 * SCRIBE_CHANGES, /* Apart are two chapters between which another is missing. */
-    ENTRIES_MAX = 1 << 18 /* That are looked at: a log may have grown for long without chapters. */
+    FAR = 4 * SCRIBE_CHANGES, /* Apart are two chapters between which another is missing, */
+    CHANGE_SIZE = 128,        /* where changes of so many bytes would have paid for it. */
+    ENTRIES_MAX = 1 << 18, /* That are looked at: a log may have grown for long without catalogs. */
+    SECTION = 256 << 10,   /* A section ends with the record that makes it so long. */
+    SHELVED = 32           /* Pieces at a time. */
 };
 
 /* Without a bound of its own: a view is in memory already, and packs well. */
 #define PIECES_MAX ((size_t)8 << 30)
 
-/* The entries since the last chapter. */
-struct stretch {
-    uint64_t last;
-    uint64_t time_ms; /* The greatest. */
-    uint64_t size;    /* In bytes. */
-};
-
 static enum err measure(void *data, const struct archive_entry *entry)
 {
-    struct stretch *stretch = data;
+    struct catalog_stretch *stretch = data;
     struct entry_header header;
 
-    if (entry->index > stretch->last) {
-        return ERR_CANCELED;
-    }
+    stretch->index = entry->index;
+    stretch->revision = entry->revision + entry->operations - 1;
     stretch->size += entry->entry.header.size + entry->entry.body.size;
     if (entry->entry.type != ENTRY_COMMAND) {
         return ERR_OK;
@@ -41,6 +37,27 @@ static enum err measure(void *data, const struct archive_entry *entry)
     stretch->time_ms = header.time_ms > stretch->time_ms ? header.time_ms : stretch->time_ms;
     return ERR_OK;
 }
+
+/* Have `stretch` take in the entries up to `last`. Of very many the last ones stand for all. */
+static enum err measure_to(
+    const struct recall_log *log, uint64_t last, struct catalog_stretch *stretch)
+{
+    const struct catalog_stretch bound = {
+        .index = last, .revision = UINT64_MAX, .time_ms = UINT64_MAX};
+    enum err err = catalog_shelf_pass(log, &bound, stretch);
+    uint64_t count = last - stretch->index, size = stretch->size;
+
+    if (err == ERR_OK) {
+        err = recall_log_read_to(
+            log, last + 1 - (count < ENTRIES_MAX ? count : ENTRIES_MAX), last, measure, stretch);
+    }
+    if (count > ENTRIES_MAX) {
+        stretch->size = size + (stretch->size - size) / ENTRIES_MAX * count;
+    }
+    return err;
+}
+
+/* -- Pieces ------------------------------------------------------------------------------------ */
 
 static enum err add_piece(struct scribe_draft *draft, struct bytes piece)
 {
@@ -61,27 +78,60 @@ static enum err add_piece(struct scribe_draft *draft, struct bytes piece)
     return err;
 }
 
+/* The next `size` bytes of the image. */
+static enum err add_section(
+    struct scribe_draft *draft, struct image_writer *writer, size_t size, struct buffer *piece)
+{
+    enum err err = ERR_OK;
+
+    for (; err == ERR_OK && size > 0; size -= piece->size) {
+        buffer_clear(piece);
+        err = image_writer_next(writer, size < CHAPTER_PIECE ? size : CHAPTER_PIECE, piece);
+        if (err == ERR_OK) {
+            err = add_piece(draft, buffer_bytes(piece));
+        }
+    }
+    return err;
+}
+
+/* Where the guide is full, the last section that it tells of has all the rest. */
+static enum err guide_to(struct scribe_draft *draft, const struct object *object)
+{
+    const struct chapter_section section = {
+        .piece = draft->head.pieces, .key = object_key_encoded(object)};
+
+    return draft->guide.size > ARCHIVE_SHELF_PART / 2 ? ERR_OK
+                                                      : chapter_guide_add(&draft->guide, &section);
+}
+
 /* `size_max` bytes may be written: a chapter that is larger has to wait for more entries. */
 static enum err pack_view(
     struct scribe_draft *draft, const struct recall_log *log, struct view *view, uint64_t size_max)
 {
     AUTO(buffer_deinit) struct buffer piece = {.size_max = CHAPTER_PIECE};
     AUTO(image_writer_destroy) struct image_writer *writer = image_writer_create(view);
-    bool is_complete = false;
+    struct object_map_cursor cursor;
+    const struct object *object;
+    size_t size = IMAGE_HEAD_SIZE;
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && !is_complete && draft->head.size_packed <= size_max) {
-        size_t before = piece.size;
-
-        if (log->stop != NULL && beacon_see(log->stop) != 0) {
-            return ERR_SHUTDOWN;
+    buffer_init(&draft->pieces, PIECES_MAX);
+    buffer_init(&draft->guide, ARCHIVE_SHELF_PART);
+    object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
+    while (err == ERR_OK && draft->head.size_packed <= size_max &&
+           (object = object_map_next(&cursor)) != NULL) {
+        if (size >= SECTION) {
+            err = log->stop != NULL && beacon_see(log->stop) != 0
+                      ? ERR_SHUTDOWN
+                      : add_section(draft, writer, size, &piece);
+            err = err == ERR_OK ? guide_to(draft, object) : err;
+            size = 0;
         }
-        err = image_writer_next(writer, CHAPTER_PIECE - piece.size, &piece);
-        is_complete = piece.size == before;
-        if (err == ERR_OK && (piece.size == CHAPTER_PIECE || (is_complete && piece.size > 0))) {
-            err = add_piece(draft, buffer_bytes(&piece));
-            buffer_clear(&piece);
-        }
+        size +=
+            OBJECT_RECORD_HEAD_SIZE + object_key_encoded(object).size + object_body(object).size;
+    }
+    if (err == ERR_OK && draft->head.size_packed <= size_max) {
+        err = add_section(draft, writer, size + IMAGE_END_SIZE, &piece);
     }
     if (draft->head.size_packed > size_max) {
         draft->head.index = 0;
@@ -89,40 +139,38 @@ static enum err pack_view(
     return err;
 }
 
+/* -- The present ------------------------------------------------------------------------------- */
+
 enum err scribe_draft(struct scribe_draft *draft, const struct recall_log *log, struct view *view)
 {
     const struct view_stat *stat = view_stat(view);
-    struct stretch stretch = {.last = stat->index};
+    struct catalog_stretch stretch;
     struct archive_floor floor;
     struct chapter_head before = {0};
-    uint64_t from;
     enum err err = chapter_shelf_last(log, stat->index, &before);
 
     *draft = (struct scribe_draft){.before = before.revision};
-    buffer_init(&draft->pieces, PIECES_MAX);
     if (err == ERR_OK || err == ERR_NOT_FOUND) {
         err = log->ops->get_floor(log->archive, &floor);
     }
-    if (err != ERR_OK || stat->index == before.index) {
+    if (err != ERR_OK || stat->index == before.index || stat->index < floor.index) {
         return err;
     }
-    stretch.time_ms = before.time_ms;
-    from = before.index + 1 > floor.index ? before.index + 1 : floor.index;
-    if (stat->index > from + ENTRIES_MAX) {
-        from = stat->index - ENTRIES_MAX;
-    }
-    err = recall_log_read(log, from, measure, &stretch);
-    if (err != ERR_OK && err != ERR_CANCELED) {
+    stretch = (struct catalog_stretch){.time_ms = before.time_ms,
+        .index = before.index >= floor.index ? before.index : floor.index - 1};
+    err = measure_to(log, stat->index, &stretch);
+    if (err != ERR_OK) {
         return err;
     }
     if ((stat->revision - before.revision < SCRIBE_CHANGES && stretch.size < SCRIBE_BYTES) ||
-        before.size_packed > stretch.size / SHARE) {
+        before.size_packed > stretch.size / SCRIBE_SHARE) {
         return ERR_OK; /* It will hardly be smaller than the last one. */
     }
     draft->head = (struct chapter_head){
         .index = stat->index, .revision = stat->revision, .time_ms = stretch.time_ms};
     /* The first one is there whatever it takes: without any nothing could ever be dropped. */
-    return pack_view(draft, log, view, before.index == 0 ? UINT64_MAX : stretch.size / SHARE);
+    return pack_view(
+        draft, log, view, before.index == 0 ? UINT64_MAX : stretch.size / SCRIBE_SHARE);
 }
 
 enum err scribe_begin(struct scribe_draft *draft, struct view *view, uint64_t time_ms)
@@ -132,14 +180,20 @@ enum err scribe_begin(struct scribe_draft *draft, struct view *view, uint64_t ti
 
     *draft = (struct scribe_draft){
         .head = {.index = stat->index, .revision = stat->revision, .time_ms = time_ms}};
-    buffer_init(&draft->pieces, PIECES_MAX);
     return pack_view(draft, &nobody, view, UINT64_MAX);
 }
 
 /* -- Gaps -------------------------------------------------------------------------------------- */
 
-/* The next two chapters with more than FAR changes between them, or the first one and the log's
- * beginning. ERR_NOT_FOUND: there are no more. */
+static bool is_gap(const struct chapter_head *here, const struct chapter_head *next)
+{
+    uint64_t changes = next->revision - here->revision;
+
+    return changes > FAR && changes * CHANGE_SIZE > here->size_packed * SCRIBE_SHARE;
+}
+
+/* The next two chapters with a gap between them, or the first one and the log's beginning.
+ * ERR_NOT_FOUND: there are no more. */
 static enum err find_gap(const struct recall_log *log, uint64_t from, struct chapter_head *out_here,
     struct chapter_head *out_next)
 {
@@ -152,7 +206,7 @@ static enum err find_gap(const struct recall_log *log, uint64_t from, struct cha
     }
     while (err == ERR_OK) {
         err = chapter_shelf_next(log, out_here->index + 1, out_next);
-        if (err == ERR_OK && out_next->revision - out_here->revision > FAR) {
+        if (err == ERR_OK && is_gap(out_here, out_next)) {
             return ERR_OK;
         }
         *out_here = *out_next;
@@ -161,12 +215,12 @@ static enum err find_gap(const struct recall_log *log, uint64_t from, struct cha
 }
 
 struct filling {
+    const struct recall_log *log;
     struct replay *replay;
     struct change_list changes;
-    struct stretch stretch; /* Ends before the next chapter. */
-    uint64_t revision;      /* Far enough, */
-    uint64_t size;          /* and with so many bytes of entries. */
-    uint64_t reached;       /* Revision. */
+    struct catalog_stretch stretch;
+    uint64_t revision; /* Far enough, */
+    uint64_t size;     /* and with so many bytes of entries. */
 };
 
 static enum err play(void *data, const struct archive_entry *entry)
@@ -176,29 +230,30 @@ static enum err play(void *data, const struct archive_entry *entry)
     enum err err = measure(&filling->stretch, entry);
 
     if (err == ERR_OK) {
-        err = replay_apply(filling->replay, entry, &filling->changes, &step);
+        err = replay_apply(filling->replay, filling->log, entry, &filling->changes, &step);
     }
-    filling->reached = entry->revision + entry->operations - 1;
-    return err == ERR_OK && filling->reached >= filling->revision &&
+    /* A state is that behind its last command. */
+    return err == ERR_OK && filling->changes.count > 0 &&
+                   filling->stretch.revision >= filling->revision &&
                    filling->stretch.size >= filling->size
                ? ERR_EXISTS
                : err;
 }
 
 /* Play from one chapter on, until another is worth its bytes: ERR_EXISTS. */
-static enum err play_gap(const struct recall_log *log, const struct chapter_head *here,
-    const struct chapter_head *next, struct filling *filling)
+static enum err play_gap(
+    const struct chapter_head *here, const struct chapter_head *next, struct filling *filling)
 {
     enum err err = replay_create(false, &filling->replay);
 
-    filling->stretch = (struct stretch){.last = next->index - 1, .time_ms = here->time_ms};
+    filling->stretch.time_ms = here->time_ms;
     filling->revision = here->revision + SCRIBE_CHANGES;
-    filling->size = here->size_packed * SHARE;
+    filling->size = here->size_packed * SCRIBE_SHARE;
     if (err == ERR_OK && here->index != 0) {
-        err = replay_load_chapter(filling->replay, log, here);
+        err = replay_load_chapter(filling->replay, filling->log, here);
     }
     if (err == ERR_OK) {
-        err = recall_log_read(log, here->index + 1, play, filling);
+        err = recall_log_read_to(filling->log, here->index + 1, next->index - 1, play, filling);
     }
     change_list_deinit(&filling->changes);
     return err;
@@ -206,52 +261,57 @@ static enum err play_gap(const struct recall_log *log, const struct chapter_head
 
 enum err scribe_fill(struct scribe_draft *draft, const struct recall_log *log, uint64_t *filled)
 {
-    struct filling filling = {0};
+    struct filling filling = {.log = log};
     struct chapter_head here;
     struct chapter_head next;
     enum err err = find_gap(log, *filled, &here, &next);
 
     *draft = (struct scribe_draft){0};
-    buffer_init(&draft->pieces, PIECES_MAX);
     if (err != ERR_OK) {
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     }
-    err = play_gap(log, &here, &next, &filling);
+    err = play_gap(&here, &next, &filling);
     if (err == ERR_EXISTS) {
         AUTO(view_release) struct view *view = replay_view(filling.replay);
 
         draft->head = (struct chapter_head){.index = view_stat(view)->index,
-            .revision = filling.reached,
+            .revision = filling.stretch.revision,
             .time_ms = filling.stretch.time_ms};
         *filled = draft->head.index;
         err = pack_view(draft, log, view, UINT64_MAX);
-    } else if (err == ERR_OK || err == ERR_CANCELED || err == ERR_UNAVAILABLE) {
-        /* The next one is near enough, or data is missing that a chapter must have. */
-        *filled = next.index;
-        err = ERR_OK;
+    } else if (err == ERR_OK) {
+        *filled = next.index; /* The next one is near enough. */
     }
     replay_destroy(&filling.replay);
     return err;
 }
 
+/* -- The shelf --------------------------------------------------------------------------------- */
+
 enum err scribe_shelve(struct scribe_draft *draft, const struct archive_ops *ops,
     struct archive *archive, bool *out_done)
 {
     AUTO(buffer_deinit) struct buffer head = {.size_max = ARCHIVE_SHELF_PART};
-    const uint8_t *base = draft->pieces.base + draft->at;
+    struct bytes parts[SHELVED + 1];
+    uint32_t first = draft->next + 1, count = 0;
     enum err err;
 
     *out_done = draft->next == draft->head.pieces;
     if (*out_done) {
         err = chapter_head_encode(&draft->head, &head);
-        return err == ERR_OK ? ops->shelf_put(archive, draft->head.index, 0, buffer_bytes(&head))
-                             : err;
+        parts[0] = buffer_bytes(&head);
+        return err == ERR_OK ? ops->shelf_put(archive, draft->head.index, 0, parts, 1) : err;
     }
-    err = ops->shelf_put(
-        archive, draft->head.index, draft->next + 1, bytes_of(base + 4, bytes_get_u32(base)));
-    draft->next++;
-    draft->at += 4 + bytes_get_u32(base);
-    return err;
+    for (; count < SHELVED && draft->next < draft->head.pieces; count++, draft->next++) {
+        const uint8_t *base = draft->pieces.base + draft->at;
+
+        parts[count] = bytes_of(base + 4, bytes_get_u32(base));
+        draft->at += 4 + parts[count].size;
+    }
+    if (draft->next == draft->head.pieces) {
+        parts[count++] = buffer_bytes(&draft->guide);
+    }
+    return ops->shelf_put(archive, draft->head.index, first, parts, count);
 }
 
 enum err scribe_bundle(const struct archive_ops *ops, struct archive *archive, bool *out_done)
@@ -266,5 +326,6 @@ enum err scribe_bundle(const struct archive_ops *ops, struct archive *archive, b
 void scribe_draft_deinit(struct scribe_draft *draft)
 {
     buffer_deinit(&draft->pieces);
+    buffer_deinit(&draft->guide);
     *draft = (struct scribe_draft){0};
 }

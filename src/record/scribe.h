@@ -6,7 +6,8 @@
  * Owner    the caller embeds a draft; deinit accepts a zeroed one.
  * Thread   one at a time: scribe_draft() any that may call the archive's R functions,
  *          scribe_shelve() the archive worker.
- * Limit    a chapter takes at most a quarter of the bytes of the entries since the one before it.
+ * Limit    a chapter takes at most one in SCRIBE_SHARE of the bytes of the entries since the one
+ *          before it, which pack to a fifth.
  */
 #ifndef RECORD_SCRIBE_H
 #define RECORD_SCRIBE_H
@@ -17,11 +18,13 @@
 
 #define SCRIBE_CHANGES 16384u    /* Least between two chapters, */
 #define SCRIBE_BYTES (16u << 20) /* or so many bytes of entries. */
+#define SCRIBE_SHARE 12u
 
 struct scribe_draft {
     struct chapter_head head; /* index 0: none is due yet. */
     uint64_t before;          /* Revision of the last chapter there is; 0: none. */
     struct buffer pieces;     /* u32 size and bytes of each, packed. */
+    struct buffer guide;      /* Encoded. */
     uint32_t next;            /* Piece to be put on the shelf. */
     size_t at;                /* It stands there. */
 };
@@ -42,7 +45,7 @@ MUST_USE enum err scribe_begin(struct scribe_draft *draft, struct view *view, ui
 MUST_USE enum err scribe_fill(
     struct scribe_draft *draft, const struct recall_log *log, uint64_t *filled);
 
-/* Put the next piece on the shelf, at last the head: `out_done` says that this was it. */
+/* Put the next pieces on the shelf, at last the head: `out_done` says that this was it. */
 MUST_USE enum err scribe_shelve(struct scribe_draft *draft, const struct archive_ops *ops,
     struct archive *archive, bool *out_done);
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "record/departure.h"
 #include "record/fork_view.h"
 
@@ -44,14 +45,17 @@ static enum err make_fork(struct reading *reading)
     return err;
 }
 
-static enum err read_past(struct recall_job *job, const struct recall_log *log)
+static enum err read_past(struct recall_job *job, const struct recall_log *plain)
 {
+    AUTO(recall_cache_deinit) struct recall_cache cache = {0};
+    const struct recall_log cached = recall_log_with(plain, &cache), *log = &cached;
     struct reading *reading = LIST_ITEM(job, struct reading, job);
     struct core_recall *asked = reading->asked;
     struct object_key_bytes namespace;
     struct recall_scope keys = {.range = &asked->keys};
     struct recall_scope named = {.also = &keys};
-    struct recall_scope scope = {.range = &asked->range, .also = &keys};
+    struct recall_scope scope = {
+        .key = object_key_bytes_of(&asked->key), .range = &asked->range, .also = &keys};
     struct recall_point point = {0};
     enum err err;
 
@@ -68,7 +72,7 @@ static enum err read_past(struct recall_job *job, const struct recall_log *log)
     }
     err = recall_find(log, &asked->when, &point);
     if (err == ERR_OK) {
-        asked->view = past_views_get(&reading->views, point.index);
+        asked->view = past_views_get(&reading->views, point.index, &asked->range);
     }
     if (err == ERR_OK && asked->view == NULL) {
         err = recall_state(log, &point, &scope, &asked->view);
@@ -87,8 +91,10 @@ static void on_read(struct recall_job *job, enum err result)
     struct reading *reading = LIST_ITEM(job, struct reading, job);
     struct recall_host *host = reading->host;
 
-    if (result == ERR_OK && recall_host_purges(host) == reading->purges) {
-        past_views_keep(recall_host_views(host), reading->asked->view, &reading->point);
+    if (result == ERR_OK && recall_host_purges(host) == reading->purges &&
+        reading->asked->key.size == 0) {
+        past_views_keep(
+            recall_host_views(host), reading->asked->view, &reading->point, &reading->asked->range);
     }
     if (reading->made != NULL) {
         view_unref(reading->asked->view);

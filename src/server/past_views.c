@@ -11,36 +11,50 @@ void past_views_copy(const struct past_views *views, struct past_views *out_copy
     }
 }
 
-struct view *past_views_get(const struct past_views *views, uint64_t index)
+static bool has(const struct past_view *item, uint64_t index, const struct object_key_range *range)
+{
+    return item->view != NULL && item->point.index == index &&
+           (item->range.begin.size == 0 || bytes_are_equal(object_key_bytes_of(&item->range.begin),
+                                               object_key_bytes_of(&range->begin)));
+}
+
+struct view *past_views_get(
+    const struct past_views *views, uint64_t index, const struct object_key_range *range)
 {
     for (unsigned i = 0; i < PAST_VIEWS_MAX; i++) {
-        if (views->items[i].view != NULL && views->items[i].point.index == index) {
+        if (has(&views->items[i], index, range)) {
             return view_ref(views->items[i].view);
         }
     }
     return NULL;
 }
 
-void past_views_keep(struct past_views *views, struct view *view, const struct recall_point *point)
+static bool is_large(const struct view *view)
 {
-    struct past_view *place = &views->items[0];
+    return view != NULL && view_stat(view)->count > PAST_VIEWS_OBJECTS_MAX;
+}
 
-    if (view_stat(view)->count > PAST_VIEWS_OBJECTS_MAX) {
-        return;
-    }
+void past_views_keep(struct past_views *views, struct view *view, const struct recall_point *point,
+    const struct object_key_range *range)
+{
+    struct past_view *place = &views->items[0], *large = NULL;
+
     for (unsigned i = 0; i < PAST_VIEWS_MAX; i++) {
         struct past_view *item = &views->items[i];
 
-        if (item->view != NULL && item->point.index == point->index) {
+        if (has(item, point->index, range)) {
             item->used = views->ticks;
             return;
         }
         if (item->view == NULL || (place->view != NULL && item->used < place->used)) {
             place = item;
         }
+        large = is_large(item->view) ? item : large;
     }
+    place = large != NULL && is_large(view) ? large : place;
     view_release(&place->view);
-    *place = (struct past_view){.view = view_ref(view), .point = *point, .used = views->ticks};
+    *place = (struct past_view){
+        .view = view_ref(view), .range = *range, .point = *point, .used = views->ticks};
 }
 
 void past_views_tick(struct past_views *views)

@@ -4,7 +4,8 @@
  *
  * Owner    the caller's storage; a zeroed one is empty.
  * Thread   one at a time.
- * Limit    PAST_VIEWS_MAX states of PAST_VIEWS_OBJECTS_MAX objects, PAST_VIEWS_TICKS long.
+ * Limit    PAST_VIEWS_MAX states, one of them with more than PAST_VIEWS_OBJECTS_MAX objects;
+ *          PAST_VIEWS_TICKS long.
  */
 #ifndef SERVER_PAST_VIEWS_H
 #define SERVER_PAST_VIEWS_H
@@ -16,7 +17,8 @@
 #define PAST_VIEWS_TICKS 60
 
 struct past_view {
-    struct view *view; /* A whole state; NULL: none. */
+    struct view *view;             /* NULL: none. */
+    struct object_key_range range; /* That was asked for; it begins with nothing: all. */
     struct recall_point point;
     uint64_t used; /* In this tick. */
 };
@@ -29,11 +31,14 @@ struct past_views {
 /* A copy with references of its own. */
 void past_views_copy(const struct past_views *views, struct past_views *out_copy);
 
-/* The state behind entry `index`, with a reference for the caller; NULL where there is none. */
-struct view *past_views_get(const struct past_views *views, uint64_t index);
+/* The state of `range` behind entry `index`, with a reference for the caller; NULL where there is
+ * none. */
+struct view *past_views_get(
+    const struct past_views *views, uint64_t index, const struct object_key_range *range);
 
 /* Keep `view`, or note that it was asked for again; it may take the place of another. */
-void past_views_keep(struct past_views *views, struct view *view, const struct recall_point *point);
+void past_views_keep(struct past_views *views, struct view *view, const struct recall_point *point,
+    const struct object_key_range *range);
 
 /* To be called once a second: lets go what nobody has asked for lately. */
 void past_views_tick(struct past_views *views);

@@ -213,6 +213,9 @@ static void on_cleaned(struct store_job *job, enum err result)
     purger->is_busy = false;
     if (result == ERR_OK || result == ERR_TOO_BIG) {
         note_cleaned(purger, result);
+        if (result == ERR_OK && purger->on_removed != NULL) {
+            purger->on_removed(purger->removed_data);
+        }
         trace(result == ERR_OK ? TRACE_INFO : TRACE_WARNING, "purger",
             result == ERR_OK ? "the archive was written anew, without what was removed"
                              : "the archive is too large to be written anew: pages that are not in "

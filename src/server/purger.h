@@ -35,7 +35,8 @@ void purger_add(struct purger *purger, const struct purge *purge);
 /* Then the archive is to be written anew: entry `index` is the purge. */
 void purger_clean(struct purger *purger, uint64_t index);
 
-/* To be told when a body is gone: what others made of it must go, too. Before the start. */
+/* To be told when a body is gone, and when the archive was written anew without its shelf: what
+ * others made of them must go, too. Before the start. */
 void purger_on_removed(struct purger *purger, void (*on_removed)(void *data), void *data);
 
 /* From now on the work is done. */

@@ -11,6 +11,9 @@ struct recall_host {
     unsigned jobs; /* Under way. */
     struct past_views views;
     uint64_t purges;
+    const struct state_machine *machine; /* NULL: none is followed. */
+    struct state_machine_listener listener;
+    struct effects effects;
 };
 
 enum err recall_host_create(struct store *store, struct recall_host **out_host)
@@ -25,8 +28,37 @@ enum err recall_host_create(struct store *store, struct recall_host **out_host)
     return ERR_OK;
 }
 
-static void drop_tail(struct recall_job *job)
+static void on_changed(void *data, const struct change_list *changes)
 {
+    struct recall_host *host = data;
+    uint64_t index = state_stat(state_machine_state(host->machine)).index;
+
+    if (changes == NULL) {
+        effects_begin(&host->effects, index);
+    } else {
+        effects_note(&host->effects, index, changes->count > 0);
+    }
+}
+
+void recall_host_follow(struct recall_host *host, struct state_machine *machine)
+{
+    host->machine = machine;
+    host->listener = (struct state_machine_listener){.on_changed = on_changed, .data = host};
+    state_machine_listen(machine, &host->listener);
+    on_changed(host, NULL);
+}
+
+bool recall_host_learn(struct recall_host *host, const struct effects *earlier)
+{
+    uint64_t before = host->effects.after;
+
+    effects_extend(&host->effects, earlier);
+    return host->effects.after < before;
+}
+
+static void drop_log(struct recall_job *job)
+{
+    effects_deinit(&job->effects);
     for (size_t i = 0; i < job->log.tail_count; i++) {
         run_unref(&job->tail[i]);
     }
@@ -81,7 +113,7 @@ static void on_job_done(struct store_job *store_job, enum err result)
     struct recall_job *job = LIST_ITEM(store_job, struct recall_job, job);
 
     job->host->jobs--;
-    drop_tail(job);
+    drop_log(job);
     job->on_done(job, result);
 }
 
@@ -98,9 +130,13 @@ enum err recall_host_submit(struct recall_host *host, struct recall_job *job)
     job->host = host;
     job->tail = NULL;
     job->log = (struct recall_log){.last_index = store_committed(host->store), .stop = &host->stop};
-    err = keep_tail(job);
+    job->log.effects = host->machine == NULL ? NULL : &job->effects;
+    err = effects_copy(&host->effects, &job->effects);
+    if (err == ERR_OK) {
+        err = keep_tail(job);
+    }
     if (err != ERR_OK) {
-        drop_tail(job);
+        drop_log(job);
         return err;
     }
     host->jobs++;
@@ -137,6 +173,8 @@ void recall_host_destroy(struct recall_host **pointer)
     *pointer = NULL;
     if (host != NULL) {
         CHECK(host->jobs == 0);
+        state_machine_unlisten(&host->listener);
+        effects_deinit(&host->effects);
         past_views_deinit(&host->views);
         free(host);
     }

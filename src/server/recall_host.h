@@ -14,6 +14,7 @@
 #include "log/store.h"
 #include "record/recall.h"
 #include "server/past_views.h"
+#include "server/state_machine.h"
 
 #define RECALL_JOBS_MAX 64
 
@@ -25,12 +26,20 @@ struct recall_job {
     void (*on_done)(struct recall_job *job, enum err result); /* With what run() gave. */
     struct recall_host *host;                                 /* Private. */
     struct recall_log log;                                    /* Private. */
+    struct effects effects;                                   /* Private. */
     struct run **tail;                                        /* Private. */
     struct store_job job;                                     /* Private. */
 };
 
 /* ERR_NO_MEMORY. */
 MUST_USE enum err recall_host_create(struct store *store, struct recall_host **out_host);
+
+/* Note from now on which entries change objects: who asks need not play the log to find out.
+ * `machine` outlives the host. */
+void recall_host_follow(struct recall_host *host, struct state_machine *machine);
+
+/* The same of entries before those; false: that is no news. */
+bool recall_host_learn(struct recall_host *host, const struct effects *earlier);
 
 /* ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN: on_done never runs. */
 MUST_USE enum err recall_host_submit(struct recall_host *host, struct recall_job *job);

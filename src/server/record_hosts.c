@@ -19,6 +19,10 @@ enum err record_hosts_open(
     enum err err = scribe_host_create(&scribe, &hosts->scribe);
 
     if (err == ERR_OK) {
+        err =
+            cataloguer_host_create(options->env, options->store, hosts->recall, &hosts->cataloguer);
+    }
+    if (err == ERR_OK) {
         err = notary_host_create(&notary, &hosts->notary, error);
     }
     if (err == ERR_OK && witness.target != NULL) {
@@ -38,11 +42,15 @@ void record_hosts_forget(struct record_hosts *hosts)
     if (hosts->scribe != NULL) {
         scribe_host_spoil(hosts->scribe);
     }
+    if (hosts->cataloguer != NULL) {
+        cataloguer_host_spoil(hosts->cataloguer);
+    }
 }
 
 void record_hosts_close(struct record_hosts *hosts)
 {
     scribe_host_close(hosts->scribe);
+    cataloguer_host_close(hosts->cataloguer);
     witness_keeper_close(hosts->witness);
     notary_host_close(hosts->notary);
     if (hosts->recall != NULL) {
@@ -53,6 +61,7 @@ void record_hosts_close(struct record_hosts *hosts)
 void record_hosts_deinit(struct record_hosts *hosts)
 {
     scribe_host_destroy(&hosts->scribe);
+    cataloguer_host_destroy(&hosts->cataloguer);
     witness_keeper_destroy(&hosts->witness);
     notary_host_destroy(&hosts->notary);
     recall_host_destroy(&hosts->recall);

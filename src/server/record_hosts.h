@@ -9,6 +9,7 @@
 #ifndef SERVER_RECORD_HOSTS_H
 #define SERVER_RECORD_HOSTS_H
 
+#include "server/cataloguer_host.h"
 #include "server/notary_host.h"
 #include "server/recall_host.h"
 #include "server/scribe_host.h"
@@ -17,6 +18,7 @@
 struct record_hosts {
     struct recall_host *recall; /* There before the others, which are NULL until they are opened. */
     struct scribe_host *scribe;
+    struct cataloguer_host *cataloguer;
     struct notary_host *notary;
     struct witness_keeper *witness; /* NULL: nobody is to have checkpoints. */
 };

@@ -6,12 +6,14 @@
 #include "base/check.h"
 #include "base/trace.h"
 #include "record/scribe.h"
+#include "server/lull.h"
 
 enum { LOOK_MS = 1000 };
 
 struct scribe_host {
     struct scribe_host_options options;
     struct env_timer *timer;
+    struct lull lull;
     struct recall_job drafting;
     struct store_job shelving;
     struct store_job bundling;
@@ -103,6 +105,8 @@ static enum err bundle(
     return scribe_bundle(ops, archive, &LIST_ITEM(job, struct scribe_host, bundling)->is_bundled);
 }
 
+static void bundle_some(struct scribe_host *host);
+
 static void on_bundled(struct store_job *job, enum err result)
 {
     struct scribe_host *host = LIST_ITEM(job, struct scribe_host, bundling);
@@ -113,9 +117,12 @@ static void on_bundled(struct store_job *job, enum err result)
         trace(TRACE_WARNING, "record", "old entries stay as they are, unpacked: %s",
             err_text(result));
     }
+    if (result == ERR_OK && lull_is_on(&host->lull, host->options.store)) {
+        bundle_some(host);
+    }
 }
 
-/* A thousand entries a second at most: what is written now comes first. */
+/* A thousand entries a second while much is written: that comes first. */
 static void bundle_some(struct scribe_host *host)
 {
     if (!host->is_closed && !host->is_bundling && !host->is_bundled) {
@@ -135,8 +142,14 @@ static void on_timer(void *data)
     enum err err;
 
     past_views_tick(recall_host_views(host->options.recall));
+    lull_tick(&host->lull, host->options.store);
     bundle_some(host);
     store_stat(host->options.store, &stat);
+    if (host->is_spoiled && !host->is_busy) {
+        /* Chapters have gone with what was purged. */
+        host->filled = host->filling = host->revision = host->looked_at = 0;
+        host->is_filled = host->is_spoiled = false;
+    }
     is_due = revision - host->looked_at >= SCRIBE_CHANGES ||
              stat.write_bytes - host->written >= SCRIBE_BYTES;
     if (host->is_closed || host->is_busy || (!is_due && host->is_filled)) {
@@ -148,7 +161,6 @@ static void on_timer(void *data)
         host->written = stat.write_bytes;
     }
     host->is_busy = true;
-    host->is_spoiled = false;
     host->drafting = (struct recall_job){.run = draft, .on_done = on_drafted};
     err = recall_host_submit(host->options.recall, &host->drafting);
     if (err != ERR_OK) {

@@ -24,7 +24,8 @@ struct scribe_host_options {
 MUST_USE enum err scribe_host_create(
     const struct scribe_host_options *options, struct scribe_host **out_host);
 
-/* Bodies are to be purged: a chapter that is being written may have them, and is given up. */
+/* Bodies were purged: a chapter that is being written may have them, and is given up; those that
+ * went with them are made again. */
 void scribe_host_spoil(struct scribe_host *host);
 
 /* Revision of the last chapter that is known of; 0: none. */

@@ -333,11 +333,14 @@ static enum err make_replica(struct server *server, struct error *error)
     purger_on_removed(server->purger, on_removed, server);
     port_guard_init(&server->guard, server->machine, server->peers);
     certificates_follow(server->certificates, server->machine);
-    err = replica_create(server->env, &options, server->store, &server->start, server->peers,
-        state_machine_of(server->machine), &callbacks, server, &server->replica, error);
+    err = recall_host_create(server->store, &server->record.recall);
+    if (err == ERR_OK) {
+        recall_host_follow(server->record.recall, server->machine);
+        err = replica_create(server->env, &options, server->store, &server->start, server->peers,
+            state_machine_of(server->machine), &callbacks, server, &server->replica, error);
+    }
     if (err == ERR_OK) {
         purger_start(server->purger, server->replica);
-        err = recall_host_create(server->store, &server->record.recall);
     }
     return err;
 }

@@ -20,6 +20,9 @@ enum {
     CHECKSUM_SIZE = SHA256_SIZE
 };
 
+_Static_assert(HEADER_SIZE == IMAGE_HEAD_SIZE, "others step over it");
+_Static_assert(CHECKSUM_SIZE == IMAGE_END_SIZE, "likewise");
+
 static const uint8_t magic[FORMAT_AT] = {'r', 'e', 'c', 'k', 'o', 'n', 'I', 'M'};
 
 /*

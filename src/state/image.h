@@ -18,6 +18,9 @@
 #include "base/error.h"
 #include "state/view.h"
 
+#define IMAGE_HEAD_SIZE 72 /* Bytes before the first record (object_record.h), */
+#define IMAGE_END_SIZE 32  /* and behind the last. */
+
 struct image_writer;
 struct image_reader;
 

@@ -59,7 +59,7 @@ static enum err make_after(const struct operation *operation, struct object *bef
     return ERR_OK;
 }
 
-static enum err reduce_operation(const struct object_map *map, const struct operation *operation,
+enum err reduce_operation(const struct object_map *map, const struct operation *operation,
     uint64_t revision, struct change_list *changes)
 {
     struct object_key_bytes encoded;

@@ -29,4 +29,9 @@
 MUST_USE enum err reduce_command(const struct object_map *map, uint64_t first_revision,
     struct command_reader *reader, struct change_list *changes, uint32_t *out_failed);
 
+/* Append what one operation of a command changes, whatever the others do. ERR_NOT_FOUND,
+ * ERR_EXISTS, ERR_CONFLICT and ERR_TOO_BIG as above; `changes` is as before then. */
+MUST_USE enum err reduce_operation(const struct object_map *map, const struct operation *operation,
+    uint64_t revision, struct change_list *changes);
+
 #endif

@@ -121,7 +121,7 @@ def check(cluster, api, server):
     os.rename(cluster.data(1) + ".before", cluster.data(1))
     cluster.start(1)
     wait_for(cluster, "contradicts")  # It has fewer entries.
-    put(world.Api(cluster), 100)
+    put(world.Api(cluster), Witness.size)
     seen = Witness.answers.count(422)
     while Witness.answers.count(422) == seen:  # It has others.
         wait_for(cluster, "contradicts")

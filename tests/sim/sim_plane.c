@@ -44,6 +44,7 @@ static void open_front(struct sim_tenant *tenant)
 
     CHECK(log_core_init(&tenant->core, env, tenant->server->replica, tenant->machine) == ERR_OK);
     CHECK(recall_host_create(tenant->server->store, &tenant->recall) == ERR_OK);
+    recall_host_follow(tenant->recall, tenant->machine);
     tenant->core.recall = tenant->recall;
     CHECK(front_create(env, tenant->core.core, NULL, FRONT_ADDRESS, &tenant->front, &error) ==
           ERR_OK);

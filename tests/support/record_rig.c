@@ -5,10 +5,14 @@
 #include "base/check.h"
 #include "log/purge.h"
 #include "log/recent.h"
+#include "record/cataloguer.h"
 #include "record/command_body.h"
+#include "record/scribe.h"
 #include "state/command_pack.h"
 #include "state/image.h"
 #include "support/packed.h"
+
+enum { BATCH_MAX = 1000 };
 
 void record_rig_init(struct record_rig *rig)
 {
@@ -24,6 +28,8 @@ void record_rig_deinit(struct record_rig *rig)
     for (size_t i = 0; i < rig->log.tail_count; i++) {
         run_unref(&rig->tail[i]);
     }
+    change_list_deinit(&rig->changes);
+    effects_deinit(&rig->effects);
     state_destroy(&rig->state);
     archive_rig_deinit(&rig->archive);
 }
@@ -42,10 +48,34 @@ static void encode_body(const struct record_rig *rig, const struct operation *op
     }
 }
 
+void record_rig_begin_batch(struct record_rig *rig)
+{
+    rig->batch = run_create(1 << 20);
+    CHECK(rig->batch != NULL);
+    run_set_first_index(rig->batch, rig->index_next);
+}
+
+void record_rig_end_batch(struct record_rig *rig)
+{
+    if (run_count(rig->batch) > 0) {
+        CHECK(archive_rig_append_run(&rig->archive, rig->batch) == ERR_OK);
+    }
+    run_unref(&rig->batch);
+}
+
 static void append(struct record_rig *rig, const struct entry *entry)
 {
-    AUTO(run_unref) struct run *run = run_create(4096);
+    AUTO(run_unref) struct run *run = NULL;
 
+    if (rig->batch != NULL) {
+        if (run_count(rig->batch) == BATCH_MAX) {
+            record_rig_end_batch(rig);
+            record_rig_begin_batch(rig);
+        }
+        CHECK(run_append(rig->batch, entry) == ERR_OK);
+        return;
+    }
+    run = run_create(4096);
     CHECK(run != NULL && run_append(run, entry) == ERR_OK);
     run_set_first_index(run, rig->index_next);
     if (rig->is_tail) {
@@ -59,7 +89,6 @@ static void append(struct record_rig *rig, const struct entry *entry)
 static enum err apply(
     struct record_rig *rig, enum command_kind kind, struct bytes body, uint32_t count)
 {
-    AUTO(change_list_deinit) struct change_list changes = {0};
     AUTO(command_body_deinit) struct command_body opened = {0};
     struct state_entry entry = {
         .index = rig->index_next, .first_revision = rig->revision_next, .operations = count};
@@ -69,7 +98,9 @@ static enum err apply(
         &opened, kind, bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE));
     entry.body = opened.bytes;
     entry.has_origin = opened.has_origin;
-    return rig->is_repeated ? ERR_DUPLICATE : state_apply(rig->state, &entry, &changes, &failed);
+    change_list_clear(&rig->changes);
+    return rig->is_repeated ? ERR_DUPLICATE
+                            : state_apply(rig->state, &entry, &rig->changes, &failed);
 }
 
 enum err record_rig_write_body(struct record_rig *rig, enum command_kind kind, struct bytes body)
@@ -90,6 +121,7 @@ enum err record_rig_write_body(struct record_rig *rig, enum command_kind kind, s
         rig, &(struct entry){
                  .term = 1, .type = ENTRY_COMMAND, .header = buffer_bytes(&header), .body = body});
     outcome = apply(rig, kind, body, fields.operations);
+    effects_note(&rig->effects, rig->index_next, rig->changes.count > 0);
     rig->index_next++;
     rig->revision_next += fields.operations;
     return outcome;
@@ -137,6 +169,40 @@ uint64_t record_rig_edit(struct record_rig *rig, const char *name, const char *t
 uint64_t record_rig_delete(struct record_rig *rig, const char *name)
 {
     return write_one(rig, OPERATION_DELETE, name, NULL);
+}
+
+void record_rig_fill(struct record_rig *rig, uint64_t index)
+{
+    record_rig_begin_batch(rig);
+    while (rig->index_next <= index) {
+        (void)record_rig_put(rig, "filler", "{}");
+    }
+    record_rig_end_batch(rig);
+}
+
+void record_rig_chapter(struct record_rig *rig)
+{
+    AUTO(scribe_draft_deinit) struct scribe_draft draft = {0};
+    AUTO(view_release) struct view *view = record_rig_view(rig);
+    bool is_done = false;
+
+    CHECK(scribe_begin(&draft, view, rig->time_ms) == ERR_OK);
+    while (!is_done) {
+        CHECK(scribe_shelve(&draft, rig->log.ops, rig->log.archive, &is_done) == ERR_OK);
+    }
+}
+
+unsigned record_rig_catalog(struct record_rig *rig)
+{
+    AUTO(cataloguer_deinit) struct cataloguer cataloguer = {0};
+
+    for (unsigned count = 0;; count++) {
+        CHECK(cataloguer_draft(&cataloguer, &rig->log) == ERR_OK);
+        if (cataloguer.last == 0) {
+            return count;
+        }
+        CHECK(cataloguer_shelve(&cataloguer, rig->log.ops, rig->log.archive) == ERR_OK);
+    }
 }
 
 static enum err strip(void *data, const struct archive_entry *entry)

@@ -26,6 +26,9 @@ struct record_rig {
     uint64_t index_next;
     uint64_t revision_next;
     uint32_t ids;
+    struct change_list changes; /* Of the last entry. */
+    struct effects effects;     /* As a server notes them; the log does not have them. */
+    struct run *batch;          /* NULL: every entry is archived by itself. */
     /* Of the next entries; may be set. */
     uint64_t time_ms;
     const char *user;
@@ -51,6 +54,19 @@ enum err record_rig_write_body(struct record_rig *rig, enum command_kind kind, s
 uint64_t record_rig_put(struct record_rig *rig, const char *name, const char *text);
 uint64_t record_rig_edit(struct record_rig *rig, const char *name, const char *text);
 uint64_t record_rig_delete(struct record_rig *rig, const char *name);
+
+/* Archive the entries up to record_rig_end_batch() together: each by itself takes long. */
+void record_rig_begin_batch(struct record_rig *rig);
+void record_rig_end_batch(struct record_rig *rig);
+
+/* Write entries up to the one at `index`, which change the object "filler". */
+void record_rig_fill(struct record_rig *rig, uint64_t index);
+
+/* Write a chapter of the present state, due or not. */
+void record_rig_chapter(struct record_rig *rig);
+
+/* Make all catalogs that are missing; returns how many these were. */
+unsigned record_rig_catalog(struct record_rig *rig);
 
 /* Purge the body of the entry at `index`, as the command for it does: kind 6. */
 void record_rig_redact(struct record_rig *rig, uint64_t index);

@@ -87,12 +87,15 @@ static void packed_entries_are_read_as_before_and_take_less(void **cmocka_state)
 static void a_body_goes_out_of_a_bundle_which_is_packed_anew(void **cmocka_state)
 {
     struct archive_rig *rig = *cmocka_state;
+    uint64_t unpacked;
 
     (void)pack(rig, COUNT);
     assert_int_equal(archive_lmdb_ops.purge_body(rig->archive, 1500), ERR_OK);
     assert_int_equal(archive_lmdb_ops.purge_body(rig->archive, 1500), ERR_OK);
     assert_whole(rig, 1, COUNT);
-    assert_true(pack(rig, COUNT) > 1);
+    unpacked = used(rig);
+    (void)pack(rig, COUNT);
+    assert_true(used(rig) < unpacked);
     assert_whole(rig, 1, COUNT);
     assert_int_equal(archive_lmdb_ops.purge_body(rig->archive, 1501), ERR_OK);
     assert_whole(rig, 1, COUNT);

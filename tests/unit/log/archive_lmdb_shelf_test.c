@@ -29,7 +29,9 @@ static int end(void **cmocka_state)
 
 static enum err put(uint64_t index, uint32_t part, const char *text)
 {
-    return archive_lmdb_ops.shelf_put(rig.archive, index, part, bytes_of_string(text));
+    const struct bytes content = bytes_of_string(text);
+
+    return archive_lmdb_ops.shelf_put(rig.archive, index, part, &content, 1);
 }
 
 static void assert_has(uint64_t index, uint32_t part, const char *expected)

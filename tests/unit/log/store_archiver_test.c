@@ -190,10 +190,12 @@ static void entries_older_than_retention_leave_and_no_others(void **cmocka_state
 
 static void shelve(struct archive *archive, uint64_t index)
 {
+    assert_int_equal(archive_lmdb_ops.shelf_put(
+                         archive, index, 1, (struct bytes[]){bytes_of_string("a state")}, 1),
+        ERR_OK);
     assert_int_equal(
-        archive_lmdb_ops.shelf_put(archive, index, 1, bytes_of_string("a state")), ERR_OK);
-    assert_int_equal(
-        archive_lmdb_ops.shelf_put(archive, index, 0, bytes_of_string("head")), ERR_OK);
+        archive_lmdb_ops.shelf_put(archive, index, 0, (struct bytes[]){bytes_of_string("head")}, 1),
+        ERR_OK);
 }
 
 /* I-27 */

@@ -25,12 +25,14 @@ static int begin(void **cmocka_state)
             struct buffer bytes = {.size_max = 1 << 20};
 
             assert_int_equal(chapter_pack(bytes_of_string("abc"), &bytes), ERR_OK);
-            assert_int_equal(
-                rig.log.ops->shelf_put(rig.log.archive, i, 1, buffer_bytes(&bytes)), ERR_OK);
+            assert_int_equal(rig.log.ops->shelf_put(
+                                 rig.log.archive, i, 1, (struct bytes[]){buffer_bytes(&bytes)}, 1),
+                ERR_OK);
             buffer_clear(&bytes);
             assert_int_equal(chapter_head_encode(&head, &bytes), ERR_OK);
-            assert_int_equal(
-                rig.log.ops->shelf_put(rig.log.archive, i, 0, buffer_bytes(&bytes)), ERR_OK);
+            assert_int_equal(rig.log.ops->shelf_put(
+                                 rig.log.archive, i, 0, (struct bytes[]){buffer_bytes(&bytes)}, 1),
+                ERR_OK);
             buffer_deinit(&bytes);
         }
     }

@@ -316,30 +316,6 @@ static void what_large_entries_did_to_others_is_not_kept_for_one_object(void **c
     assert_true(during - before < (size_t)ENTRIES * OBJECTS * SIZE / 2);
 }
 
-static void a_scope_is_an_object_a_range_or_a_namespace(void **cmocka_state)
-{
-    struct object_key keys[] = {object_key_of("", "pods", "shop", "a"),
-        object_key_of("", "secrets", "shop", "a"), object_key_of("", "namespaces", "", "shop"),
-        object_key_of("", "pods", "pay", "shop")};
-    struct object_key_range range;
-    struct recall_scope pods = {.range = &range};
-    struct recall_scope shop = {.namespace = bytes_of_string("shop")};
-    static const bool is_pod[] = {true, false, false, true};
-    static const bool is_shop[] = {true, true, true, false};
-
-    (void)cmocka_state;
-    assert_int_equal(object_key_range_of(
-                         bytes_of_string(""), bytes_of_string("pods"), bytes_of_string(""), &range),
-        ERR_OK);
-    for (unsigned i = 0; i < 4; i++) {
-        struct object_key_bytes encoded;
-
-        assert_int_equal(object_key_encode(&keys[i], &encoded), ERR_OK);
-        assert_int_equal(recall_scope_has(&pods, object_key_bytes_of(&encoded)), is_pod[i]);
-        assert_int_equal(recall_scope_has(&shop, object_key_bytes_of(&encoded)), is_shop[i]);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -358,7 +334,6 @@ int main(void)
             changes_come_backwards_as_well_and_end_where_they_are_asked_to, begin, end),
         cmocka_unit_test_setup_teardown(
             what_large_entries_did_to_others_is_not_kept_for_one_object, begin, end),
-        cmocka_unit_test(a_scope_is_an_object_a_range_or_a_namespace),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -49,7 +49,7 @@ static void a_refused_entry_says_why_and_changes_nothing(void **cmocka_state)
     assert_int_equal(record_rig_write(&rig, &operation, 1), ERR_NOT_FOUND);
     run_entry(rig.tail[0], 0, &entry);
     archived.entry = entry;
-    assert_int_equal(replay_apply(replay, &archived, &changes, &step), ERR_OK);
+    assert_int_equal(replay_apply(replay, &rig.log, &archived, &changes, &step), ERR_OK);
     assert_int_equal(step.outcome, ERR_NOT_FOUND);
     assert_int_equal(changes.count, 0);
     record_rig_deinit(&rig);

@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "record/chapter_shelf.h"
 #include "record/recall.h"
+#include "record/redacted.h"
 #include "support/packed.h"
 #include "support/record_rig.h"
 
@@ -37,13 +38,13 @@ static void write_many(uint32_t count, const char *text)
 {
     AUTO(buffer_deinit) struct buffer payload = {.size_max = 1024};
     struct operation *operations = calloc(count, sizeof *operations);
-    char(*names)[16] = calloc(count, sizeof *names);
+    char(*names)[128] = calloc(count, sizeof *names);
     struct bytes body = packed(&payload, text);
 
     assert_non_null(operations);
     assert_non_null(names);
     for (uint32_t i = 0; i < count; i++) {
-        snprintf(names[i], sizeof names[i], "n%u", i);
+        snprintf(names[i], sizeof names[i], "n%0100u", i);
         operations[i] = operation_put(names[i], ANY_REVISION, body);
     }
     assert_int_equal(record_rig_write(&rig, operations, count), ERR_OK);
@@ -153,18 +154,14 @@ static enum err note(void *data, const struct recall_change *change)
     return ERR_OK;
 }
 
-static bool is_bobs(void *data, const struct entry_header *header)
-{
-    (void)data;
-    return bytes_are_equal(header->actor.user, bytes_of_string("bob"));
-}
-
 static void what_few_entries_have_is_found_without_playing_the_rest(void **cmocka_state)
 {
     const struct object_key key = object_key_of("", "configmaps", "default", "lonely");
     struct told by_user = {0}, by_key = {0};
-    struct recall_walk walk = {
-        .is_newest_first = true, .may_have = is_bobs, .on_change = note, .data = &by_user};
+    struct recall_walk walk = {.is_newest_first = true,
+        .who.actor = bytes_of_string("bob"),
+        .on_change = note,
+        .data = &by_user};
     struct object_key_bytes encoded;
     uint64_t revisions[8];
 
@@ -188,7 +185,7 @@ static void what_few_entries_have_is_found_without_playing_the_rest(void **cmock
 
     assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
     walk.scope.key = object_key_bytes_of(&encoded);
-    walk.may_have = NULL;
+    walk.who = (struct recall_who){0};
     walk.data = &by_key;
     assert_int_equal(recall_changes(&rig.log, &walk), ERR_OK);
     assert_int_equal(by_key.count, 3);
@@ -256,6 +253,37 @@ static void chapters_that_are_missing_are_made_from_the_log(void **cmocka_state)
     }
 }
 
+/* What has gone with a purge is not missed for long, and has not what was purged. */
+static void chapters_are_made_again_over_what_was_purged(void **cmocka_state)
+{
+    const struct object_key key = object_key_of("", "configmaps", "default", "a");
+    AUTO(scribe_draft_deinit) struct scribe_draft draft = {0};
+    AUTO(view_release) struct view *view = NULL;
+    struct recall_point point;
+    struct when when = {0};
+    uint64_t filled = 0;
+    bool is_done = false;
+
+    (void)cmocka_state;
+    (void)record_rig_put(&rig, "a", "{'data': {'password': 'hidden'}}");
+    for (int i = 0; i < 6; i++) {
+        write_many(SCRIBE_CHANGES, "{'k': 1}");
+        when.revision = record_rig_edit(&rig, "a", "{'data': [2, {'other': [1, 'kept']}]}");
+    }
+    record_rig_redact(&rig, 1);
+    (void)record_rig_put(&rig, "a", "{'data': {}}");
+    assert_true(write_chapter());
+    assert_int_equal(scribe_fill(&draft, &rig.log, &filled), ERR_OK);
+    assert_int_equal(draft.head.index, 2);
+    while (!is_done) {
+        assert_int_equal(scribe_shelve(&draft, rig.log.ops, rig.log.archive, &is_done), ERR_OK);
+    }
+    assert_int_equal(
+        recall_view(&rig.log, &when, &(struct recall_scope){0}, &view, &point), ERR_OK);
+    assert_true(redacted_is(view_get(view, &key)));
+    assert_int_equal(object_revision(view_get(view, &key)), when.revision);
+}
+
 /* -- Backwards --------------------------------------------------------------------------------- */
 
 struct walked {
@@ -275,11 +303,11 @@ static enum err on_change(void *data, const struct recall_change *change)
 
 static uint64_t oldest_read;
 
-static enum err read_and_note(struct archive *archive, uint64_t index, uint64_t entries_max,
-    archive_entry_fn on_entry, void *data)
+static enum err read_and_note(
+    struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data)
 {
     oldest_read = index < oldest_read ? index : oldest_read;
-    return archive_lmdb_ops.read(archive, index, entries_max, on_entry, data);
+    return archive_lmdb_ops.read_group(archive, index, on_entry, data);
 }
 
 static void the_newest_changes_are_told_without_a_look_at_the_oldest(void **cmocka_state)
@@ -300,7 +328,7 @@ static void the_newest_changes_are_told_without_a_look_at_the_oldest(void **cmoc
     }
     assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
     walk.scope.key = object_key_bytes_of(&encoded);
-    noting.read = read_and_note;
+    noting.read_group = read_and_note;
     rig.log.ops = &noting;
     oldest_read = UINT64_MAX;
     walked.stop_at = 1;
@@ -339,6 +367,7 @@ static void a_log_may_begin_with_a_chapter(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(chapters_are_made_again_over_what_was_purged, begin, end),
         cmocka_unit_test_setup_teardown(a_log_may_begin_with_a_chapter, begin, end),
         cmocka_unit_test_setup_teardown(a_chapter_is_due_after_enough_changes, begin, end),
         cmocka_unit_test_setup_teardown(

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The catalogs of the LMDB archive: see archive.h. Each is one record, checked in pieces, so that a
+ * few bytes of it are read without a look at the rest. Layout: docs/formats/archive.md.
+ *
+ * Thread   as archive.h says.
+ */
+#ifndef LOG_ARCHIVE_LMDB_CATALOG_H
+#define LOG_ARCHIVE_LMDB_CATALOG_H
+
+#include "log/archive_lmdb_env.h"
+
+MUST_USE enum err archive_lmdb_catalog_put(
+    struct archive *archive, uint64_t index, struct bytes content);
+MUST_USE enum err archive_lmdb_catalog_get(
+    struct archive *archive, uint64_t index, size_t offset, size_t size, struct buffer *out);
+
+/* Take away some of those that end before entry `index`, in a transaction that drops entries. */
+MUST_USE enum err archive_lmdb_catalog_trim(struct archive *archive, MDB_txn *txn, uint64_t index);
+
+#endif

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "record/catalog_shelf.h"
+
+#include "base/auto.h"
+
+void catalog_shelf_deinit(struct catalog_shelf *shelf)
+{
+    buffer_deinit(&shelf->read);
+}
+
+/* ERR_NOT_FOUND also where retention has just taken it, or it is damaged: the log knows all that
+ * it does. */
+static enum err read_part(struct catalog_shelf *shelf, size_t offset, size_t size)
+{
+    const struct recall_log *log = shelf->log;
+    enum err err = ERR_NOT_FOUND;
+
+    buffer_clear(&shelf->read);
+    shelf->read.size_max = ARCHIVE_CATALOG_MAX;
+    if (log->ops->catalog_get != NULL) {
+        err = log->ops->catalog_get(log->archive, shelf->last, offset, size, &shelf->read);
+    }
+    return err == ERR_CORRUPT ? ERR_NOT_FOUND : err;
+}
+
+enum err catalog_shelf_open(struct catalog_shelf *shelf, uint64_t index)
+{
+    enum err err;
+
+    if (shelf->last == catalog_last(index)) {
+        return ERR_OK;
+    }
+    shelf->last = catalog_last(index);
+    shelf->has_body = false;
+    err = read_part(shelf, 0, CATALOG_HEAD_SIZE);
+    shelf->is_there = err == ERR_OK &&
+                      catalog_head_decode(buffer_bytes(&shelf->read), &shelf->head) == ERR_OK &&
+                      shelf->head.last == shelf->last;
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err catalog_shelf_find(
+    struct catalog_shelf *shelf, enum catalog_word word, struct bytes text, uint32_t *out_blocks)
+{
+    uint32_t term = catalog_term(word, text);
+    size_t offset, size;
+    enum err err = ERR_NOT_FOUND;
+
+    if (shelf->is_there) {
+        catalog_locate(&shelf->head, term, &offset, &size);
+        err = read_part(shelf, offset, size);
+    }
+    *out_blocks =
+        err == ERR_OK ? catalog_find(&shelf->head, buffer_bytes(&shelf->read), term) : CATALOG_ALL;
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err open_body(struct catalog_shelf *shelf, uint64_t index)
+{
+    enum err err = catalog_shelf_open(shelf, index);
+
+    if (err != ERR_OK || shelf->has_body) {
+        return err;
+    }
+    err = shelf->is_there ? read_part(shelf, CATALOG_HEAD_SIZE, CATALOG_BODY_SIZE) : ERR_NOT_FOUND;
+    if (err == ERR_OK) {
+        err = catalog_body_decode(buffer_bytes(&shelf->read), &shelf->body);
+    }
+    shelf->has_body = err == ERR_OK;
+    return err;
+}
+
+enum err catalog_shelf_effect(struct catalog_shelf *shelf, uint64_t index, bool *out_has_effect)
+{
+    enum err err = open_body(shelf, index);
+
+    if (err == ERR_OK) {
+        *out_has_effect = catalog_has_effect(&shelf->body, index);
+    }
+    return err;
+}
+
+enum err catalog_shelf_pass(const struct recall_log *log, const struct catalog_stretch *bound,
+    struct catalog_stretch *stretch)
+{
+    AUTO(catalog_shelf_deinit) struct catalog_shelf shelf = {.log = log};
+    enum err err;
+
+    while ((err = open_body(&shelf, stretch->index + 1)) == ERR_OK) {
+        const struct catalog_block *block = &shelf.body.blocks[catalog_block(stretch->index + 1)];
+        uint64_t end = stretch->index / CATALOG_BLOCK * CATALOG_BLOCK + CATALOG_BLOCK;
+
+        if (end > bound->index || recall_log_is_behind(log, end) ||
+            block->revision > bound->revision || block->time_ms > bound->time_ms) {
+            return ERR_OK;
+        }
+        stretch->size += block->size * (end - stretch->index) / CATALOG_BLOCK;
+        stretch->index = end;
+        stretch->revision = block->revision;
+        stretch->time_ms = block->time_ms > stretch->time_ms ? block->time_ms : stretch->time_ms;
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The catalogs that the archive has (catalog.h), one at a time: of each only what is asked for is
+ * read. Entries that have none, as the newest ones, may have anything.
+ *
+ * Owner    the caller's storage: a zeroed one with its log, which outlives it.
+ * Thread   one at a time, any that may call the archive's R functions.
+ * Errors   ERR_IO, ERR_NO_MEMORY. A catalog that is damaged, or of a newer format, is none.
+ */
+#ifndef RECORD_CATALOG_SHELF_H
+#define RECORD_CATALOG_SHELF_H
+
+#include "record/catalog.h"
+#include "record/recall_log.h"
+
+struct catalog_shelf {
+    const struct recall_log *log;
+    uint64_t last; /* Of the catalog at hand; 0: none was looked for. */
+    bool is_there;
+    bool has_body;
+    struct catalog_head head;
+    struct catalog_body body;
+    struct buffer read;
+};
+
+/* Entries up to one, and what is true of them together. */
+struct catalog_stretch {
+    uint64_t index;    /* The last of them. */
+    uint64_t revision; /* Last one that was taken up to there. */
+    uint64_t time_ms;  /* The greatest. */
+    uint64_t size;     /* Bytes of headers and bodies, roughly. */
+};
+
+void catalog_shelf_deinit(struct catalog_shelf *shelf);
+
+/* Turn to the catalog of entry `index`: `is_there` tells whether it has one. */
+MUST_USE enum err catalog_shelf_open(struct catalog_shelf *shelf, uint64_t index);
+
+/* The blocks of the catalog at hand that may have a term. */
+MUST_USE enum err catalog_shelf_find(
+    struct catalog_shelf *shelf, enum catalog_word word, struct bytes text, uint32_t *out_blocks);
+
+/* Whether the entry at `index` changed objects. ERR_NOT_FOUND: it has no catalog. */
+MUST_USE enum err catalog_shelf_effect(
+    struct catalog_shelf *shelf, uint64_t index, bool *out_has_effect);
+
+/* Have `stretch` take in the blocks behind it, without a look at their entries, as long as there
+ * are catalogs and neither its index, its revision nor its time goes beyond those of `bound`. */
+MUST_USE enum err catalog_shelf_pass(const struct recall_log *log,
+    const struct catalog_stretch *bound, struct catalog_stretch *stretch);
+
+#endif

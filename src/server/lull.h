@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A lull: so little is written that work in the background need not leave time for it.
+ *
+ * Owner    the caller's storage; a zeroed one is ready.
+ * Thread   loop thread.
+ */
+#ifndef SERVER_LULL_H
+#define SERVER_LULL_H
+
+#include "log/store.h"
+
+#define LULL_ENTRIES 200 /* In one or two seconds. */
+
+struct lull {
+    uint64_t committed[2]; /* Entry at the last tick, and at the one before. */
+};
+
+/* To be called once a second. */
+static inline void lull_tick(struct lull *lull, const struct store *store)
+{
+    lull->committed[1] = lull->committed[0];
+    lull->committed[0] = store_committed(store);
+}
+
+static inline bool lull_is_on(const struct lull *lull, const struct store *store)
+{
+    return store_committed(store) - lull->committed[1] < LULL_ENTRIES;
+}
+
+#endif
