@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A cluster with a long life behind it: one server, hollow nodes, and people who change things."""
+
+import concurrent.futures
+import json
+import os
+import random
+import subprocess
+import sys
+import time
+from typing import Any, Dict, List
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests",
+                                "record"))
+
+import world  # noqa: E402
+
+NODES, NAMESPACES, APPLICATIONS, REPLICAS = 500, 200, 10, 15
+USERS, WORKERS = 50, 8
+SETTLED_S = 5  # Without a change of the archive's size: all is packed.
+MERGE = world.PATCHES["merge"]
+
+
+def namespace_of(number: int) -> str:
+    return "team-%d" % number
+
+
+def deployment(name: str) -> Dict[str, Any]:
+    container = {"name": "main", "image": "registry.example/%s:0" % name,
+                 "envFrom": [{"configMapRef": {"name": name}}],
+                 "ports": [{"containerPort": 8080}],
+                 "resources": {"requests": {"cpu": "10m", "memory": "16Mi"}}}
+    return {"metadata": {"name": name}, "spec": {
+        "replicas": REPLICAS, "revisionHistoryLimit": 2, "selector": {"matchLabels": {"app": name}},
+        "template": {"metadata": {"labels": {"app": name}}, "spec": {"containers": [container]}}}}
+
+
+class BusyCluster:
+    """`reckon simulate` while a with statement lasts; it goes on where `folder` has one."""
+
+    def __init__(self, reckon: str, folder: str) -> None:
+        self.reckon, self.folder = reckon, folder
+        self.kubeconfig = ""
+        self.process = subprocess.Popen(
+            [reckon, "simulate", "--data", folder, "--nodes", str(NODES), "--pods", "0"],
+            stdout=subprocess.PIPE, text=True)
+
+    def __enter__(self) -> "BusyCluster":
+        for line in self.process.stdout or []:
+            if line.startswith("ready: "):
+                self.kubeconfig = line.strip().partition("=")[2]
+            if "nodes are ready" in line:
+                return self
+        raise SystemExit("reckon simulate ended with %d" % self.process.wait())
+
+    def __exit__(self, *_: object) -> None:
+        self.process.terminate()
+        self.process.communicate()
+
+    def config(self, _: int) -> str:
+        """As world.Api asks for it."""
+        return self.kubeconfig
+
+    def stat(self) -> Dict[str, int]:
+        """What `reckon log stat` says."""
+        return json.loads(subprocess.run(
+            [self.reckon, "log", "stat", "--json", "--data", os.path.join(self.folder, "server1")],
+            stdout=subprocess.PIPE, check=True).stdout)
+
+    def found(self) -> None:
+        """Each team has its applications, and a ConfigMap that nobody ever changes."""
+        api = world.Api(self)
+        known = {one["metadata"]["name"] for one in api.get("/api/v1/namespaces")["items"]}
+        for namespace in sorted({namespace_of(i) for i in range(NAMESPACES)} - known):
+            api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}}, "founder")
+            names = ["app-%d" % i for i in range(APPLICATIONS)]
+            for name in ["charter", *names]:
+                api.ask("POST", "/api/v1/namespaces/%s/configmaps" % namespace,
+                        {"metadata": {"name": name}, "data": {"level": "0", "colour": "blue"}},
+                        "founder")
+            for name in names:
+                api.ask("POST", "/apis/apps/v1/namespaces/%s/deployments" % namespace,
+                        deployment(name), "founder")
+            self.await_rollout(api, namespace, names[-1])
+
+    @staticmethod
+    def await_rollout(api: world.Api, namespace: str, name: str) -> None:
+        while True:
+            now = api.get("/apis/apps/v1/namespaces/%s/deployments/%s" % (namespace, name))
+            status = now.get("status", {})
+            if status.get("observedGeneration") == now["metadata"]["generation"] and all(
+                    status.get(count) == REPLICAS
+                    for count in ("replicas", "updatedReplicas", "availableReplicas")):
+                return
+            time.sleep(0.05)
+
+    def work(self, api: world.Api, dice: random.Random) -> None:
+        """Somebody changes an application's settings and rolls it out. Events go as they would
+        within the hour, which passes in seconds here."""
+        namespace = namespace_of(dice.randrange(NAMESPACES))
+        name, user = "app-%d" % dice.randrange(APPLICATIONS), "user-%d" % dice.randrange(USERS)
+        number = str(dice.randrange(1 << 30))
+        api.ask("DELETE", "/api/v1/namespaces/%s/events" % namespace)
+        api.ask("PATCH", "/api/v1/namespaces/%s/configmaps/%s" % (namespace, name),
+                {"data": {"level": number}}, user, MERGE)
+        api.ask("PATCH", "/apis/apps/v1/namespaces/%s/deployments/%s" % (namespace, name),
+                {"spec": {"template": {"spec": {"containers": [
+                    {"name": "main", "image": "registry.example/%s:%s" % (name, number)}]}}}},
+                user, world.PATCHES["strategic"])
+        self.await_rollout(api, namespace, name)
+
+    def live(self, entries: int) -> None:
+        """Until the log has so many."""
+        apis: List[world.Api] = [world.Api(self) for _ in range(WORKERS)]
+        with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
+            while (last := self.stat()["lastIndex"]) < entries:
+                print("\r%d entries" % last, end="", file=sys.stderr, flush=True)
+                list(pool.map(self.work_some, apis, range(last, last + WORKERS)))
+        print(file=sys.stderr)
+
+    def work_some(self, api: world.Api, seed: int) -> None:
+        dice = random.Random(seed)
+        for _ in range(8):
+            self.work(api, dice)
+
+    def settle(self) -> None:
+        """Until the server has done with the log what it does in the background."""
+        before = None
+        while before != (size := self.stat()["archiveUsedBytes"]):
+            before = size
+            time.sleep(SETTLED_S)
