@@ -53,6 +53,11 @@ enum err log_decisions_tell(const struct retrial *retrial, struct buffer *out)
     add(out, &err, "entries %" PRIu64 " to %" PRIu64 ": %" PRIu64 " decision%s made again, %s\n",
         retrial->first, retrial->last, retrial->same, plural(retrial->same),
         retrial->difference.size > 0 ? "the same up to there" : "all the same");
+    if (retrial->fixes > 0) {
+        add(out, &err,
+            "%" PRIu64 " time%s the whole state is what a leader has written that it was\n",
+            retrial->fixes, plural(retrial->fixes));
+    }
     if (retrial->events > 0) {
         add(out, &err, "%" PRIu64 " more record%s Events of what took effect\n", retrial->events,
             retrial->events == 1 ? "s" : "");

@@ -321,9 +321,18 @@ static void add_origin(struct text *text, const struct command_body *body)
 {
     struct object_key_bytes about;
     struct origin origin = read_origin(body, &about);
+    struct object_key key;
 
     if (origin.has_look) {
         add(text, ", looking at %" PRIu64, origin.look.seen);
+    }
+    if (origin.fix.index != 0) {
+        add(text, ", vouching for the state behind %" PRIu64, origin.fix.index);
+    }
+    if (object_key_decode(origin.blot.key, &key) == ERR_OK) {
+        add(text, ", redacting %.*s %.*s%s%.*s up to revision %" PRIu64, TEXT_OF(key.resource),
+            TEXT_OF(key.namespace), key.namespace.size > 0 ? "/" : "", TEXT_OF(key.name),
+            origin.blot.to);
     }
     if (origin.has_request) {
         const struct origin_request *request = &origin.request;
@@ -566,6 +575,23 @@ static struct doc make_request(struct maker *maker, const struct origin_request 
     return object;
 }
 
+static void set_remark(struct maker *maker, struct doc *object, const struct origin *origin)
+{
+    struct doc fix = doc_object(), blot = doc_object();
+    struct object_key key;
+
+    if (origin->fix.index != 0) {
+        set(maker, &fix, "index", number(origin->fix.index));
+        set(maker, &fix, "hash", hex(maker, bytes_of(origin->fix.hash, sizeof origin->fix.hash)));
+        set(maker, object, "fix", fix);
+    }
+    if (object_key_decode(origin->blot.key, &key) == ERR_OK) {
+        set_key(maker, &blot, &key);
+        set(maker, &blot, "to", number(origin->blot.to));
+        set(maker, object, "blot", blot);
+    }
+}
+
 static void set_origin(struct maker *maker, struct doc *object)
 {
     struct object_key_bytes about;
@@ -580,6 +606,7 @@ static void set_origin(struct maker *maker, struct doc *object)
     if (origin.has_request) {
         set(maker, object, "request", make_request(maker, &origin.request));
     }
+    set_remark(maker, object, &origin);
 }
 
 static void set_operations(struct maker *maker, struct doc *object,

@@ -9,10 +9,14 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/console_entries.h"
+#include "cli/console_log.h"
 #include "cli/console_query.h"
 #include "cli/number_text.h"
+#include "record/chapter_shelf.h"
 #include "record/lineage_question.h"
 #include "record/redaction.h"
+#include "record/remark.h"
+#include "record/replay.h"
 
 enum { TAKEN_MAX = ENTRY_BODY_MAX / 2 /* Operations told in one entry. */ };
 
@@ -20,6 +24,7 @@ struct redacting {
     struct console console;
     struct lineage_subject subject;
     uint64_t revision;          /* Of the object as it is now; 0: there is none. */
+    uint64_t last;              /* Revision of the cluster. */
     struct buffer body;         /* Its own. */
     struct redaction redaction; /* 160 KiB. */
 };
@@ -72,12 +77,39 @@ static enum err on_entry(void *data, const struct archive_entry *entry, struct e
                                "there is more than can go at once: begin with a lower --to");
 }
 
+/* Where retention has taken the log's beginning, a version may be in no entry any more. */
+static enum err see_oldest(struct redacting *redacting, struct error *error)
+{
+    AUTO(console_log_close) struct console_log log = {0};
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    AUTO(view_release) struct view *view = NULL;
+    const struct object *object;
+    struct chapter_head head;
+    enum err err = console_log_open(&redacting->console, &log, error);
+
+    err = err == ERR_OK ? chapter_shelf_first(&log.log, &head) : err;
+    if (err == ERR_NOT_FOUND) {
+        *error = (struct error){0};
+        return ERR_OK;
+    }
+    err = err == ERR_OK ? replay_create(false, &replay) : err;
+    err = err == ERR_OK ? replay_load_chapter(replay, &log.log, &head) : err;
+    if (err == ERR_OK) {
+        view = replay_view(replay);
+        object = object_map_get(view_map(view), object_key_bytes_of(&redacting->subject.key));
+        err = object == NULL ? ERR_OK : redaction_see_oldest(&redacting->redaction, object);
+    }
+    return err == ERR_OK || error->code != ERR_OK
+               ? err
+               : error_set(error, err, "the oldest state cannot be read: %s", err_text(err));
+}
+
 /* Who still has what is to be forgotten? */
 static enum err check_rest(const struct redacting *redacting, struct error *error)
 {
     const struct redaction *redaction = &redacting->redaction;
 
-    if (redaction->count == 0) {
+    if (redaction->count == 0 && redaction->oldest == 0) {
         return error_set(error, ERR_NOT_FOUND, "no version of it up to there is in the log");
     }
     if (redacting->revision > 0 &&
@@ -113,8 +145,12 @@ static enum err find(struct redacting *redacting, uint64_t to, struct error *err
         to = redacting->revision - 1;
     }
     redaction_init(&redacting->redaction, &redacting->subject.key, to);
-    err = console_entries_read(
-        &redacting->console, status.index_first, 0, false, on_entry, &redacting->redaction, error);
+    redacting->last = status.replica.applied_revision;
+    err = status.index_first > 1 ? see_oldest(redacting, error) : ERR_OK;
+    if (err == ERR_OK) {
+        err = console_entries_read(&redacting->console, status.index_first, 0, false, on_entry,
+            &redacting->redaction, error);
+    }
     return err == ERR_OK ? check_rest(redacting, error) : err;
 }
 
@@ -157,6 +193,37 @@ static enum err redact_some(struct redacting *redacting, uint32_t *inout_next, s
     return err;
 }
 
+/* Each server has chapters of its own, and takes it out of them. */
+static enum err blot(struct redacting *redacting, struct error *error)
+{
+    const struct redaction *redaction = &redacting->redaction;
+    const struct origin origin = {
+        .blot = {.key = object_key_bytes_of(&redaction->key),
+            .to = redaction->to < redacting->last ? redaction->to : redacting->last}};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+    struct console_outcome outcome;
+    uint8_t salt[ENTRY_SALT_SIZE];
+    enum err err;
+
+    env_random(redacting->console.env, salt, sizeof salt);
+    err = buffer_append(&body, salt, sizeof salt);
+    err = err == ERR_OK ? remark_encode(&origin, &body) : err;
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    err =
+        console_propose(&redacting->console, COMMAND_ORIGIN, buffer_bytes(&body), &outcome, error);
+    if (err == ERR_UNSUPPORTED && redaction->oldest == 0) {
+        *error = (struct error){0};
+        return ERR_OK; /* A server of an earlier version: its chapters went with the entries. */
+    }
+    if (err == ERR_OK && redaction->oldest != 0) {
+        printf("entry %" PRIu64 " has it that every server takes it out of the oldest state\n",
+            outcome.index);
+    }
+    return err;
+}
+
 static enum err redact(struct redacting *redacting, struct error *error)
 {
     bool tells = false;
@@ -170,13 +237,23 @@ static enum err redact(struct redacting *redacting, struct error *error)
     while (err == ERR_OK && next < redacting->redaction.count) {
         err = redact_some(redacting, &next, error);
     }
-    return err;
+    return err == ERR_OK ? blot(redacting, error) : err;
+}
+
+/* Whether the version of the oldest state is in none of the entries. */
+static bool is_older(const struct redaction *redaction)
+{
+    return redaction->oldest != 0 &&
+           (redaction->count == 0 || redaction->oldest < redaction->entries[0].revision);
 }
 
 static void print_plan(const struct redacting *redacting, const char *name)
 {
     const struct redaction *redaction = &redacting->redaction;
 
+    if (is_older(redaction)) {
+        printf("revision %" PRIu64 ", from before the oldest entry\n", redaction->oldest);
+    }
     for (uint32_t i = 0; i < redaction->count; i++) {
         const struct redaction_entry *entry = &redaction->entries[i];
         printf("revision %" PRIu64 ", entry %" PRIu64, entry->revision, entry->index);
@@ -187,7 +264,7 @@ static void print_plan(const struct redacting *redacting, const char *name)
     }
     printf("%" PRIu32
            " versions of %s lose their data in the log; who changed it, and when, stays\n",
-        redaction->count, name);
+        redaction->count + is_older(redaction), name);
 }
 
 enum exit_code run_redact(const struct arguments *arguments)

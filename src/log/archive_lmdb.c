@@ -744,7 +744,7 @@ static enum err archive_lmdb_rewrite(struct archive *archive)
     err = archive_lmdb_take_in_all(archive);
     archive_lmdb_tome_sweep(archive);
     if (err == ERR_OK) {
-        err = archive_lmdb_shelf_clear(archive, stat.index_first);
+        err = archive_lmdb_shelf_thin(archive, stat.index_first);
     }
     (void)!env_path_remove(archive->env, path);
     if (err == ERR_OK) {

@@ -376,10 +376,15 @@ static enum err purge_body(struct archive *archive, MDB_txn *txn, void *data)
 enum err archive_lmdb_purge_body(struct archive *archive, uint64_t index)
 {
     struct purge purge = {.index = index};
+    struct archive_floor floor = {0};
     enum err err = finish_wipe(archive);
 
     if (err == ERR_OK) {
-        err = archive_lmdb_shelf_clear(archive, index); /* It may have the same. */
+        err = archive_lmdb_get_floor(archive, &floor);
+    }
+    /* The shelf may have the same. Behind an entry that is gone it could not be filled again. */
+    if (err == ERR_OK && index >= floor.index) {
+        err = archive_lmdb_shelf_clear(archive, index);
     }
     if (err == ERR_OK) {
         err = archive_lmdb_write(archive, purge_body, &purge);

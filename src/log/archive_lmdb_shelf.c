@@ -232,3 +232,12 @@ enum err archive_lmdb_shelf_clear(struct archive *archive, uint64_t index)
     }
     return err;
 }
+
+enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor)
+{
+    uint64_t first = floor - 1;
+    enum err err = floor > 1 ? search(archive, first, true, &first) : ERR_OK;
+
+    return err == ERR_OK || err == ERR_NOT_FOUND ? archive_lmdb_shelf_clear(archive, first + 1)
+                                                 : err;
+}

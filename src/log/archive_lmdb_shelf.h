@@ -24,4 +24,7 @@ MUST_USE enum err archive_lmdb_shelf_trim(struct archive *archive, MDB_txn *txn,
 /* Take away all that stands at entry `index` and behind it. */
 MUST_USE enum err archive_lmdb_shelf_clear(struct archive *archive, uint64_t index);
 
+/* Take away all that can be made again from a log whose oldest entry is `floor`. */
+MUST_USE enum err archive_lmdb_shelf_thin(struct archive *archive, uint64_t floor);
+
 #endif

@@ -147,6 +147,17 @@ static uint64_t since_of(const struct message_propose *message)
     }
 }
 
+/* Nobody outside says where operations come from. */
+static bool may_propose(const struct message_propose *message)
+{
+    uint32_t operations = 0;
+
+    return message->kind == COMMAND_OBJECTS || message->kind == COMMAND_PURGE ||
+           message->kind == COMMAND_REDACTION ||
+           (message->kind == COMMAND_ORIGIN &&
+               entry_body_operations(message->body, &operations) == ERR_OK && operations == 0);
+}
+
 static enum err propose(struct session *session, const struct message_propose *message)
 {
     struct desk *desk = session->desk;
@@ -156,8 +167,7 @@ static enum err propose(struct session *session, const struct message_propose *m
     if (!session->is_admin) {
         return ERR_FORBIDDEN;
     }
-    if (message->kind != COMMAND_OBJECTS && message->kind != COMMAND_PURGE &&
-        message->kind != COMMAND_REDACTION) {
+    if (!may_propose(message)) {
         return ERR_UNSUPPORTED;
     }
     item = pool_alloc(&desk->proposals);
@@ -335,13 +345,27 @@ static const struct call_ops *find_ops(enum verb verb)
     UNREACHABLE();
 }
 
+static bool is_member(const struct session *session)
+{
+    const struct pki_identity *identity = link_identity(session->link);
+    struct replica_status status;
+
+    replica_status(session->desk->options.replica, &status);
+    for (uint32_t i = 0; identity != NULL && i < status.members_count; i++) {
+        if (status.members[i].id == identity->server_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool may_ask(const struct session *session, enum verb verb)
 {
     if (session->purpose == LINK_JOIN) {
         return (verb_senders(verb) & FRAME_FROM_JOINER) != 0;
     }
     return (verb_senders(verb) & FRAME_FROM_CLIENT) != 0 &&
-           (session->is_admin || verb == VERB_ENTER);
+           (session->is_admin || verb == VERB_ENTER || (verb == VERB_SHELF && is_member(session)));
 }
 
 /* Refuse without a call of its own. */

@@ -38,7 +38,7 @@ enum catalog_word {
     CATALOG_DEED = 4,      /* The same, or empty, where somebody asked for more than noise. */
     CATALOG_ACTOR = 5,     /* A user, or a reactor. */
     CATALOG_SESSION = 6,   /* Of kubectl. */
-    CATALOG_REDACTION = 7  /* Empty: an entry of kind 6. */
+    CATALOG_REDACTION = 7  /* Empty: an entry of kind 6, or a blot. */
 };
 
 /* What finds terms. */

@@ -80,6 +80,27 @@ enum err catalog_shelf_effect(struct catalog_shelf *shelf, uint64_t index, bool 
     return err;
 }
 
+enum err catalog_shelf_read(const struct recall_log *log, enum catalog_word word, uint64_t first,
+    uint64_t last, archive_entry_fn on_entry, void *data)
+{
+    AUTO(catalog_shelf_deinit) struct catalog_shelf shelf = {.log = log};
+    enum err err = ERR_OK;
+
+    for (; err == ERR_OK && first <= last; first = catalog_last(first) + 1) {
+        uint32_t blocks = 0;
+
+        err = catalog_shelf_open(&shelf, first);
+        if (err == ERR_OK) {
+            err = catalog_shelf_find(&shelf, word, bytes_of(NULL, 0), &blocks);
+        }
+        if (err == ERR_OK && blocks != 0) {
+            err = recall_log_read_to(
+                log, first, shelf.last < last ? shelf.last : last, on_entry, data);
+        }
+    }
+    return err;
+}
+
 enum err catalog_shelf_pass(const struct recall_log *log, const struct catalog_stretch *bound,
     struct catalog_stretch *stretch)
 {

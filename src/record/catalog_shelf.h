@@ -44,6 +44,11 @@ MUST_USE enum err catalog_shelf_find(
 MUST_USE enum err catalog_shelf_effect(
     struct catalog_shelf *shelf, uint64_t index, bool *out_has_effect);
 
+/* As recall_log_read_to(), but for entries of which catalogs say that they lack `word`, one whose
+ * text is empty. */
+MUST_USE enum err catalog_shelf_read(const struct recall_log *log, enum catalog_word word,
+    uint64_t first, uint64_t last, archive_entry_fn on_entry, void *data);
+
 /* Have `stretch` take in the blocks behind it, without a look at their entries, as long as there
  * are catalogs and neither its index, its revision nor its time goes beyond those of `bound`. */
 MUST_USE enum err catalog_shelf_pass(const struct recall_log *log,

@@ -4,7 +4,7 @@
 #include "base/auto.h"
 #include "record/command_body.h"
 #include "record/recall_scope.h"
-#include "state/origin.h"
+#include "record/remark.h"
 
 /* -- One catalog ------------------------------------------------------------------------------- */
 
@@ -83,6 +83,7 @@ static enum err list_entry(void *data, const struct archive_entry *entry)
     struct listing *listing = data;
     struct catalog_block *block = &listing->draft.body.blocks[catalog_block(entry->index)];
     struct entry_header header;
+    struct origin remark;
     bool has_effect = false;
     enum err err = ERR_OK;
 
@@ -96,7 +97,8 @@ static enum err list_entry(void *data, const struct archive_entry *entry)
         return ERR_CORRUPT;
     }
     block->time_ms = header.time_ms > block->time_ms ? header.time_ms : block->time_ms;
-    if (header.kind == COMMAND_REDACTION) {
+    if (header.kind == COMMAND_REDACTION ||
+        (remark_of_entry(entry, &remark) && remark.blot.key.size > 0)) {
         add(listing, CATALOG_REDACTION, bytes_of(NULL, 0));
     }
     if (entry->operations > 0) {

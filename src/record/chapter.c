@@ -57,6 +57,12 @@ enum err chapter_head_decode(struct bytes encoded, struct chapter_head *out_head
     return ERR_OK;
 }
 
+bool chapter_head_is_same(const struct chapter_head *one, const struct chapter_head *other)
+{
+    return one->index == other->index && one->pieces == other->pieces && one->size == other->size &&
+           one->size_packed == other->size_packed;
+}
+
 enum err chapter_pack(struct bytes piece, struct buffer *out)
 {
     return piece.size > CHAPTER_PIECE ? ERR_TOO_BIG : squeeze_pack(piece, out);

@@ -32,6 +32,9 @@ MUST_USE enum err chapter_head_encode(const struct chapter_head *head, struct bu
 /* ERR_VERSION: a newer format; ERR_MALFORMED. */
 MUST_USE enum err chapter_head_decode(struct bytes encoded, struct chapter_head *out_head);
 
+/* False also where one was made anew without something. */
+bool chapter_head_is_same(const struct chapter_head *one, const struct chapter_head *other);
+
 /* Append a piece, packed. ERR_TOO_BIG, ERR_NO_MEMORY; `out` is as before then. */
 MUST_USE enum err chapter_pack(struct bytes piece, struct buffer *out);
 

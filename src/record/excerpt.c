@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "record/chapter_shelf.h"
 #include "state/image.h"
+#include "state/level.h"
 #include "state/object_record.h"
 #include "state/reduce.h"
 
@@ -89,6 +90,15 @@ static enum err take_records(struct excerpt *excerpt, size_t *at)
     return ERR_OK;
 }
 
+/* A chapter that is made anew (censor.h) has other sections. */
+static bool is_unchanged(const struct excerpt *excerpt)
+{
+    struct chapter_head head;
+
+    return chapter_shelf_next(excerpt->log, excerpt->head.index, &head) == ERR_OK &&
+           chapter_head_is_same(&head, &excerpt->head);
+}
+
 static enum err read_section(struct excerpt *excerpt, uint32_t number)
 {
     const struct chapter_guide *guide = &excerpt->guide;
@@ -111,6 +121,9 @@ static enum err read_section(struct excerpt *excerpt, uint32_t number)
         if (err == ERR_OK) {
             buffer_consume(&excerpt->records, at);
         }
+    }
+    if (!is_unchanged(excerpt)) {
+        return ERR_GONE;
     }
     return err == ERR_OK && excerpt->records.size != (is_last ? IMAGE_END_SIZE : 0) ? ERR_CORRUPT
                                                                                     : err;
@@ -204,4 +217,21 @@ enum err excerpt_play(struct excerpt *excerpt, struct hindsight *hindsight, uint
     change_list_deinit(&playing.changes);
     excerpt->index = last;
     return err;
+}
+
+struct view *excerpt_view(const struct excerpt *excerpt, uint64_t revision)
+{
+    struct view_stat stat = {
+        .index = excerpt->index, .revision = revision, .count = excerpt->map.count};
+    struct object_map_cursor cursor;
+    struct object *object;
+
+    object_map_seek(&cursor, &excerpt->map, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        digest_add(&stat.digest, object);
+        if (level_is_cluster(object_key_encoded(object))) {
+            stat.level = level_of(object).level;
+        }
+    }
+    return view_create(&excerpt->map, NULL, NULL, &stat);
 }

@@ -44,4 +44,8 @@ MUST_USE enum err excerpt_play(struct excerpt *excerpt, struct hindsight *hindsi
 /* Have `map` hold all objects of the scope, not only those that were changed. */
 MUST_USE enum err excerpt_complete(struct excerpt *excerpt);
 
+/* `map` as a view whose last revision is `revision`, with a reference for the caller. Nothing is
+ * found by its index. */
+struct view *excerpt_view(const struct excerpt *excerpt, uint64_t revision);
+
 #endif

@@ -4,7 +4,6 @@
 #include "base/auto.h"
 #include "record/chapter_shelf.h"
 #include "record/excerpt.h"
-#include "state/level.h"
 
 /* -- Moments ----------------------------------------------------------------------------------- */
 
@@ -193,23 +192,6 @@ enum err recall_view(const struct recall_log *log, const struct when *when,
     return err;
 }
 
-static struct view *view_of(const struct object_map *map, const struct recall_point *point)
-{
-    struct view_stat stat = {
-        .index = point->index, .revision = point->revision, .count = map->count};
-    struct object_map_cursor cursor;
-    struct object *object;
-
-    object_map_seek(&cursor, map, bytes_of(NULL, 0));
-    while ((object = object_map_next(&cursor)) != NULL) {
-        digest_add(&stat.digest, object);
-        if (level_is_cluster(object_key_encoded(object))) {
-            stat.level = level_of(object).level;
-        }
-    }
-    return view_create(map, NULL, NULL, &stat);
-}
-
 enum err recall_state(const struct recall_log *log, const struct recall_point *point,
     const struct recall_scope *scope, struct view **out_view)
 {
@@ -226,7 +208,7 @@ enum err recall_state(const struct recall_log *log, const struct recall_point *p
         err = excerpt_play(&excerpt, &hindsight, point->index, NULL, NULL);
     }
     if (err == ERR_OK) {
-        *out_view = view_of(&excerpt.map, point);
+        *out_view = excerpt_view(&excerpt, point->revision);
     }
     return err;
 }

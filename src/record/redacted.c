@@ -53,6 +53,20 @@ bool redacted_is(const struct object *object)
     return memmem(body.base, body.size, "reckon.dev/redacted", 19) != NULL;
 }
 
+bool redacted_is_bare(const struct object *object)
+{
+    return bytes_are_equal(object_body(object), redacted_bytes());
+}
+
+struct object *redacted_make(const struct object *object)
+{
+    return object_create(&(struct object_parts){.key = object_key_encoded(object),
+        .uid = object_uid(object),
+        .created_revision = object_created_revision(object),
+        .revision = object_revision(object),
+        .body = redacted_bytes()});
+}
+
 /* -- Collecting -------------------------------------------------------------------------------- */
 
 static enum err keep_taken(struct redacted *redacted, uint64_t index, struct bytes operations)
@@ -103,22 +117,7 @@ static enum err look_for_taken(void *data, const struct archive_entry *entry)
 static enum err look_through(
     struct redacted *redacted, const struct recall_log *log, uint64_t first, uint64_t last)
 {
-    AUTO(catalog_shelf_deinit) struct catalog_shelf shelf = {.log = log};
-    enum err err = ERR_OK;
-
-    for (; err == ERR_OK && first <= last; first = catalog_last(first) + 1) {
-        uint32_t blocks = 0;
-
-        err = catalog_shelf_open(&shelf, first);
-        if (err == ERR_OK) {
-            err = catalog_shelf_find(&shelf, CATALOG_REDACTION, bytes_of(NULL, 0), &blocks);
-        }
-        if (err == ERR_OK && blocks != 0) {
-            err = recall_log_read_to(
-                log, first, shelf.last < last ? shelf.last : last, look_for_taken, redacted);
-        }
-    }
-    return err;
+    return catalog_shelf_read(log, CATALOG_REDACTION, first, last, look_for_taken, redacted);
 }
 
 /* Have all entries behind the one at `index` looked through. */

@@ -26,6 +26,12 @@ void redacted_deinit(struct redacted *redacted);
 /* Whether `object` is one that lacks data. */
 bool redacted_is(const struct object *object);
 
+/* Whether it has none at all. */
+bool redacted_is_bare(const struct object *object);
+
+/* The same version without any, with a reference for the caller. */
+struct object *redacted_make(const struct object *object);
+
 /* As command_body_open_entry(); of an entry that was purged, what is left of its operations, which
  * is looked for in the log behind it. Errors as recall_log_read(), and ERR_NO_MEMORY. */
 MUST_USE enum err redacted_open(struct redacted *redacted, const struct recall_log *log,

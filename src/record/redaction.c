@@ -5,8 +5,8 @@
 #include "base/pack.h"
 #include "log/entry.h"
 #include "record/command_body.h"
+#include "record/redacted.h"
 #include "state/command.h"
-#include "state/object.h"
 
 enum {
     MEMBERS_MAX = 1 << 20,
@@ -20,7 +20,7 @@ void redaction_init(struct redaction *redaction, const struct object_key_bytes *
     redaction->key = *key;
     redaction->to = to == 0 ? UINT64_MAX : to;
     redaction->count = 0;
-    redaction->later = 0;
+    redaction->oldest = redaction->later = 0;
     value_set_init(&redaction->values, REDACTION_SIZE_MAX);
     arena_init(&redaction->arena, REDACTION_SIZE_MAX);
 }
@@ -142,6 +142,15 @@ static enum err add_entry(struct redaction *redaction, const struct command_body
     added->taken = bytes_of(copy, taken.size);
     redaction->count++;
     return ERR_OK;
+}
+
+enum err redaction_see_oldest(struct redaction *redaction, const struct object *object)
+{
+    if (object_revision(object) > redaction->to || redacted_is_bare(object)) {
+        return ERR_OK;
+    }
+    redaction->oldest = object_revision(object);
+    return visit(object_body(object), false, keep_value, redaction);
 }
 
 enum err redaction_see(struct redaction *redaction, const struct archive_entry *entry)

@@ -16,6 +16,7 @@
 #include "base/arena.h"
 #include "log/archive.h"
 #include "record/value_set.h"
+#include "state/object.h"
 #include "state/object_key.h"
 
 #define REDACTION_ENTRIES_MAX 4096
@@ -33,6 +34,7 @@ struct redaction {
     uint64_t to; /* The last revision that goes; 0: all. */
     struct redaction_entry entries[REDACTION_ENTRIES_MAX];
     uint32_t count;
+    uint64_t oldest;         /* Revision of a version from before the entries; 0: none goes. */
     uint64_t later;          /* A revision behind `to` with a value that goes; 0: none. */
     struct arena arena;      /* Private. */
     struct value_set values; /* Private. */
@@ -40,6 +42,9 @@ struct redaction {
 
 void redaction_init(struct redaction *redaction, const struct object_key_bytes *key, uint64_t to);
 void redaction_deinit(struct redaction *redaction);
+
+/* First look at the object as the oldest state that is kept has it. Errors as below. */
+MUST_USE enum err redaction_see_oldest(struct redaction *redaction, const struct object *object);
 
 /* Look at the next entry; they come in order. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err redaction_see(struct redaction *redaction, const struct archive_entry *entry);

@@ -12,9 +12,11 @@
 #include "controllers/trial.h"
 #include "record/chapter_shelf.h"
 #include "record/redacted.h"
+#include "record/remark.h"
 #include "record/replay.h"
 #include "record/retrial_difference.h"
 #include "state/command.h"
+#include "state/image.h"
 #include "state/origin.h"
 
 enum {
@@ -138,6 +140,10 @@ static enum err read_decision(struct running *running, struct waiting *waiting)
     }
     if (entry_header_decode(waiting->entry.entry.header, &header) != ERR_OK) {
         return ERR_CORRUPT;
+    }
+    if (text_is(header.actor.user, REMARK_SERVER) &&
+        remark_of_entry(&waiting->entry, &waiting->origin) && waiting->origin.fix.index != 0) {
+        return expect(running, waiting->origin.fix.index, &waiting->sight);
     }
     /* Reactors decide a little at a time: nothing of theirs is packed. */
     waiting->is_decision =
@@ -415,6 +421,34 @@ static enum err judge(
     return ERR_OK;
 }
 
+/* A state that lacks what was purged cannot be the same. */
+static enum err check_fix(struct running *running, const struct waiting *waiting)
+{
+    const struct origin_fix *fix = &waiting->origin.fix;
+    struct buffer *out = &running->retrial->difference;
+    uint8_t hash[SHA256_SIZE];
+    struct bytes text;
+    enum err err;
+
+    if (fix->index == 0 || waiting->sight == NULL || waiting->sight->view == NULL) {
+        return ERR_OK;
+    }
+    err = image_hash(waiting->sight->view, hash);
+    if (err == ERR_OK && memcmp(hash, fix->hash, sizeof hash) == 0) {
+        running->retrial->fixes++;
+        return ERR_OK;
+    }
+    if (err != ERR_OK || replay_is_lacking(running->replay)) {
+        running->retrial->purged += err == ERR_OK;
+        return err;
+    }
+    text = text_format(&running->arena,
+        "the leader had another state behind entry %llu than this server's log leads to",
+        (unsigned long long)fix->index);
+    buffer_init(out, TEXT_MAX);
+    return buffer_append(out, text.base, text.size);
+}
+
 /* -- Playing ----------------------------------------------------------------------------------- */
 
 /* Keep the state behind entry `index` where a decision needs it. */
@@ -445,7 +479,8 @@ static enum err play(struct running *running)
         if (index >= running->task->from) {
             retrial->first = retrial->first == 0 ? index : retrial->first;
             retrial->last = index;
-            err = waiting->is_decision ? judge(running, waiting, &step.header) : ERR_OK;
+            err = waiting->is_decision ? judge(running, waiting, &step.header)
+                                       : check_fix(running, waiting);
         }
         keep_sight(running, index);
     }

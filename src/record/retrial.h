@@ -9,6 +9,9 @@
  * Entries are read some way ahead of the replay, so that it keeps those states alone that a
  * decision behind them was made from, and each only as long as it is needed.
  *
+ * Where a leader has said what the whole state was (a fix, state/origin.h), the replay must have
+ * come to the same: that vouches for the state with which it began, too.
+ *
  * Of Events only the cause is checked: it is an entry before them that took effect.
  *
  * Owner    the caller's storage; deinit accepts a zeroed one.
@@ -38,6 +41,7 @@ struct retrial {
     uint64_t first, last; /* Entries; 0: there is none. */
     uint64_t same;        /* Decisions that came out again. */
     uint64_t events;      /* Entries that are Events, with a cause that is one. */
+    uint64_t fixes;       /* States that came out as a leader has said that they were. */
     uint64_t silent;      /* Decisions by programs that did not write what they looked at. */
     uint64_t early;       /* From a state that is no longer kept, or from one too far back. */
     uint64_t purged;      /* Decisions that were purged, or that depend on what was. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "record/scribe.h"
 
+#include <stdlib.h>
+
 #include "base/auto.h"
 #include "log/entry.h"
 #include "record/catalog_shelf.h"
@@ -59,18 +61,30 @@ static enum err measure_to(
 
 /* -- Pieces ------------------------------------------------------------------------------------ */
 
+enum err scribe_take_piece(struct scribe_draft *draft, struct bytes packed)
+{
+    uint8_t size[4];
+    enum err err;
+
+    draft->pieces.size_max = PIECES_MAX;
+    bytes_put_u32(size, (uint32_t)packed.size);
+    err = buffer_append(&draft->pieces, size, sizeof size);
+    return err == ERR_OK ? buffer_append(&draft->pieces, packed.base, packed.size) : err;
+}
+
+enum err scribe_take_guide(struct scribe_draft *draft, struct bytes encoded)
+{
+    draft->guide.size_max = ARCHIVE_SHELF_PART;
+    return buffer_append(&draft->guide, encoded.base, encoded.size);
+}
+
 static enum err add_piece(struct scribe_draft *draft, struct bytes piece)
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = ARCHIVE_SHELF_PART};
-    uint8_t size[4];
     enum err err = chapter_pack(piece, &packed);
 
-    bytes_put_u32(size, (uint32_t)packed.size);
     if (err == ERR_OK) {
-        err = buffer_append(&draft->pieces, size, sizeof size);
-    }
-    if (err == ERR_OK) {
-        err = buffer_append(&draft->pieces, packed.base, packed.size);
+        err = scribe_take_piece(draft, buffer_bytes(&packed));
     }
     draft->head.pieces++;
     draft->head.size += piece.size;
@@ -115,7 +129,6 @@ static enum err pack_view(
     size_t size = IMAGE_HEAD_SIZE;
     enum err err = ERR_OK;
 
-    buffer_init(&draft->pieces, PIECES_MAX);
     buffer_init(&draft->guide, ARCHIVE_SHELF_PART);
     object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
     while (err == ERR_OK && draft->head.size_packed <= size_max &&
@@ -169,8 +182,9 @@ enum err scribe_draft(struct scribe_draft *draft, const struct recall_log *log, 
     draft->head = (struct chapter_head){
         .index = stat->index, .revision = stat->revision, .time_ms = stretch.time_ms};
     /* The first one is there whatever it takes: without any nothing could ever be dropped. */
-    return pack_view(
-        draft, log, view, before.index == 0 ? UINT64_MAX : stretch.size / SCRIBE_SHARE);
+    err = pack_view(draft, log, view, before.index == 0 ? UINT64_MAX : stretch.size / SCRIBE_SHARE);
+    draft->fix.index = draft->head.index;
+    return err == ERR_OK && draft->head.index != 0 ? image_hash(view, draft->fix.hash) : err;
 }
 
 enum err scribe_begin(struct scribe_draft *draft, struct view *view, uint64_t time_ms)
@@ -288,6 +302,37 @@ enum err scribe_fill(struct scribe_draft *draft, const struct recall_log *log, u
 
 /* -- The shelf --------------------------------------------------------------------------------- */
 
+static struct bytes next_piece(struct scribe_draft *draft)
+{
+    const uint8_t *base = draft->pieces.base + draft->at;
+
+    draft->next++;
+    draft->at += 4 + bytes_get_u32(base);
+    return bytes_of(base + 4, bytes_get_u32(base));
+}
+
+/* Parts that the other one has beyond these are emptied. */
+static enum err replace(struct scribe_draft *draft, const struct archive_ops *ops,
+    struct archive *archive, struct bytes head)
+{
+    uint32_t pieces = draft->head.pieces;
+    uint32_t count = 2 + (pieces > draft->replaced ? pieces : draft->replaced);
+    struct bytes *parts = calloc(count, sizeof *parts);
+    enum err err;
+
+    if (parts == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    parts[0] = head;
+    for (uint32_t i = 1; i <= pieces; i++) {
+        parts[i] = next_piece(draft);
+    }
+    parts[pieces + 1] = buffer_bytes(&draft->guide);
+    err = ops->shelf_put(archive, draft->head.index, 0, parts, count);
+    free(parts);
+    return err;
+}
+
 enum err scribe_shelve(struct scribe_draft *draft, const struct archive_ops *ops,
     struct archive *archive, bool *out_done)
 {
@@ -296,17 +341,16 @@ enum err scribe_shelve(struct scribe_draft *draft, const struct archive_ops *ops
     uint32_t first = draft->next + 1, count = 0;
     enum err err;
 
-    *out_done = draft->next == draft->head.pieces;
+    *out_done = draft->next == draft->head.pieces || draft->replaced > 0;
     if (*out_done) {
         err = chapter_head_encode(&draft->head, &head);
         parts[0] = buffer_bytes(&head);
-        return err == ERR_OK ? ops->shelf_put(archive, draft->head.index, 0, parts, 1) : err;
+        return err != ERR_OK         ? err
+               : draft->replaced > 0 ? replace(draft, ops, archive, parts[0])
+                                     : ops->shelf_put(archive, draft->head.index, 0, parts, 1);
     }
-    for (; count < SHELVED && draft->next < draft->head.pieces; count++, draft->next++) {
-        const uint8_t *base = draft->pieces.base + draft->at;
-
-        parts[count] = bytes_of(base + 4, bytes_get_u32(base));
-        draft->at += 4 + parts[count].size;
+    while (count < SHELVED && draft->next < draft->head.pieces) {
+        parts[count++] = next_piece(draft);
     }
     if (draft->next == draft->head.pieces) {
         parts[count++] = buffer_bytes(&draft->guide);

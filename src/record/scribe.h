@@ -14,6 +14,7 @@
 
 #include "record/chapter.h"
 #include "record/recall_log.h"
+#include "state/origin.h"
 #include "state/view.h"
 
 #define SCRIBE_CHANGES 16384u    /* Least between two chapters, */
@@ -25,6 +26,8 @@ struct scribe_draft {
     uint64_t before;          /* Revision of the last chapter there is; 0: none. */
     struct buffer pieces;     /* u32 size and bytes of each, packed. */
     struct buffer guide;      /* Encoded. */
+    struct origin_fix fix;    /* Of a chapter of the present. */
+    uint32_t replaced;        /* Pieces of the one whose place it takes; 0: there is none. */
     uint32_t next;            /* Piece to be put on the shelf. */
     size_t at;                /* It stands there. */
 };
@@ -45,7 +48,13 @@ MUST_USE enum err scribe_begin(struct scribe_draft *draft, struct view *view, ui
 MUST_USE enum err scribe_fill(
     struct scribe_draft *draft, const struct recall_log *log, uint64_t *filled);
 
-/* Put the next pieces on the shelf, at last the head: `out_done` says that this was it. */
+/* Into a zeroed draft, which gets its head from the caller: what another server has on its shelf.
+ * ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err scribe_take_piece(struct scribe_draft *draft, struct bytes packed);
+MUST_USE enum err scribe_take_guide(struct scribe_draft *draft, struct bytes encoded);
+
+/* Put the next pieces on the shelf, at last the head: `out_done` says that this was it. One that
+ * takes the place of another does so in one step. */
 MUST_USE enum err scribe_shelve(struct scribe_draft *draft, const struct archive_ops *ops,
     struct archive *archive, bool *out_done);
 

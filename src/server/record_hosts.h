@@ -10,8 +10,11 @@
 #define SERVER_RECORD_HOSTS_H
 
 #include "server/cataloguer_host.h"
+#include "server/chapter_fetcher.h"
 #include "server/notary_host.h"
+#include "server/purger.h"
 #include "server/recall_host.h"
+#include "server/record_writer.h"
 #include "server/scribe_host.h"
 #include "server/witness_keeper.h"
 
@@ -19,8 +22,11 @@ struct record_hosts {
     struct recall_host *recall; /* There before the others, which are NULL until they are opened. */
     struct scribe_host *scribe;
     struct cataloguer_host *cataloguer;
+    struct chapter_fetcher *fetcher;
     struct notary_host *notary;
     struct witness_keeper *witness; /* NULL: nobody is to have checkpoints. */
+    struct record_writer writer;    /* Of fixes. */
+    struct purger *purger;
 };
 
 struct record_hosts_options {
@@ -28,8 +34,11 @@ struct record_hosts_options {
     struct store *store;
     struct replica *replica;
     struct state_machine *machine;
+    struct purger *purger;
     const struct authority *authority;
-    const char *witness; /* As in witness_keeper_options; NULL: none. */
+    struct tls_context *tls;   /* Towards other servers. */
+    const uint8_t *cluster_id; /* 16 bytes. */
+    const char *witness;       /* As in witness_keeper_options; NULL: none. */
     uint64_t witness_entries;
 };
 

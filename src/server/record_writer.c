@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "log/client.h"
+#include "record/remark.h"
 #include "server/join_record.h"
 
 enum { BODY_MAX = 4096 };
@@ -11,7 +12,7 @@ enum err record_writer_init(struct record_writer *writer, struct env *env, struc
     const struct state_machine *machine)
 {
     struct actor actor = {
-        .user = bytes_of_string("system:reckon"), .method = bytes_of_string("server")};
+        .user = bytes_of_string(REMARK_SERVER), .method = bytes_of_string("server")};
     enum err err;
 
     *writer = (struct record_writer){.env = env, .replica = replica, .machine = machine};
@@ -47,20 +48,24 @@ static void on_done(struct proposal *proposal, enum err result, bool is_committe
     LIST_ITEM(proposal, struct record_writer, proposal)->is_busy = false;
 }
 
-static void propose(struct record_writer *writer, const struct operation *operation)
+static void propose_body(struct record_writer *writer, enum command_kind kind)
 {
-    CHECK(!writer->is_busy);
-    buffer_clear(&writer->body);
-    if (join_record_encode_body(writer->env, operation, 1, &writer->body) != ERR_OK) {
-        return;
-    }
-    writer->proposal = (struct proposal){.kind = COMMAND_OBJECTS,
+    writer->proposal = (struct proposal){.kind = kind,
         .actor = buffer_bytes(&writer->actor),
         .causes = buffer_bytes(&writer->causes),
         .body = buffer_bytes(&writer->body),
         .on_done = on_done};
     client_make_id(writer->env, &writer->proposal.id);
     writer->is_busy = replica_propose(writer->replica, &writer->proposal) == ERR_OK;
+}
+
+static void propose(struct record_writer *writer, const struct operation *operation)
+{
+    CHECK(!writer->is_busy);
+    buffer_clear(&writer->body);
+    if (join_record_encode_body(writer->env, operation, 1, &writer->body) == ERR_OK) {
+        propose_body(writer, COMMAND_OBJECTS);
+    }
 }
 
 void record_writer_put(
@@ -91,4 +96,17 @@ void record_writer_delete(struct record_writer *writer, const struct object *obj
 
     CHECK(object_key_decode(object_key_encoded(object), &operation.key) == ERR_OK);
     propose(writer, &operation);
+}
+
+void record_writer_remark(struct record_writer *writer, const struct origin *origin)
+{
+    uint8_t salt[ENTRY_SALT_SIZE];
+
+    CHECK(!writer->is_busy);
+    buffer_clear(&writer->body);
+    env_random(writer->env, salt, sizeof salt);
+    if (buffer_append(&writer->body, salt, sizeof salt) == ERR_OK &&
+        remark_encode(origin, &writer->body) == ERR_OK) {
+        propose_body(writer, COMMAND_ORIGIN);
+    }
 }

@@ -14,6 +14,7 @@
 
 #include "log/replica.h"
 #include "server/state_machine.h"
+#include "state/origin.h"
 
 struct record_writer {
     struct env *env;
@@ -44,5 +45,8 @@ void record_writer_put(
 
 /* As record_writer_put(), to delete it. */
 void record_writer_delete(struct record_writer *writer, const struct object *object);
+
+/* As record_writer_put(), a remark (record/remark.h). */
+void record_writer_remark(struct record_writer *writer, const struct origin *origin);
 
 #endif

@@ -5,10 +5,13 @@
 
 #include "base/check.h"
 #include "base/trace.h"
-#include "record/scribe.h"
+#include "record/censor.h"
 #include "server/lull.h"
 
-enum { LOOK_MS = 1000 };
+enum { LOOK_MS = 1000, REST_TICKS = 60 };
+
+/* What a draft is for. */
+enum errand { ERRAND_PRESENT, ERRAND_GAP, ERRAND_CENSOR, ERRAND_GIVEN };
 
 struct scribe_host {
     struct scribe_host_options options;
@@ -18,8 +21,12 @@ struct scribe_host {
     struct store_job shelving;
     struct store_job bundling;
     struct scribe_draft draft;
-    struct view *view;  /* Of the draft; NULL: it fills a gap. */
-    uint64_t filled;    /* Entry up to which there are none. */
+    enum errand errand;
+    struct view *view;  /* Of the present, for the draft. */
+    uint64_t censored;  /* Entry up to which no chapter has what was redacted, */
+    bool is_censored;   /* and none behind it has. */
+    unsigned rest;      /* Ticks until the censor tries again what failed. */
+    uint64_t filled;    /* Entry up to which there are no gaps. */
     uint64_t filling;   /* The same when a gap was last looked for, */
     bool is_filled;     /* and then no more were found. */
     bool is_busy;       /* A draft is under way. */
@@ -61,6 +68,15 @@ static void on_shelved(struct store_job *job, enum err result)
         host->is_filled = false; /* There may be a gap before it. */
         host->is_bundled = false;
     }
+    if (result == ERR_OK && host->is_done && !host->is_closed && host->options.on_shelved != NULL) {
+        host->options.on_shelved(host->options.data, &host->draft);
+    }
+    if (result != ERR_OK && host->errand == ERRAND_CENSOR) {
+        host->censored = 0;
+    }
+    if (host->is_done && host->errand == ERRAND_GIVEN) {
+        host->is_spoiled = true; /* All is looked at again, from it on. */
+    }
     if (result != ERR_OK || host->is_done || host->is_spoiled || host->is_closed) {
         end_draft(host, result);
         return;
@@ -72,15 +88,27 @@ static enum err draft(struct recall_job *job, const struct recall_log *log)
 {
     struct scribe_host *host = LIST_ITEM(job, struct scribe_host, drafting);
 
-    return host->view != NULL ? scribe_draft(&host->draft, log, host->view)
-                              : scribe_fill(&host->draft, log, &host->filling);
+    return host->errand == ERRAND_PRESENT ? scribe_draft(&host->draft, log, host->view)
+           : host->errand == ERRAND_GAP   ? scribe_fill(&host->draft, log, &host->filling)
+                                          : censor_draft(&host->draft, log, &host->censored);
+}
+
+static void begin_shelving(struct scribe_host *host)
+{
+    host->is_done = false;
+    host->shelving = (struct store_job){.run = shelve, .on_done = on_shelved};
+    store_submit(host->options.store, &host->shelving, true);
 }
 
 static void on_drafted(struct recall_job *job, enum err result)
 {
     struct scribe_host *host = LIST_ITEM(job, struct scribe_host, drafting);
 
-    if (host->view == NULL) {
+    if (host->errand == ERRAND_CENSOR) {
+        host->is_censored = result == ERR_OK && host->draft.head.index == 0;
+        host->censored = result == ERR_OK ? host->censored : 0;
+        host->rest = result == ERR_OK ? 0 : REST_TICKS;
+    } else if (host->errand == ERRAND_GAP) {
         host->is_filled = host->filling == host->filled;
         host->filled = host->filling;
     } else if (result == ERR_OK && host->draft.head.index == 0) {
@@ -94,9 +122,7 @@ static void on_drafted(struct recall_job *job, enum err result)
         end_draft(host, result);
         return;
     }
-    host->is_done = false;
-    host->shelving = (struct store_job){.run = shelve, .on_done = on_shelved};
-    store_submit(host->options.store, &host->shelving, true);
+    begin_shelving(host);
 }
 
 static enum err bundle(
@@ -147,15 +173,22 @@ static void on_timer(void *data)
     store_stat(host->options.store, &stat);
     if (host->is_spoiled && !host->is_busy) {
         /* Chapters have gone with what was purged. */
-        host->filled = host->filling = host->revision = host->looked_at = 0;
-        host->is_filled = host->is_spoiled = false;
+        host->censored = host->filled = host->filling = host->revision = host->looked_at = 0;
+        host->is_censored = host->is_filled = host->is_spoiled = false;
     }
     is_due = revision - host->looked_at >= SCRIBE_CHANGES ||
              stat.write_bytes - host->written >= SCRIBE_BYTES;
-    if (host->is_closed || host->is_busy || (!is_due && host->is_filled)) {
+    host->rest -= host->rest > 0;
+    if (host->is_closed || host->is_busy) {
         return;
     }
-    if (is_due) {
+    host->errand = !host->is_censored && host->rest == 0 ? ERRAND_CENSOR
+                   : is_due                              ? ERRAND_PRESENT
+                                                         : ERRAND_GAP;
+    if (host->errand == ERRAND_GAP && host->is_filled) {
+        return;
+    }
+    if (host->errand == ERRAND_PRESENT) {
         host->view = view_forget_heard(state_view(state));
         host->looked_at = revision;
         host->written = stat.write_bytes;
@@ -191,6 +224,19 @@ enum err scribe_host_create(
 void scribe_host_spoil(struct scribe_host *host)
 {
     host->is_spoiled = true;
+}
+
+bool scribe_host_take(struct scribe_host *host, struct scribe_draft *draft)
+{
+    if (host->is_closed || host->is_busy || host->is_spoiled) {
+        return false;
+    }
+    host->is_busy = true;
+    host->errand = ERRAND_GIVEN;
+    host->draft = *draft;
+    *draft = (struct scribe_draft){0};
+    begin_shelving(host);
+    return true;
 }
 
 uint64_t scribe_host_revision(const struct scribe_host *host)

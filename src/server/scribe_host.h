@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Has chapters written while the server serves: now and then, of the state as it is.
+ * Has chapters written while the server serves: now and then, of the state as it is. Has those made
+ * that are missing, and those anew that have what was redacted.
  *
  * Owner    create/destroy; closed before the store is, destroyed after it.
  * Thread   loop thread; the work is done on workers of the store.
@@ -8,6 +9,7 @@
 #ifndef SERVER_SCRIBE_HOST_H
 #define SERVER_SCRIBE_HOST_H
 
+#include "record/scribe.h"
 #include "server/recall_host.h"
 #include "server/state_machine.h"
 
@@ -18,6 +20,9 @@ struct scribe_host_options {
     struct store *store;
     struct recall_host *recall;
     const struct state_machine *machine;
+    /* A chapter stands on the shelf; may be NULL. */
+    void (*on_shelved)(void *data, const struct scribe_draft *draft);
+    void *data;
 };
 
 /* ERR_NO_MEMORY. */
@@ -27,6 +32,9 @@ MUST_USE enum err scribe_host_create(
 /* Bodies were purged: a chapter that is being written may have them, and is given up; those that
  * went with them are made again. */
 void scribe_host_spoil(struct scribe_host *host);
+
+/* Put a chapter on the shelf that is older than all others: `draft` is emptied. False: not now. */
+bool scribe_host_take(struct scribe_host *host, struct scribe_draft *draft);
 
 /* Revision of the last chapter that is known of; 0: none. */
 uint64_t scribe_host_revision(const struct scribe_host *host);

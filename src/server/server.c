@@ -412,7 +412,10 @@ static enum err make_record(struct server *server, struct error *error)
         .store = server->store,
         .replica = server->replica,
         .machine = server->machine,
+        .purger = server->purger,
         .authority = &server->authority,
+        .tls = certificates_tls(server->certificates),
+        .cluster_id = server->identity.cluster_id,
         .witness = server->options.witness,
         .witness_entries = server->options.witness_entries};
 

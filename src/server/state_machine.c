@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "log/entry.h"
 #include "record/command_body.h"
+#include "record/remark.h"
 #include "server/ahead.h"
 #include "server/clearance.h"
 #include "server/state_query.h"
@@ -63,7 +64,9 @@ static void tell(struct state_machine *machine, const struct change_list *change
 
 static enum err apply(struct machine *machine, const struct machine_entry *entry)
 {
+    static const struct purge none;
     struct state_machine *self = of(machine);
+    struct origin remark;
     enum err err;
 
     if (self->ahead == NULL ||
@@ -74,6 +77,10 @@ static enum err apply(struct machine *machine, const struct machine_entry *entry
     change_list_clear(&self->changes);
     if (entry->kind == COMMAND_PURGE || entry->kind == COMMAND_REDACTION) {
         return apply_purge(self, entry);
+    }
+    if (entry->operations == 0 && self->on_purge != NULL &&
+        remark_of(entry->kind, entry->body, &remark) && remark.blot.key.size > 0) {
+        self->on_purge(self->purge_data, &none, entry->index);
     }
     if (entry->kind == COMMAND_ACCESS) {
         return ERR_OK; /* It is there to be read. */

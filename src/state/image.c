@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/check.h"
 #include "base/pack.h"
-#include "base/sha256.h"
 #include "state/object_record.h"
 
 enum {
@@ -17,7 +17,8 @@ enum {
     COUNT_AT = 32,
     DIGEST_AT = 40,
     HEADER_SIZE = DIGEST_AT + DIGEST_SIZE,
-    CHECKSUM_SIZE = SHA256_SIZE
+    CHECKSUM_SIZE = SHA256_SIZE,
+    HASHED_SIZE = 1 << 20 /* At a time. */
 };
 
 _Static_assert(HEADER_SIZE == IMAGE_HEAD_SIZE, "others step over it");
@@ -146,6 +147,24 @@ enum err image_writer_next(struct image_writer *writer, size_t size_max, struct 
         size_max -= size;
     }
     return ERR_OK;
+}
+
+enum err image_hash(struct view *view, uint8_t out_hash[SHA256_SIZE])
+{
+    AUTO(image_writer_destroy) struct image_writer *writer = image_writer_create(view);
+    AUTO(buffer_deinit) struct buffer block = {.size_max = HASHED_SIZE};
+    uint8_t hash[SHA256_SIZE] = {0};
+    enum err err;
+
+    while ((err = image_writer_next(writer, HASHED_SIZE, &block)) == ERR_OK && block.size > 0) {
+        sha256_of_parts(
+            (struct bytes[]){bytes_of(hash, sizeof hash), buffer_bytes(&block)}, 2, hash);
+        buffer_clear(&block);
+    }
+    if (err == ERR_OK) {
+        memcpy(out_hash, hash, sizeof hash);
+    }
+    return err;
 }
 
 struct image_reader *image_reader_create(void)

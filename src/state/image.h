@@ -16,6 +16,7 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "base/sha256.h"
 #include "state/view.h"
 
 #define IMAGE_HEAD_SIZE 72 /* Bytes before the first record (object_record.h), */
@@ -33,6 +34,10 @@ void image_writer_destroy(struct image_writer **writer);
  * a further call goes on from there. */
 MUST_USE enum err image_writer_next(
     struct image_writer *writer, size_t size_max, struct buffer *out);
+
+/* What stands for the image of `view` before others: nobody finds another one that has the same.
+ * ERR_NO_MEMORY. */
+MUST_USE enum err image_hash(struct view *view, uint8_t out_hash[SHA256_SIZE]);
 
 struct image_reader *image_reader_create(void);
 void image_reader_destroy(struct image_reader **reader);

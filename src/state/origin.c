@@ -7,7 +7,9 @@ enum {
     KEY_LOOK = 1,
     KEY_REQUEST = 2,
     KEY_BACK = 3,
+    KEY_FIX = 4,
     KEY_MEASURED = 5,
+    KEY_BLOT = 6,
     LOOK_VALUES = 7,
     REQUEST_VALUES = 4,
     VALUES_MAX = 64
@@ -72,13 +74,24 @@ static void write_request(struct pack_writer *writer, const struct origin_reques
     pack_write_str(writer, request->reason);
 }
 
+/* A fix and a blot are alike. */
+static void write_pair(
+    struct pack_writer *writer, uint64_t key, uint64_t number, struct bytes bytes)
+{
+    pack_write_uint(writer, key);
+    pack_write_array(writer, 2);
+    pack_write_uint(writer, number);
+    pack_write_bin(writer, bytes);
+}
+
 static bool is_too_long(const struct origin *origin)
 {
     const struct origin_request *request = &origin->request;
 
     return request->verb.size > ORIGIN_TEXT_MAX || request->subresource.size > ORIGIN_TEXT_MAX ||
            request->session.size > ORIGIN_TEXT_MAX || request->reason.size > ORIGIN_TEXT_MAX ||
-           origin->measured.size > ORIGIN_MEASURED_MAX;
+           origin->measured.size > ORIGIN_MEASURED_MAX ||
+           origin->blot.key.size > OBJECT_KEY_SIZE_MAX;
 }
 
 enum err origin_encode(const struct origin *origin, struct bytes operations, struct buffer *out)
@@ -95,8 +108,9 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
         origin->look.about.size == 0 || find_operation(operations, origin->look.about, &operation);
     pack_writer_init(&writer, out);
     pack_write_map(&writer, (uint32_t)origin->has_look + (uint32_t)origin->has_request +
-                                (uint32_t)(origin->back > 0) +
-                                (uint32_t)(origin->measured.size > 0));
+                                (uint32_t)(origin->back > 0) + (uint32_t)(origin->fix.index > 0) +
+                                (uint32_t)(origin->measured.size > 0) +
+                                (uint32_t)(origin->blot.key.size > 0));
     if (origin->has_look) {
         write_look(&writer, &origin->look, has_operation ? &operation : NULL);
     }
@@ -107,9 +121,15 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
         pack_write_uint(&writer, KEY_BACK);
         pack_write_uint(&writer, origin->back);
     }
+    if (origin->fix.index > 0) {
+        write_pair(&writer, KEY_FIX, origin->fix.index, bytes_of(origin->fix.hash, SHA256_SIZE));
+    }
     if (origin->measured.size > 0) {
         pack_write_uint(&writer, KEY_MEASURED);
         pack_write_bin(&writer, origin->measured);
+    }
+    if (origin->blot.key.size > 0) {
+        write_pair(&writer, KEY_BLOT, origin->blot.to, origin->blot.key);
     }
     if (pack_writer_result(&writer) != ERR_OK) {
         out->size = size_before;
@@ -179,6 +199,24 @@ static void read_request(struct pack_reader *reader, struct origin_request *requ
     end_values(reader, further);
 }
 
+static void read_fix(struct pack_reader *reader, struct origin_fix *fix)
+{
+    uint32_t further = begin_values(reader, 2);
+
+    fix->index = pack_read_uint(reader, UINT64_MAX);
+    pack_read_bin_into(reader, fix->hash, sizeof fix->hash);
+    end_values(reader, further);
+}
+
+static void read_blot(struct pack_reader *reader, struct origin_blot *blot)
+{
+    uint32_t further = begin_values(reader, 2);
+
+    blot->to = pack_read_uint(reader, UINT64_MAX);
+    blot->key = pack_read_bin(reader, OBJECT_KEY_SIZE_MAX);
+    end_values(reader, further);
+}
+
 enum err origin_decode(struct bytes encoded, struct origin *out_origin)
 {
     struct origin origin = {0};
@@ -203,6 +241,10 @@ enum err origin_decode(struct bytes encoded, struct origin *out_origin)
             read_request(&reader, &origin.request);
         } else if (key == KEY_BACK) {
             origin.back = pack_read_uint(&reader, UINT64_MAX);
+        } else if (key == KEY_FIX) {
+            read_fix(&reader, &origin.fix);
+        } else if (key == KEY_BLOT) {
+            read_blot(&reader, &origin.blot);
         } else if (key == KEY_MEASURED) {
             origin.measured = pack_read_bin(&reader, ORIGIN_MEASURED_MAX);
         } else {

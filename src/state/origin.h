@@ -14,6 +14,7 @@
 #define STATE_ORIGIN_H
 
 #include "base/buffer.h"
+#include "base/sha256.h"
 
 #define ORIGIN_TEXT_MAX 1024u
 #define ORIGIN_MEASURED_MAX (1u << 20)
@@ -48,6 +49,18 @@ struct origin_request {
     struct bytes reason;  /* In the asker's words. */
 };
 
+/* What the whole state was, so that who has one of the past can tell whether it is that. */
+struct origin_fix {
+    uint64_t index;            /* Behind this entry; 0: no such thing. */
+    uint8_t hash[SHA256_SIZE]; /* As image_hash() has it. */
+};
+
+/* The data of an object is to be in no state that is kept. */
+struct origin_blot {
+    struct bytes key; /* Encoded; empty: no such thing. */
+    uint64_t to;      /* Its versions up to this revision. */
+};
+
 struct origin {
     bool has_look;
     bool has_request;
@@ -55,6 +68,8 @@ struct origin {
     struct origin_request request;
     struct bytes measured; /* What a reactor knew beside its view; empty: nothing. */
     uint64_t back; /* A revision: objects became again what they were there. 0: no such thing. */
+    struct origin_fix fix;
+    struct origin_blot blot;
 };
 
 /* Append the map to `out`. Where one of `operations`, a list that command_encode() made, has the

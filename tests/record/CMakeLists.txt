@@ -11,7 +11,11 @@ add_test(NAME promises/past COMMAND past_run)
 set_tests_properties(promises/past PROPERTIES LABELS promises ${computes}
     ENVIRONMENT "${sanitizer_environment}")
 
-foreach(name changes informers witness redaction)
+# For wrong_lines.py.
+add_executable(retry_run retry_run.c)
+target_link_libraries(retry_run PRIVATE test_support)
+
+foreach(name aged changes informers witness redaction)
     add_test(NAME promises/${name}
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
             $<TARGET_FILE:reckon>)

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "support/record_rig.h"
 
+#include <stdio.h>
+
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/squeeze.h"
+#include "log/log_cursor.h"
 #include "log/purge.h"
 #include "log/recent.h"
 #include "record/cataloguer.h"
@@ -12,7 +16,7 @@
 #include "state/image.h"
 #include "support/packed.h"
 
-enum { BATCH_MAX = 1000 };
+enum { BATCH_MAX = 1000, LOG_MAX = 64 << 20 };
 
 void record_rig_init(struct record_rig *rig)
 {
@@ -177,6 +181,32 @@ void record_rig_fill(struct record_rig *rig, uint64_t index)
     while (rig->index_next <= index) {
         (void)record_rig_put(rig, "filler", "{}");
     }
+    record_rig_end_batch(rig);
+}
+
+static enum err load_entry(void *data, const struct archive_entry *entry)
+{
+    struct record_rig *rig = data;
+
+    append(rig, &entry->entry);
+    rig->index_next++;
+    return ERR_OK;
+}
+
+void record_rig_load(struct record_rig *rig, const char *path)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = LOG_MAX};
+    AUTO(buffer_deinit) struct buffer log = {.size_max = LOG_MAX};
+    uint8_t *base = buffer_reserve(&packed, LOG_MAX);
+    FILE *file = fopen(path, "r");
+
+    CHECK(base != NULL);
+    CHECK(file != NULL);
+    buffer_commit(&packed, fread(base, 1, LOG_MAX, file));
+    CHECK(fclose(file) == 0);
+    CHECK(squeeze_unpack(buffer_bytes(&packed), LOG_MAX, &log) == ERR_OK);
+    record_rig_begin_batch(rig);
+    CHECK(log_cursor_decode_all(buffer_bytes(&log), load_entry, rig) == ERR_OK);
     record_rig_end_batch(rig);
 }
 

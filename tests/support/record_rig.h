@@ -62,6 +62,9 @@ void record_rig_end_batch(struct record_rig *rig);
 /* Write entries up to the one at `index`, which change the object "filler". */
 void record_rig_fill(struct record_rig *rig, uint64_t index);
 
+/* Have the archive, and it alone, take the log that realm_run --log wrote. */
+void record_rig_load(struct record_rig *rig, const char *path);
+
 /* Write a chapter of the present state, due or not. */
 void record_rig_chapter(struct record_rig *rig);
 

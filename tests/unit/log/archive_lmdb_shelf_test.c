@@ -89,6 +89,26 @@ static void it_goes_with_a_body_before_it_that_is_purged(void **cmocka_state)
     assert_int_equal(index, 10);
 }
 
+/* Nothing could make it again, and without it the log could not be played. */
+static void what_a_log_without_its_beginning_begins_with_stays(void **cmocka_state)
+{
+    bool is_done = false;
+
+    (void)cmocka_state;
+    for (uint64_t i = 70; i <= 80; i += 10) {
+        assert_int_equal(put(i, 1, "one"), ERR_OK);
+        assert_int_equal(put(i, 0, "head"), ERR_OK);
+    }
+    while (!is_done) {
+        assert_int_equal(archive_lmdb_ops.trim(rig.archive, 65, &is_done), ERR_OK);
+    }
+    assert_int_equal(archive_lmdb_ops.purge_body(rig.archive, 20), ERR_GONE);
+    assert_has(80, 0, "head");
+    assert_int_equal(archive_lmdb_ops.rewrite(rig.archive), ERR_OK);
+    assert_has(70, 0, "head");
+    assert_has(80, 0, NULL);
+}
+
 static void it_is_there_after_the_archive_was_opened_again(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -102,6 +122,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_whole_is_found_from_both_sides, begin, end),
         cmocka_unit_test_setup_teardown(it_goes_with_a_body_before_it_that_is_purged, begin, end),
+        cmocka_unit_test_setup_teardown(
+            what_a_log_without_its_beginning_begins_with_stays, begin, end),
         cmocka_unit_test_setup_teardown(it_is_there_after_the_archive_was_opened_again, begin, end),
     };
 

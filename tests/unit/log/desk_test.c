@@ -192,6 +192,43 @@ static void clients_cannot_do_what_is_for_servers(void **cmocka_state)
     assert_int_equal(enter.result, ERR_FORBIDDEN);
 }
 
+/* With the certificate of server `name`, for the first chapter. */
+static enum err ask_for_shelf(const char *name)
+{
+    AUTO(tls_context_destroy)
+    struct tls_context *tls = server_rig_tls(&rig, name, PKI_ORGANIZATION_SERVERS, false);
+    AUTO(client_destroy) struct client *client = NULL;
+    AUTO(rig_answer_deinit) struct rig_answer answer = {0};
+    const char *address = rig.places[0].address;
+    struct client_options options = {
+        .tls = tls, .purpose = LINK_CLIENT, .addresses = &address, .addresses_count = 1};
+
+    memcpy(options.cluster_id, rig.cluster_id, sizeof options.cluster_id);
+    assert_int_equal(client_create(rig.world.env, &options, &client), ERR_OK);
+    server_rig_ask(client, VERB_SHELF, bytes_of("\x92\0\0", 3), &answer);
+    server_rig_await(&rig, &answer);
+    return answer.result;
+}
+
+static void only_members_get_chapters(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(ask_for_shelf("server:1"), ERR_NOT_FOUND);
+    assert_int_equal(ask_for_shelf("server:9"), ERR_FORBIDDEN);
+}
+
+static void no_client_says_where_its_operations_come_from(void **cmocka_state)
+{
+    AUTO(client_destroy) struct client *client = server_rig_client(&rig, 0);
+    AUTO(rig_answer_deinit) struct rig_answer answer;
+
+    (void)cmocka_state;
+    server_rig_put(&rig, client, "a", &answer);
+    answer.proposal.kind = COMMAND_ORIGIN; /* It is sent once there is a connection. */
+    server_rig_await(&rig, &answer);
+    assert_int_equal(answer.result, ERR_UNSUPPORTED);
+}
+
 static void too_many_requests_of_one_client_are_refused(void **cmocka_state)
 {
     AUTO(client_destroy) struct client *client = server_rig_client(&rig, 0);
@@ -314,6 +351,9 @@ int main(void)
             a_proposal_is_an_entry_in_its_proposers_name, setup_one, teardown),
         cmocka_unit_test_setup_teardown(
             every_proposal_of_many_is_answered_once, setup_one, teardown),
+        cmocka_unit_test_setup_teardown(only_members_get_chapters, setup_one, teardown),
+        cmocka_unit_test_setup_teardown(
+            no_client_says_where_its_operations_come_from, setup_one, teardown),
         cmocka_unit_test_setup_teardown(who_follows_sees_each_new_entry_once, setup_one, teardown),
         cmocka_unit_test_setup_teardown(figures_are_given_as_text, setup_one, teardown),
         cmocka_unit_test_setup_teardown(

@@ -12,8 +12,8 @@
 
 #include "base/auto.h"
 #include "controllers/roster.h"
-#include "log/log_cursor.h"
-#include "record/chapter.h"
+#include "record/remark.h"
+#include "state/image.h"
 #include "support/crew_rig.h"
 #include "support/record_rig.h"
 
@@ -191,32 +191,38 @@ static void a_log_without_its_beginning_is_tried_from_its_oldest_state(void **cm
     court_deinit(&court);
 }
 
-/* Append the log that realm_run --log wrote. */
-static void load(struct record_rig *record, const char *path)
+/* What the state is now, or something else, as `user` says. */
+static void fix(struct record_rig *record, const char *user, bool is_true)
 {
-    AUTO(buffer_deinit) struct buffer packed = {.size_max = 2 * CHAPTER_PIECE};
-    AUTO(buffer_deinit) struct buffer log = {.size_max = CHAPTER_PIECE};
-    FILE *file = fopen(path, "r");
-    struct pack_reader reader;
-    uint8_t *base;
+    AUTO(view_release) struct view *view = record_rig_view(record);
+    struct origin origin = {.fix.index = view_stat(view)->index};
 
-    assert_non_null(file);
-    base = buffer_reserve(&packed, CHAPTER_PIECE);
-    assert_non_null(base);
-    buffer_commit(&packed, fread(base, 1, CHAPTER_PIECE, file));
-    fclose(file);
-    assert_int_equal(chapter_unpack(buffer_bytes(&packed), &log), ERR_OK);
-    pack_reader_init(&reader, buffer_bytes(&log));
-    while (pack_reader_next(&reader) != PACK_NONE) {
-        AUTO(run_unref) struct run *run = run_create(4096);
-        struct archive_entry entry;
+    assert_int_equal(image_hash(view, origin.fix.hash), ERR_OK);
+    origin.fix.hash[0] ^= !is_true;
+    (void)record_rig_put(record, "later", "{}");
+    record->user = user;
+    record->origin = &origin;
+    assert_int_equal(record_rig_write(record, NULL, 0), ERR_OK);
+    record->origin = NULL;
+}
 
-        log_cursor_decode(&reader, &entry);
-        assert_int_equal(pack_reader_result(&reader), ERR_OK);
-        assert_int_equal(run_append(run, &entry.entry), ERR_OK);
-        run_set_first_index(run, entry.index);
-        assert_int_equal(archive_rig_append_run(&record->archive, run), ERR_OK);
-    }
+static void a_state_that_is_not_what_a_leader_said_is_named(void **cmocka_state)
+{
+    AUTO(retrial_deinit) struct retrial retrial = {0};
+    struct court court = {0};
+
+    (void)cmocka_state;
+    record_rig_init(&court.record);
+    (void)record_rig_put(&court.record, "a", "{'k': 1}");
+    fix(&court.record, REMARK_SERVER, true);
+    fix(&court.record, "ann", false); /* Hers does not count. */
+    fix(&court.record, REMARK_SERVER, false);
+    try_all(&court, &retrial);
+    assert_int_equal(retrial.fixes, 1);
+    assert_int_equal(retrial.last, court.record.index_next - 1);
+    assert_non_null(
+        memmem(retrial.difference.base, retrial.difference.size, "behind entry 5 ", 15));
+    record_rig_deinit(&court.record);
 }
 
 /* Where this fails a reactor decides otherwise than those that wrote the log: its version has to
@@ -228,7 +234,7 @@ static void the_decisions_of_a_kept_log_are_the_same_in_every_build(void **cmock
 
     (void)cmocka_state;
     record_rig_init(&court.record);
-    load(&court.record, TESTS_DIR "/golden/decisions-1.bin");
+    record_rig_load(&court.record, TESTS_DIR "/golden/decisions-1.bin");
     try_all(&court, &retrial);
     if (retrial.difference.size > 0) {
         fail_msg("entry %llu: %.*s", (unsigned long long)retrial.last, (int)retrial.difference.size,
@@ -245,6 +251,7 @@ int main(void)
         cmocka_unit_test(what_depends_on_purged_data_is_no_difference),
         cmocka_unit_test(a_log_without_its_beginning_is_tried_from_its_oldest_state),
         cmocka_unit_test(the_decisions_of_a_kept_log_are_the_same_in_every_build),
+        cmocka_unit_test(a_state_that_is_not_what_a_leader_said_is_named),
         cmocka_unit_test(what_was_decided_comes_out_again),
         cmocka_unit_test(the_first_decision_that_is_another_is_named),
         cmocka_unit_test(other_versions_of_reactors_are_counted),

@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A cluster whose log has lost its beginning to retention, as each has after 30 days.
+
+    aged_test.py RECKON
+
+A server that joins then answers for the past like the first one. A password that is older than
+every entry is redacted on both. What leaders have said of whole states is what their logs lead to.
+"""
+
+import json
+import random
+import sys
+import tempfile
+
+import world
+from redaction_test import JOURNAL_MIB, PATH, write_round
+
+PASSWORD = "older-than-the-log"
+RETENTION_MIB = 70
+ROUNDS = 200
+
+
+def stat(cluster, number):
+    return json.loads(cluster.run("log", "stat", "--json", "--data", cluster.data(number)))
+
+
+def as_of(api, revision):
+    """The ConfigMap as it was; None: that is not known."""
+    try:
+        return api.get("/at/%d%s/keys" % (revision, PATH))
+    except world.Refused as refused:
+        if refused.code != 410:
+            raise
+        return None
+
+
+def write_until(api, find):
+    """What find() gives, once that is something."""
+    dice = random.Random(1)
+    for _ in range(ROUNDS):
+        write_round(api, dice, 4)
+        found = find()
+        if found:
+            return found
+    raise SystemExit("%d rounds are not enough" % ROUNDS)
+
+
+def revision_for_all(cluster):
+    """One before the image that a new server gets, and behind a chapter that it can get: nobody
+    gives the oldest entry that it has, nor so the chapter before that."""
+    now = stat(cluster, 1)
+    lines = cluster.run("log", "show", "--json", "--data", cluster.data(1)).splitlines()
+    for entry in map(json.loads, lines):
+        if "fix" in entry and entry["fix"]["index"] > now["firstIndex"]:
+            return entry["firstRevision"] if entry["index"] + 9 < now["imageIndex"] else None
+    return None
+
+
+def wait_for(api, revision, is_wanted):
+    """A server does it in the background; a watch that is over is the pause between two looks."""
+    for _ in range(world.TIMEOUT_S):
+        found = as_of(api, revision)
+        if found is not None and is_wanted(found):
+            return
+        api.line.request("GET", PATH + "?watch=1&timeoutSeconds=1&labelSelector=nobody")
+        api.line.getresponse().read()
+    raise SystemExit("as of revision %d it is %s" % (revision, found))
+
+
+def is_redacted(found):
+    return "reckon.dev/redacted" in found["metadata"].get("annotations", {}) and "data" not in found
+
+
+def check(cluster, api):
+    api.ask("POST", PATH, {"metadata": {"name": "filler"}})
+    api.ask("POST", PATH, {"metadata": {"name": "keys"}, "data": {"p": PASSWORD}})
+    write_until(api, lambda: stat(cluster, 1)["firstIndex"] > 1)
+    if cluster.stop() != [0]:
+        raise SystemExit("the server did not end well")
+    cluster.flags = ["--journal-size", str(JOURNAL_MIB)]  # No more is cut.
+    cluster.start(1)
+    revision = write_until(world.Api(cluster), lambda: revision_for_all(cluster))
+    told = cluster.run("log", "verify", "--decisions", "--data", cluster.data(1))
+    if "the whole state is what a leader has written" not in told:
+        raise SystemExit("no state was compared:\n" + told)
+
+    cluster.start(2)
+    cluster.wait_for_voters(2)
+    apis = [world.Api(cluster, 1), world.Api(cluster, 2)]
+    for one in apis:
+        wait_for(one, revision, lambda found: found["data"] == {"p": PASSWORD})
+
+    apis[0].ask("PATCH", PATH + "/keys", {"data": {"p": "new"}}, form=world.PATCHES["merge"])
+    told = cluster.run("redact", "cm/keys", "--yes", "--data", cluster.data(1))
+    if "from before the oldest entry" not in told:
+        raise SystemExit("the oldest version is not named:\n" + told)
+    for one in apis:
+        wait_for(one, revision, is_redacted)
+        wait_for(one, one.revision(), lambda found: found.get("data") == {"p": "new"})
+    for number in (1, 2):
+        print(cluster.run("log", "verify", "--decisions", "--data", cluster.data(number)))
+    if any(cluster.stop()):
+        raise SystemExit("the servers did not end well")
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="reckon-aged-") as folder:
+        cluster, api = world.start(sys.argv[1], folder, "--journal-size", str(JOURNAL_MIB),
+                                   "--retention-size", str(RETENTION_MIB))
+        try:
+            check(cluster, api)
+        finally:
+            cluster.abort()
+
+
+if __name__ == "__main__":
+    main()
