@@ -7,7 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "record/chapter.h"
+#include "base/squeeze.h"
 #include "sim/cluster/realm.h"
 
 enum {
@@ -44,13 +44,13 @@ static const char usage[] =
 
 static void write_log(struct sim_plane *plane, const char *path)
 {
-    AUTO(buffer_deinit) struct buffer log = {.size_max = CHAPTER_PIECE};
-    AUTO(buffer_deinit) struct buffer packed = {.size_max = 2 * CHAPTER_PIECE};
+    AUTO(buffer_deinit) struct buffer log = {.size_max = SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = SIZE_MAX};
     FILE *file = fopen(path, "w");
 
     CHECK(file != NULL);
     sim_plane_copy_log(plane, &log);
-    CHECK(chapter_pack(buffer_bytes(&log), &packed) == ERR_OK);
+    CHECK(squeeze_pack(buffer_bytes(&log), &packed) == ERR_OK);
     CHECK(fwrite(packed.base, 1, packed.size, file) == packed.size);
     CHECK(fclose(file) == 0);
 }
@@ -78,7 +78,7 @@ static uint64_t run(const struct realm_options *options, const char *log, bool *
         snprintf(reason, sizeof reason, "%s", sim_plane_fault(realm->plane));
     }
     *out_is_well = reason[0] == '\0';
-    if (log != NULL && *out_is_well) {
+    if (log != NULL) {
         write_log(realm->plane, log);
     }
     printf("seed %" PRIu64 ": %s%s%" PRIu64 " entries, %" PRIu64 " requests, %" PRIu64
