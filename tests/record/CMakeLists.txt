@@ -15,7 +15,7 @@ set_tests_properties(promises/past PROPERTIES LABELS promises ${computes}
 add_executable(retry_run retry_run.c)
 target_link_libraries(retry_run PRIVATE test_support)
 
-foreach(name aged changes informers witness redaction)
+foreach(name aged changes informers kinds witness redaction)
     add_test(NAME promises/${name}
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
             $<TARGET_FILE:reckon>)
