@@ -123,6 +123,23 @@ def look_around(view):
             view.wait("return document.documentElement.scrollWidth <= innerWidth")
 
 
+def read_long_table(here, view):
+    """It comes in pages, and what differs from now is marked in them."""
+    items = [{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m%03d" % number}}
+             for number in range(520)]
+    here.kubectl("create", "-f", "-",
+                 text=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    then = here.kubectl("get", "cm", "m519", "-o", "jsonpath={.metadata.resourceVersion}")
+    here.kubectl("delete", "cm", "m519")
+    view.run("location.hash = arguments[0]",
+             "#/cluster?at=%s&namespace=default&kind=configmaps." % then)
+    view.wait_for("500 as of then, and more.")
+    view.press("End")
+    view.wait_for("521 as of then.")
+    view.press("End")
+    view.wait("return /gone since\\s+m519/.test(document.body.innerText)")
+
+
 def check_lines(view):
     lines = view.run("""
         const { compare } = await import("/compare.js");
@@ -167,6 +184,7 @@ def check(here):
             raise SystemExit("the token still stands in the address")
         take_back(here, view)
         look_around(view)
+        read_long_table(here, view)
         check_lines(view)
         complaints = view.complaints()
         if complaints:

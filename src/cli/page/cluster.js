@@ -5,13 +5,14 @@ import { ask, pathOf, record } from "./api.js";
 import { openBack } from "./back.js";
 import { h, put } from "./dom.js";
 import { List } from "./list.js";
-import { empty, fill } from "./state.js";
+import { empty, failed, fill } from "./state.js";
 import { actor, fieldTable, nameOf, sentence, time } from "./words.js";
 import { address, change } from "./way.js";
 
 const AGO = [["5 min", "-5m"], ["1 hour", "-1h"], ["1 day", "-1d"]];
 const KINDS = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";
 const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
+const PAGE = 500; // Rows of a table.
 const SINCE = { created: "made since", changed: "changed since", deleted: "gone since", replaced: "made anew since" };
 
 let kinds; // {group, resource, kind, isNamespaced}: all that can be listed.
@@ -75,13 +76,12 @@ class Cluster {
   async read() {
     const { at, signal, way: { namespace } } = this;
     const asked = ask(record("diff", { from: at, namespace }), { signal });
+    const kind = this.way.kind && this.readKinds().then((all) => all.find((one) => idOf(one) === this.way.kind));
 
     this.offerKinds(asked);
-    await fill(this.pane, asked.then(async ({ items }) => {
-      this.items = items;
-      const kind = this.way.kind && (await this.readKinds()).find((one) => idOf(one) === this.way.kind);
-      return kind ? this.readTable(kind) : undefined;
-    }), (table) => (table ? this.drawTable(table) : this.drawDifferences()), () => this.read());
+    // A table does not wait for what differs, which takes as long as all that has happened since.
+    await fill(this.pane, Promise.resolve(kind).then((found) => (found ? this.readTable(found) : asked)),
+      (answer) => (answer.rows ? this.drawTable(answer, asked) : this.drawDifferences(answer.items)), () => this.read());
     this.pane.querySelector(".list")?.focus();
   }
 
@@ -103,17 +103,21 @@ class Cluster {
     }
   }
 
-  async readTable(kind) {
+  // From where `token` says, or from its beginning.
+  async readTable(kind, token) {
     const namespace = kind.isNamespaced ? this.way.namespace : undefined;
-    const path = await pathOf({ ...kind, namespace }, this.at, this.signal);
+    const path = await pathOf({ ...kind, namespace }, this.tableAt ?? this.at, this.signal);
+    const query = new URLSearchParams({ limit: PAGE, ...(token && { continue: token }) });
+    const table = await ask(`${path}?${query}`, { accept: TABLE, signal: this.signal });
 
-    return { ...await ask(path, { accept: TABLE, signal: this.signal }), kind };
+    this.tableAt = table.metadata.resourceVersion; // "An hour ago" moves on.
+    return { ...table, rows: table.rows ?? [], kind };
   }
 
   // -- Drawing ------------------------------------------------------------------------------------
 
-  drawDifferences() {
-    if (this.items.length === 0) {
+  drawDifferences(items) {
+    if (items.length === 0) {
       return empty("Nothing differs from now.", "Go further back, or choose a kind to see all that was there.");
     }
     const list = new List({
@@ -127,14 +131,16 @@ class Cluster {
       onopen: (item) => this.open(item), onmove: (item) => !this.side.hidden && this.open(item),
     });
 
-    list.set(this.items);
-    return [list.element, h("p", { class: "status" }, `${this.items.length} objects differ from now.`)];
+    list.set(items);
+    return [list.element, h("p", { class: "status" }, `${items.length} objects differ from now.`)];
   }
 
-  drawTable({ kind, columnDefinitions, rows }) {
+  drawTable({ kind, columnDefinitions, rows, metadata }, asked) {
     const columns = columnDefinitions.map((column, at) => ({ ...column, at })).filter(({ priority }) => priority === 0);
-    const differing = new Map(this.items.filter(({ object }) => idOf(object) === idOf(kind)).map((item) => [keyOf(item.object), item]));
-    const find = ({ object: { metadata } }) => differing.get(keyOf(metadata));
+    const differing = new Map();
+    const find = ({ object }) => differing.get(keyOf(object.metadata));
+    const status = h("p", { class: "status", role: "status" });
+    let token = metadata.continue;
     const hasNamespaces = kind.isNamespaced && !this.way.namespace;
     const list = new List({
       label: `${kind.kind} as of then`,
@@ -147,15 +153,32 @@ class Cluster {
         const { name, namespace } = row.object.metadata;
         location.hash = address("object", { type: kind.resource, name, namespace });
       },
+      onend: () => token && readOn().catch(tell),
     });
+    const tell = (error) => error.name !== "AbortError" && put(status, failed(error, () => this.read()));
+    const show = (all) => {
+      status.textContent = `${all.length} as of then${token ? ", and more" : ""}.`;
+      list.set(all);
+    };
+    const readOn = async () => {
+      const next = this.readTable(kind, token);
+      token = undefined;
+      const page = await next;
+      token = page.metadata.continue;
+      show([...list.items, ...page.rows]);
+    };
     const heads = ["", ...(hasNamespaces ? ["Namespace"] : []), ...columns.map(({ name }) => name)];
 
     list.element.style.setProperty("--columns", heads.length);
     const head = h("div", { class: "row heads", "aria-hidden": "true" }, heads.map((text) => h("span", {}, text)));
     head.style.setProperty("--columns", heads.length);
-    list.set(rows);
+    show(rows);
+    asked.then(({ items }) => {
+      items.filter(({ object }) => idOf(object) === idOf(kind)).forEach((item) => differing.set(keyOf(item.object), item));
+      list.set([...list.items]);
+    }, tell);
     return rows.length === 0 ? empty(`There was no ${kind.kind}.`, "Choose another kind, moment or namespace.")
-      : h("div", { class: "pane table" }, head, list.element, h("p", { class: "status" }, `${rows.length} as of then.`));
+      : h("div", { class: "pane table" }, head, list.element, status);
   }
 
   // -- One object ---------------------------------------------------------------------------------

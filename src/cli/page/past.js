@@ -5,8 +5,9 @@
 import { ask, record } from "./api.js";
 
 const PAGE = 200;
+const PAGE_FIRST = 40; // About a screen.
 const PAGE_MAX = 10000; // The API tells no more at once.
-const SPAN = { first: 4096, min: 1024, max: 1 << 20 };
+const SPAN = { first: 1 << 18, min: 1024, max: 1 << 24 };
 const SOON_MS = 100;
 const LATE_MS = 200;
 
@@ -16,7 +17,7 @@ export class Past {
     this.filter = filter;
     this.items = [];
     this.seen = new Set();
-    this.span = SPAN.first;
+    this.span = filter.name ? SPAN.max : SPAN.first; // What one object did is found at once.
     this.to = undefined; // The newest revision that was not asked for yet.
     this.isOver = false; // Nothing older is kept.
   }
@@ -49,7 +50,7 @@ export class Past {
     this.to ??= this.newest;
     const began = performance.now();
     const from = Math.max(0, this.to - this.span);
-    let limit = PAGE;
+    let limit = this.items.length === 0 ? PAGE_FIRST : PAGE;
     let answer = await this.question(from, limit, signal);
 
     while (!this.add(answer.items) && answer.more) {
@@ -63,7 +64,9 @@ export class Past {
     }
     this.to = answer.more ? answer.items.at(-1).who.revision - 1 : from;
     this.isOver = !answer.more && (answer.isLast || from === 0);
-    this.adapt(performance.now() - began);
+    if (!answer.more) {
+      this.adapt(performance.now() - began);
+    }
   }
 
   // What was written since, in front of `items`: how much that is. Infinity: more than a
