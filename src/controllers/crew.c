@@ -25,6 +25,7 @@ enum {
     BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE,
     BACKOFF_MIN_MS = 20,
     BACKOFF_MAX_MS = 30000,
+    CROWDED_MS = 60000, /* Between two walks, while a reactor waits for very many things. */
     CONFLICTS_FREE = 4, /* In a row, before conflicts count as failures. */
     REFUSALS_FREE = 4,  /* In a row, before what is touched meanwhile waits as well. */
 };
@@ -492,6 +493,17 @@ static bool is_any_ready(const struct crew *crew)
     return false;
 }
 
+/* Whether a walk would find no room for what was missed, and so be followed by the next. */
+static bool is_any_crowded(const struct crew *crew)
+{
+    for (uint32_t i = 0; i < crew->stations_count; i++) {
+        if (crew->stations[i].tasks.count > crew->stations[i].tasks.count_max / 2) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void begin_walk(struct crew *crew)
 {
     crew->is_walking = true;
@@ -529,10 +541,15 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
         decisions += station->weight;
     }
     settle_landed(crew, view, now_ms);
-    if (crew->has_missed && !crew->is_walking && !is_any_ready(crew)) {
-        begin_walk(crew);
-    }
     next = record_all(crew, view, now_ms);
+    if (crew->has_missed && !crew->is_walking && !is_any_ready(crew)) {
+        if (now_ms >= crew->walk_ms || !is_any_crowded(crew)) {
+            begin_walk(crew);
+            crew->walk_ms = now_ms + CROWDED_MS;
+        } else if (crew->walk_ms < next) {
+            next = crew->walk_ms;
+        }
+    }
     view_release(&crew->heard);
     if (crew->is_walking || (is_any_ready(crew) && has_room(crew))) {
         return now_ms;

@@ -21,8 +21,8 @@
  * Thread   one at a time, not the core thread: a turn takes as long as reactors think. What happens
  *          meanwhile waits in a crew_mail (crew_mail.h).
  * Limit    CREW_TASKS_MAX keys per reactor; beyond them the crew forgets which were touched and
- *          touches everything again once there is room. CREW_FLYING_MAX proposals and
- *          CREW_FLYING_BYTES_MAX bytes of them under way.
+ *          touches everything again once there is room, or once a minute. CREW_FLYING_MAX
+ *          proposals and CREW_FLYING_BYTES_MAX bytes of them under way.
  * Promise  a key whose decisions are under way is not looked at. Reactors take turns. What a
  *          reactor may have missed while this server did not lead is touched when it begins to.
  */

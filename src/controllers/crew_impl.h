@@ -103,6 +103,7 @@ struct crew {
     bool is_leading;
     bool is_walking;                   /* Everything is being touched. */
     bool has_missed;                   /* A touch was lost: walk again. */
+    uint64_t walk_ms;                  /* Not before, while there is little room. */
     struct object_key_bytes walked_to; /* The walk goes on behind this key. */
     struct heap alarms;                /* Of struct task, by the wall clock. */
     uint64_t turned_ms;                /* What that said in the last turn. */

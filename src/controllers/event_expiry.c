@@ -14,7 +14,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct view *view, struct reactor_touch *touch)
 {
     (void)view;
-    if (kind->builtin == KIND_EVENT && change->after != NULL) {
+    if (kind->builtin == KIND_EVENT) { /* Also one that went: nobody waits for its end. */
         reactor_touch(touch, change_key(change));
     }
 }

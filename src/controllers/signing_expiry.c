@@ -16,7 +16,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct view *view, struct reactor_touch *touch)
 {
     (void)view;
-    if (kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST && change->after != NULL) {
+    /* Also one that went: nobody waits for its end. */
+    if (kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST) {
         reactor_touch(touch, change_key(change));
     }
 }
