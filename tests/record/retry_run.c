@@ -6,6 +6,7 @@
  *
  *   same      they do not differ
  *   decided   both entries come from one look of a reactor, and have other operations
+ *   measured  the same, but the reactor wrote down something else of what no entry tells
  *   other     another thing happened first: a decision is missing or late, or an Event reads
  * otherwise
  */
@@ -21,6 +22,7 @@
 /* What is compared of an entry. */
 struct seen {
     uint8_t hash[ENTRY_HASH_SIZE];
+    uint8_t measured[ENTRY_HASH_SIZE];
     bool has_look;
     struct origin_look look;
 };
@@ -42,7 +44,10 @@ static enum err see(void *data, const struct archive_entry *entry)
         }
         seen.has_look = command_reader_end(&reader) == ERR_OK && reader.origin.size > 0 &&
                         origin_decode(reader.origin, &origin) == ERR_OK && origin.has_look;
-        seen.look = seen.has_look ? origin.look : seen.look;
+        if (seen.has_look) {
+            seen.look = origin.look;
+            sha256_of(origin.measured, seen.measured);
+        }
         sha256_of(bytes_of(body.bytes.base, body.bytes.size - reader.origin.size), seen.hash);
     }
     return buffer_append(data, &seen, sizeof seen);
@@ -66,9 +71,12 @@ static void tell_difference(const struct buffer logs[2])
     }
     if (at == count && logs[0].size == logs[1].size) {
         printf("0 same");
+    } else if (at == count || !is_same_look(&right[at], &other[at])) {
+        printf("%zu other", at + 1);
     } else {
         printf("%zu %s", at + 1,
-            at < count && is_same_look(&right[at], &other[at]) ? "decided" : "other");
+            memcmp(right[at].measured, other[at].measured, ENTRY_HASH_SIZE) == 0 ? "decided"
+                                                                                 : "measured");
     }
 }
 

@@ -8,7 +8,8 @@ The reactors are built once more, so that any one of their conditions can be tur
 their numbers be one more. Such a program and the right one each run a simulated cluster from the
 same seed; the right one then makes the other's decisions again (retry_run.c). Lines are drawn by
 chance until N have changed a decision. A line that only leaves a decision out, or makes it late,
-touches no entry: the log has nothing then that the right program could not have written.
+touches no entry: the log has nothing then that the right program could not have written. Nor
+has it where the line changes what an autoscaler writes down of pods' use.
 """
 
 import argparse
@@ -103,6 +104,8 @@ def judge(folder, work, program, line, seed):
         return "changed nothing" if found == "0" else "MISSED: a difference where there is none"
     if how == "decided":
         return "found" if found == first else "MISSED: entry %s, but %s is named" % (first, found)
+    if how == "measured":
+        return "measured something else; %s" % ("found" if found == first else "that is believed")
     if found != "0" and int(found) < int(first):
         return "MISSED: entry %s is named, before the logs differ" % found
     return "first left out, put off or told otherwise; %s" % (
