@@ -72,6 +72,7 @@ struct sim_plane {
     uint64_t checked; /* The last index that was. */
     bool has_bounds;  /* The first rollout was complete: its bounds hold from now on. */
     uint64_t entries, crashes, pauses, rollouts;
+    uint64_t origins_permille; /* Of the log's bytes, as sim_plane_retry() found them. */
 };
 
 struct sim_plane *sim_plane_create(const struct sim_plane_options *options);

@@ -11,6 +11,7 @@
 #include "controllers/pod_facts.h"
 #include "controllers/rolling.h"
 #include "log/log_cursor.h"
+#include "record/command_body.h"
 #include "record/retrial.h"
 #include "schema/quantity.h"
 #include "schema/tree.h"
@@ -304,17 +305,46 @@ struct reading {
     struct store_job job;
     struct retrial retrial;
     struct buffer *entries;
+    uint64_t size, origins_size; /* Bytes of all entries, and of their origins. */
+    uint64_t unexplained;        /* An entry by a reactor with neither a cause nor a look. */
     bool is_done;
     enum err result;
 };
+
+static enum err weigh(void *data, const struct archive_entry *entry)
+{
+    struct reading *reading = data;
+    AUTO(command_body_deinit) struct command_body body = {0};
+    struct command_reader reader;
+    struct entry_header header;
+    struct operation operation;
+
+    reading->size += entry->entry.header.size + entry->entry.body.size;
+    if (entry->operations == 0 || entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_OK;
+    }
+    command_body_open_entry(&body, header.kind, entry);
+    command_body_read(&body, &reader);
+    while (command_reader_next(&reader, &operation)) {
+    }
+    reading->origins_size += command_reader_end(&reader) == ERR_OK ? reader.origin.size : 0;
+    if (header.causes.reactor.size > 0 && header.causes.count == 0 && reader.origin.size == 0) {
+        reading->unexplained = entry->index;
+    }
+    return ERR_OK;
+}
 
 static enum err run_retrial(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
     const struct recall_log log = {.ops = ops, .archive = archive};
     const struct retrial_task task = {.log = &log};
+    struct reading *reading = LIST_ITEM(job, struct reading, job);
+    enum err err = retrial_run(&task, &reading->retrial);
 
-    return retrial_run(&task, &LIST_ITEM(job, struct reading, job)->retrial);
+    return err == ERR_OK && reading->retrial.first > 0
+               ? recall_log_read(&log, reading->retrial.first, weigh, reading)
+               : err;
 }
 
 static void on_log_read(struct store_job *job, enum err result)
@@ -349,7 +379,11 @@ uint64_t sim_plane_retry(struct sim_plane *plane)
     } else if (retrial->silent + retrial->strangers_count + retrial->purged > 0) {
         oracle_report(
             plane->oracle, "%" PRIu64 " decisions do not say what they looked at", retrial->silent);
+    } else if (reading.unexplained != 0) {
+        oracle_report(plane->oracle, "entry %" PRIu64 " of a reactor does not say what led to it",
+            reading.unexplained);
     }
+    plane->origins_permille = reading.size == 0 ? 0 : 1000 * reading.origins_size / reading.size;
     same = retrial->same;
     retrial_deinit(&reading.retrial);
     return same;

@@ -84,11 +84,12 @@ static uint64_t run(const struct realm_options *options, const char *log, bool *
     printf("seed %" PRIu64 ": %s%s%" PRIu64 " entries, %" PRIu64 " requests, %" PRIu64
            " refused, %" PRIu64 " containers ended, %" PRIu64 " nodes harmed, %" PRIu64
            " ways back, %" PRIu64 " leaders killed meanwhile, %" PRIu64
-           " entries that led back, %" PRIu64 " decisions made again, at rest after %" PRIu64
+           " entries that led back, %" PRIu64
+           " decisions made again, origins %.1f%% of the log, at rest after %" PRIu64
            " s, hash %016" PRIx64 "\n",
         options->seed, *out_is_well ? "" : reason, *out_is_well ? "" : "; ", realm->plane->entries,
         realm->requests, realm->refusals, realm->exits, realm->harms, realm->returns, realm->kills,
-        realm->backs, decisions, calm_ms / 1000, hash);
+        realm->backs, decisions, (double)realm->plane->origins_permille / 10, calm_ms / 1000, hash);
     fflush(stdout);
     if (!*out_is_well && options->is_verbose) {
         sim_plane_tell(realm->plane);
