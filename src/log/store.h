@@ -154,13 +154,14 @@ struct store_job {
     enum err (*run)(struct store_job *job, const struct archive_ops *ops, struct archive *archive);
     void (*on_done)(struct store_job *job, enum err result);
     struct store_request request; /* Private. */
+    unsigned worker;              /* Private. */
 };
 
 /* On the reader worker (R functions only), or on the archive worker where `is_writer`. */
 void store_submit(struct store *store, struct store_job *job, bool is_writer);
 
-/* The same for what may take seconds, with R functions alone: on one of STORE_STUDIES_MAX workers
- * that nothing else waits for. */
+/* The same for what may take seconds, with R functions alone: on that one of STORE_STUDIES_MAX
+ * workers which has least to do. Nothing else waits for them. */
 #define STORE_STUDIES_MAX 4
 void store_study(struct store *store, struct store_job *job);
 

@@ -90,7 +90,7 @@ struct store {
     struct env_worker *archive_worker;
     struct env_worker *reader_worker;
     struct env_worker *study_workers[STORE_STUDIES_MAX]; /* NULL: not needed yet. */
-    unsigned studies;                                    /* Begun so far: they take turns. */
+    unsigned studies[STORE_STUDIES_MAX];                 /* Jobs that each has. */
 
     struct list requests; /* Those with a worker. */
     struct list queue;    /* Writes waiting for the next group commit. */

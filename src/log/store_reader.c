@@ -204,12 +204,26 @@ void store_submit(struct store *store, struct store_job *job, bool is_writer)
         job_run, job_done);
 }
 
+static void study_done(struct env_job *env_job)
+{
+    struct store_job *job = LIST_ITEM(env_job, struct store_job, request.job);
+
+    job->request.store->studies[job->worker]--;
+    job_done(env_job);
+}
+
 void store_study(struct store *store, struct store_job *job)
 {
-    struct env_worker **worker = &store->study_workers[store->studies++ % STORE_STUDIES_MAX];
+    struct env_worker **worker;
 
+    job->worker = 0;
+    for (unsigned i = 1; i < STORE_STUDIES_MAX; i++) {
+        job->worker = store->studies[i] < store->studies[job->worker] ? i : job->worker;
+    }
+    worker = &store->study_workers[job->worker];
     if (*worker == NULL && env_worker_create(store->env, "study", worker) != ERR_OK) {
         worker = &store->reader_worker;
     }
-    store_send(store, *worker, &job->request, job_run, job_done);
+    store->studies[job->worker]++;
+    store_send(store, *worker, &job->request, job_run, study_done);
 }

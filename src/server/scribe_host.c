@@ -8,7 +8,7 @@
 #include "record/censor.h"
 #include "server/lull.h"
 
-enum { LOOK_MS = 1000, REST_TICKS = 60 };
+enum { LOOK_MS = 1000, REST_TICKS = 60, RUSH_TICKS = 10 /* Between two drafts in a rush. */ };
 
 /* What a draft is for. */
 enum errand { ERRAND_PRESENT, ERRAND_GAP, ERRAND_CENSOR, ERRAND_GIVEN };
@@ -26,6 +26,7 @@ struct scribe_host {
     uint64_t censored;  /* Entry up to which no chapter has what was redacted, */
     bool is_censored;   /* and none behind it has. */
     unsigned rest;      /* Ticks until the censor tries again what failed. */
+    unsigned rushed;    /* Ticks of a rush since the last draft. */
     uint64_t filled;    /* Entry up to which there are no gaps. */
     uint64_t filling;   /* The same when a gap was last looked for, */
     bool is_filled;     /* and then no more were found. */
@@ -185,9 +186,12 @@ static void on_timer(void *data)
     host->errand = !host->is_censored && host->rest == 0 ? ERRAND_CENSOR
                    : is_due                              ? ERRAND_PRESENT
                                                          : ERRAND_GAP;
-    if (host->errand == ERRAND_GAP && host->is_filled) {
+    if ((host->errand == ERRAND_GAP && host->is_filled) ||
+        (host->errand != ERRAND_CENSOR && lull_is_rush(&host->lull) &&
+            ++host->rushed < RUSH_TICKS)) {
         return;
     }
+    host->rushed = 0;
     if (host->errand == ERRAND_PRESENT) {
         host->view = view_forget_heard(state_view(state));
         host->looked_at = revision;

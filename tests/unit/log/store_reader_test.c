@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
+#include "base/gate.h"
 #include "support/store_rig.h"
 
 static int make_rig(void **cmocka_state)
@@ -172,9 +173,63 @@ static void a_job_gets_the_archive(void **cmocka_state)
     }
 }
 
+struct study {
+    struct store_job job;
+    struct gate *gate; /* That it waits at; NULL: none. */
+    bool is_done;
+};
+
+static enum err study(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    struct gate *gate = LIST_ITEM(job, struct study, job)->gate;
+
+    (void)ops;
+    (void)archive;
+    if (gate != NULL) {
+        gate_enter(gate);
+        gate_leave(gate);
+    }
+    return ERR_OK;
+}
+
+static void on_studied(struct store_job *job, enum err result)
+{
+    assert_int_equal(result, ERR_OK);
+    LIST_ITEM(job, struct study, job)->is_done = true;
+}
+
+static void no_study_waits_behind_a_long_one_while_a_worker_is_free(void **cmocka_state)
+{
+    struct study slow = {.job = {.run = study, .on_done = on_studied}};
+    struct store_rig rig;
+
+    (void)cmocka_state;
+    store_rig_init(&rig);
+    store_rig_open(&rig);
+    assert_int_equal(gate_create(&slow.gate), ERR_OK);
+    gate_close(slow.gate);
+    store_study(rig.store, &slow.job);
+    for (unsigned i = 0; i < 2 * STORE_STUDIES_MAX; i++) {
+        struct study quick = {.job = {.run = study, .on_done = on_studied}};
+
+        store_study(rig.store, &quick.job);
+        while (!quick.is_done) {
+            posix_world_run_for(&rig.world, 1);
+        }
+    }
+    assert_false(slow.is_done);
+    gate_open(slow.gate);
+    while (!slow.is_done) {
+        posix_world_run_for(&rig.world, 1);
+    }
+    gate_destroy(&slow.gate);
+    store_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_study_waits_behind_a_long_one_while_a_worker_is_free),
         TEST(entries_are_read_from_memory_and_from_the_archive),
         TEST(a_read_keeps_to_its_size_but_gives_one_entry),
         TEST(what_waits_to_be_written_is_found_without_what_it_replaces),
