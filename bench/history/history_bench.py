@@ -13,6 +13,7 @@ import argparse
 import json
 import os
 import random
+import subprocess
 import sys
 import tempfile
 import time
@@ -146,6 +147,21 @@ def time_of(api: world.Api, path: str) -> float:
     return (time.perf_counter() - begun) * 1000
 
 
+def time_of_fork(cluster: busy_cluster.BusyCluster, moment: int) -> float:
+    """Until it has answered with its first 500 pods."""
+    with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder:
+        fork = world.Cluster(cluster.reckon, folder)
+        begun = time.perf_counter()
+        subprocess.run([cluster.reckon, "fork", "--at", str(moment), "--data", fork.data(1),
+                        "--kubeconfig", cluster.kubeconfig], stdout=subprocess.DEVNULL, check=True)
+        try:
+            fork.start(1)
+            world.Api(fork).get("/api/v1/pods", limit=500)
+            return (time.perf_counter() - begun) * 1000
+        finally:
+            fork.abort()
+
+
 def look_at_pages(cluster: busy_cluster.BusyCluster, asker: Asker, figures: Figures,
                   count: int) -> None:
     here = types.SimpleNamespace(reckon=cluster.reckon, environment=os.environ)
@@ -169,6 +185,8 @@ def measure(cluster: busy_cluster.BusyCluster, figures: Figures, count: int) -> 
     print("%-50s %8s %8s" % ("ms", "p50", "p99"))
     for name, draw in questions(asker):
         figures.add_times(name, [time_of(api, draw()) for _ in range(count)])
+    figures.add_times("a fork, until it answers",
+                      [time_of_fork(cluster, asker.moment()) for _ in range(max(3, count // 20))])
     if browser.missing():
         print("no pages: there is no " + browser.missing()[0])
     else:
@@ -184,8 +202,7 @@ def main() -> int:
     parser.add_argument("--out", required=True)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
-            busy_cluster.BusyCluster(os.environ.get("RECKON", RECKON),
-                                     options.data or folder) as cluster, \
+            busy_cluster.BusyCluster(RECKON, options.data or folder) as cluster, \
             open(options.out, "w", encoding="utf-8") as out:
         cluster.found()
         cluster.live(options.entries or (100000 if options.quick else 10000000))

@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "log/store_archiver.h"
+#include "record/cataloguer.h"
 #include "record/recall.h"
 #include "record/scribe.h"
 #include "server/evidence.h"
@@ -44,6 +45,8 @@ struct past {
     struct archive_rig archive;
     struct recall_log log;
     struct state *state;
+    struct effects effects;
+    struct cataloguer cataloguer;
     struct moment *moments; /* Of each entry. */
     uint64_t moments_count, capacity;
     struct buffer puts[FORMS], deltas[FORMS];
@@ -152,6 +155,7 @@ static void add_entry(struct past *past, struct run *run)
                               .body = buffer_bytes(&body)}) == ERR_OK);
     entry.body = bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE);
     past->refused += state_apply(past->state, &entry, &changes, &failed) != ERR_OK;
+    effects_note(&past->effects, entry.index, changes.count > 0);
     note(past);
 }
 
@@ -168,6 +172,13 @@ static void write_chapter(struct past *past)
     }
 }
 
+static void write_catalog(struct past *past)
+{
+    CHECK(cataloguer_draft(&past->cataloguer, &past->log) == ERR_OK);
+    CHECK(past->cataloguer.last == 0 ||
+          cataloguer_shelve(&past->cataloguer, past->log.ops, past->log.archive) == ERR_OK);
+}
+
 static void write_log(struct past *past)
 {
     while (state_stat(past->state).revision < past->changes) {
@@ -178,8 +189,10 @@ static void write_log(struct past *past)
             add_entry(past, run);
         }
         CHECK(archive_rig_append_run(&past->archive, run) == ERR_OK);
+        write_catalog(past);
         write_chapter(past);
     }
+    past->log.effects = NULL; /* As after a start: the last entries have to be played. */
 }
 
 /* -- Looking back ------------------------------------------------------------------------------ */
@@ -340,7 +353,8 @@ int main(int argc, char **argv)
     }
     past.dice = dice_start("past_run", seed);
     archive_rig_init(&past.archive);
-    past.log = (struct recall_log){.ops = &archive_lmdb_ops, .archive = past.archive.archive};
+    past.log = (struct recall_log){
+        .ops = &archive_lmdb_ops, .archive = past.archive.archive, .effects = &past.effects};
     past.state = state_create();
     make_payloads(&past);
     write_log(&past);
@@ -355,6 +369,8 @@ int main(int argc, char **argv)
         buffer_deinit(&past.puts[i]);
         buffer_deinit(&past.deltas[i]);
     }
+    cataloguer_deinit(&past.cataloguer);
+    effects_deinit(&past.effects);
     state_destroy(&past.state);
     archive_rig_deinit(&past.archive);
     free(past.moments);
