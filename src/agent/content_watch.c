@@ -12,6 +12,7 @@
 #include "schema/tree.h"
 
 #define TARGET "/apis/reckon.dev/v1/contentreviews"
+#define SEVERAL "0" /* Pods have fetched different versions: no object has this one. */
 
 enum {
     KEY_MAX = 384,
@@ -73,6 +74,8 @@ static struct content *add_content(struct content_watch *watch, const char *key)
 void content_watch_note(
     struct content_watch *watch, const struct volumes_ask *ask, const struct doc *doc)
 {
+    struct bytes version =
+        doc == NULL ? bytes_of(NULL, 0) : tree_text(tree_at(doc, "metadata"), "resourceVersion");
     struct content *content;
     char key[KEY_MAX];
 
@@ -89,11 +92,11 @@ void content_watch_note(
         if (watch->contents.count == 1 && watch->request == NULL) {
             ask_later(watch, CONTENT_WATCH_MS);
         }
+    } else if (!text_is(version, content->version)) {
+        version = bytes_of_string(SEVERAL);
     }
     content->noted_ms = env_now_ms(watch->env);
-    snprintf(content->version, sizeof content->version, "%.*s",
-        TEXT_OF(doc == NULL ? bytes_of(NULL, 0)
-                            : tree_text(tree_at(doc, "metadata"), "resourceVersion")));
+    snprintf(content->version, sizeof content->version, "%.*s", TEXT_OF(version));
 }
 
 static void forget_old(struct content_watch *watch)

@@ -82,7 +82,8 @@ struct pod_worker {
     bool is_adopted;
     bool is_forgetting; /* The API is to be asked to forget the Pod. */
     bool is_status_due;
-    bool is_refreshing; /* Volumes. */
+    bool is_refreshing;  /* Volumes. */
+    bool is_refresh_due; /* There was news while they were filled, or before the pod ran. */
     struct api_request *status_request;
     struct api_request *forget_request;
     struct arena sent_arena; /* Of the status that was sent last. */

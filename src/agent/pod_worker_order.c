@@ -10,7 +10,7 @@
 #include "base/trace.h"
 #include "schema/tree.h"
 
-enum { REFRESH_MS = 60000, PATIENCE_MS = 1000, HOOK_MAX_MS = 3600 * 1000 };
+enum { REFRESH_MS = 60000, REFRESH_DUE_MS = 1000, PATIENCE_MS = 1000, HOOK_MAX_MS = 3600 * 1000 };
 
 /* -- Preparing --------------------------------------------------------------------------------- */
 
@@ -78,7 +78,8 @@ static uint64_t loop_time(const struct pod_worker *worker, uint64_t at_wall_ms)
 static void set_refresh(struct pod_worker *worker, uint64_t refresh_at_ms)
 {
     const struct doc *volumes = tree_at(&worker->copy->doc, "spec.volumes");
-    uint64_t at_ms = env_now_ms(worker->shared.env) + REFRESH_MS;
+    uint64_t at_ms =
+        env_now_ms(worker->shared.env) + (worker->is_refresh_due ? REFRESH_DUE_MS : REFRESH_MS);
     bool has_contents = false;
 
     for (uint32_t i = 0; i < tree_count(volumes); i++) {
@@ -155,7 +156,12 @@ void pod_worker_refresh(struct pod_worker *worker)
 {
     struct pod_call *call;
 
-    if (worker->is_refreshing || worker->life.stage != POD_RUNNING) {
+    if (worker->life.stage > POD_RUNNING) {
+        return;
+    }
+    worker->is_refresh_due = worker->is_refreshing || worker->life.stage < POD_RUNNING;
+    if (worker->is_refresh_due) {
+        env_timer_start(worker->clock, REFRESH_DUE_MS, 0);
         return;
     }
     call = pod_worker_begin_call(worker, POD_ORDERS, 0);

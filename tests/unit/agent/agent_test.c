@@ -402,6 +402,26 @@ static void a_container_that_restarts_gets_its_files_as_they_are_now(void **cmoc
     assert_int_equal(rig.volumes->refreshes, 1);
 }
 
+static void files_that_grow_old_while_a_pod_begins_are_made_anew(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rig.volumes->refresh_at_ms = 1;
+    error_set(&rig.network->start_error, ERR_IO, "no address yet");
+    make_pod("p", WEB);
+    for (int i = 0; i < 3000 && rig.network->starts == 0; i++) {
+        posix_world_run_for(&rig.api.world, 5);
+    }
+    posix_world_run_for(&rig.api.world, 5);
+    assert_int_equal(rig.volumes->refreshes, 0);
+    rig.volumes->refresh_at_ms = 0;
+    rig.network->start_error = (struct error){0};
+    await_text(POD, "status.phase", "Running");
+    for (int i = 0; i < 3000 && rig.volumes->refreshes == 0; i++) {
+        posix_world_run_for(&rig.api.world, 5);
+    }
+    assert_int_equal(rig.volumes->refreshes, 1);
+}
+
 /* The servers are away. */
 static void a_container_restarts_with_the_files_that_are_there(void **cmocka_state)
 {
@@ -491,6 +511,8 @@ int main(void)
             a_container_that_restarts_gets_its_files_as_they_are_now, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_container_restarts_with_the_files_that_are_there, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            files_that_grow_old_while_a_pod_begins_are_made_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pod_is_ready_soon_after_its_program_is, setup, teardown),
         cmocka_unit_test_setup_teardown(init_containers_run_one_after_the_other, setup, teardown),
     };

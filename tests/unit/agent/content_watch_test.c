@@ -115,6 +115,26 @@ static void changes_of_what_was_fetched_are_told_once(void **cmocka_state)
     assert_news("");
 }
 
+/* A second pod begins between a change and the next question: the first has to hear of it. */
+static void a_change_that_a_fetch_finds_first_is_told_all_the_same(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("POST", "configmaps", "{\"metadata\":{\"name\":\"a\"}}", 201);
+    fetch(VOLUMES_CONFIG_MAP, "a");
+    fetch(VOLUMES_CONFIG_MAP, "a");
+    assert_news("");
+    put("PUT", "configmaps/a", "{\"metadata\":{\"name\":\"a\"},\"data\":{\"x\":\"1\"}}", 200);
+    fetch(VOLUMES_CONFIG_MAP, "a");
+    fetch(VOLUMES_CONFIG_MAP, "a");
+    assert_news("map one/a;");
+    fetch(VOLUMES_CONFIG_MAP, "a");
+    assert_news("");
+    put("DELETE", "configmaps/a", "", 200);
+    fetch(VOLUMES_CONFIG_MAP, "a");
+    assert_news("map one/a;");
+    assert_news("");
+}
+
 static void what_nobody_fetches_any_more_is_forgotten(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -132,6 +152,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(changes_of_what_was_fetched_are_told_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_change_that_a_fetch_finds_first_is_told_all_the_same, setup, teardown),
         cmocka_unit_test_setup_teardown(what_nobody_fetches_any_more_is_forgotten, setup, teardown),
     };
 
