@@ -140,6 +140,14 @@ def read_long_table(here, view):
     view.wait("return /gone since\\s+m519/.test(document.body.innerText)")
 
 
+def see_an_account(here, view):
+    """Its name is what a narrow column shows."""
+    here.kubectl("create", "cm", "by-robot", "-n", "shop", "--as",
+                 "system:serviceaccount:shop:robot", "--as-group", "system:masters")
+    view.run("location.hash = '#/changes'")
+    view.wait("return document.querySelector('.changes .who')?.textContent === 'robot shop'")
+
+
 def check_lines(view):
     lines = view.run("""
         const { compare } = await import("/compare.js");
@@ -184,6 +192,7 @@ def check(here):
             raise SystemExit("the token still stands in the address")
         take_back(here, view)
         look_around(view)
+        see_an_account(here, view)
         read_long_table(here, view)
         check_lines(view)
         complaints = view.complaints()

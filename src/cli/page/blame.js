@@ -5,14 +5,14 @@ import { ask, record } from "./api.js";
 import { h, put } from "./dom.js";
 import { List } from "./list.js";
 import { fill } from "./state.js";
-import { actor, time, value } from "./words.js";
+import { actorCell, time, value } from "./words.js";
 import { address } from "./way.js";
 
 function draw({ path, value: set, who, secret }) {
   return [
     h("span", { class: "path" }, path),
     h("span", { class: "value" }, value(set, { secret })),
-    h("span", { class: "who" }, actor(who)),
+    actorCell(who),
     h("span", { class: "time" }, who.time ? time(who.time) : ""),
     h("span", { class: "revision" }, who.before ? `before ${who.before}` : who.revision),
   ];

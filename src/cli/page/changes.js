@@ -6,7 +6,7 @@ import { List } from "./list.js";
 import { Past } from "./past.js";
 import { details } from "./details.js";
 import { empty, failed } from "./state.js";
-import { actor, nameOf, sentence, time } from "./words.js";
+import { actor, actorCell, nameOf, sentence, time } from "./words.js";
 import { change } from "./way.js";
 
 const TYPING_MS = 200;
@@ -36,7 +36,7 @@ const FILTERS = [
 function draw(item) {
   return [
     h("span", { class: "time" }, time(item.who.time)),
-    h("span", { class: "who" }, actor(item.who)),
+    actorCell(item.who),
     h("span", { class: "with" }, item.who.reactor ? "" : item.who.with),
     h("span", { class: "object" }, nameOf(item.object),
       item.object.namespace && h("span", { class: "quiet" }, ` ${item.object.namespace}`)),

@@ -6,7 +6,7 @@ import { openBack } from "./back.js";
 import { h, put } from "./dom.js";
 import { List } from "./list.js";
 import { empty, failed, fill } from "./state.js";
-import { actor, fieldTable, nameOf, sentence, time } from "./words.js";
+import { actorCell, fieldTable, nameOf, sentence, time } from "./words.js";
 import { address, change } from "./way.js";
 
 const AGO = [["5 min", "-5m"], ["1 hour", "-1h"], ["1 day", "-1d"]];
@@ -126,7 +126,7 @@ class Cluster {
         h("span", { class: item.change }, SINCE[item.change]),
         h("span", { class: "object" }, nameOf(item.object), item.object.namespace && h("span", { class: "quiet" }, ` ${item.object.namespace}`)),
         h("span", { class: "what" }, item.fields?.length > 0 && sentence({ ...item, who: {} })),
-        h("span", { class: "who" }, actor(lastOf(item))),
+        actorCell(lastOf(item)),
       ],
       onopen: (item) => this.open(item), onmove: (item) => !this.side.hidden && this.open(item),
     });

@@ -7,14 +7,14 @@ import { h, put } from "./dom.js";
 import { List } from "./list.js";
 import { Past } from "./past.js";
 import { empty, failed, fill } from "./state.js";
-import { actor, fieldTable, sentence, time } from "./words.js";
+import { actor, actorCell, fieldTable, sentence, time } from "./words.js";
 
 const AROUND = 3; // Equal lines shown beside one that differs.
 
 function draw(item) {
   return [
     h("span", { class: "time" }, time(item.who.time)),
-    h("span", { class: "who" }, actor(item.who)),
+    actorCell(item.who),
     h("span", { class: "what" }, sentence(item)),
   ];
 }

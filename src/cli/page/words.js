@@ -6,6 +6,7 @@ import { h } from "./dom.js";
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 // Text that YAML would read as something else, or that ends where nobody sees it.
 const QUOTED = /^$|^[\s"'{}[\]&*!|>%@`#,]|^[-?:](\s|$)|: | #|\s$|\n|^(true|false|yes|no|on|off|null|~)$|^[-+.]?\d[\d._]*(e[-+]?\d+)?$/i;
+const ACCOUNT = /^system:serviceaccount:([^:]+):([^:]+)$/;
 const VALUE_MAX = 120;
 const FIELDS_SHOWN = 4;
 
@@ -28,6 +29,14 @@ export function time(text, now = new Date()) {
 
 // Who it was: a reactor by its name, else the user.
 export const actor = (who) => who.reactor ?? who.user ?? "";
+
+// The same for a narrow column, where all accounts would begin alike: the name, then its namespace.
+export function actorCell(who) {
+  const [, namespace, name] = ACCOUNT.exec(actor(who)) ?? [];
+
+  return h("span", { class: "who", title: actor(who) }, name ?? actor(who),
+    namespace && h("span", { class: "quiet" }, ` ${namespace}`));
+}
 
 // "deployment/web"
 export const nameOf = (object) => `${object.type}/${object.name}`;
