@@ -134,6 +134,8 @@ def read_long_table(here, view):
     view.run("location.hash = arguments[0]",
              "#/cluster?at=%s&namespace=default&kind=configmaps." % then)
     view.wait_for("500 as of then, and more.")
+    view.wait("const rows = document.querySelectorAll('.list .row').length;"
+              "return rows > 0 && rows < 100")
     view.press("End")
     view.wait_for("521 as of then.")
     view.press("End")
