@@ -18,6 +18,8 @@ from history_test import DEPLOYMENT
 
 TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
 ALIVE = {"attach", "exec", "log", "portforward", "proxy"}
+# These columns count from the moment that is asked for.
+AGES = {"Age", "First Seen", "Last Seen"}
 NOT_LOGGED = {"/apis/metrics.k8s.io/v1beta1"}
 
 
@@ -33,8 +35,10 @@ def read(api, path, form):
     api.line.request("GET", path, headers={"Accept": form})
     answer = api.line.getresponse()
     found = json.loads(answer.read())
-    if form == TABLE:  # Ages count from then.
-        return [(row["cells"][0], len(row["cells"]), row["object"]) for row in found["rows"] or []]
+    if form == TABLE:
+        names = [column["name"] for column in found["columnDefinitions"]]
+        return [([cell for name, cell in zip(names, row["cells"]) if name not in AGES],
+                 len(row["cells"]), row["object"]) for row in found["rows"] or []]
     return answer.status, found
 
 
