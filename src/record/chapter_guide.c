@@ -33,7 +33,7 @@ enum err chapter_guide_decode(struct chapter_guide *guide, uint32_t pieces)
     if (guide->sections == NULL) {
         return ERR_NO_MEMORY;
     }
-    guide->sections[0] = (struct chapter_section){0};
+    guide->sections[0] = (struct chapter_section){.key = bytes_of(rest.base, 0)};
     while (rest.size > KEY_AT) {
         const struct chapter_section *before = &guide->sections[count - 1];
         struct chapter_section section = {.piece = bytes_get_u32(rest.base + PIECE_AT),
