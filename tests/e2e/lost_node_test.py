@@ -8,6 +8,7 @@ comes back.
 Exits 77 (ctest: skipped) where something is missing.
 """
 
+import contextlib
 import os
 import signal
 import sys
@@ -96,7 +97,8 @@ def survives_a_killed_node(here):
     try:
         ended = all_of(here, agent, namespace(agent))
         for process in ended:
-            os.kill(process, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # It went with its namespace's first.
+                os.kill(process, signal.SIGKILL)
         print("killed %d processes" % len(ended), flush=True)
         here.k("wait", "--for=condition=Ready=Unknown", "node/node2",
                "--timeout=%ds" % machine.TIMEOUT_S, expect="condition met")
