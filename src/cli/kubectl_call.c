@@ -135,7 +135,23 @@ enum err kubectl_call_fetch(
     return err == ERR_OK ? execute(&run, error) : err;
 }
 
-enum err kubectl_call_await_end(
+static bool is_gone(const struct kubectl_call *call, const char *namespace, const char *object)
+{
+    AUTO(end) struct run run = {0};
+    AUTO(buffer_deinit) struct buffer name = {.size_max = KUBECTL_CALL_ANSWER_MAX};
+    struct error error = {0};
+    enum err err = begin(&run, call, &error);
+
+    run.args[run.count++] = "get";
+    run.args[run.count++] = "--ignore-not-found";
+    run.args[run.count++] = "--output=name";
+    run.args[run.count++] = object;
+    add(&run, "--namespace", namespace);
+    return err == ERR_OK && execute(&run, &error) == ERR_OK &&
+           data_dir_read_path(run.env, run.answer, &name, &error) == ERR_OK && name.size == 0;
+}
+
+static enum err wait_for_end(
     const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
 {
     AUTO(end) struct run run = {0};
@@ -147,6 +163,16 @@ enum err kubectl_call_await_end(
     run.args[run.count++] = object;
     add(&run, "--namespace", namespace);
     return err == ERR_OK ? execute(&run, error) : err;
+}
+
+enum err kubectl_call_await_end(
+    const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
+{
+    /* kubectl 1.20 fails to wait for what is gone before it looks. */
+    enum err err =
+        is_gone(call, namespace, object) ? ERR_OK : wait_for_end(call, namespace, object, error);
+
+    return err == ERR_REFUSED && is_gone(call, namespace, object) ? ERR_OK : err;
 }
 
 /* What the kubeconfig says of the context and what it names, alone. */

@@ -368,25 +368,15 @@ static enum err await_end(struct rollback *rollback, const struct doc *change)
                      (const char *)object.base, &rollback->error);
 }
 
-/* What was deleted to be made anew is made now, when it is gone. */
-static enum err replace(struct rollback *rollback, const struct doc *answer)
+/* Make the `objects` as they were at revision `to`. */
+static enum err make_again(struct rollback *rollback, struct doc objects, int64_t to)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_ANSWER_MAX};
-    const struct doc *changes = tree_at(answer, "changes");
     struct tree *tree = &rollback->tree;
-    struct doc request = doc_object(), objects = doc_array(), made;
-    enum err err = ERR_OK;
+    struct doc request = doc_object(), made;
+    enum err err;
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(changes); i++) {
-        if (text_is(tree_text(&changes->elements[i], "action"), "replace")) {
-            tree_append(tree, &objects, object_of(tree, &changes->elements[i]));
-            err = await_end(rollback, &changes->elements[i]);
-        }
-    }
-    if (err != ERR_OK || objects.count == 0) {
-        return err;
-    }
-    tree_set(tree, &request, "to", doc_int(tree_int(answer, "to")));
+    tree_set(tree, &request, "to", doc_int(to));
     tree_set(tree, &request, "onlyGone", doc_bool(true));
     tree_set(tree, &request, "objects", objects);
     err = tree->err == ERR_OK ? doc_json_encode(&request, DOC_JSON_COMPACT, &text) : tree->err;
@@ -397,6 +387,34 @@ static enum err replace(struct rollback *rollback, const struct doc *answer)
         &rollback->arena, &made, &rollback->error);
     if (err == ERR_OK) {
         print_answer(rollback, &made);
+    }
+    return err;
+}
+
+/* What was deleted to be made anew is made now, when it is gone. */
+static enum err replace(struct rollback *rollback, const struct doc *answer)
+{
+    const struct doc *changes = tree_at(answer, "changes");
+    struct doc objects = doc_array();
+    int64_t to = tree_int(answer, "to");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(changes); i++) {
+        const struct doc *change = &changes->elements[i];
+
+        if (text_is(tree_text(change, "action"), "replace")) {
+            tree_append(&rollback->tree, &objects, object_of(&rollback->tree, change));
+            err = await_end(rollback, change);
+        }
+    }
+    if (err == ERR_OK && objects.count > 0) {
+        err = make_again(rollback, objects, to);
+    }
+    if (err != ERR_OK) {
+        fprintf(stderr,
+            "reckon %s: what is replaced was deleted, and not made again; once it is gone: "
+            "reckon undelete TYPE/NAME --to %lld\n",
+            rollback->name, (long long)to);
     }
     return err;
 }

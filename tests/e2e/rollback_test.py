@@ -38,6 +38,14 @@ class Shop:
     def k(self, *words, **options):
         return self.here.k(*words, "-n", "shop", **options)
 
+    def use(self, kubectl):
+        """It is also the one that the plugins find."""
+        link = os.path.join(self.folder, "kubectl")
+        if os.path.islink(link):
+            os.remove(link)
+        os.symlink(kubectl, link)
+        self.here.kubectl = kubectl
+
     def plugin(self, *words, code=0, expect=None):
         """kubectl, which finds the plugin in PATH."""
         environment = dict(os.environ, KUBECONFIG=self.here.config,
@@ -149,12 +157,31 @@ def a_deleted_namespace_is_there_again(shop):
 
 
 def what_cannot_change_is_replaced(shop):
+    """Old kubectls fail where they shall wait for the end of what is gone."""
     then = shop.revision()
+    for kubectl in machine.kubectls():
+        shop.use(kubectl)
+        shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"},"immutable":true}')
+        shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, code=1,
+                    expect="nothing was done.*configmap/settings: .*immutable")
+        shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace",
+                    expect="replace +configmap/settings.*undelete +configmap/settings")
+        shop.k("get", "configmap", "settings", "-o", "yaml", expect="colour: blue")
+
+
+def half_a_replacement_says_how_to_go_on(shop):
+    then, kubectl = shop.revision(), shop.here.kubectl
     shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"},"immutable":true}')
-    shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, code=1,
-                expect="nothing was done.*configmap/settings: .*immutable")
-    shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace",
-                expect="replace +configmap/settings.*undelete +configmap/settings")
+    failing = os.path.join(shop.folder, "failing")
+    with open(failing, "w", encoding="utf-8") as file:
+        file.write('#!/bin/sh\ncase "$*" in *configmaps/*) exit 1 ;; esac\n'
+                   'exec %s "$@"\n' % kubectl)
+    os.chmod(failing, 0o755)
+    shop.use(failing)
+    shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace", code=1,
+                expect="not made again.*reckon undelete TYPE/NAME --to " + then)
+    shop.use(kubectl)
+    shop.plugin("undelete", "cm/settings", "-n", "shop", "--to", then, expect="Done")
     shop.k("get", "configmap", "settings", "-o", "yaml", expect="colour: blue")
 
 
@@ -193,7 +220,8 @@ def many_objects_are_one_entry(shop):
     shop.plugin("rollback", "ns/shop", "--to", then, expect="Nothing to do")
 
 
-TESTS = (what_changed_is_as_it_was, what_cannot_change_is_replaced, who_reads_it_is_restarted,
+TESTS = (what_changed_is_as_it_was, what_cannot_change_is_replaced,
+         half_a_replacement_says_how_to_go_on, who_reads_it_is_restarted,
          a_rollout_is_taken_back_while_it_runs, a_deleted_namespace_is_there_again,
          many_objects_are_one_entry)
 
@@ -207,9 +235,9 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-rollback-") as folder, \
             machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
                             registry=int(machine.image()[1])) as here:
-        here.kubectl = kubectls[-1]
-        here.expect_nodes()
         shop = Shop(here)
+        shop.use(kubectls[-1])
+        here.expect_nodes()
         put_shop(shop)
         for test in TESTS:
             if test.__name__ in (sys.argv[2:] or [test.__name__]):

@@ -68,6 +68,23 @@ static void what_fails_says_so(void **cmocka_state)
         kubectl_call_raw(&call, "/x", bytes_of(NULL, 0), &arena, &answer, &error), ERR_MALFORMED);
 }
 
+static void only_what_is_there_is_waited_for(void **cmocka_state)
+{
+    struct kubectl_call call = {0};
+    struct error error = {0};
+
+    (void)cmocka_state;
+    kubectl_paper_answer(&paper, "", 0);
+    assert_int_equal(kubectl_call_await_end(&call, "shop", "jobs/a", &error), ERR_OK);
+    assert_string_equal(kubectl_paper_words(&paper),
+        "get --ignore-not-found --output=name jobs/a --namespace shop\n");
+    kubectl_paper_answer(&paper, "job/a\n", 0);
+    assert_int_equal(kubectl_call_await_end(&call, NULL, "jobs/a", &error), ERR_OK);
+    assert_string_equal(kubectl_paper_words(&paper), "wait --for=delete --timeout=120s jobs/a\n");
+    kubectl_paper_answer(&paper, "", 1); /* No answer is not that it is gone. */
+    assert_int_equal(kubectl_call_await_end(&call, NULL, "jobs/a", &error), ERR_REFUSED);
+}
+
 static void the_namespace_is_that_of_the_context(void **cmocka_state)
 {
     struct kubectl_call call = {0};
@@ -88,6 +105,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_path_is_read_or_written_to, setup, teardown),
         cmocka_unit_test_setup_teardown(what_fails_says_so, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_what_is_there_is_waited_for, setup, teardown),
         cmocka_unit_test_setup_teardown(the_namespace_is_that_of_the_context, setup, teardown),
     };
 
