@@ -132,12 +132,22 @@ static bool is_of_gone(struct exchange *exchange, const struct doc *request)
 }
 
 /* A plan says by itself from when it is, and what it is about. */
-static bool read_changes(struct exchange *exchange, const struct doc *changes)
+static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
+    static const char *const others[] = {
+        "to", "until", "objects", "plan", "keepNew", "onlyGone", "replace"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct doc *changes = tree_at(request, "changes");
     struct tree tree;
     struct doc objects;
 
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        const struct doc *given = tree_at(request, others[i]);
+
+        if (given != NULL && (given->type != DOC_BOOL || tree_is_true(request, others[i]))) {
+            return fail_request(exchange, others[i], "a plan says by itself what is to change");
+        }
+    }
     tree_init(&tree, &exchange->arena);
     objects = exchange_plan_objects(&tree, changes);
     if (tree.err != ERR_OK || objects.type == DOC_NULL) {
@@ -145,7 +155,6 @@ static bool read_changes(struct exchange *exchange, const struct doc *changes)
             exchange, "changes", "a plan is expected, as reckon diff -o plan has it");
     }
     rollback->changes = *changes;
-    rollback->options = (struct course_options){.restarts = rollback->options.restarts};
     return read_objects(exchange, &objects) && read_when(exchange, changes, "from", &rollback->to);
 }
 
@@ -166,7 +175,7 @@ static bool read_request(struct exchange *exchange)
         .restarts = tree_is_true(&request, "restart"),
         .only_gone = tree_is_true(&request, "onlyGone")};
     if (tree_at(&request, "changes") != NULL) {
-        return read_changes(exchange, tree_at(&request, "changes"));
+        return read_changes(exchange, &request);
     }
     rollback->plan = tree_text(&request, "plan");
     rollback->has_until = tree_at(&request, "until") != NULL;

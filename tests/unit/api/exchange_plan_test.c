@@ -134,6 +134,28 @@ static void a_new_namespace_comes_with_all_that_is_in_it(void **cmocka_state)
     api_answer_deinit(&answer);
 }
 
+static void what_a_plan_would_not_obey_is_refused(void **cmocka_state)
+{
+    static const char *const others[] = {"\"keepNew\":true", "\"replace\":true",
+        "\"onlyGone\":true", "\"to\":1", "\"until\":1", "\"objects\":[]", "\"plan\":\"p\""};
+    struct api_answer answer;
+    char body[512];
+
+    (void)cmocka_state;
+    put_map("POST", "a", "", NULL);
+    api_rig_keep_past(&rig, 0);
+    for (size_t i = 0; i <= sizeof others / sizeof others[0]; i++) {
+        bool is_last = i == sizeof others / sizeof others[0];
+
+        (void)snprintf(body, sizeof body,
+            "{%s,\"changes\":{\"from\":%llu,\"items\":[" ITEM("a", "null") "]}}",
+            is_last ? "\"keepNew\":false" : others[i],
+            (unsigned long long)view_stat(rig.past)->revision);
+        ask("POST", "/record/rollback", body, is_last ? 200 : 400, &answer);
+        api_answer_deinit(&answer);
+    }
+}
+
 static void what_is_no_plan_changes_nothing(void **cmocka_state)
 {
     struct api_answer answer;
@@ -255,6 +277,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_another_cluster_has_tried_happens_here, begin, end),
         cmocka_unit_test_setup_teardown(a_new_namespace_comes_with_all_that_is_in_it, begin, end),
+        cmocka_unit_test_setup_teardown(what_a_plan_would_not_obey_is_refused, begin, end),
         cmocka_unit_test_setup_teardown(what_is_no_plan_changes_nothing, begin, end),
         cmocka_unit_test_setup_teardown(
             who_may_not_read_an_object_learns_nothing_by_guessing, begin, end),
