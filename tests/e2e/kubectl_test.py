@@ -4,35 +4,24 @@
 
     kubectl_test.py RECKON SERVERS
 
-Starts a cluster of SERVERS servers on loopback with free ports, and has every kubectl that is
-installed (Debian's, and the kubectl.1.NN beside the file that the link kubectl leads to; more can
-be named in RECKON_KUBECTL, separated by colons) create, read, watch, change and delete objects,
-each command at another server. With several servers the leader is killed half-way. Exits 77 (ctest:
-skipped) where there is no kubectl.
+Starts a cluster of SERVERS servers on loopback with free ports, and has the oldest and the newest
+kubectl that are installed (more can be named in RECKON_KUBECTL, separated by colons) create, read,
+watch, change and delete objects, each command at another server. With several servers the leader is
+killed half-way. Exits 77 (ctest: skipped) where there is no kubectl.
 """
 
 import glob
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 
+from machine import kubectls
+
 TIMEOUT_S = 60
 USERS = 'alice-token,alice,u1,"one,two"\nroot-token,root,u2,system:masters\n'
-
-
-def kubectls():
-    """The paths of the kubectls to try."""
-    found = [path for path in os.environ.get("RECKON_KUBECTL", "").split(":") if path]
-    link = shutil.which("kubectl")
-    if link is not None:
-        real = os.path.realpath(link)
-        versions = sorted(glob.glob(os.path.join(os.path.dirname(real), "kubectl.1.*")))
-        found += [versions[0], versions[-1]] if versions else [real]
-    return list(dict.fromkeys(found))
 
 
 class Cluster:

@@ -50,17 +50,21 @@ def path():
 
 
 def kubectls():
-    """The oldest and the newest that are there."""
+    """The oldest and the newest that are there, and those of RECKON_KUBECTL between them."""
     ordered = all_kubectls()
-    return ordered[:1] + ordered[1:][-1:]
+    return [one for one in ordered if one in (ordered[0], ordered[-1], *named_kubectls())]
+
+
+def named_kubectls():
+    return [os.path.realpath(one) for one in os.environ.get("RECKON_KUBECTL", "").split(":") if one]
 
 
 def all_kubectls():
     """Debian's that tools/install unpacked, the one in PATH, those beside it, and those of
     RECKON_KUBECTL; the oldest first."""
     cache = os.environ.get("RECKON_CACHE", "/var/cache/reckon")
-    found = [one for one in os.environ.get("RECKON_KUBECTL", "").split(":") if one]
-    found += glob.glob(os.path.join(cache, "unpacked/kubernetes-client/usr/bin/kubectl"))
+    found = named_kubectls()
+    found += glob.glob(os.path.join(cache, "unpacked/*/usr/bin/kubectl"))
     link = shutil.which("kubectl")
     if link is not None:
         real = os.path.realpath(link)
