@@ -31,8 +31,7 @@ class Here:
         # The plugins are links to the program, found in PATH as kubectl does.
         for name in ("history", "blame", "why"):
             os.symlink(reckon, os.path.join(folder, "kubectl-" + name))
-        if os.path.basename(kubectl) != "kubectl":
-            os.symlink(kubectl, os.path.join(folder, "kubectl"))
+        os.symlink(kubectl, os.path.join(folder, "kubectl"))
         self.environment = dict(os.environ, PATH=folder + ":" + os.environ["PATH"])
 
     def run(self, *words, text=None, code=0):
