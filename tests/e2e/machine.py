@@ -341,11 +341,11 @@ class Machine:
 
     def watch(self, target):
         """Every change from now on, over whatever server is there, without a gap: pairs of type
-        and object. `target` is a list's path. Ends never."""
+        and object. `target` is a list's path. Ends with the cluster."""
         context = self.tls()
         revision = None
         number = 0
-        while True:
+        while self.up is not None:
             number = number % self.servers + 1
             try:
                 host, _, port = self.api(number).rpartition(":")
