@@ -68,8 +68,8 @@ reckon_module(log base security deps_raft deps_lmdb)
 reckon_module(state schema base deps_hash)
 reckon_module(writer security state schema base)
 reckon_module(controllers writer schema state base)
-reckon_module(record controllers writer log security state schema base)
-reckon_module(api writer record schema security state base deps_http)
+reckon_module(history controllers writer log security state schema base)
+reckon_module(api writer history schema security state base deps_http)
 reckon_module(agent api schema security base deps_netlink deps_agent deps_images)
 
 # The tables of kinds become constants.
@@ -89,12 +89,12 @@ add_custom_command(OUTPUT ${time_zones}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/time_zones.py VERBATIM)
 target_sources(schema PRIVATE ${schema_constants} ${time_zones})
 
-reckon_module(server record controllers api writer log state security schema base)
+reckon_module(server history controllers api writer log state security schema base)
 
 # All of the program but main(), so that tests can call it.
-reckon_module(cli server record agent controllers api log state security schema base)
+reckon_module(cli server history agent controllers api log state security schema base)
 # The page of `reckon browse` becomes constants, too.
-file(GLOB page_parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/cli/page/*)
+file(GLOB page_parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/cli/history/page/*)
 set(page_files ${CMAKE_CURRENT_BINARY_DIR}/generated/page_files.c)
 add_custom_command(OUTPUT ${page_files}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/page_files.py ${page_files}

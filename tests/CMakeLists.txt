@@ -10,7 +10,7 @@ set(waits TIMEOUT ${test_timeout} RESOURCE_GROUPS waits:1)
 
 # Unit tests whose code runs on more than one thread: ./check runs them under TSan as well.
 set(thread_tests "^base/(beacon|env|trace|queue|run)" "^log/(archive|journal|store|storage|run|recent)"
-    "^server/(ahead|reactor_host)$" "^agent/runtime/runtime_oci$" "^agent/names/node_resolver$"
+    "^server/(ahead|reactor_host)$" "^agent/runtime/runtime_oci$" "^agent/dns/node_resolver$"
     "^agent/stream/(output_(reader|keeper|session)|forward_session)$")
 set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
@@ -18,7 +18,7 @@ set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_
 file(GLOB support_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 if(support_sources)
     add_library(test_support STATIC ${support_sources})
-    target_link_libraries(test_support PUBLIC cli server record api log state security schema base)
+    target_link_libraries(test_support PUBLIC cli server history api log state security schema base)
     target_include_directories(test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
     target_compile_definitions(test_support PRIVATE
         WIRE_TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
@@ -59,7 +59,7 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
             # It writes archives, too: by the shared library, which then also reads them.
             target_link_libraries(${target} PRIVATE ${ARCHIVE_LINK_LIBRARIES})
         endif()
-        target_link_libraries(${target} PRIVATE test_support cli server record api log state security schema base
+        target_link_libraries(${target} PRIVATE test_support cli server history api log state security schema base
             ${CMOCKA_LIBRARY})
         if(name MATCHES "^schema/")
             # tests/support/work.h counts comparisons.
@@ -79,7 +79,7 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
         add_test(NAME ${name} COMMAND ${target})
         set(labels unit)
         set(load ${computes})
-        if(name MATCHES "^cli/(.*_command|console.*|data_log|main)$" OR
+        if(name MATCHES "^cli/(history/)?(.*_command|console.*|data_log|main)$" OR
                 name MATCHES "^agent/runtime/(runtime_oci|engine_linux_container)$")
             list(APPEND labels e2e) # With real servers, each a process of its own; containers.
             set(load ${waits})
@@ -111,7 +111,7 @@ foreach(source ${fuzz_sources})
     if(RECKON_FUZZ)
         add_executable(${stem}_fuzz fuzz/${source})
         target_include_directories(${stem}_fuzz PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-        target_link_libraries(${stem}_fuzz PRIVATE test_support cli server record api log state security
+        target_link_libraries(${stem}_fuzz PRIVATE test_support cli server history api log state security
             schema base)
         target_link_options(${stem}_fuzz PRIVATE -fsanitize=fuzzer)
     endif()
@@ -124,7 +124,7 @@ foreach(source ${fuzz_sources})
 endforeach()
 
 # Each further kind of test brings its own list.
-foreach(part tidy lint raft sim power nemesis e2e record)
+foreach(part tidy lint raft sim power nemesis e2e history)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

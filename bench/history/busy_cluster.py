@@ -11,7 +11,7 @@ import time
 from typing import Any, Dict, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests",
-                                "record"))
+                                "history"))
 
 import world  # noqa: E402
 

@@ -13,7 +13,7 @@ enum { PROBE_MS = 2, STEADY_MS = 40, COMMIT_MS = 30000, SETTLE_MS = 60000, PROBE
  * after ever longer pauses, until servers connect anew. */
 enum { HEAL_MS = 2500 };
 
-struct trial {
+struct reconcile {
     struct target *target;
     struct target_client *clients[TARGET_MEMBERS_MAX]; /* None of the leader. */
     struct env_timer *timer;
@@ -27,7 +27,7 @@ struct trial {
 
 /* A write. All of a trial are answered before it ends: target_disconnect() sees to that. */
 struct probe {
-    struct trial *trial;
+    struct reconcile *reconcile;
     uint64_t sent_ns;
 };
 
@@ -36,55 +36,58 @@ static struct probe probes[PROBES_MAX];
 static void on_put_done(void *data, enum err result)
 {
     struct probe *probe = data;
-    struct trial *trial = probe->trial;
+    struct reconcile *reconcile = probe->reconcile;
 
     if (result != ERR_OK) {
         return;
     }
-    trial->answered++;
-    if (trial->counts_ns != 0 && probe->sent_ns >= trial->counts_ns && !trial->is_done) {
-        trial->committed_ns = env_now_ns(trial->target->env);
-        trial->is_done = true;
-        env_posix_stop(trial->target->env);
+    reconcile->answered++;
+    if (reconcile->counts_ns != 0 && probe->sent_ns >= reconcile->counts_ns &&
+        !reconcile->is_done) {
+        reconcile->committed_ns = env_now_ns(reconcile->target->env);
+        reconcile->is_done = true;
+        env_posix_stop(reconcile->target->env);
     }
 }
 
 static void on_probe(void *data)
 {
-    struct trial *trial = data;
+    struct reconcile *reconcile = data;
 
-    for (uint32_t i = 0; i < trial->target->options.members; i++) {
-        struct probe *probe = &probes[trial->number];
-        if (trial->clients[i] == NULL || trial->number == PROBES_MAX) {
+    for (uint32_t i = 0; i < reconcile->target->options.members; i++) {
+        struct probe *probe = &probes[reconcile->number];
+        if (reconcile->clients[i] == NULL || reconcile->number == PROBES_MAX) {
             continue;
         }
-        *probe = (struct probe){.trial = trial, .sent_ns = env_now_ns(trial->target->env)};
-        (void)!target_put(trial->clients[i], 0, trial->number % TARGET_KEYS, on_put_done, probe);
-        trial->number++;
+        *probe =
+            (struct probe){.reconcile = reconcile, .sent_ns = env_now_ns(reconcile->target->env)};
+        (void)!target_put(
+            reconcile->clients[i], 0, reconcile->number % TARGET_KEYS, on_put_done, probe);
+        reconcile->number++;
     }
 }
 
-static enum err begin(struct trial *trial, struct error *error)
+static enum err begin(struct reconcile *reconcile, struct error *error)
 {
-    struct target *target = trial->target;
+    struct target *target = reconcile->target;
     uint64_t term;
-    enum err err = target_settle(target, SETTLE_MS, &trial->leader, &term, error);
+    enum err err = target_settle(target, SETTLE_MS, &reconcile->leader, &term, error);
 
     for (uint32_t i = 0; i < target->options.members && err == ERR_OK; i++) {
-        if (i != trial->leader) {
-            err = target_connect(target, i, 1, &trial->clients[i], error);
+        if (i != reconcile->leader) {
+            err = target_connect(target, i, 1, &reconcile->clients[i], error);
         }
     }
     if (err == ERR_OK) {
-        err = env_timer_create(target->env, on_probe, trial, &trial->timer);
+        err = env_timer_create(target->env, on_probe, reconcile, &reconcile->timer);
     }
     if (err == ERR_OK) {
-        env_timer_start(trial->timer, 0, PROBE_MS);
-        wait_for(target->env, STEADY_MS + trial->leader);
-        if (trial->answered == 0) {
+        env_timer_start(reconcile->timer, 0, PROBE_MS);
+        wait_for(target->env, STEADY_MS + reconcile->leader);
+        if (reconcile->answered == 0) {
             wait_for(target->env, STEADY_MS * 10);
         }
-        if (trial->answered == 0) {
+        if (reconcile->answered == 0) {
             err = error_set(error, ERR_TIMEOUT, "%s does not answer", target->ops->name);
         }
     }
@@ -92,61 +95,61 @@ static enum err begin(struct trial *trial, struct error *error)
 }
 
 /* The leader goes. What is sent before it is known to have gone may still have been its work. */
-static uint64_t strike(struct trial *trial, enum failover_kind kind)
+static uint64_t strike(struct reconcile *reconcile, enum failover_kind kind)
 {
-    struct target *target = trial->target;
+    struct target *target = reconcile->target;
     uint64_t struck_ns = env_now_ns(target->env);
 
     if (kind == FAILOVER_SILENCE) {
-        cables_cut(target->options.network, trial->leader);
+        cables_cut(target->options.network, reconcile->leader);
     } else {
-        processes_signal(&target->processes, trial->leader, SIGKILL);
-        processes_stop(&target->processes, trial->leader);
+        processes_signal(&target->processes, reconcile->leader, SIGKILL);
+        processes_stop(&target->processes, reconcile->leader);
     }
-    trial->counts_ns = env_now_ns(target->env);
+    reconcile->counts_ns = env_now_ns(target->env);
     return struck_ns;
 }
 
-static enum err repair(struct trial *trial, enum failover_kind kind, struct error *error)
+static enum err repair(struct reconcile *reconcile, enum failover_kind kind, struct error *error)
 {
     uint32_t leader;
     uint64_t term;
     enum err err = ERR_OK;
 
     if (kind == FAILOVER_SILENCE) {
-        cables_join(trial->target->options.network, trial->leader);
-        wait_for(trial->target->env, HEAL_MS);
+        cables_join(reconcile->target->options.network, reconcile->leader);
+        wait_for(reconcile->target->env, HEAL_MS);
     } else {
-        err = target_restart(trial->target, trial->leader, error);
+        err = target_restart(reconcile->target, reconcile->leader, error);
     }
-    return err == ERR_OK ? target_settle(trial->target, SETTLE_MS, &leader, &term, error) : err;
+    return err == ERR_OK ? target_settle(reconcile->target, SETTLE_MS, &leader, &term, error) : err;
 }
 
-static void end(struct trial *trial)
+static void end(struct reconcile *reconcile)
 {
-    env_timer_destroy(&trial->timer);
+    env_timer_destroy(&reconcile->timer);
     for (uint32_t i = 0; i < TARGET_MEMBERS_MAX; i++) {
-        target_disconnect(&trial->clients[i]);
+        target_disconnect(&reconcile->clients[i]);
     }
 }
 
 enum err failover_try(
     struct target *target, enum failover_kind kind, double *out_ms, struct error *error)
 {
-    struct trial trial = {.target = target};
+    struct reconcile reconcile = {.target = target};
     uint64_t struck_ns;
-    enum err err = begin(&trial, error);
+    enum err err = begin(&reconcile, error);
 
     if (err == ERR_OK) {
-        struck_ns = strike(&trial, kind);
-        err = wait_until(target->env, &trial.is_done, COMMIT_MS);
-        end(&trial);
+        struck_ns = strike(&reconcile, kind);
+        err = wait_until(target->env, &reconcile.is_done, COMMIT_MS);
+        end(&reconcile);
         if (err != ERR_OK) {
             return error_set(error, err, "%s commits nothing", target->ops->name);
         }
-        *out_ms = (double)(trial.committed_ns - struck_ns) / 1e6;
-        return repair(&trial, kind, error);
+        *out_ms = (double)(reconcile.committed_ns - struck_ns) / 1e6;
+        return repair(&reconcile, kind, error);
     }
-    end(&trial);
+    end(&reconcile);
     return err;
 }

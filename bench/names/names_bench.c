@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/names/name_server.h"
+#include "agent/dns/dns_server.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_posix.h"
@@ -48,7 +48,7 @@ static struct in_addr address_of(unsigned i)
     return (struct in_addr){htonl(0x0a600000 + 256 + i)};
 }
 
-static void add_service(struct name_table *table, struct tree *tree, unsigned i)
+static void add_service(struct dns_table *table, struct tree *tree, unsigned i)
 {
     struct doc *service = arena_alloc(tree->arena, sizeof *service);
     struct doc spec = doc_object();
@@ -59,17 +59,17 @@ static void add_service(struct name_table *table, struct tree *tree, unsigned i)
     tree_set(tree, &spec, "clusterIP", tree_format(tree, "%s", inet_ntoa(address_of(i))));
     tree_set(tree, service, "spec", spec);
     CHECK(tree->err == ERR_OK);
-    CHECK(name_table_set_service(table, key, service) == ERR_OK);
+    CHECK(dns_table_set_service(table, key, service) == ERR_OK);
 }
 
 /* Ends with the process. */
 static void serve(uint16_t port)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE] = "names";
-    struct name_server_options options = {0};
-    struct name_forwarder *forwarder;
-    struct name_server *server;
-    struct name_table *table;
+    struct dns_server_options options = {0};
+    struct dns_forwarder *forwarder;
+    struct dns_server *server;
+    struct dns_table *table;
     struct arena arena;
     struct tree tree;
     struct env *env;
@@ -78,15 +78,15 @@ static void serve(uint16_t port)
     arena_init(&arena, 64 << 20);
     tree_init(&tree, &arena);
     CHECK(env_posix_create(&env) == ERR_OK);
-    CHECK(name_table_create(seed, &table) == ERR_OK);
-    CHECK(name_forwarder_create(env, &forwarder) == ERR_OK);
+    CHECK(dns_table_create(seed, &table) == ERR_OK);
+    CHECK(dns_forwarder_create(env, &forwarder) == ERR_OK);
     for (unsigned i = 0; i < NAMES; i++) {
         add_service(table, &tree, i);
     }
     snprintf(address, sizeof address, "127.0.0.1:%u", port);
-    options = (struct name_server_options){
+    options = (struct dns_server_options){
         .env = env, .address = address, .table = table, .forwarder = forwarder};
-    CHECK(name_server_create(&options, &server, NULL) == ERR_OK);
+    CHECK(dns_server_create(&options, &server, NULL) == ERR_OK);
     env_posix_run(env);
 }
 
@@ -292,7 +292,7 @@ int main(int argc, char **argv)
     for (unsigned i = 0; i < NAMES; i++) {
         name_of(i, name);
         buffer_init(&client.questions[i], MESSAGE_MAX);
-        CHECK(name_message_ask(&(struct name_ask){.id = (uint16_t)i, .question = {name, NAME_A}},
+        CHECK(dns_message_ask(&(struct name_ask){.id = (uint16_t)i, .question = {name, NAME_A}},
                   &client.questions[i]) == ERR_OK);
     }
     for (int round = 0; round < (options.is_quick ? 1 : 5); round++) {

@@ -6,18 +6,18 @@
 
 #include "agent/attachments.h"
 #include "agent/csi_node.h"
-#include "agent/departures.h"
-#include "agent/leftovers.h"
-#include "agent/meter.h"
-#include "agent/names/cluster_names.h"
+#include "agent/dns/cluster_dns.h"
+#include "agent/eviction/eviction_manager.h"
 #include "agent/node.h"
 #include "agent/object_source.h"
+#include "agent/orphans.h"
+#include "agent/pod_drain.h"
 #include "agent/pod_files.h"
 #include "agent/probes/handler.h"
 #include "agent/reclaim.h"
 #include "agent/service_range.h"
 #include "agent/service_source.h"
-#include "agent/warden.h"
+#include "agent/stats/stats_collector.h"
 #include "api/client/reflector.h"
 #include "base/map.h"
 #include "base/text.h"
@@ -29,11 +29,11 @@ enum { TEXT_MAX = 640, RETRY_MS = 2000 };
 struct agent {
     struct agent_options options;
     struct pod_worker_shared shared;
-    struct pod_gate gate;
+    struct pod_admission gate;
     struct pressure pressure;
-    struct warden *warden; /* NULL: nothing is ever short. */
-    struct meter *meter;
-    struct volume_meter *volume_meter;
+    struct eviction_manager *eviction_manager; /* NULL: nothing is ever short. */
+    struct stats_collector *stats_collector;
+    struct volume_stats *volume_stats;
     struct event_recorder *recorder;
     struct object_source *source;
     struct reclaim *reclaim;
@@ -48,11 +48,11 @@ struct agent {
     struct service_feed *feed;
     struct service_range range;      /* Of Services. */
     struct service_source *services; /* NULL: without a packet filter. */
-    struct cluster_names *names;
-    struct departures *departures;
+    struct cluster_dns *names;
+    struct pod_drain *pod_drain;
     struct env_timer *timer;       /* Configures the network again; looks at routes. */
     struct map workers;            /* By uid. */
-    struct leftovers *leftovers;   /* Of an earlier agent. */
+    struct orphans *found_orphans; /* Of an earlier agent. */
     struct list orphans, commands; /* As of pod_worker_shared. */
     bool is_network_ready;
     bool is_configuring;
@@ -91,7 +91,7 @@ static void add_worker(struct agent *agent, const struct doc *pod, bool is_adopt
             TEXT_OF(tree_text(doc_lookup(pod, "metadata"), "name")), err_text(err));
         return;
     }
-    leftovers_hand_over(agent->leftovers, worker);
+    orphans_hand_over(agent->found_orphans, worker);
     pod_worker_start(worker, is_adopted);
 }
 
@@ -128,7 +128,7 @@ static void on_pod_changed(
     }
     worker = map_get(&agent->workers, uid_of(now));
     if (worker != NULL) {
-        if (pod_worker_spec(worker)->is_deleted || !departures_hold(agent->departures, key, now)) {
+        if (pod_worker_spec(worker)->is_deleted || !pod_drain_hold(agent->pod_drain, key, now)) {
             pod_worker_update(worker, now);
         }
     } else {
@@ -318,7 +318,7 @@ static void on_node_changed(
     (void)before;
     attachments_look(agent->attachments, doc_lookup(now, "status"));
     node_look(agent->node, now);
-    meter_look(agent->meter, now);
+    stats_collector_look(agent->stats_collector, now);
     if (agent->csi_node != NULL) {
         csi_node_look(agent->csi_node, now);
     }
@@ -357,7 +357,7 @@ static void on_exited(void *data, const struct runtime_status *status)
         pod_worker_exited(worker, status);
         return;
     }
-    leftovers_exited(agent->leftovers, status);
+    orphans_exited(agent->found_orphans, status);
 }
 
 static bool is_known(void *data, const char *pod_uid)
@@ -374,16 +374,16 @@ static void begin(struct agent *agent)
     struct bytes key;
     uint32_t cursor = 0;
 
-    if (agent->has_begun || !leftovers_are_listed(agent->leftovers) || !agent->is_network_ready ||
+    if (agent->has_begun || !orphans_are_listed(agent->found_orphans) || !agent->is_network_ready ||
         agent->pods == NULL || !reflector_is_synced(agent->pods) ||
-        !cluster_names_is_known(agent->names)) {
+        !cluster_dns_is_known(agent->names)) {
         return;
     }
     agent->has_begun = true;
     while (reflector_next(agent->pods, &cursor, &key, &pod)) {
-        add_worker(agent, pod, leftovers_has(agent->leftovers, uid_of(pod)));
+        add_worker(agent, pod, orphans_has(agent->found_orphans, uid_of(pod)));
     }
-    leftovers_clean(agent->leftovers, is_known, agent);
+    orphans_clean(agent->found_orphans, is_known, agent);
     route(agent);
 }
 
@@ -434,12 +434,12 @@ static enum err create_services(struct agent *agent)
         .node = agent->options.name,
         .bridge = NETWORK_BRIDGE};
 
-    const struct departures_options departures = {.env = agent->options.env,
+    const struct pod_drain_options pod_drain = {.env = agent->options.env,
         .is_served = is_served,
         .is_asked = is_asked,
         .on_due = on_departure_due,
         .data = agent};
-    enum err err = departures_create(&departures, &agent->departures);
+    enum err err = pod_drain_create(&pod_drain, &agent->pod_drain);
 
     service_range_begin(&agent->range, agent->feed, on_routes_synced, agent);
     return err != ERR_OK || options.filter == NULL
@@ -454,7 +454,7 @@ static void on_names_known(void *data)
 
 static enum err create_names(struct agent *agent)
 {
-    const struct cluster_names_options options = {.env = agent->options.env,
+    const struct cluster_dns_options options = {.env = agent->options.env,
         .feed = agent->feed,
         .data_dir = agent->options.data_dir,
         .resolv_conf = agent->options.resolv_conf,
@@ -462,7 +462,7 @@ static enum err create_names(struct agent *agent)
         .on_known = on_names_known,
         .data = agent};
 
-    return cluster_names_create(&options, &agent->names);
+    return cluster_dns_create(&options, &agent->names);
 }
 
 static struct pod_worker *next_worker(void *data, uint32_t *cursor)
@@ -481,7 +481,7 @@ static void on_pressure_changed(void *data)
 
 static enum err create_warden(struct agent *agent)
 {
-    const struct warden_options options = {.env = agent->options.env,
+    const struct eviction_manager_options options = {.env = agent->options.env,
         .runtime = agent->options.runtime,
         .recorder = agent->recorder,
         .node = agent->options.name,
@@ -492,24 +492,26 @@ static enum err create_warden(struct agent *agent)
         .on_pressure_changed = on_pressure_changed,
         .data = agent};
 
-    return options.on_load_read == NULL ? ERR_OK : warden_create(&options, &agent->warden);
+    return options.on_load_read == NULL
+               ? ERR_OK
+               : eviction_manager_create(&options, &agent->eviction_manager);
 }
 
-static enum err create_meters(struct agent *agent)
+static enum err create_stats(struct agent *agent)
 {
-    const struct meter_options options = {.env = agent->options.env,
+    const struct stats_collector_options options = {.env = agent->options.env,
         .runtime = agent->options.runtime,
         .client = agent->options.client,
         .node = agent->options.name,
         .on_pod_wanted = next_worker,
         .data = agent};
-    const struct volume_meter_options of_volumes = {.env = agent->options.env,
+    const struct volume_stats_options of_volumes = {.env = agent->options.env,
         .volumes = agent->options.volumes,
         .on_pod_wanted = next_worker,
         .data = agent};
-    enum err err = meter_create(&options, &agent->meter);
+    enum err err = stats_collector_create(&options, &agent->stats_collector);
 
-    return err == ERR_OK ? volume_meter_create(&of_volumes, &agent->volume_meter) : err;
+    return err == ERR_OK ? volume_stats_create(&of_volumes, &agent->volume_stats) : err;
 }
 
 static void on_volumes_changed(void *data)
@@ -522,7 +524,7 @@ static bool on_volumes_told(void *volumes_data, struct tree *tree, struct doc *o
 {
     const struct agent *agent = volumes_data;
 
-    return agent->has_begun && leftovers_are_gone(agent->leftovers) &&
+    return agent->has_begun && orphans_are_gone(agent->found_orphans) &&
            attachments_tell(agent->attachments, tree, out_status);
 }
 
@@ -600,7 +602,7 @@ static enum err create_parts(struct agent *agent)
         err = reclaim_create(options->env, options->client, options->data_dir, &agent->reclaim);
     }
     err = err == ERR_OK ? create_warden(agent) : err;
-    err = err == ERR_OK ? create_meters(agent) : err;
+    err = err == ERR_OK ? create_stats(agent) : err;
     err = err == ERR_OK ? create_attachments(agent) : err;
     err = err == ERR_OK ? create_csi_node(agent) : err;
     err = err == ERR_OK ? service_feed_create(options->env, options->client, &agent->feed) : err;
@@ -628,8 +630,8 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         agent_destroy(&agent);
         return err;
     }
-    agent->gate =
-        (struct pod_gate){.unsafe_sysctls = options->unsafe_sysctls, .pressure = &agent->pressure};
+    agent->gate = (struct pod_admission){
+        .unsafe_sysctls = options->unsafe_sysctls, .pressure = &agent->pressure};
     agent->shared = (struct pod_worker_shared){.env = options->env,
         .client = options->client,
         .runtime = options->runtime,
@@ -639,7 +641,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .data_dir = options->data_dir,
         .host_address = options->address,
         .host_address6 = agent->address6,
-        .resolver = cluster_names_facts(agent->names),
+        .resolver = cluster_dns_facts(agent->names),
         .hosts = options->hosts,
         .feed = agent->feed,
         .host = options->host,
@@ -658,8 +660,8 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .find_driver = agent->csi_node == NULL ? NULL : csi_node_find,
         .on_grown = agent->csi_node == NULL ? NULL : csi_node_tell_growth,
         .driver_data = agent->csi_node};
-    err = leftovers_create(
-        options->runtime, options->network, options->volumes, on_listed, agent, &agent->leftovers);
+    err = orphans_create(options->runtime, options->network, options->volumes, on_listed, agent,
+        &agent->found_orphans);
     if (err != ERR_OK) {
         agent_destroy(&agent);
         return err;
@@ -679,9 +681,9 @@ void agent_destroy(struct agent **pointer)
     if (agent == NULL) {
         return;
     }
-    warden_destroy(&agent->warden);
-    meter_destroy(&agent->meter);
-    volume_meter_destroy(&agent->volume_meter);
+    eviction_manager_destroy(&agent->eviction_manager);
+    stats_collector_destroy(&agent->stats_collector);
+    volume_stats_destroy(&agent->volume_stats);
     while (map_next(&agent->workers, &cursor, &key, &value)) {
         struct pod_worker *worker = value;
         (void)map_remove(&agent->workers, key);
@@ -693,9 +695,9 @@ void agent_destroy(struct agent **pointer)
     reflector_destroy(&agent->pods);
     reflector_destroy(&agent->nodes);
     reflector_destroy(&agent->routes);
-    departures_destroy(&agent->departures);
+    pod_drain_destroy(&agent->pod_drain);
     service_source_destroy(&agent->services);
-    cluster_names_destroy(&agent->names);
+    cluster_dns_destroy(&agent->names);
     service_range_end(&agent->range);
     service_feed_destroy(&agent->feed);
     node_destroy(&agent->node);
@@ -706,7 +708,7 @@ void agent_destroy(struct agent **pointer)
     object_source_destroy(&agent->source);
     event_recorder_destroy(&agent->recorder);
     env_timer_destroy(&agent->timer);
-    leftovers_destroy(&agent->leftovers);
+    orphans_destroy(&agent->found_orphans);
     free(agent);
 }
 
@@ -749,22 +751,22 @@ void agent_outputs(const struct agent *agent,
     }
 }
 
-enum err agent_expose(struct agent *agent, enum exposition_form form, struct buffer *out)
+enum err agent_expose(struct agent *agent, enum stats_export_form form, struct buffer *out)
 {
-    const struct exposition_source source = {.meter = agent->meter,
-        .volumes = agent->volume_meter,
+    const struct stats_export_source source = {.stats_collector = agent->stats_collector,
+        .volumes = agent->volume_stats,
         .node = agent->options.name,
         .host = agent->options.host,
         .on_pod_wanted = next_worker,
         .data = agent};
     struct metric_text text;
-    enum err err = exposition_write(&source, form, out);
+    enum err err = stats_export_write(&source, form, out);
 
-    if (err != ERR_OK || form != EXPOSITION_AGENT) {
+    if (err != ERR_OK || form != STATS_EXPORT_AGENT) {
         return err;
     }
     metric_text_init(&text, out);
-    warden_expose(agent->warden, &text);
+    eviction_manager_expose(agent->eviction_manager, &text);
     api_client_expose(agent->options.client, &text);
     return text.err;
 }

@@ -13,12 +13,12 @@
 #ifndef AGENT_AGENT_H
 #define AGENT_AGENT_H
 
-#include "agent/exposition.h"
 #include "agent/host/host_facts.h"
 #include "agent/network/network.h"
 #include "agent/network/packet_filter.h"
 #include "agent/pod_worker.h"
 #include "agent/runtime/runtime.h"
+#include "agent/stats/stats_export.h"
 #include "agent/volumes/volumes.h"
 #include "api/client/api_client.h"
 
@@ -48,7 +48,7 @@ struct agent_options {
     /* Whether another node has led a client to that pod lately; NULL: nobody knows. */
     bool (*is_asked)(struct bytes address);
     const struct host_facts *host;
-    const char *unsafe_sysctls; /* As of pod_gate. */
+    const char *unsafe_sysctls; /* As of pod_admission. */
     host_load_fn on_load_read;  /* NULL: nothing is ever short. */
     void *load_data;
     void (*on_registered)(void *data); /* The API knows the node; NULL: nobody wants to know. */
@@ -71,8 +71,9 @@ const struct pod_worker *agent_find(
 void agent_outputs(const struct agent *agent,
     void (*on_found)(void *data, const char *container_id, const char *path), void *data);
 
-/* Append what was measured (exposition.h). ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err agent_expose(struct agent *agent, enum exposition_form form, struct buffer *out);
+/* Append what was measured (stats_export.h). ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err agent_expose(
+    struct agent *agent, enum stats_export_form form, struct buffer *out);
 
 /* How many pods are being looked after. */
 uint32_t agent_pods_count(const struct agent *agent);

@@ -14,7 +14,7 @@
 #ifndef AGENT_NODE_H
 #define AGENT_NODE_H
 
-#include "agent/pressure.h"
+#include "agent/eviction/pressure.h"
 #include "api/client/api_client.h"
 #include "schema/tree.h"
 

@@ -8,7 +8,7 @@
 #ifndef AGENT_NODE_DOC_H
 #define AGENT_NODE_DOC_H
 
-#include "agent/pressure.h"
+#include "agent/eviction/pressure.h"
 #include "schema/tree.h"
 
 #define NODE_DOC_LEASE_S 40

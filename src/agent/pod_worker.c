@@ -423,7 +423,7 @@ enum err pod_worker_create(
         err = env_timer_create(shared->env, on_clock, worker, &worker->clock);
     }
     if (err == ERR_OK) {
-        err = env_timer_create(shared->env, on_meter, worker, &worker->meter);
+        err = env_timer_create(shared->env, on_meter, worker, &worker->stats_collector);
     }
     if (err != ERR_OK) {
         pod_worker_destroy(&worker);
@@ -463,7 +463,7 @@ void pod_worker_destroy(struct pod_worker **pointer)
     env_timer_destroy(&worker->due);
     env_timer_destroy(&worker->alarm);
     env_timer_destroy(&worker->clock);
-    env_timer_destroy(&worker->meter);
+    env_timer_destroy(&worker->stats_collector);
     free(worker->probers);
     free(worker->prober_links);
     free(worker->life.containers);
@@ -501,7 +501,7 @@ static struct pod_input input_of(
 }
 
 /* What the API was told of this very container: that it has started and is ready, and its image. */
-static void recall(const struct pod_worker *worker, struct pod_input *input, struct arena *arena)
+static void past_read(const struct pod_worker *worker, struct pod_input *input, struct arena *arena)
 {
     const struct doc *pod = &worker->copy->doc;
     const struct doc *lists[] = {doc_lookup(pod, "status.containerStatuses"),
@@ -535,7 +535,7 @@ void pod_worker_found(struct pod_worker *worker, const struct runtime_status *st
         return;
     }
     arena_init(&arena, 1 << 16);
-    recall(worker, &input, &arena);
+    past_read(worker, &input, &arena);
     if (input.kind == POD_INPUT_FOUND) {
         pod_worker_step(worker, &input);
     }
@@ -548,7 +548,7 @@ void pod_worker_start(struct pod_worker *worker, bool is_adopted)
 
     worker->is_started = true;
     worker->is_adopted = is_adopted;
-    input.reason = pod_gate_look(worker->shared.gate, &worker->copy->spec, message);
+    input.reason = pod_admission_check(worker->shared.gate, &worker->copy->spec, message);
     if (input.reason != NULL) {
         input.kind = POD_INPUT_REJECTED;
     }

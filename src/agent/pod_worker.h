@@ -13,10 +13,10 @@
 #ifndef AGENT_POD_WORKER_H
 #define AGENT_POD_WORKER_H
 
+#include "agent/dns/resolver_file.h"
 #include "agent/event_recorder.h"
-#include "agent/names/resolver_file.h"
 #include "agent/network/network.h"
-#include "agent/pod_gate.h"
+#include "agent/pod_admission.h"
 #include "agent/runtime/runtime.h"
 #include "agent/storage_limits.h"
 #include "agent/volumes/volumes.h"
@@ -39,7 +39,7 @@ struct pod_worker_shared {
     struct bytes hosts;                    /* The node's own file. */
     const struct service_feed *feed;       /* The cluster's Services; NULL: none are known. */
     const struct host_facts *host;
-    const struct pod_gate *gate; /* Which pods are taken in; as it is now. */
+    const struct pod_admission *gate; /* Which pods are taken in; as it is now. */
     struct list *orphans;    /* Calls of workers that are gone: for pod_worker_drop_orphans(). */
     struct list *commands;   /* Of handlers: for handler_commands_free(). */
     struct tls_context *tls; /* Of handlers, as of handler_options. */

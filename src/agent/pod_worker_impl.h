@@ -62,10 +62,10 @@ struct pod_worker {
     char uid[37];
     struct pod_copy *copy;
     struct pod_life life;
-    struct env_timer *due;   /* Runs what is to be done outside of callbacks. */
-    struct env_timer *alarm; /* The life's. */
-    struct env_timer *clock; /* For the volumes' contents. */
-    struct env_timer *meter; /* For what the pod has written. */
+    struct env_timer *due;             /* Runs what is to be done outside of callbacks. */
+    struct env_timer *alarm;           /* The life's. */
+    struct env_timer *clock;           /* For the volumes' contents. */
+    struct env_timer *stats_collector; /* For what the pod has written. */
     struct list calls;
     struct list late;
     struct prober **probers; /* POD_PROBES for each container. */

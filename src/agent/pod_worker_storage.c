@@ -10,7 +10,7 @@ enum { MEASURE_MS = 10000 };
 void pod_worker_watch_storage(struct pod_worker *worker)
 {
     if (worker->life.stage < POD_STOPPING && storage_limits_are_set(&worker->copy->spec)) {
-        env_timer_start(worker->meter, MEASURE_MS, 0);
+        env_timer_start(worker->stats_collector, MEASURE_MS, 0);
     }
 }
 

@@ -40,7 +40,7 @@ struct core {
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
     struct budget held;
-    struct census *census;
+    struct request_metrics *request_metrics;
 };
 
 /* -- The feed ---------------------------------------------------------------------------------- */
@@ -179,9 +179,9 @@ struct budget *core_held(struct core *core)
     return &core->held;
 }
 
-struct census *core_census(struct core *core)
+struct request_metrics *core_request_metrics(struct core *core)
 {
-    return core->census;
+    return core->request_metrics;
 }
 
 struct view *core_subscribe(struct core *core, struct env *home, core_batch_fn on_batch, void *data)
@@ -290,73 +290,73 @@ void core_read(struct core *core, struct env *home, struct core_read *read)
 
 static void on_recall_done(struct env_job *job)
 {
-    struct core_recall *recall = LIST_ITEM(job, struct core_recall, job);
+    struct core_read_past *past_read = LIST_ITEM(job, struct core_read_past, job);
 
-    recall->on_done(recall);
+    past_read->on_done(past_read);
 }
 
-void core_recalled(struct core_recall *recall, enum err result)
+void core_recalled(struct core_read_past *past_read, enum err result)
 {
-    recall->result = result;
-    recall->job.on_done = on_recall_done;
-    env_post(recall->home, &recall->job);
+    past_read->result = result;
+    past_read->job.on_done = on_recall_done;
+    env_post(past_read->home, &past_read->job);
 }
 
 static void on_recall_due(struct env_job *job)
 {
-    struct core_recall *recall = LIST_ITEM(job, struct core_recall, job);
-    struct core *core = recall->core;
-    enum err err = core->is_closed             ? ERR_SHUTDOWN
-                   : core->ops->recall == NULL ? ERR_UNSUPPORTED
-                                               : core->ops->recall(core->data, recall);
+    struct core_read_past *past_read = LIST_ITEM(job, struct core_read_past, job);
+    struct core *core = past_read->core;
+    enum err err = core->is_closed                ? ERR_SHUTDOWN
+                   : core->ops->past_read == NULL ? ERR_UNSUPPORTED
+                                                  : core->ops->past_read(core->data, past_read);
 
     if (err != ERR_OK) {
-        core_recalled(recall, err);
+        core_recalled(past_read, err);
     }
 }
 
-void core_recall(struct core *core, struct env *home, struct core_recall *recall)
+void core_read_past(struct core *core, struct env *home, struct core_read_past *past_read)
 {
-    recall->core = core;
-    recall->home = home;
-    recall->view = NULL;
-    recall->job.on_done = on_recall_due;
-    env_post(core->env, &recall->job);
+    past_read->core = core;
+    past_read->home = home;
+    past_read->view = NULL;
+    past_read->job.on_done = on_recall_due;
+    env_post(core->env, &past_read->job);
 }
 
 static void on_recount_done(struct env_job *job)
 {
-    struct core_recount *recount = LIST_ITEM(job, struct core_recount, job);
+    struct core_catchup *catchup = LIST_ITEM(job, struct core_catchup, job);
 
-    recount->on_done(recount);
+    catchup->on_done(catchup);
 }
 
-void core_recounted(struct core_recount *recount, enum err result)
+void core_recounted(struct core_catchup *catchup, enum err result)
 {
-    recount->result = result;
-    recount->job.on_done = on_recount_done;
-    env_post(recount->home, &recount->job);
+    catchup->result = result;
+    catchup->job.on_done = on_recount_done;
+    env_post(catchup->home, &catchup->job);
 }
 
 static void on_recount_due(struct env_job *job)
 {
-    struct core_recount *recount = LIST_ITEM(job, struct core_recount, job);
-    struct core *core = recount->core;
+    struct core_catchup *catchup = LIST_ITEM(job, struct core_catchup, job);
+    struct core *core = catchup->core;
     enum err err = core->is_closed              ? ERR_SHUTDOWN
-                   : core->ops->recount == NULL ? ERR_UNSUPPORTED
-                                                : core->ops->recount(core->data, recount);
+                   : core->ops->catchup == NULL ? ERR_UNSUPPORTED
+                                                : core->ops->catchup(core->data, catchup);
 
     if (err != ERR_OK) {
-        core_recounted(recount, err);
+        core_recounted(catchup, err);
     }
 }
 
-void core_recount(struct core *core, struct env *home, struct core_recount *recount)
+void core_catchup(struct core *core, struct env *home, struct core_catchup *catchup)
 {
-    recount->core = core;
-    recount->home = home;
-    recount->job.on_done = on_recount_due;
-    env_post(core->env, &recount->job);
+    catchup->core = core;
+    catchup->home = home;
+    catchup->job.on_done = on_recount_due;
+    env_post(core->env, &catchup->job);
 }
 
 static void on_inquiry_done(struct env_job *job)
@@ -439,12 +439,12 @@ enum err core_create(
     core->data = data;
     core->held.held_max = CORE_HELD_MAX;
     beacon_show(&core->newest, NOBODY_KNOWS);
-    err = census_create(&core->census);
+    err = request_metrics_create(&core->request_metrics);
     if (err == ERR_OK) {
         err = env_turn_create(env, on_turn_ended, core, &core->turn);
     }
     if (err != ERR_OK) {
-        census_destroy(&core->census);
+        request_metrics_destroy(&core->request_metrics);
         free(core);
         return err;
     }
@@ -469,6 +469,6 @@ void core_destroy(struct core **pointer)
     }
     env_turn_destroy(&core->turn);
     change_list_deinit(&core->changes);
-    census_destroy(&core->census);
+    request_metrics_destroy(&core->request_metrics);
     free(core);
 }

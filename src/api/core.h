@@ -8,7 +8,7 @@
  *   on_done      ◀──── env_post() ────── core_written()
  *   core_read()  ───── env_post() ─────▶ ops->read()
  *   on_done      ◀──── env_post() ────── core_answered(), with a view
- *   core_recall() ──── env_post() ─────▶ ops->recall()
+ *   core_read_past() ──── env_post() ─────▶ ops->recall()
  *   on_done      ◀──── env_post() ────── core_recalled(), with a view of the past
  *   core_inquire() ─── env_post() ─────▶ ops->inquire()
  *   on_done      ◀──── env_post() ────── core_inquired(), with what the log says
@@ -26,11 +26,11 @@
 #ifndef API_CORE_H
 #define API_CORE_H
 
-#include "api/census.h"
 #include "api/feed.h"
+#include "api/metrics/request_metrics.h"
 #include "base/budget.h"
 #include "base/env.h"
-#include "record/lineage_question.h"
+#include "history/query/query_question.h"
 #include "state/when.h"
 
 #define CORE_CHANGES_MAX 200000
@@ -42,11 +42,11 @@
 struct core;
 struct core_write;
 struct core_read;
-struct core_recall;
-struct core_recount;
+struct core_read_past;
+struct core_catchup;
 struct core_inquiry;
 struct core_figures;
-struct fork_choice; /* record/fork_view.h */
+struct fork_choice; /* history/fork/fork_view.h */
 
 /* Who asks: borrowed texts that stay until the answer. */
 struct core_actor {
@@ -64,8 +64,8 @@ struct core_actor {
 
 typedef void (*core_write_fn)(struct core_write *write);
 typedef void (*core_read_fn)(struct core_read *read);
-typedef void (*core_recall_fn)(struct core_recall *recall);
-typedef void (*core_recount_fn)(struct core_recount *recount);
+typedef void (*core_read_past_fn)(struct core_read_past *past_read);
+typedef void (*core_recount_fn)(struct core_catchup *catchup);
 typedef void (*core_inquiry_fn)(struct core_inquiry *inquiry);
 typedef void (*core_figures_fn)(struct core_figures *figures);
 
@@ -104,7 +104,7 @@ struct core_read {
 };
 
 /* A state of the past. */
-struct core_recall {
+struct core_read_past {
     struct when when;
     struct object_key_bytes gone;  /* Not `when`, but before this object began to go; empty: `when`.
                                     */
@@ -114,7 +114,7 @@ struct core_recall {
     struct bytes namespace;        /* and this Namespace; empty: none. Stays until the answer. */
     struct fork_choice *fork;      /* What a fork of the state begins with is wanted, which gets
                                       its revision and time; NULL: the state itself. */
-    core_recall_fn on_done;
+    core_read_past_fn on_done;
     enum err result;    /* ERR_GONE: it is older than what is kept; ERR_NOT_FOUND: no entry has
                            taken that revision yet. */
     struct view *view;  /* The caller's; NULL unless result is ERR_OK. */
@@ -126,7 +126,7 @@ struct core_recall {
 };
 
 /* Changes that a front's window has no more. */
-struct core_recount {
+struct core_catchup {
     uint64_t after;                /* Those behind this revision, */
     struct object_key_range range; /* of these objects, the oldest first. */
     core_recount_fn on_done;
@@ -140,11 +140,11 @@ struct core_recount {
 
 /* A question about the past. */
 struct core_inquiry {
-    struct bytes proof; /* What stands there below /record/log/; empty: the question. */
-    struct lineage_question question; /* Its texts stay until the answer. */
-    unsigned flags;                   /* LINEAGE_*: what the asker may have in any case. */
-    uint64_t now_ms;                  /* Wall time. */
-    const struct seal_keys *roots;    /* Which open the keys of Secrets; NULL: none. */
+    struct bytes proof;             /* What stands there below /record/log/; empty: the question. */
+    struct query_question question; /* Its texts stay until the answer. */
+    unsigned flags;                 /* LINEAGE_*: what the asker may have in any case. */
+    uint64_t now_ms;                /* Wall time. */
+    const struct seal_keys *roots;  /* Which open the keys of Secrets; NULL: none. */
     /* Whether the asker may know of the change of that object; called on a worker. */
     bool (*is_allowed)(const struct core_inquiry *inquiry, struct bytes key, uint64_t revision);
     core_inquiry_fn on_done;
@@ -178,8 +178,8 @@ struct core_ops {
     /* Whether that has all that was ever acknowledged: no other server could have done so. */
     bool (*is_alone)(void *data);
     /* NULL: there is no past. */
-    enum err (*recall)(void *data, struct core_recall *recall);
-    enum err (*recount)(void *data, struct core_recount *recount);
+    enum err (*past_read)(void *data, struct core_read_past *past_read);
+    enum err (*catchup)(void *data, struct core_catchup *catchup);
     enum err (*inquire)(void *data, struct core_inquiry *inquiry);
     /* Append them, at once; NULL: there are none. */
     enum err (*figures)(void *data, struct buffer *out);
@@ -211,9 +211,9 @@ void core_reset(struct core *core);
 void core_written(struct core_write *write, enum err result, bool is_committed, uint64_t index,
     uint64_t revision);
 void core_answered(struct core_read *read, enum err result);
-/* The other results stand in `recall` already. */
-void core_recalled(struct core_recall *recall, enum err result);
-void core_recounted(struct core_recount *recount, enum err result);
+/* The other results stand in `past_read` already. */
+void core_recalled(struct core_read_past *past_read, enum err result);
+void core_recounted(struct core_catchup *catchup, enum err result);
 void core_inquired(struct core_inquiry *inquiry, enum err result);
 
 /* Any thread: whether a state as of `revision` has all that was acknowledged anywhere before this
@@ -225,7 +225,7 @@ void core_count_stranger(struct core *core);
 uint64_t core_strangers(const struct core *core);
 
 /* Any thread: what all fronts count in. */
-struct census *core_census(struct core *core);
+struct request_metrics *core_request_metrics(struct core *core);
 
 /* Any thread: what the connections of all fronts hold of CORE_HELD_MAX. */
 struct budget *core_held(struct core *core);
@@ -236,8 +236,8 @@ void core_make_id(struct env *env, uint8_t out_id[CORE_ID_SIZE]);
 /* Any thread: begin a write or read; it is answered in the world `home`, whose thread this is. */
 void core_write(struct core *core, struct env *home, struct core_write *write);
 void core_read(struct core *core, struct env *home, struct core_read *read);
-void core_recall(struct core *core, struct env *home, struct core_recall *recall);
-void core_recount(struct core *core, struct env *home, struct core_recount *recount);
+void core_read_past(struct core *core, struct env *home, struct core_read_past *past_read);
+void core_catchup(struct core *core, struct env *home, struct core_catchup *catchup);
 void core_inquire(struct core *core, struct env *home, struct core_inquiry *inquiry);
 void core_tell_figures(struct core *core, struct env *home, struct core_figures *figures);
 

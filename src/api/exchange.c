@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
+#include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
-#include "api/exchange_record.h"
 #include "api/exchange_registered.h"
 #include "api/exchange_special.h"
 #include "base/check.h"
@@ -141,7 +141,7 @@ static void dispatch_verb(struct exchange *exchange)
         return;
     }
     if (route->verb == ROUTE_LIST || route->verb == ROUTE_WATCH) {
-        exchange_record_answer(exchange, 0);
+        exchange_audit_answer(exchange, 0);
     }
     verbs[route->verb](exchange);
 }
@@ -332,7 +332,7 @@ void exchange_shared_init(
     list_init(&shared->watches);
     list_init(&shared->relays);
     rights_init(&shared->rights);
-    (void)!witness_create(env, core, &shared->waiting, &shared->witness);
+    (void)!audit_create(env, core, &shared->waiting, &shared->audit);
 }
 
 void exchange_shared_deinit(struct exchange_shared *shared)
@@ -344,7 +344,7 @@ void exchange_shared_deinit(struct exchange_shared *shared)
         CHECK(exchange->relay.is_leaving); /* Others have an owner. */
         exchange_destroy(&exchange);
     }
-    witness_destroy(&shared->witness);
+    audit_destroy(&shared->audit);
     openapi_store_deinit(&shared->openapi);
     rights_deinit(&shared->rights);
     seal_keys_deinit(&shared->seal_keys);
@@ -418,8 +418,8 @@ void exchange_shared_tick(struct exchange_shared *shared)
     feed_window_age(&shared->window, env_now_ms(shared->env));
     each_watch(shared, true);
     each_relay(shared);
-    if (shared->witness != NULL) {
-        witness_tick(shared->witness);
+    if (shared->audit != NULL) {
+        audit_tick(shared->audit);
     }
 }
 

@@ -22,13 +22,13 @@
 #define API_EXCHANGE_H
 
 #include "api/account_token.h"
+#include "api/audit/audit.h"
 #include "api/core.h"
 #include "api/feed.h"
 #include "api/http/http_head.h"
 #include "api/openapi_store.h"
 #include "api/rights.h"
 #include "api/seal_keys.h"
-#include "api/witness.h"
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/env.h"
@@ -59,7 +59,7 @@ struct exchange_shared {
     struct list watches; /* Of exchanges that stream. */
     struct list relays;  /* Of exchanges that wait for a node or pod to be reached, or leave. */
     unsigned waiting;    /* Exchanges that the core has to answer, and what the witness wrote. */
-    struct witness *witness; /* NULL without memory: what it would see is not noted. */
+    struct audit *audit; /* NULL without memory: what it would see is not noted. */
     struct openapi_store openapi;
     struct rights rights;
     const struct jwt_key *token_key; /* Of service accounts' tokens; NULL: there are none. */

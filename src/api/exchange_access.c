@@ -371,8 +371,8 @@ static void note_certificate(struct exchange *exchange)
     uint64_t end_ms = exchange->actor.end_ms;
 
     if (end_ms != 0) {
-        census_note_certificate(
-            core_census(exchange->shared->core), end_ms > now_ms ? end_ms - now_ms : 0);
+        request_metrics_note_certificate(
+            core_request_metrics(exchange->shared->core), end_ms > now_ms ? end_ms - now_ms : 0);
     }
 }
 

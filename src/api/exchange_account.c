@@ -101,8 +101,8 @@ bool exchange_fill_account_secret(struct exchange *exchange, struct writing *wri
     if (token.uid.size == 0 || (noted.size > 0 && !bytes_are_equal(noted, token.uid))) {
         return true;
     }
-    if (writing->authorship.asked.type == DOC_NULL) {
-        writing->authorship.asked = exchange->doc; /* What follows is not the client's. */
+    if (writing->field_manager.asked.type == DOC_NULL) {
+        writing->field_manager.asked = exchange->doc; /* What follows is not the client's. */
     }
     annotations = tree_shallow(tree, there);
     tree_set(tree, &annotations, SECRET_ACCOUNT_UID, doc_string(token.uid));

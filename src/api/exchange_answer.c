@@ -2,7 +2,7 @@
 /* How an exchange is answered: by a document, bytes, a text, or a failure. */
 #include "api/exchange_impl.h"
 
-#include "api/exchange_record.h"
+#include "api/audit/exchange_audit.h"
 #include "api/kube_proto.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -53,7 +53,7 @@ void exchange_warn(struct exchange *exchange, struct bytes text)
 
 void exchange_answer_body(struct exchange *exchange, unsigned code, const char *content_type)
 {
-    exchange_record_answer(exchange, code);
+    exchange_audit_answer(exchange, code);
     exchange->reply.code = code;
     exchange->reply.content_type = content_type;
     exchange->sink->on_replied(exchange->sink_data);

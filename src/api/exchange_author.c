@@ -58,13 +58,13 @@ bool exchange_check_manager(struct exchange *exchange)
     return true;
 }
 
-bool exchange_read_author(struct exchange *exchange, struct authorship *out_authorship)
+bool exchange_read_author(struct exchange *exchange, struct field_manager *out_field_manager)
 {
-    *out_authorship = (struct authorship){
+    *out_field_manager = (struct field_manager){
         .writer = exchange_writer(exchange, !exchange_is_part(exchange, "scale")),
         .asked = exchange->asked};
     if (exchange->is_applied) {
-        out_authorship->managers = exchange->managers;
+        out_field_manager->managers = exchange->managers;
         return true;
     }
     return exchange_check_manager(exchange);
@@ -72,15 +72,15 @@ bool exchange_read_author(struct exchange *exchange, struct authorship *out_auth
 
 bool exchange_track_fields(struct exchange *exchange, const struct doc *old)
 {
-    struct authorship authorship;
+    struct field_manager field_manager;
     struct tree tree;
     enum err err;
 
-    if (!exchange_read_author(exchange, &authorship)) {
+    if (!exchange_read_author(exchange, &field_manager)) {
         return false;
     }
     tree_init(&tree, &exchange->arena);
-    err = authorship_note(&tree, exchange->route.kind, &authorship, old, &exchange->doc);
+    err = field_manager_note(&tree, exchange->route.kind, &field_manager, old, &exchange->doc);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
     }

@@ -36,7 +36,7 @@ static void propose(struct exchange *exchange, const struct object *object, cons
     if (!exchange_begin_writing(exchange, &writing)) {
         return;
     }
-    writing.authorship = (struct authorship){0};
+    writing.field_manager = (struct field_manager){0};
     err = writing_change(&writing, &change, &exchange->doc);
     if (err != ERR_OK) {
         exchange_fail_writing(exchange, &writing, err, exchange->route.name);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_choice.h"
 
-#include "api/exchange_metrics.h"
+#include "api/metrics/exchange_metrics.h"
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "schema/form.h"

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "api/exchange_record.h"
+#include "api/audit/exchange_audit.h"
 #include "base/auto.h"
 #include "state/command_pack.h"
 #include "state/level.h"
@@ -120,18 +120,18 @@ static bool has_heartbeats(const struct exchange *exchange)
            object_heartbeat_has(exchange->route.kind, exchange->route.namespace);
 }
 
-static void on_recalled(struct core_recall *recall)
+static void on_recalled(struct core_read_past *past_read)
 {
-    struct exchange *exchange = LIST_ITEM(recall, struct exchange, past.recall);
+    struct exchange *exchange = LIST_ITEM(past_read, struct exchange, past.past_read);
 
     view_release(&exchange->view);
-    exchange->view = recall->view;
+    exchange->view = past_read->view;
     if (exchange_stop_waiting(exchange)) {
         exchange_past_recalled(exchange);
     }
 }
 
-void exchange_recall(struct exchange *exchange, exchange_step_fn on_step)
+void exchange_read_past(struct exchange *exchange, exchange_step_fn on_step)
 {
     enum err err = exchange_past_ask(exchange);
 
@@ -140,8 +140,8 @@ void exchange_recall(struct exchange *exchange, exchange_step_fn on_step)
         return;
     }
     if (begin_waiting(exchange, on_step)) {
-        exchange->past.recall.on_done = on_recalled;
-        core_recall(exchange->shared->core, exchange->shared->env, &exchange->past.recall);
+        exchange->past.past_read.on_done = on_recalled;
+        core_read_past(exchange->shared->core, exchange->shared->env, &exchange->past.past_read);
     }
 }
 
@@ -172,7 +172,7 @@ void exchange_read(struct exchange *exchange, bool is_local, exchange_step_fn on
     const struct view *here = exchange->shared->window.view;
 
     if (exchange->past.is_asked) {
-        exchange_recall(exchange, on_step);
+        exchange_read_past(exchange, on_step);
         return;
     }
     if (is_local || (!has_heartbeats(exchange) &&
@@ -236,7 +236,7 @@ void exchange_write(struct exchange *exchange, exchange_step_fn on_step)
 {
     enum core_write_kind kind = CORE_WRITE_OBJECTS;
 
-    if (exchange_record_origin(exchange)) {
+    if (exchange_audit_origin(exchange)) {
         kind = pack(exchange) ? CORE_WRITE_PACKED : CORE_WRITE_ORIGIN;
     }
     propose(exchange, on_step, kind);

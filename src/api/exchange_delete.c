@@ -272,7 +272,7 @@ static enum err ask_budget(
         .is_whole = true};
 
     writing->failure = eviction.failure;
-    writing->authorship = (struct authorship){0}; /* The count is nobody's field. */
+    writing->field_manager = (struct field_manager){0}; /* The count is nobody's field. */
     return err == ERR_OK && eviction.object != NULL
                ? writing_change(writing, &change, &eviction.doc)
                : err;

@@ -12,10 +12,10 @@
 
 #include "api/exchange_choice.h"
 #include "api/exchange_impl.h"
-#include "api/exchange_metrics.h"
+#include "api/exchange_list_item.h"
 #include "api/exchange_neighbour.h"
-#include "api/exchange_portrait.h"
 #include "api/kube_proto.h"
+#include "api/metrics/exchange_metrics.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "schema/proto_encode.h"
@@ -67,13 +67,13 @@ static enum err make_message(struct exchange *exchange, struct object *object,
 {
     struct exchange_flow *flow = &exchange->flow;
 
-    if (flow->has_portrait && flow->portrait.size > 0) {
-        *out_message = buffer_bytes(&flow->portrait);
+    if (flow->has_list_item && flow->list_item.size > 0) {
+        *out_message = buffer_bytes(&flow->list_item);
         return ERR_OK;
     }
     arena_reset(&flow->scratch);
     flow->work += is_plain(exchange) ? 0 : EXCHANGE_READING * object_body(object).size;
-    return exchange_portrait_message(exchange, object, &flow->scratch, writer, out_message);
+    return exchange_list_item_message(exchange, object, &flow->scratch, writer, out_message);
 }
 
 /* In protobuf the size of all items comes before them. */
@@ -147,7 +147,8 @@ static enum err look_at_next(struct exchange *exchange)
         return err;
     }
     flow->has_more = flow->has_chosen = is_full;
-    if (!is_full && exchange->media.is_protobuf && exchange_portrait_takes_long(exchange, object)) {
+    if (!is_full && exchange->media.is_protobuf &&
+        exchange_list_item_takes_long(exchange, object)) {
         flow->large = object;
         return ERR_OK;
     }
@@ -179,14 +180,14 @@ static enum err append_json(struct exchange *exchange, struct object *object, st
     struct exchange_flow *flow = &exchange->flow;
     enum err err = flow->has_any ? buffer_append(out, ",", 1) : ERR_OK;
 
-    if (err == ERR_OK && flow->has_portrait) {
-        return buffer_append(out, flow->portrait.base, flow->portrait.size);
+    if (err == ERR_OK && flow->has_list_item) {
+        return buffer_append(out, flow->list_item.base, flow->list_item.size);
     }
     if (!is_plain(exchange)) {
         arena_reset(&flow->scratch);
         flow->work += EXCHANGE_READING * object_body(object).size;
     }
-    return err == ERR_OK ? exchange_portrait_write(exchange, object, &flow->scratch, out) : err;
+    return err == ERR_OK ? exchange_list_item_write(exchange, object, &flow->scratch, out) : err;
 }
 
 static enum err append_item(struct exchange *exchange, struct object *object, struct buffer *out)
@@ -208,8 +209,8 @@ static enum err append_item(struct exchange *exchange, struct object *object, st
 
 static void drop_portrait(struct exchange_flow *flow)
 {
-    buffer_deinit(&flow->portrait);
-    flow->has_portrait = false;
+    buffer_deinit(&flow->list_item);
+    flow->has_list_item = false;
     flow->large = NULL;
 }
 
@@ -217,7 +218,7 @@ static void drop_portrait(struct exchange_flow *flow)
 static enum err append_portrait(struct exchange *exchange, struct buffer *out)
 {
     struct exchange_flow *flow = &exchange->flow;
-    enum err err = flow->portrait_err;
+    enum err err = flow->list_item_err;
 
     if (err == ERR_OK) {
         err = append_item(exchange, flow->large, out);
@@ -242,7 +243,7 @@ static enum err append_end(const struct exchange *exchange, struct buffer *out)
 static enum err write_portion(struct exchange *exchange, struct buffer *out)
 {
     struct exchange_flow *flow = &exchange->flow;
-    enum err err = flow->has_portrait ? append_portrait(exchange, out) : ERR_OK;
+    enum err err = flow->has_list_item ? append_portrait(exchange, out) : ERR_OK;
 
     while (err == ERR_OK && out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
         struct object *object = take_next(exchange);
@@ -252,7 +253,7 @@ static enum err write_portion(struct exchange *exchange, struct buffer *out)
             flow->is_over = true;
             return append_end(exchange, out);
         }
-        if (exchange_portrait_takes_long(exchange, object)) {
+        if (exchange_list_item_takes_long(exchange, object)) {
             flow->large = object;
             return ERR_OK;
         }
@@ -327,7 +328,7 @@ static void choose(struct exchange *exchange)
 
     flow->work = 0;
     if (large != NULL) {
-        err = flow->portrait_err == ERR_OK ? add_chosen(exchange, large) : flow->portrait_err;
+        err = flow->list_item_err == ERR_OK ? add_chosen(exchange, large) : flow->list_item_err;
         drop_portrait(flow);
     }
     while (err == ERR_OK && !flow->has_chosen && flow->large == NULL) {
@@ -338,7 +339,7 @@ static void choose(struct exchange *exchange)
         err = look_at_next(exchange);
     }
     if (err == ERR_OK && flow->large != NULL) {
-        err = exchange_portrait_begin(exchange, flow->large, choose);
+        err = exchange_list_item_begin(exchange, flow->large, choose);
         if (err == ERR_OK) {
             return;
         }
@@ -370,7 +371,7 @@ void exchange_flow_begin(struct exchange *exchange, const struct view_list *obje
 /* The next object has to be written aside first. */
 static bool is_held_up(const struct exchange_flow *flow)
 {
-    return flow->large != NULL && !flow->has_portrait;
+    return flow->large != NULL && !flow->has_list_item;
 }
 
 void exchange_flow_advance(struct exchange *exchange)
@@ -397,7 +398,7 @@ void exchange_flow_advance(struct exchange *exchange)
     }
     flow->is_busy = false;
     if (is_held_up(flow) && exchange->sink->queued(exchange->sink_data) < room) {
-        if (exchange_portrait_begin(exchange, flow->large, exchange_flow_advance) == ERR_OK) {
+        if (exchange_list_item_begin(exchange, flow->large, exchange_flow_advance) == ERR_OK) {
             return;
         }
         exchange->reply.is_cut = true;
@@ -413,7 +414,7 @@ void exchange_flow_advance(struct exchange *exchange)
 
 void exchange_flow_deinit(struct exchange *exchange)
 {
-    buffer_deinit(&exchange->flow.portrait);
+    buffer_deinit(&exchange->flow.list_item);
     buffer_deinit(&exchange->flow.chosen);
     arena_deinit(&exchange->flow.scratch);
     image_writer_destroy(&exchange->image);

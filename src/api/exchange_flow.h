@@ -33,9 +33,9 @@ struct exchange_flow {
     size_t work;              /* In this turn, in bytes that are copied. */
     struct arena scratch;     /* For one object at a time. */
     struct object *large;     /* The next one, where it is to be written aside; else NULL. */
-    bool has_portrait;        /* It was (exchange_portrait.h): */
-    struct buffer portrait;   /* what came of it, */
-    enum err portrait_err;    /* or why there is none. */
+    bool has_list_item;       /* It was (exchange_list_item.h): */
+    struct buffer list_item;  /* what came of it, */
+    enum err list_item_err;   /* or why there is none. */
     bool takes_all;           /* None are chosen: all objects are written. */
     bool has_chosen;          /* That is over. */
     bool has_more;            /* Behind this page. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_impl.h"
 
-#include "api/exchange_metrics.h"
 #include "api/kube_proto.h"
+#include "api/metrics/exchange_metrics.h"
 #include "base/text.h"
 #include "state/object_doc.h"
 

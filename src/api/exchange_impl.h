@@ -12,11 +12,11 @@
 #include "api/exchange.h"
 #include "api/exchange_errand.h"
 #include "api/exchange_flow.h"
-#include "api/exchange_past.h"
-#include "api/exchange_recount.h"
 #include "api/exchange_relay.h"
 #include "api/exchange_secret.h"
 #include "api/exchange_socket.h"
+#include "api/history/exchange_past.h"
+#include "api/history/exchange_watch_catchup.h"
 #include "api/http/url.h"
 #include "api/media.h"
 #include "api/route.h"
@@ -50,12 +50,12 @@ struct exchange_watch {
     struct list link; /* In exchange_shared.watches, while it streams. */
     struct exchange_selector selector;
     struct feed_cursor cursor;
-    struct exchange_recount recount; /* What comes before the window's changes. */
-    struct arena arena;              /* For one change at a time. */
-    uint64_t revision;               /* All changes up to it were looked at. */
-    uint64_t start_revision;         /* Changes up to it are told as the state. */
-    uint64_t deadline_ms;            /* 0: none. */
-    uint64_t bookmark_ms;            /* When the next bookmark is due; 0: none are wanted. */
+    struct exchange_watch_catchup catchup; /* What comes before the window's changes. */
+    struct arena arena;                    /* For one change at a time. */
+    uint64_t revision;                     /* All changes up to it were looked at. */
+    uint64_t start_revision;               /* Changes up to it are told as the state. */
+    uint64_t deadline_ms;                  /* 0: none. */
+    uint64_t bookmark_ms;                  /* When the next bookmark is due; 0: none are wanted. */
     struct view_list state; /* Objects of exchange->view to be told first, while it is there. */
     size_t work;            /* In this turn, in bytes that are copied. */
     bool is_telling;        /* Some of them are left. */
@@ -237,7 +237,7 @@ void exchange_write_heartbeat(struct exchange *exchange, exchange_step_fn on_ste
 /* The same for a command that says what the actor is let into. */
 void exchange_write_access(struct exchange *exchange, exchange_step_fn on_step);
 
-/* Count the request, which ends now (exchange_census.c). */
+/* Count the request, which ends now (exchange_request_metrics.c). */
 void exchange_count(struct exchange *exchange);
 
 /* -- Verbs ------------------------------------------------------------------------------------- */

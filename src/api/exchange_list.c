@@ -2,9 +2,9 @@
 #include "api/exchange_impl.h"
 
 #include "api/answer.h"
-#include "api/exchange_metrics.h"
 #include "api/exchange_neighbour.h"
 #include "api/kube_proto.h"
+#include "api/metrics/exchange_metrics.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -407,7 +407,7 @@ static void on_newest_read(struct exchange *exchange)
                    ? NULL
                    : feed_window_view(window, exchange->view, wanted);
         if (view == NULL && !is_continued) {
-            exchange_recall(exchange, answer_list); /* past.when says so. */
+            exchange_read_past(exchange, answer_list); /* past.when says so. */
             return;
         }
         if (view == NULL) {

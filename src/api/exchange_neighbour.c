@@ -3,7 +3,7 @@
 
 #include "api/answer.h"
 #include "api/exchange_access.h"
-#include "api/exchange_metrics.h"
+#include "api/metrics/exchange_metrics.h"
 #include "api/node_rights.h"
 #include "base/text.h"
 #include "schema/builtin.h"

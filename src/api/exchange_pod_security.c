@@ -5,7 +5,7 @@
 #include "base/trace.h"
 #include "schema/builtin.h"
 #include "schema/pod_security.h"
-#include "writer/admission_pod.h"
+#include "writer/admission/admission_pod.h"
 
 /* The pod that is written, or the template of those to come; NULL for other kinds. */
 static const struct doc *find_pod(const struct exchange *exchange)

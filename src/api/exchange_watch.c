@@ -300,9 +300,9 @@ static enum err add_recounted(struct exchange *exchange, struct buffer *out)
     const struct change *change;
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && watch->recount.phase == RECOUNT_TOLD && has_room(exchange, out)) {
+    while (err == ERR_OK && watch->catchup.phase == CATCHUP_TOLD && has_room(exchange, out)) {
         watch->work += EXCHANGE_OBJECT;
-        change = exchange_recount_next(exchange);
+        change = exchange_watch_catchup_next(exchange);
         if (change != NULL && is_about(exchange, change)) {
             err = add_change(exchange, change, out);
         }
@@ -310,7 +310,7 @@ static enum err add_recounted(struct exchange *exchange, struct buffer *out)
             watch->revision = change->revision;
         }
     }
-    return watch->recount.phase == RECOUNT_FAILED ? ERR_GONE : err;
+    return watch->catchup.phase == CATCHUP_FAILED ? ERR_GONE : err;
 }
 
 /* Go on with the changes. */
@@ -324,7 +324,7 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
     while (err == ERR_OK && !exchange->past.is_asked && has_room(exchange, out)) {
         watch->work += EXCHANGE_OBJECT;
         err = feed_window_next(window, &watch->cursor, &change);
-        if (err == ERR_GONE && exchange_recount_begin(exchange, watch->revision)) {
+        if (err == ERR_GONE && exchange_watch_catchup_begin(exchange, watch->revision)) {
             return ERR_OK;
         }
         if (err == ERR_OK && change == NULL) {
@@ -362,7 +362,7 @@ void exchange_watch_advance(struct exchange *exchange)
         if (err == ERR_OK && !watch->is_telling) {
             err = add_recounted(exchange, &events);
         }
-        if (err == ERR_OK && !watch->is_telling && watch->recount.phase == RECOUNT_OVER) {
+        if (err == ERR_OK && !watch->is_telling && watch->catchup.phase == CATCHUP_OVER) {
             err = add_changes(exchange, &events);
         }
         if (events.size > 0) {
@@ -374,8 +374,8 @@ void exchange_watch_advance(struct exchange *exchange)
         end_as_too_old(exchange, watch->revision);
     } else if (err != ERR_OK) {
         end_with(exchange, failure_of(&watch->arena, err));
-    } else if (watch->recount.phase == RECOUNT_WANTED) {
-        exchange_recount_ask(exchange);
+    } else if (watch->catchup.phase == CATCHUP_WANTED) {
+        exchange_watch_catchup_ask(exchange);
     } else if (watch->work >= EXCHANGE_TURN) {
         exchange_pause(exchange, exchange_watch_advance);
     }
@@ -407,8 +407,8 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
     }
     if (now_ms >= watch->deadline_ms) {
         end_stream(exchange);
-    } else if (watch->recount.phase == RECOUNT_PUT_OFF) {
-        watch->recount.phase = RECOUNT_WANTED;
+    } else if (watch->catchup.phase == CATCHUP_PUT_OFF) {
+        watch->catchup.phase = CATCHUP_WANTED;
         exchange_watch_advance(exchange);
     }
 }
@@ -461,7 +461,7 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
     }
     /* The past has changed no more. */
     if (!exchange->past.is_asked && revision < window->floor) {
-        if (!exchange_recount_begin(exchange, revision)) {
+        if (!exchange_watch_catchup_begin(exchange, revision)) {
             end_as_too_old(exchange, revision);
             return;
         }
@@ -508,7 +508,7 @@ void exchange_watch_deinit(struct exchange *exchange)
 {
     if (exchange->is_watching) {
         exchange->is_watching = false;
-        exchange_recount_deinit(exchange);
+        exchange_watch_catchup_deinit(exchange);
         list_remove(&exchange->watch.link);
         arena_deinit(&exchange->watch.arena);
     }

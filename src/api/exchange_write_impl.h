@@ -125,7 +125,7 @@ struct managed_fields_writer exchange_writer(struct exchange *exchange, bool has
 bool exchange_check_manager(struct exchange *exchange);
 
 /* The writer, with what was applied. False where its name was refused. */
-bool exchange_read_author(struct exchange *exchange, struct authorship *out_authorship);
+bool exchange_read_author(struct exchange *exchange, struct field_manager *out_field_manager);
 
 /* Say in exchange->doc who manages what, now that it replaces `old` (NULL: it is new). */
 bool exchange_track_fields(struct exchange *exchange, const struct doc *old);

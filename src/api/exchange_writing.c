@@ -28,7 +28,7 @@ bool exchange_begin_writing(struct exchange *exchange, struct writing *out_writi
         return false;
     }
     writing_init(out_writing, &source);
-    return exchange_read_author(exchange, &out_writing->authorship);
+    return exchange_read_author(exchange, &out_writing->field_manager);
 }
 
 void exchange_fail_writing(

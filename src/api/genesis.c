@@ -13,7 +13,7 @@
 #include "schema/priority_class.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
-#include "state/service_grant.h"
+#include "writer/admission/service_alloc.h"
 #include "writer/writing.h"
 
 enum { WORK_MAX = 32 << 20, BODY_MAX = 64 << 10, OPERATIONS_MAX = 256 };
@@ -34,15 +34,15 @@ static void fill_chance(void *data, void *base, size_t size)
 }
 
 /* What the server makes has a manager as well, by the name that Kubernetes gives it. */
-static struct authorship *author_of(struct genesis *genesis, const struct schema_kind *kind)
+static struct field_manager *author_of(struct genesis *genesis, const struct schema_kind *kind)
 {
-    struct authorship *authorship = &genesis->writing.authorship;
+    struct field_manager *field_manager = &genesis->writing.field_manager;
 
-    authorship->writer =
+    field_manager->writer =
         (struct managed_fields_writer){.manager = bytes_of_string("kube-apiserver"),
             .version = object_doc_version(kind, genesis->writing.source.arena),
             .now = genesis->writing.now};
-    return authorship;
+    return field_manager;
 }
 
 static enum err create(
@@ -232,7 +232,7 @@ static enum err add_service(
     at_address.name = doc_bytes(&service.address);
     object = tree->err == ERR_OK ? view_get(genesis->view, &at_address) : NULL;
     if (object != NULL) {
-        err = service_grant_is_stale(genesis->view, object, tree->arena, &is_stale);
+        err = service_alloc_is_stale(genesis->view, object, tree->arena, &is_stale);
     }
     return err != ERR_OK || !is_stale || view_get(genesis->view, &key) != NULL
                ? err
@@ -274,7 +274,7 @@ static enum err add_key(struct genesis *genesis, const struct seal_key *root)
 
 static enum err fill(struct genesis *genesis, const struct genesis_options *options)
 {
-    const char *range = options->range != NULL ? options->range : SERVICE_GRANT_RANGE;
+    const char *range = options->range != NULL ? options->range : SERVICE_ALLOC_RANGE;
     struct ip_network network;
     enum err err = add_key(genesis, options->root);
 

@@ -597,11 +597,11 @@ static void settle_content(struct inode *inode, struct env_sim *sim)
     for (struct list *link = inode->operations.next; link != &inode->operations;
          link = link->next) {
         const struct operation *operation = LIST_ITEM(link, struct operation, link);
-        uint64_t fate = env_sim_random(sim, 3);
+        uint64_t fork_random = env_sim_random(sim, 3);
 
-        if (fate == 0) {
+        if (fork_random == 0) {
             apply(inode, operation);
-        } else if (fate == 1 && !operation->is_size) {
+        } else if (fork_random == 1 && !operation->is_size) {
             apply_torn(inode, operation, sim);
         }
     }

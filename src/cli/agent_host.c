@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "agent/agent.h"
+#include "agent/dns/dns_link_linux.h"
 #include "agent/host/host_linux.h"
-#include "agent/names/name_link_linux.h"
 #include "agent/network/arrivals_linux.h"
 #include "agent/network/bridge_linux.h"
 #include "agent/network/packet_filter_linux.h"
@@ -398,12 +398,12 @@ static enum err add_host_figures(const struct agent_host *host, struct buffer *o
     return text.err;
 }
 
-static enum err read_figures(void *data, enum exposition_form form, struct buffer *out)
+static enum err read_figures(void *data, enum stats_export_form form, struct buffer *out)
 {
     struct agent_host *host = data;
     enum err err = host->agent == NULL ? ERR_NOT_FOUND : agent_expose(host->agent, form, out);
 
-    return err == ERR_OK && form == EXPOSITION_AGENT ? add_host_figures(host, out) : err;
+    return err == ERR_OK && form == STATS_EXPORT_AGENT ? add_host_figures(host, out) : err;
 }
 
 static bool is_revoked(void *data, const struct pki_identity *identity)
@@ -476,7 +476,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .resolv_conf = host->options.resolv_conf,
         .drivers_dir = CSI_ROOT "/" CSI_REGISTRY_FOLDER,
         .unsafe_sysctls = host->options.unsafe_sysctls,
-        .on_address_needed = name_link_linux_set,
+        .on_address_needed = dns_link_linux_set,
         .is_asked = arrivals_linux_has,
         .hosts = buffer_bytes(&host->hosts),
         .host = &host->facts,

@@ -31,7 +31,7 @@ struct agent_host_options {
     const char *pod_cidr;
     const char *insecure_registries; /* "host:port,..." */
     const char *resolv_conf;         /* The node's own. */
-    const char *unsafe_sysctls;      /* As of pod_gate. */
+    const char *unsafe_sysctls;      /* As of pod_admission. */
     const char *runtime_handlers;    /* As of engine_options. */
     const char *log_links;           /* The same. */
     /* It cannot go on. */

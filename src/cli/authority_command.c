@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * reckon authority: the cluster gets another authority while it serves, in three steps
- * (server/succession.h). Before each one, servers and nodes are asked whether they are ready for
+ * (server/ca_rotation.h). Before each one, servers and nodes are asked whether they are ready for
  * it: by a connection that only who is can take.
  */
 #include <inttypes.h>
@@ -16,8 +16,8 @@
 #include "cli/console_query.h"
 #include "cli/shown_print.h"
 #include "schema/tree.h"
+#include "server/ca_rotation.h"
 #include "server/data_dir.h"
-#include "server/succession.h"
 
 enum { ARENA_MAX = 4 << 20, BODY_MAX = 256 << 10, PAGE = 100, PROBE_MS = 5000 };
 
@@ -27,7 +27,7 @@ struct rotation {
     struct arena arena;
     struct console_object known;
     bool is_there; /* Some succession of this cluster was begun, and may be over. */
-    struct succession succession;
+    struct ca_rotation ca_rotation;
     struct tls_context *tls; /* Of probes. */
     struct bytes after;      /* Where the next page of nodes begins. */
     struct doc behind;       /* Who is not ready, and why. */
@@ -59,7 +59,7 @@ static enum err on_object(void *data, struct bytes payload, struct error *error)
     state_query_read_record(&reader, &record);
     err = pack_reader_end(&reader);
     if (err == ERR_OK) {
-        err = succession_decode(record.body, &rotation->arena, &rotation->succession);
+        err = ca_rotation_decode(record.body, &rotation->arena, &rotation->ca_rotation);
     }
     rotation->is_there = err == ERR_OK;
     return err == ERR_OK ? err : error_set(error, err, "the next authority cannot be read");
@@ -71,7 +71,7 @@ static enum err check_ours(struct rotation *rotation, struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
     enum err err = rotation->is_there
-                       ? succession_open(&rotation->authority, &rotation->succession, &key, error)
+                       ? ca_rotation_open(&rotation->authority, &rotation->ca_rotation, &key, error)
                        : ERR_OK;
 
     if (err == ERR_UNAUTHORIZED) {
@@ -85,7 +85,7 @@ static enum err check_ours(struct rotation *rotation, struct error *error)
 static enum err open_rotation(
     struct rotation *rotation, const struct arguments *arguments, struct error *error)
 {
-    struct state_query query = {.kind = STATE_QUERY_GET, .key = succession_key()};
+    struct state_query query = {.kind = STATE_QUERY_GET, .key = ca_rotation_key()};
     enum err err = console_open(&rotation->console, arguments, error);
 
     arena_init(&rotation->arena, ARENA_MAX);
@@ -116,22 +116,22 @@ static enum err make_probe(struct rotation *rotation, struct error *error)
     AUTO(authority_deinit) struct authority next = {0};
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
-    const struct succession *succession = &rotation->succession;
+    const struct ca_rotation *ca_rotation = &rotation->ca_rotation;
     struct tls_options options = {
         .accepts = TLS_ACCEPT(PKI_ROLE_SERVER) | TLS_ACCEPT(PKI_ROLE_CLIENT)};
     enum err err;
 
     authority_init(&next, rotation->authority.cluster_id);
-    err = succession_open(&rotation->authority, succession, &next.key, error);
+    err = ca_rotation_open(&rotation->authority, ca_rotation, &next.key, error);
     if (err == ERR_OK) {
         err = buffer_append(
-            &next.certificate, succession->certificate.base, succession->certificate.size);
+            &next.certificate, ca_rotation->certificate.base, ca_rotation->certificate.size);
     }
     if (err == ERR_OK) {
         err =
             authority_issue_admin(rotation->console.env, &next, "admin", &certificate, &key, error);
     }
-    if (err == ERR_OK && succession->phase == SUCCESSION_TRUSTED) {
+    if (err == ERR_OK && ca_rotation->phase == CA_ROTATION_TRUSTED) {
         err = buffer_append(&next.certificate, rotation->authority.certificate.base,
             rotation->authority.certificate.size);
     }
@@ -346,12 +346,12 @@ static enum err write_phase(
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
     struct operation operation = {.kind = OPERATION_PUT,
-        .key = succession_key(),
+        .key = ca_rotation_key(),
         .uid = rotation->known.uid,
         .is_expecting = true,
         .expected_revision = rotation->known.revision};
     enum err err =
-        succession_encode(env_wall_ms(rotation->console.env), &rotation->succession, &body);
+        ca_rotation_encode(env_wall_ms(rotation->console.env), &rotation->ca_rotation, &body);
 
     operation.payload = buffer_bytes(&body);
     return err == ERR_OK ? console_write(&rotation->console, &operation, 1, out_outcome, error)
@@ -360,7 +360,7 @@ static enum err write_phase(
 
 static bool is_over(const struct rotation *rotation)
 {
-    return !rotation->is_there || rotation->succession.phase == SUCCESSION_ALONE;
+    return !rotation->is_there || rotation->ca_rotation.phase == CA_ROTATION_ALONE;
 }
 
 static enum err take_step(
@@ -369,8 +369,8 @@ static enum err take_step(
     enum err err;
 
     if (is_over(rotation)) {
-        err = succession_make(rotation->console.env, &rotation->authority, &rotation->arena,
-            &rotation->succession, error);
+        err = ca_rotation_make(rotation->console.env, &rotation->authority, &rotation->arena,
+            &rotation->ca_rotation, error);
     } else {
         err = probe_all(rotation, error);
         if (err == ERR_OK && rotation->behind.count > 0) {
@@ -379,7 +379,7 @@ static enum err take_step(
                 "server that is gone for good is to be removed (reckon member remove)",
                 rotation->behind.count);
         }
-        rotation->succession.phase++;
+        rotation->ca_rotation.phase++;
     }
     return err == ERR_OK ? write_phase(rotation, out_outcome, error) : err;
 }
@@ -387,12 +387,13 @@ static enum err take_step(
 enum exit_code run_authority_rotate(const struct arguments *arguments)
 {
     static const char *const told[] = {
-        [SUCCESSION_TRUSTED] =
+        [CA_ROTATION_TRUSTED] =
             "a new authority is trusted beside the present one; the next step lets it sign",
-        [SUCCESSION_SIGNING] = "the new authority signs: servers and nodes get their certificates "
-                               "from it. Give people new kubeconfigs; the next step ends the trust "
-                               "in the former one",
-        [SUCCESSION_ALONE] = "the former authority is trusted no more"};
+        [CA_ROTATION_SIGNING] =
+            "the new authority signs: servers and nodes get their certificates "
+            "from it. Give people new kubeconfigs; the next step ends the trust "
+            "in the former one",
+        [CA_ROTATION_ALONE] = "the former authority is trusted no more"};
     AUTO(rotation_deinit) struct rotation rotation = {0};
     struct console_outcome outcome = {0};
     struct error error = {0};
@@ -404,21 +405,22 @@ enum exit_code run_authority_rotate(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&rotation.console, "authority rotate", &error);
     }
-    printf("%s (entry %" PRIu64 ")\n", told[rotation.succession.phase], outcome.index);
+    printf("%s (entry %" PRIu64 ")\n", told[rotation.ca_rotation.phase], outcome.index);
     return EXIT_CODE_OK;
 }
 
 static enum err print_json(struct rotation *rotation, const char *end, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer json = {.size_max = ARENA_MAX};
-    enum succession_phase phase = is_over(rotation) ? SUCCESSION_ALONE : rotation->succession.phase;
+    enum ca_rotation_phase phase =
+        is_over(rotation) ? CA_ROTATION_ALONE : rotation->ca_rotation.phase;
     struct doc object = doc_object();
     struct tree tree;
     enum err err;
 
     tree_init(&tree, &rotation->arena);
     tree_set(&tree, &object, "end", doc_text(end));
-    tree_set(&tree, &object, "phase", doc_text(succession_phase_name(phase)));
+    tree_set(&tree, &object, "phase", doc_text(ca_rotation_phase_name(phase)));
     tree_set(&tree, &object, "notReady", rotation->behind);
     err = tree.err == ERR_OK ? doc_json_encode(&object, DOC_JSON_COMPACT, &json) : tree.err;
     if (err != ERR_OK) {
@@ -436,7 +438,7 @@ static void print_text(const struct rotation *rotation, const char *end)
         printf("no other one follows it: reckon authority rotate begins that\n");
     } else {
         printf("the next authority is %s; %u of the cluster are not ready for the next step\n",
-            succession_phase_name(rotation->succession.phase), rotation->behind.count);
+            ca_rotation_phase_name(rotation->ca_rotation.phase), rotation->behind.count);
     }
 }
 

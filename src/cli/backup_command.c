@@ -15,15 +15,15 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "cli/backup_seal.h"
+#include "cli/backup_checksum.h"
 #include "cli/console.h"
-#include "cli/fork_world.h"
+#include "cli/history/fork_world.h"
 #include "cli/new_cluster.h"
 #include "cli/progress.h"
 #include "cli/seal_query.h"
+#include "history/replay/command_body.h"
+#include "history/replay/replay.h"
 #include "log/archive_lmdb.h"
-#include "record/command_body.h"
-#include "record/replay.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
 
@@ -39,7 +39,7 @@ struct receiving {
     uint64_t size; /* Expected. */
     uint64_t offset;
     const char *path;
-    struct backup_seal seal;
+    struct backup_checksum seal;
     struct progress progress;
 };
 
@@ -59,7 +59,7 @@ static enum err on_chunk(void *data, struct bytes payload, struct error *error)
     }
     err = env_file_write(receiving->file, receiving->offset, &payload, 1);
     if (err == ERR_OK) {
-        err = backup_seal_add(&receiving->seal, payload);
+        err = backup_checksum_add(&receiving->seal, payload);
     }
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", receiving->path, err_text(err));
@@ -72,11 +72,11 @@ static enum err on_chunk(void *data, struct bytes payload, struct error *error)
 /* The last bytes of the file say what must stand before them. */
 static enum err seal_backup(struct receiving *receiving, struct error *error)
 {
-    uint8_t seal[BACKUP_SEAL_SIZE];
+    uint8_t seal[BACKUP_CHECKSUM_SIZE];
     struct bytes part;
     enum err err;
 
-    backup_seal_write(&receiving->seal, seal);
+    backup_checksum_write(&receiving->seal, seal);
     part = bytes_of(seal, sizeof seal);
     err = env_file_write(receiving->file, receiving->offset, &part, 1);
     if (err == ERR_OK) {
@@ -105,7 +105,7 @@ static enum err receive_backup(struct console *console, const char *path,
         err = env_path_check_room(console->env, path, receiving.size, error);
     }
     if (err == ERR_OK) {
-        backup_seal_init(&receiving.seal);
+        backup_checksum_init(&receiving.seal);
         memcpy(receiving.seal.key, key_id, SEAL_ID_SIZE);
         progress_init(&receiving.progress, "backup", receiving.size);
         err = console_ask(
@@ -115,7 +115,7 @@ static enum err receive_backup(struct console *console, const char *path,
     if (err == ERR_OK) {
         err = seal_backup(&receiving, error);
     }
-    backup_seal_deinit(&receiving.seal);
+    backup_checksum_deinit(&receiving.seal);
     env_file_close(&receiving.file);
     if (err != ERR_OK) {
         enum err ignored = env_path_remove(console->env, path);
@@ -196,7 +196,7 @@ static enum err open_keys_of_entry(void *data, const struct archive_entry *entry
 }
 
 static enum err open_keys_of_image(
-    const struct recall_log *log, struct replay *replay, struct seal_keys *keys)
+    const struct past_log *log, struct replay *replay, struct seal_keys *keys)
 {
     AUTO(view_release) struct view *view = NULL;
     struct object_key_range range = seal_keys_range();
@@ -222,7 +222,7 @@ static enum err open_keys(
     struct env *env, const char *dir, struct seal_keys *keys, struct error *error)
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
-    struct recall_log log = {.ops = &archive_lmdb_ops};
+    struct past_log log = {.ops = &archive_lmdb_ops};
     enum err err = log.ops->open(env, dir, true, &log.archive, error);
 
     if (err != ERR_OK) {
@@ -233,7 +233,7 @@ static enum err open_keys(
         err = open_keys_of_image(&log, replay, keys);
     }
     if (err == ERR_OK) {
-        err = recall_log_read(&log, replay_index(replay) + 1, open_keys_of_entry, keys);
+        err = past_log_read(&log, replay_index(replay) + 1, open_keys_of_entry, keys);
     }
     log.ops->close(&log.archive);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s/archive: %s", dir, err_text(err));
@@ -275,7 +275,7 @@ static enum err bring_keys(
     AUTO(env_file_close) struct env_file *file = NULL;
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
-    uint8_t seal[BACKUP_SEAL_SIZE] = {0};
+    uint8_t seal[BACKUP_CHECKSUM_SIZE] = {0};
     uint64_t size = 0;
     size_t got;
     enum err err = env_file_open(env, arguments->operands[0], ENV_FILE_READ_ONLY, &file, error);
@@ -290,7 +290,7 @@ static enum err bring_keys(
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", arguments->operands[0], err_text(err));
     }
-    err = read_keys(env, arguments, dir, backup_seal_key(seal), &keys, error);
+    err = read_keys(env, arguments, dir, backup_checksum_key(seal), &keys, error);
     for (unsigned i = 0; err == ERR_OK && i < keys.count; i++) {
         err = seal_file_encode(keys.keys[i], &text);
     }
@@ -301,7 +301,7 @@ static enum err bring_keys(
 
 /* Copy `size` bytes. The seal has them all, too. */
 static enum err copy_bytes(
-    struct env_file *source, struct env_file *target, uint64_t size, struct backup_seal *seal)
+    struct env_file *source, struct env_file *target, uint64_t size, struct backup_checksum *seal)
 {
     uint8_t *chunk = malloc(CHUNK);
     enum err err = chunk == NULL ? ERR_NO_MEMORY : ERR_OK;
@@ -317,7 +317,7 @@ static enum err copy_bytes(
             err = ERR_IO;
         }
         if (err == ERR_OK) {
-            err = backup_seal_add(seal, part);
+            err = backup_checksum_add(seal, part);
         }
         if (err == ERR_OK) {
             err = env_file_write(target, offset, &part, 1);
@@ -331,19 +331,19 @@ static enum err copy_bytes(
 }
 
 /* Whether the seal at `offset` is that of what was copied. */
-static enum err check_seal(struct env_file *source, uint64_t offset, struct backup_seal *seal)
+static enum err check_seal(struct env_file *source, uint64_t offset, struct backup_checksum *seal)
 {
-    uint8_t expected[BACKUP_SEAL_SIZE];
-    uint8_t there[BACKUP_SEAL_SIZE];
+    uint8_t expected[BACKUP_CHECKSUM_SIZE];
+    uint8_t there[BACKUP_CHECKSUM_SIZE];
     size_t size = 0;
     const uint8_t *key;
     enum err err = env_file_read(source, offset, there, sizeof there, &size);
 
-    key = err == ERR_OK && size == sizeof there ? backup_seal_key(there) : NULL;
+    key = err == ERR_OK && size == sizeof there ? backup_checksum_key(there) : NULL;
     if (key != NULL) {
         memcpy(seal->key, key, sizeof seal->key);
     }
-    backup_seal_write(seal, expected);
+    backup_checksum_write(seal, expected);
     return err != ERR_OK                                                           ? err
            : size == sizeof there && memcmp(there, expected, sizeof expected) == 0 ? ERR_OK
                                                                                    : ERR_CORRUPT;
@@ -353,7 +353,7 @@ static enum err copy_file(struct env *env, const char *from, const char *to, str
 {
     AUTO(env_file_close) struct env_file *source = NULL;
     AUTO(env_file_close) struct env_file *target = NULL;
-    AUTO(backup_seal_deinit) struct backup_seal seal = {0};
+    AUTO(backup_checksum_deinit) struct backup_checksum seal = {0};
     bool is_sealed = false;
     uint64_t size = 0;
     enum err err = env_file_open(env, from, ENV_FILE_READ_ONLY, &source, error);
@@ -366,18 +366,18 @@ static enum err copy_file(struct env *env, const char *from, const char *to, str
     }
     err = env_file_size(source, &size);
     if (err == ERR_OK) {
-        err = backup_seal_expect(size, &is_sealed);
+        err = backup_checksum_expect(size, &is_sealed);
     }
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", from,
             err == ERR_CORRUPT ? "it is no backup, or was cut off" : err_text(err));
     }
-    size -= is_sealed ? BACKUP_SEAL_SIZE : 0;
+    size -= is_sealed ? BACKUP_CHECKSUM_SIZE : 0;
     err = env_path_check_room(env, to, size, error);
     if (err != ERR_OK) {
         return err;
     }
-    backup_seal_init(&seal);
+    backup_checksum_init(&seal);
     err = copy_bytes(source, target, size, &seal);
     if (err == ERR_OK && is_sealed) {
         err = check_seal(source, size, &seal);

@@ -267,9 +267,9 @@ enum err data_log_read(struct data_log *data_log, uint64_t from, uint64_t to, da
     return err == ERR_OK ? read_tail(data_log, &reading) : err;
 }
 
-struct recall_log data_log_recall(const struct data_log *data_log)
+struct past_log data_log_read_past(const struct data_log *data_log)
 {
-    return (struct recall_log){.ops = data_log->ops,
+    return (struct past_log){.ops = data_log->ops,
         .archive = data_log->archive,
         .tail = data_log->tail,
         .tail_count = data_log->tail_count};

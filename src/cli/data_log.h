@@ -10,8 +10,8 @@
 #define CLI_DATA_LOG_H
 
 #include "base/env.h"
+#include "history/replay/past_log.h"
 #include "log/archive.h"
-#include "record/recall_log.h"
 
 struct data_log {
     struct env *env;
@@ -54,7 +54,8 @@ MUST_USE enum err data_log_read(struct data_log *data_log, uint64_t from, uint64
 /* Last entry, committed or not. */
 uint64_t data_log_last(const struct data_log *data_log);
 
-/* The same entries for who asks for the past (record/recall.h); as long as `data_log` is open. */
-struct recall_log data_log_recall(const struct data_log *data_log);
+/* The same entries for who asks for the past (history/replay/past.h); as long as `data_log` is
+ * open. */
+struct past_log data_log_read_past(const struct data_log *data_log);
 
 #endif

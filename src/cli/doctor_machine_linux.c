@@ -202,7 +202,7 @@ static void look_at_ports(const char *dir, struct doctor_finding *finding)
 }
 
 /* Docker lets nothing be forwarded that is not its own. Nodes add what lets them pass
- * (passage_linux.h), but not to the tables of the old iptables, which nft(8) does not see. */
+ * (forward_rules_linux.h), but not to the tables of the old iptables, which nft(8) does not see. */
 static void look_at_docker(const char *dir, struct doctor_finding *finding)
 {
     AUTO(buffer_deinit) struct buffer chain = {.size_max = 1 << 20};

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
-#include "cli/console_fork.h"
+#include "cli/history/console_fork.h"
 #include "server/authority.h"
 #include "server/join_record.h"
 

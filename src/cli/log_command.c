@@ -7,16 +7,16 @@
 #include <stdio.h>
 
 #include "base/auto.h"
-#include "cli/console_entries.h"
 #include "cli/data_log.h"
-#include "cli/log_decisions.h"
-#include "cli/log_outcome.h"
+#include "cli/history/console_entries.h"
+#include "cli/history/log_decisions.h"
+#include "cli/history/log_outcome.h"
+#include "cli/history/since_file.h"
 #include "cli/log_text.h"
 #include "cli/log_verify.h"
 #include "cli/number_text.h"
 #include "cli/progress.h"
-#include "cli/since_file.h"
-#include "record/command_body.h"
+#include "history/replay/command_body.h"
 #include "server/data_dir.h"
 
 enum {

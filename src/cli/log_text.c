@@ -12,9 +12,9 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "history/replay/command_body.h"
 #include "log/entry.h"
 #include "log/purge.h"
-#include "record/command_body.h"
 #include "schema/tree.h"
 #include "state/command.h"
 #include "state/object_key.h"
@@ -326,13 +326,13 @@ static void add_origin(struct text *text, const struct command_body *body)
     if (origin.has_look) {
         add(text, ", looking at %" PRIu64, origin.look.seen);
     }
-    if (origin.fix.index != 0) {
-        add(text, ", vouching for the state behind %" PRIu64, origin.fix.index);
+    if (origin.state_hash.index != 0) {
+        add(text, ", vouching for the state behind %" PRIu64, origin.state_hash.index);
     }
-    if (object_key_decode(origin.blot.key, &key) == ERR_OK) {
+    if (object_key_decode(origin.tombstone.key, &key) == ERR_OK) {
         add(text, ", redacting %.*s %.*s%s%.*s up to revision %" PRIu64, TEXT_OF(key.resource),
             TEXT_OF(key.namespace), key.namespace.size > 0 ? "/" : "", TEXT_OF(key.name),
-            origin.blot.to);
+            origin.tombstone.to);
     }
     if (origin.has_request) {
         const struct origin_request *request = &origin.request;
@@ -577,18 +577,19 @@ static struct doc make_request(struct maker *maker, const struct origin_request 
 
 static void set_remark(struct maker *maker, struct doc *object, const struct origin *origin)
 {
-    struct doc fix = doc_object(), blot = doc_object();
+    struct doc state_hash = doc_object(), tombstone = doc_object();
     struct object_key key;
 
-    if (origin->fix.index != 0) {
-        set(maker, &fix, "index", number(origin->fix.index));
-        set(maker, &fix, "hash", hex(maker, bytes_of(origin->fix.hash, sizeof origin->fix.hash)));
-        set(maker, object, "fix", fix);
+    if (origin->state_hash.index != 0) {
+        set(maker, &state_hash, "index", number(origin->state_hash.index));
+        set(maker, &state_hash, "hash",
+            hex(maker, bytes_of(origin->state_hash.hash, sizeof origin->state_hash.hash)));
+        set(maker, object, "fix", state_hash);
     }
-    if (object_key_decode(origin->blot.key, &key) == ERR_OK) {
-        set_key(maker, &blot, &key);
-        set(maker, &blot, "to", number(origin->blot.to));
-        set(maker, object, "blot", blot);
+    if (object_key_decode(origin->tombstone.key, &key) == ERR_OK) {
+        set_key(maker, &tombstone, &key);
+        set(maker, &tombstone, "to", number(origin->tombstone.to));
+        set(maker, object, "blot", tombstone);
     }
 }
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/node_removal.h"
 
+#include "agent/dns/dns_link_linux.h"
 #include "agent/images/folder_linux.h"
-#include "agent/leftovers.h"
-#include "agent/names/name_link_linux.h"
 #include "agent/network/bridge_linux.h"
+#include "agent/orphans.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "agent/runtime/log_link_linux.h"
 #include "agent/runtime/runtime_oci.h"
@@ -19,7 +19,7 @@ struct removal {
     struct runtime *runtime;
     struct network *network;
     struct volumes *volumes;
-    struct leftovers *leftovers;
+    struct orphans *orphans;
     struct env_timer *timer;
 };
 
@@ -34,7 +34,7 @@ static void on_listed(void *data)
 {
     struct removal *removal = data;
 
-    leftovers_clean(removal->leftovers, is_known, NULL);
+    orphans_clean(removal->orphans, is_known, NULL);
     env_timer_start(removal->timer, 0, LOOK_MS);
 }
 
@@ -42,7 +42,7 @@ static void on_timer_expired(void *data)
 {
     struct removal *removal = data;
 
-    if (leftovers_are_gone(removal->leftovers)) {
+    if (orphans_are_gone(removal->orphans)) {
         env_posix_stop(removal->env);
     }
 }
@@ -62,18 +62,18 @@ static enum err remove_pods(struct removal *removal, const struct engine_options
         err = volumes_host_create(removal->env, engine->dir, &removal->volumes, error);
     }
     if (err == ERR_OK) {
-        err = leftovers_create(removal->runtime, removal->network, removal->volumes, on_listed,
-            removal, &removal->leftovers);
+        err = orphans_create(removal->runtime, removal->network, removal->volumes, on_listed,
+            removal, &removal->orphans);
     }
     if (err != ERR_OK) {
         return err;
     }
     env_posix_run(removal->env);
-    return leftovers_failures(removal->leftovers) == 0
+    return orphans_failures(removal->orphans) == 0
                ? ERR_OK
                : error_set(error, ERR_BUSY,
                      "%u pods could not be removed; see above, and try again",
-                     leftovers_failures(removal->leftovers));
+                     orphans_failures(removal->orphans));
 }
 
 static void close_parts(struct removal *removal)
@@ -87,7 +87,7 @@ static void close_parts(struct removal *removal)
     if (removal->volumes != NULL) {
         removal->volumes->ops->destroy(removal->volumes);
     }
-    leftovers_destroy(&removal->leftovers);
+    orphans_destroy(&removal->orphans);
     env_timer_destroy(&removal->timer);
 }
 
@@ -133,7 +133,7 @@ enum err node_removal_run(
         err = bridge_linux_remove(env, &bridge, error);
     }
     if (err == ERR_OK) {
-        err = name_link_linux_remove(error);
+        err = dns_link_linux_remove(error);
     }
     if (err == ERR_OK) {
         err = remove_group(engine.cgroup_parent, error);

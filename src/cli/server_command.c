@@ -11,7 +11,7 @@
 #include "base/hoard.h"
 #include "base/trace.h"
 #include "cli/arguments.h"
-#include "cli/fork_world.h"
+#include "cli/history/fork_world.h"
 #include "cli/service_manager_linux.h"
 #include "log/replica.h"
 #include "security/pki.h"

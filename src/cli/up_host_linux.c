@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/network/forward_rules_linux.h"
 #include "agent/network/nftables_linux.h"
-#include "agent/network/passage_linux.h"
 #include "agent/volumes/csi_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
@@ -271,7 +271,7 @@ enum err up_host_let_pass(const struct up_record *record, struct error *error)
     char name[UP_HOST_NAME_MAX + 1];
 
     up_host_bridge(record, name);
-    return passage_open(name, error);
+    return forward_rules_open(name, error);
 }
 
 /* -- Closing ----------------------------------------------------------------------------------- */
@@ -370,7 +370,7 @@ static enum err close_way_out(const struct up_record *record, struct error *erro
     err = nftables_run(text, &ignored);
     err = err == ERR_UNSUPPORTED ? ERR_OK : err;
     if (err == ERR_OK) {
-        err = passage_close(name, error);
+        err = forward_rules_close(name, error);
     }
     if (err == ERR_OK && record->forwards) {
         err = rtnetlink_open(&host, error);

@@ -6,11 +6,11 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "controllers/crew_impl.h"
-#include "controllers/trial.h"
+#include "controllers/reconcile.h"
 #include "state/command.h"
 #include "state/level.h"
 
-_Static_assert(CHANCE_SEED_SIZE == ORIGIN_SEED_SIZE, "an entry keeps the seed");
+_Static_assert(SEEDED_RANDOM_SEED_SIZE == ORIGIN_SEED_SIZE, "an entry keeps the seed");
 _Static_assert(REACTOR_SILENT == ORIGIN_SILENT, "an entry keeps the silence");
 
 enum {
@@ -244,7 +244,7 @@ void crew_answered(struct crew_proposal *proposal, enum err result, bool is_comm
 
 static void on_chance_wanted(void *data, void *base, size_t size)
 {
-    chance_fill(&((struct crew *)data)->chance, base, size);
+    seeded_random_fill(&((struct crew *)data)->seeded_random, base, size);
 }
 
 static struct writing_source context_of(struct crew *crew, const struct view *view, uint64_t now_ms)
@@ -302,7 +302,8 @@ static void on_decided(void *data, const struct reaction *reaction)
     struct task *task = data;
     struct crew *crew = task->station->crew;
 
-    fate_note(&crew->fate, task->station->reactor, crew->seen, crew_task_key(task), reaction);
+    fork_random_note(
+        &crew->fork_random, task->station->reactor, crew->seen, crew_task_key(task), reaction);
     task->again_ms = reaction->again_ms;
     forget_notes(task);
     hold_notes(task, reaction);
@@ -342,7 +343,7 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
 {
     struct crew *crew = task->station->crew;
     const struct reactor *reactor = task->station->reactor;
-    struct trial trial = {.reactor = reactor,
+    struct reconcile reconcile = {.reactor = reactor,
         .input = {.view = view,
             .key = crew_task_key(task),
             .now_ms = now_ms,
@@ -358,14 +359,15 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
 
     arena_reset(&crew->arena);
     if (task->heard_ms != 0) {
-        trial.input.silent_ms = crew->ops->now(crew->data) + 1 - task->heard_ms;
+        reconcile.input.silent_ms = crew->ops->now(crew->data) + 1 - task->heard_ms;
     }
     begin_look(crew, view, now_ms, task->trigger);
-    fate_choose(&crew->fate, reactor, view, trial.input.key, task->failures, crew->look.seed);
-    crew->look.about = trial.input.key;
-    crew->look.silent_ms = trial.input.silent_ms;
+    fork_random_choose(
+        &crew->fork_random, reactor, view, reconcile.input.key, task->failures, crew->look.seed);
+    crew->look.about = reconcile.input.key;
+    crew->look.silent_ms = reconcile.input.silent_ms;
     if (crew->ops->root_certificate != NULL) {
-        trial.input.root_certificate = crew->ops->root_certificate(crew->data);
+        reconcile.input.root_certificate = crew->ops->root_certificate(crew->data);
     }
     list_remove(&task->link);
     task->phase = TASK_FLYING;
@@ -374,9 +376,9 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
     if (crew->ops->on_look != NULL) {
         crew->ops->on_look(crew->data);
     }
-    err = measure(crew, reactor, &trial.input);
-    err = err == ERR_OK ? trial_hold(&trial) : err;
-    task->is_refused = trial.is_refused;
+    err = measure(crew, reactor, &reconcile.input);
+    err = err == ERR_OK ? reconcile_run(&reconcile) : err;
+    task->is_refused = reconcile.is_refused;
     if (err != ERR_OK) {
         task->is_failed = true;
         task->is_conflict = is_conflict(err);
@@ -385,7 +387,7 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
         }
     }
     land(task, now_ms);
-    return trial.decisions_count;
+    return reconcile.decisions_count;
 }
 
 /* `is_late`: much was decided in this turn. */
@@ -446,7 +448,7 @@ static void record(struct station *station, struct view *view, uint64_t now_ms)
     begin_look(crew, view, now_ms, ORIGIN_TIME);
     buffer_clear(&crew->measured);
     crew->look.about = bytes_of_string("events");
-    chance_begin(&crew->chance, crew->look.seed, 1);
+    seeded_random_begin(&crew->seeded_random, crew->look.seed, 1);
     err = recorder_encode(station->recorder, &context, &body);
     if (err == ERR_OK && body.size > 0) {
         salt(crew, &body);
@@ -524,7 +526,7 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
     crew->heard = crew->ops->view(crew->data);
     view = view_forget_heard(view_ref(crew->heard)); /* Decisions follow from the log. */
     crew->seen = view;
-    crew->fate.term = crew->ops->term == NULL ? 0 : crew->ops->term(crew->data);
+    crew->fork_random.term = crew->ops->term == NULL ? 0 : crew->ops->term(crew->data);
     settle_landed(crew, view, now_ms);
     wake_delayed(crew, now_ms);
     if (crew->is_walking) {
@@ -670,7 +672,7 @@ void crew_destroy(struct crew **pointer)
         recorder_destroy(&crew->stations[i].recorder);
     }
     heap_deinit(&crew->alarms);
-    fate_deinit(&crew->fate);
+    fork_random_deinit(&crew->fork_random);
     arena_deinit(&crew->arena);
     buffer_deinit(&crew->measured);
     free(crew->reaction);

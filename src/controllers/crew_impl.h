@@ -12,11 +12,11 @@
 #include "base/heap.h"
 #include "base/list.h"
 #include "base/map.h"
-#include "controllers/chance.h"
 #include "controllers/crew.h"
 #include "controllers/decision.h"
-#include "controllers/fate.h"
+#include "controllers/fork_random.h"
 #include "controllers/recorder.h"
+#include "controllers/seeded_random.h"
 #include "state/origin.h"
 
 enum task_phase { TASK_READY, TASK_FLYING, TASK_LANDING, TASK_DELAYED };
@@ -113,12 +113,12 @@ struct crew {
     size_t flying_bytes;
     struct arena arena;
     struct reaction *reaction;
-    struct origin_look look; /* What is being looked at. */
-    struct view *heard;      /* In a turn: the newest state with what was heard, */
-    const struct view *seen; /* and without it. */
-    struct buffer measured;  /* Of it, for the reactor that looks. */
-    struct chance chance;    /* Of the events that are being recorded. */
-    struct fate fate;        /* In a fork. */
+    struct origin_look look;            /* What is being looked at. */
+    struct view *heard;                 /* In a turn: the newest state with what was heard, */
+    const struct view *seen;            /* and without it. */
+    struct buffer measured;             /* Of it, for the reactor that looks. */
+    struct seeded_random seeded_random; /* Of the events that are being recorded. */
+    struct fork_random fork_random;     /* In a fork. */
 };
 
 static inline struct bytes crew_task_key(const struct task *task)

@@ -2,14 +2,15 @@
 /*
  * The resource quota reactor: counts what a namespace uses when its quota is new or another one.
  *
- * From then on every command that uses more or less writes the new count itself (writer/tally.h).
- * What was on its way when the quota came did not know of it, and a pod on a lost node stops to
- * count with its time: so all is counted again soon, and then from time to time.
+ * From then on every command that uses more or less writes the new count itself
+ * (writer/admission/admission_quota.h). What was on its way when the quota came did not know of it,
+ * and a pod on a lost node stops to count with its time: so all is counted again soon, and then
+ * from time to time.
  */
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "state/object_peek.h"
-#include "writer/tally.h"
+#include "writer/admission/admission_quota.h"
 
 enum { MS_PER_S = 1000, SOON_MS = 5000, LATER_MS = 60000 };
 
@@ -40,7 +41,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     int64_t now_s = (int64_t)(input->now_ms / MS_PER_S), end = 0;
     struct object_key key;
     const struct object *object;
-    struct tally_quota quota;
+    struct admission_quota_item quota;
     struct tree tree;
     struct doc shown;
     bool is_counted;
@@ -51,14 +52,14 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return err;
     }
     tree_init(&tree, input->arena);
-    err = tally_read(object, &tree, &quota, &is_counted);
+    err = admission_quota_read(object, &tree, &quota, &is_counted);
     if (err == ERR_OK) {
-        err = tally_count(input->view, &tree, now_s, &quota, &end);
+        err = admission_quota_count(input->view, &tree, now_s, &quota, &end);
     }
     if (err != ERR_OK) {
         return err;
     }
-    shown = tally_show(&tree, &quota);
+    shown = admission_quota_show(&tree, &quota);
     if (tree.err != ERR_OK) {
         return tree.err;
     }

@@ -4,7 +4,7 @@
 #include <xxhash.h>
 
 #include "base/auto.h"
-#include "base/squeeze.h"
+#include "base/compression.h"
 #include "log/journal_record.h"
 
 /* Offsets in a bundle. The first three fields are those of every group's record. */
@@ -63,7 +63,7 @@ enum err archive_bundle_encode(
         err = buffer_append(out, fixed, sizeof fixed);
     }
     if (err == ERR_OK) {
-        err = squeeze_pack(buffer_bytes(&payload), out);
+        err = compression_pack(buffer_bytes(&payload), out);
     }
     if (err == ERR_OK) {
         struct bytes record = bytes_of(out->base + before, out->size - before);
@@ -93,7 +93,7 @@ enum err archive_bundle_decode(uint64_t first_index, struct bytes record,
         if (out_payload->size_max < PAYLOAD_MAX) {
             out_payload->size_max = PAYLOAD_MAX;
         }
-        err = squeeze_unpack(
+        err = compression_unpack(
             bytes_of(record.base + FRAME_AT, record.size - FRAME_AT), PAYLOAD_MAX, out_payload);
     }
     return err == ERR_OK || err == ERR_NO_MEMORY ? err : ERR_CORRUPT;

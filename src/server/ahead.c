@@ -5,8 +5,8 @@
 
 #include "base/auto.h"
 #include "base/list.h"
+#include "history/replay/command_body.h"
 #include "log/entry.h"
-#include "record/command_body.h"
 
 /* One entry. */
 struct work {

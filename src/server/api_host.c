@@ -24,7 +24,7 @@
 #include "state/fork.h"
 #include "state/level.h"
 #include "state/object_doc.h"
-#include "state/service_grant.h"
+#include "writer/admission/service_alloc.h"
 
 enum { SERVICES_MIN = 16 }; /* Addresses: the first ones have their place. */
 
@@ -254,7 +254,7 @@ static enum err find_cluster_address(
     struct object_key key = object_key_of("networking.k8s.io", "servicecidrs", "", "kubernetes");
     const struct object *object = state_get(state_machine_state(host->options.machine), &key);
     const char *told = host->options.service_cidr;
-    struct bytes text = bytes_of_string(told != NULL ? told : SERVICE_GRANT_RANGE);
+    struct bytes text = bytes_of_string(told != NULL ? told : SERVICE_ALLOC_RANGE);
     const struct doc *networks = NULL;
     struct ip_network network;
     struct ip ip;
@@ -263,7 +263,7 @@ static enum err find_cluster_address(
     arena_init(&arena, 1 << 20);
     if (!read_networks(text, &network)) {
         return error_set(error, ERR_INVALID,
-            "\"%.128s\" is no network like " SERVICE_GRANT_RANGE
+            "\"%.128s\" is no network like " SERVICE_ALLOC_RANGE
             " with room for Services, with one of IPv6 behind a comma where there is IPv6",
             told);
     }
@@ -432,8 +432,8 @@ static enum err begin(struct api_host *host, struct error *error)
     }
     err =
         log_core_init(&host->core, host->options.env, host->options.replica, host->options.machine);
-    host->core.recall = host->options.recall;
-    host->core.notary = host->options.notary;
+    host->core.past_read = host->options.past_read;
+    host->core.prover = host->options.prover;
     host->core.on_figures_asked = host->options.on_figures_asked;
     host->core.figures_data = host->options.data;
     for (unsigned i = 0; err == ERR_OK && i < FRONTS; i++) {

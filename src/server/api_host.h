@@ -19,8 +19,8 @@ struct api_host_options {
     struct env *env;
     struct replica *replica;
     struct state_machine *machine;
-    struct recall_host *recall;
-    struct notary_host *notary;
+    struct past_host *past_read;
+    struct prover_host *prover;
     const struct authority *authority;
     const char *dir; /* Data directory: for the root keys of sealed values. */
     uint64_t server_id;

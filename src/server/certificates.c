@@ -5,8 +5,8 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "server/ca_rotation.h"
 #include "server/data_dir.h"
-#include "server/succession.h"
 #include "state/object.h"
 
 /* How often the wall clock is looked at: it may jump, and the machine may sleep. */
@@ -211,7 +211,7 @@ static enum err save_former(
 
 /* The directory first: what cannot be written there is not followed yet, and tried again. */
 static enum err follow(
-    struct certificates *certificates, const struct succession *succession, struct error *error)
+    struct certificates *certificates, const struct ca_rotation *ca_rotation, struct error *error)
 {
     const struct certificates_options *options = &certificates->options;
     AUTO(authority_deinit) struct authority other = {0};
@@ -222,7 +222,7 @@ static enum err follow(
     authority_init(&other, options->authority->cluster_id);
     err = authority_copy(options->authority, &other);
     if (err == ERR_OK) {
-        err = succession_follow(&other, succession, &is_changed, error);
+        err = ca_rotation_follow(&other, ca_rotation, &is_changed, error);
     }
     if (err != ERR_OK || !is_changed) {
         return err;
@@ -237,8 +237,8 @@ static enum err follow(
     next = other;
     other = *options->authority;
     *options->authority = next;
-    trace(
-        TRACE_INFO, "server", "the next authority is %s", succession_phase_name(succession->phase));
+    trace(TRACE_INFO, "server", "the next authority is %s",
+        ca_rotation_phase_name(ca_rotation->phase));
     err = renew(certificates, error);
     options->on_renewed(options->data);
     return err;
@@ -249,18 +249,18 @@ static enum err follow(
 static void follow_state(struct certificates *certificates)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
-    struct object_key key = succession_key();
+    struct object_key key = ca_rotation_key();
     struct object *object = state_get(state_machine_state(certificates->machine), &key);
-    struct succession succession;
+    struct ca_rotation ca_rotation;
     struct error error = {0};
     enum err err;
 
     if (object == NULL) {
         return;
     }
-    err = succession_decode(object_body(object), &arena, &succession);
+    err = ca_rotation_decode(object_body(object), &arena, &ca_rotation);
     if (err == ERR_OK) {
-        err = follow(certificates, &succession, &error);
+        err = follow(certificates, &ca_rotation, &error);
     }
     if (err != ERR_OK && err != ERR_UNAUTHORIZED) {
         trace(TRACE_WARNING, "server",
@@ -275,7 +275,7 @@ static void follow_state(struct certificates *certificates)
 
 static void on_changed(void *data, const struct change_list *changes)
 {
-    if (changes == NULL || succession_is_among(changes)) {
+    if (changes == NULL || ca_rotation_is_among(changes)) {
         follow_state(data);
     }
 }

@@ -37,7 +37,7 @@ MUST_USE enum err certificates_create(const struct certificates_options *options
 /* Leaves NULL; accepts NULL inside. */
 void certificates_destroy(struct certificates **certificates);
 
-/* From now on follow what the state says of the authority (succession.h). The machine stays until
+/* From now on follow what the state says of the authority (ca_rotation.h). The machine stays until
  * after certificates_destroy(). */
 void certificates_follow(struct certificates *certificates, struct state_machine *machine);
 

@@ -10,10 +10,10 @@ enum { LINGER_MS = 2000 };
 struct clearance {
     struct env_worker *worker;
     struct env_timer *timer;
-    struct list views; /* Of struct leftover. */
+    struct list views; /* Of struct orphan. */
 };
 
-struct leftover {
+struct orphan {
     struct env_job job;
     struct list link; /* In clearance.views, until it is the job's. */
     struct view *view;
@@ -21,12 +21,12 @@ struct leftover {
 
 static void free_view(struct env_job *job)
 {
-    view_release(&LIST_ITEM(job, struct leftover, job)->view);
+    view_release(&LIST_ITEM(job, struct orphan, job)->view);
 }
 
 static void on_freed(struct env_job *job)
 {
-    free(LIST_ITEM(job, struct leftover, job));
+    free(LIST_ITEM(job, struct orphan, job));
 }
 
 static void on_lingered(void *data)
@@ -35,7 +35,7 @@ static void on_lingered(void *data)
     struct list *link;
 
     while ((link = list_pop_front(&clearance->views)) != NULL) {
-        env_worker_submit(clearance->worker, &LIST_ITEM(link, struct leftover, link)->job);
+        env_worker_submit(clearance->worker, &LIST_ITEM(link, struct orphan, link)->job);
     }
 }
 
@@ -72,24 +72,24 @@ void clearance_destroy(struct clearance **pointer)
     env_worker_destroy(&clearance->worker);
     env_timer_destroy(&clearance->timer);
     while ((link = list_pop_front(&clearance->views)) != NULL) {
-        struct leftover *leftover = LIST_ITEM(link, struct leftover, link);
+        struct orphan *orphan = LIST_ITEM(link, struct orphan, link);
 
-        view_unref(leftover->view);
-        free(leftover);
+        view_unref(orphan->view);
+        free(orphan);
     }
     free(clearance);
 }
 
 void clearance_take(struct clearance *clearance, struct view *view)
 {
-    struct leftover *leftover = calloc(1, sizeof *leftover);
+    struct orphan *orphan = calloc(1, sizeof *orphan);
 
-    if (leftover == NULL) {
+    if (orphan == NULL) {
         view_unref(view);
         return;
     }
-    leftover->job = (struct env_job){.run = free_view, .on_done = on_freed};
-    leftover->view = view;
-    list_push_back(&clearance->views, &leftover->link);
+    orphan->job = (struct env_job){.run = free_view, .on_done = on_freed};
+    orphan->view = view;
+    list_push_back(&clearance->views, &orphan->link);
     env_timer_start(clearance->timer, LINGER_MS, 0);
 }

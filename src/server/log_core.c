@@ -5,8 +5,8 @@
 
 #include "base/auto.h"
 #include "log/entry.h"
-#include "server/past_reader.h"
-#include "server/past_teller.h"
+#include "server/history/past_reader.h"
+#include "server/history/query_host.h"
 
 _Static_assert(CORE_ID_SIZE == ENTRY_ID_SIZE, "an id is an id");
 
@@ -119,20 +119,21 @@ static bool is_alone(void *data)
     return replica_is_alone(((struct log_core *)data)->replica);
 }
 
-static enum err recall(void *data, struct core_recall *asked)
+static enum err past_read(void *data, struct core_read_past *asked)
 {
     const struct log_core *log_core = data;
 
-    return log_core->recall == NULL ? ERR_UNSUPPORTED : past_reader_ask(log_core->recall, asked);
+    return log_core->past_read == NULL ? ERR_UNSUPPORTED
+                                       : past_reader_ask(log_core->past_read, asked);
 }
 
-static enum err recount(void *data, struct core_recount *asked)
+static enum err catchup(void *data, struct core_catchup *asked)
 {
     const struct log_core *log_core = data;
     uint64_t revision = state_stat(state_machine_state(log_core->machine)).revision;
 
-    return log_core->recall == NULL ? ERR_UNSUPPORTED
-                                    : past_reader_recount(log_core->recall, revision, asked);
+    return log_core->past_read == NULL ? ERR_UNSUPPORTED
+                                       : past_reader_catchup(log_core->past_read, revision, asked);
 }
 
 static enum err inquire(void *data, struct core_inquiry *asked)
@@ -140,10 +141,11 @@ static enum err inquire(void *data, struct core_inquiry *asked)
     const struct log_core *log_core = data;
 
     if (asked->proof.size > 0) {
-        return log_core->notary == NULL ? ERR_UNSUPPORTED
-                                        : notary_host_inquire(log_core->notary, asked);
+        return log_core->prover == NULL ? ERR_UNSUPPORTED
+                                        : prover_host_inquire(log_core->prover, asked);
     }
-    return log_core->recall == NULL ? ERR_UNSUPPORTED : past_teller_ask(log_core->recall, asked);
+    return log_core->past_read == NULL ? ERR_UNSUPPORTED
+                                       : query_host_ask(log_core->past_read, asked);
 }
 
 static enum err figures(void *data, struct buffer *out)
@@ -159,8 +161,8 @@ static const struct core_ops core_ops = {.propose = propose,
     .read = read_newest,
     .view = view_of,
     .is_alone = is_alone,
-    .recall = recall,
-    .recount = recount,
+    .past_read = past_read,
+    .catchup = catchup,
     .inquire = inquire,
     .figures = figures};
 

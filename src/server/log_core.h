@@ -13,16 +13,16 @@
 #include "api/core.h"
 #include "base/buffer.h"
 #include "log/replica.h"
-#include "server/notary_host.h"
-#include "server/recall_host.h"
+#include "server/history/past_host.h"
+#include "server/proofs/prover_host.h"
 #include "server/state_machine.h"
 
 struct log_core {
     struct core *core; /* For fronts. */
     struct replica *replica;
     struct state_machine *machine;
-    struct recall_host *recall; /* May be set before the first request; NULL: there is no past. */
-    struct notary_host *notary; /* The same for proofs. */
+    struct past_host *past_read; /* May be set before the first request; NULL: there is no past. */
+    struct prover_host *prover;  /* The same for proofs. */
     /* The same: appends what the server tells of itself; NULL: nothing. */
     enum err (*on_figures_asked)(void *data, struct buffer *out);
     void *figures_data;

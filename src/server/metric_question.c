@@ -6,7 +6,7 @@
 #include "api/http/url.h"
 #include "base/auto.h"
 #include "base/text.h"
-#include "controllers/autoscaler_metric.h"
+#include "controllers/autoscaler/autoscaler_metric.h"
 #include "schema/label_selector.h"
 #include "schema/schema.h"
 

@@ -10,7 +10,7 @@
 #include "base/list.h"
 #include "base/text.h"
 #include "base/uuid.h"
-#include "controllers/autoscaler_metric.h"
+#include "controllers/autoscaler/autoscaler_metric.h"
 #include "schema/builtin.h"
 #include "server/metric_question.h"
 #include "state/object_doc.h"

@@ -5,7 +5,7 @@
  * Every METRIC_READER_MS each such autoscaler's metrics are asked of the API, which asks whoever
  * has registered for them (APIService). What came is told as what nodes measure is: in the figures
  * of a Measurement called "autoscaler-UID", which is heard and stands in no log. There the reactor
- * finds it (controllers/autoscaler_metric.h has the form).
+ * finds it (controllers/autoscaler/autoscaler_metric.h has the form).
  *
  * Owner    create/destroy; the TLS context outlives it.
  * Thread   loop thread.

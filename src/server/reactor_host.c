@@ -57,7 +57,7 @@ struct reactor_host {
     struct replica_read reading;
     struct crew_mail mail; /* For the next turn. */
     struct thinking thinking;
-    struct schedule_figures figures;
+    struct scheduler_metrics figures;
     uint64_t term; /* In which it leads, or asks for the newest state; 0: it does neither. */
     bool is_reading;
     bool is_stopped;
@@ -275,7 +275,7 @@ static void note_schedule(const struct deciding *deciding, enum err result)
                                    : deciding->outcome == scheduler_placed ? SCHEDULE_DONE
                                                                            : SCHEDULE_NOWHERE;
 
-    schedule_figures_note(&host->figures, outcome, deciding->decided_ns - deciding->look_ns,
+    scheduler_metrics_note(&host->figures, outcome, deciding->decided_ns - deciding->look_ns,
         env_now_ns(host->options.env) - deciding->look_ns);
 }
 
@@ -408,7 +408,7 @@ static void on_changed(void *data, const struct change_list *changes)
         return;
     }
     for (uint32_t i = 0; i < changes->count; i++) {
-        schedule_figures_change(&host->figures, &changes->items[i], env_now_ns(host->options.env));
+        scheduler_metrics_change(&host->figures, &changes->items[i], env_now_ns(host->options.env));
     }
     crew_mail_applied(
         &host->mail, changes, state_stat(state_machine_state(host->options.machine)).index);
@@ -482,7 +482,7 @@ void reactor_host_follow(struct reactor_host *host)
         return;
     }
     crew_mail_end(&host->mail);
-    schedule_figures_end(&host->figures);
+    scheduler_metrics_end(&host->figures);
     host->term = term;
     turn_soon(host);
     ask_for_newest(host);
@@ -507,7 +507,7 @@ enum err reactor_host_create(
     crew_mail_init(&host->thinking.mail);
     list_init(&host->thinking.decided);
     env_random(options->env, seed, sizeof seed);
-    schedule_figures_init(&host->figures, seed);
+    scheduler_metrics_init(&host->figures, seed);
     buffer_init(&host->thinking.root_certificate, ROOT_MAX);
     err = env_timer_create(options->env, on_turn, host, &host->turn_timer);
     if (err == ERR_OK) {
@@ -534,7 +534,7 @@ enum err reactor_host_create(
     return ERR_OK;
 }
 
-const struct schedule_figures *reactor_host_figures(const struct reactor_host *host)
+const struct scheduler_metrics *reactor_host_figures(const struct reactor_host *host)
 {
     return &host->figures;
 }
@@ -582,6 +582,6 @@ void reactor_host_destroy(struct reactor_host **pointer)
     env_timer_destroy(&host->turn_timer);
     env_timer_destroy(&host->retry_timer);
     env_turn_destroy(&host->loop_turn);
-    schedule_figures_deinit(&host->figures);
+    scheduler_metrics_deinit(&host->figures);
     free(host);
 }

@@ -17,7 +17,7 @@
 
 #include "log/replica.h"
 #include "server/authority.h"
-#include "server/schedule_figures.h"
+#include "server/scheduler_metrics.h"
 #include "server/state_machine.h"
 
 struct reactor_host;
@@ -37,7 +37,7 @@ MUST_USE enum err reactor_host_create(
 void reactor_host_follow(struct reactor_host *host);
 
 /* How its scheduler does. */
-const struct schedule_figures *reactor_host_figures(const struct reactor_host *host);
+const struct scheduler_metrics *reactor_host_figures(const struct reactor_host *host);
 
 /* Decide nothing any more. */
 void reactor_host_stop(struct reactor_host *host);

@@ -2,8 +2,8 @@
 #include "server/record_writer.h"
 
 #include "base/check.h"
+#include "history/replay/marker.h"
 #include "log/client.h"
-#include "record/remark.h"
 #include "server/join_record.h"
 
 enum { BODY_MAX = 4096 };
@@ -12,7 +12,7 @@ enum err record_writer_init(struct record_writer *writer, struct env *env, struc
     const struct state_machine *machine)
 {
     struct actor actor = {
-        .user = bytes_of_string(REMARK_SERVER), .method = bytes_of_string("server")};
+        .user = bytes_of_string(MARKER_SERVER), .method = bytes_of_string("server")};
     enum err err;
 
     *writer = (struct record_writer){.env = env, .replica = replica, .machine = machine};
@@ -98,7 +98,7 @@ void record_writer_delete(struct record_writer *writer, const struct object *obj
     propose(writer, &operation);
 }
 
-void record_writer_remark(struct record_writer *writer, const struct origin *origin)
+void record_writer_marker(struct record_writer *writer, const struct origin *origin)
 {
     uint8_t salt[ENTRY_SALT_SIZE];
 
@@ -106,7 +106,7 @@ void record_writer_remark(struct record_writer *writer, const struct origin *ori
     buffer_clear(&writer->body);
     env_random(writer->env, salt, sizeof salt);
     if (buffer_append(&writer->body, salt, sizeof salt) == ERR_OK &&
-        remark_encode(origin, &writer->body) == ERR_OK) {
+        marker_encode(origin, &writer->body) == ERR_OK) {
         propose_body(writer, COMMAND_ORIGIN);
     }
 }

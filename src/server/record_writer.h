@@ -46,7 +46,7 @@ void record_writer_put(
 /* As record_writer_put(), to delete it. */
 void record_writer_delete(struct record_writer *writer, const struct object *object);
 
-/* As record_writer_put(), a remark (record/remark.h). */
-void record_writer_remark(struct record_writer *writer, const struct origin *origin);
+/* As record_writer_put(), a remark (history/replay/marker.h). */
+void record_writer_marker(struct record_writer *writer, const struct origin *origin);
 
 #endif

@@ -17,13 +17,13 @@
 #include "server/data_dir.h"
 #include "server/doorkeeper.h"
 #include "server/entering.h"
+#include "server/history/history_hosts.h"
 #include "server/joining.h"
 #include "server/level_keeper.h"
 #include "server/metrics_http.h"
 #include "server/port_guard.h"
 #include "server/purger.h"
 #include "server/reactor_host.h"
-#include "server/record_hosts.h"
 
 enum {
     FIRST_SERVER_ID = 1,
@@ -55,7 +55,7 @@ struct server {
     struct purger *purger;
     struct replica *replica;
     struct doorkeeper *doorkeeper;
-    struct record_hosts record;
+    struct history_hosts record;
     struct desk *desk;
     struct entering *entering;
     struct metrics_http *http;
@@ -102,7 +102,7 @@ static void leave(struct server *server)
     if (server->reactors != NULL) {
         reactor_host_stop(server->reactors);
     }
-    record_hosts_close(&server->record);
+    history_hosts_close(&server->record);
     api_registrar_close(server->registrar);
     level_keeper_close(server->levels);
     if (server->api != NULL) {
@@ -230,7 +230,7 @@ static void on_admission(void *data, struct desk_call *call, enum verb verb, str
 
 static void on_proof(void *data, struct desk_call *call, struct bytes path)
 {
-    notary_host_ask(((struct server *)data)->record.notary, call, path);
+    prover_host_ask(((struct server *)data)->record.prover, call, path);
 }
 
 static struct status_witness on_witness_asked(void *data)
@@ -252,7 +252,7 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     input.authority_end_ms = certificates_authority_end_ms(server->certificates);
     err = metrics_encode(&input, out);
     return err == ERR_OK && server->reactors != NULL
-               ? schedule_figures_write(reactor_host_figures(server->reactors), out)
+               ? scheduler_metrics_write(reactor_host_figures(server->reactors), out)
                : err;
 }
 
@@ -284,7 +284,7 @@ static enum err make_certificates(struct server *server, struct error *error)
 
 static void on_removed(void *data)
 {
-    record_hosts_forget(&((struct server *)data)->record);
+    history_hosts_forget(&((struct server *)data)->record);
 }
 
 static void on_purge(void *data, const struct purge *purge, uint64_t index)
@@ -333,9 +333,9 @@ static enum err make_replica(struct server *server, struct error *error)
     purger_on_removed(server->purger, on_removed, server);
     port_guard_init(&server->guard, server->machine, server->peers);
     certificates_follow(server->certificates, server->machine);
-    err = recall_host_create(server->store, &server->record.recall);
+    err = past_host_create(server->store, &server->record.past_read);
     if (err == ERR_OK) {
-        recall_host_follow(server->record.recall, server->machine);
+        past_host_follow(server->record.past_read, server->machine);
         err = replica_create(server->env, &options, server->store, &server->start, server->peers,
             state_machine_of(server->machine), &callbacks, server, &server->replica, error);
     }
@@ -408,7 +408,7 @@ static enum err register_api(struct server *server, struct error *error)
 
 static enum err make_record(struct server *server, struct error *error)
 {
-    const struct record_hosts_options options = {.env = server->env,
+    const struct history_hosts_options options = {.env = server->env,
         .store = server->store,
         .replica = server->replica,
         .machine = server->machine,
@@ -419,7 +419,7 @@ static enum err make_record(struct server *server, struct error *error)
         .witness = server->options.witness,
         .witness_entries = server->options.witness_entries};
 
-    return record_hosts_open(&server->record, &options, error);
+    return history_hosts_open(&server->record, &options, error);
 }
 
 static enum err make_api(struct server *server, struct error *error)
@@ -427,8 +427,8 @@ static enum err make_api(struct server *server, struct error *error)
     struct api_host_options options = {.env = server->env,
         .replica = server->replica,
         .machine = server->machine,
-        .recall = server->record.recall,
-        .notary = server->record.notary,
+        .past_read = server->record.past_read,
+        .prover = server->record.prover,
         .authority = &server->authority,
         .dir = server->options.dir,
         .server_id = server->identity.server_id,
@@ -767,11 +767,11 @@ void server_destroy(struct server **pointer)
     reactor_host_destroy(&server->reactors);
     api_host_destroy(&server->api);
     store_start_deinit(&server->start);
-    record_hosts_close(&server->record);
+    history_hosts_close(&server->record);
     if (server->store != NULL) {
         store_close(&server->store);
     }
-    record_hosts_deinit(&server->record);
+    history_hosts_deinit(&server->record);
     purger_destroy(&server->purger);
     desk_destroy(&server->desk);
     doorkeeper_destroy(&server->doorkeeper);

@@ -27,7 +27,7 @@ struct server_options {
     const char *api;             /* Address of the Kubernetes API; NULL: none. */
     const char *token_auth_file; /* Tokens of its users (user_tokens.h); NULL: none. */
     const char *service_cidr;    /* Of a new cluster; NULL: the usual one. */
-    bool is_fork;                /* The process is what one needs (cli/fork_world.h). */
+    bool is_fork;                /* The process is what one needs (cli/history/fork_world.h). */
     const char *witness;         /* Who keeps its checkpoints (witness_keeper.h); NULL: nobody. */
     uint64_t witness_entries;    /* As witness_keeper_options.entries. */
     uint64_t certificate_ms;     /* How long what it signs is valid; 0: the authority's default. */

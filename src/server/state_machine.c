@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "history/replay/command_body.h"
+#include "history/replay/marker.h"
 #include "log/entry.h"
-#include "record/command_body.h"
-#include "record/remark.h"
 #include "server/ahead.h"
 #include "server/clearance.h"
 #include "server/state_query.h"
@@ -66,7 +66,7 @@ static enum err apply(struct machine *machine, const struct machine_entry *entry
 {
     static const struct purge none;
     struct state_machine *self = of(machine);
-    struct origin remark;
+    struct origin marker;
     enum err err;
 
     if (self->ahead == NULL ||
@@ -79,7 +79,7 @@ static enum err apply(struct machine *machine, const struct machine_entry *entry
         return apply_purge(self, entry);
     }
     if (entry->operations == 0 && self->on_purge != NULL &&
-        remark_of(entry->kind, entry->body, &remark) && remark.blot.key.size > 0) {
+        marker_of(entry->kind, entry->body, &marker) && marker.tombstone.key.size > 0) {
         self->on_purge(self->purge_data, &none, entry->index);
     }
     if (entry->kind == COMMAND_ACCESS) {

@@ -2,7 +2,7 @@
 #include "state/command_pack.h"
 
 #include "base/auto.h"
-#include "base/squeeze.h"
+#include "base/compression.h"
 
 enum err command_pack_make(struct bytes body, struct buffer *out)
 {
@@ -16,7 +16,7 @@ enum err command_pack_make(struct bytes body, struct buffer *out)
     pack_writer_init(&writer, out);
     pack_write_array(&writer, count);
     err = pack_writer_result(&writer);
-    return err == ERR_OK ? squeeze_pack(body, out) : err;
+    return err == ERR_OK ? compression_pack(body, out) : err;
 }
 
 enum err command_pack_open(struct bytes packed, struct buffer *out)
@@ -30,7 +30,7 @@ enum err command_pack_open(struct bytes packed, struct buffer *out)
     said = pack_read_array(&reader, COMMAND_OPERATIONS_MAX);
     err = pack_reader_result(&reader);
     if (err == ERR_OK) {
-        err = squeeze_unpack(
+        err = compression_unpack(
             bytes_of(packed.base + reader.at, packed.size - reader.at), COMMAND_WHOLE_MAX, out);
     }
     if (err == ERR_OK) {
@@ -43,7 +43,7 @@ enum err command_pack_make_stripped(struct bytes operations, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = COMMAND_WHOLE_MAX};
     struct pack_writer writer;
-    enum err err = squeeze_pack(operations, &packed);
+    enum err err = compression_pack(operations, &packed);
 
     pack_writer_init(&writer, out);
     pack_write_bin(&writer, buffer_bytes(&packed));
@@ -59,7 +59,7 @@ enum err command_pack_open_stripped(struct bytes packed, struct buffer *out)
     pack_reader_init(&reader, packed);
     frame = pack_read_bin(&reader, packed.size);
     err = pack_reader_end(&reader);
-    return err == ERR_OK ? squeeze_unpack(frame, COMMAND_WHOLE_MAX, out) : err;
+    return err == ERR_OK ? compression_unpack(frame, COMMAND_WHOLE_MAX, out) : err;
 }
 
 bool command_pack_is_stripped(struct bytes operations)

@@ -7,9 +7,9 @@ enum {
     KEY_LOOK = 1,
     KEY_REQUEST = 2,
     KEY_BACK = 3,
-    KEY_FIX = 4,
+    KEY_STATE_HASH = 4,
     KEY_MEASURED = 5,
-    KEY_BLOT = 6,
+    KEY_TOMBSTONE = 6,
     LOOK_VALUES = 7,
     REQUEST_VALUES = 4,
     VALUES_MAX = 64
@@ -91,7 +91,7 @@ static bool is_too_long(const struct origin *origin)
     return request->verb.size > ORIGIN_TEXT_MAX || request->subresource.size > ORIGIN_TEXT_MAX ||
            request->session.size > ORIGIN_TEXT_MAX || request->reason.size > ORIGIN_TEXT_MAX ||
            origin->measured.size > ORIGIN_MEASURED_MAX ||
-           origin->blot.key.size > OBJECT_KEY_SIZE_MAX;
+           origin->tombstone.key.size > OBJECT_KEY_SIZE_MAX;
 }
 
 enum err origin_encode(const struct origin *origin, struct bytes operations, struct buffer *out)
@@ -107,10 +107,10 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
     has_operation =
         origin->look.about.size == 0 || find_operation(operations, origin->look.about, &operation);
     pack_writer_init(&writer, out);
-    pack_write_map(&writer, (uint32_t)origin->has_look + (uint32_t)origin->has_request +
-                                (uint32_t)(origin->back > 0) + (uint32_t)(origin->fix.index > 0) +
-                                (uint32_t)(origin->measured.size > 0) +
-                                (uint32_t)(origin->blot.key.size > 0));
+    pack_write_map(&writer,
+        (uint32_t)origin->has_look + (uint32_t)origin->has_request + (uint32_t)(origin->back > 0) +
+            (uint32_t)(origin->state_hash.index > 0) + (uint32_t)(origin->measured.size > 0) +
+            (uint32_t)(origin->tombstone.key.size > 0));
     if (origin->has_look) {
         write_look(&writer, &origin->look, has_operation ? &operation : NULL);
     }
@@ -121,15 +121,16 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
         pack_write_uint(&writer, KEY_BACK);
         pack_write_uint(&writer, origin->back);
     }
-    if (origin->fix.index > 0) {
-        write_pair(&writer, KEY_FIX, origin->fix.index, bytes_of(origin->fix.hash, SHA256_SIZE));
+    if (origin->state_hash.index > 0) {
+        write_pair(&writer, KEY_STATE_HASH, origin->state_hash.index,
+            bytes_of(origin->state_hash.hash, SHA256_SIZE));
     }
     if (origin->measured.size > 0) {
         pack_write_uint(&writer, KEY_MEASURED);
         pack_write_bin(&writer, origin->measured);
     }
-    if (origin->blot.key.size > 0) {
-        write_pair(&writer, KEY_BLOT, origin->blot.to, origin->blot.key);
+    if (origin->tombstone.key.size > 0) {
+        write_pair(&writer, KEY_TOMBSTONE, origin->tombstone.to, origin->tombstone.key);
     }
     if (pack_writer_result(&writer) != ERR_OK) {
         out->size = size_before;
@@ -199,21 +200,21 @@ static void read_request(struct pack_reader *reader, struct origin_request *requ
     end_values(reader, further);
 }
 
-static void read_fix(struct pack_reader *reader, struct origin_fix *fix)
+static void read_state_hash(struct pack_reader *reader, struct origin_state_hash *state_hash)
 {
     uint32_t further = begin_values(reader, 2);
 
-    fix->index = pack_read_uint(reader, UINT64_MAX);
-    pack_read_bin_into(reader, fix->hash, sizeof fix->hash);
+    state_hash->index = pack_read_uint(reader, UINT64_MAX);
+    pack_read_bin_into(reader, state_hash->hash, sizeof state_hash->hash);
     end_values(reader, further);
 }
 
-static void read_blot(struct pack_reader *reader, struct origin_blot *blot)
+static void read_tombstone(struct pack_reader *reader, struct origin_tombstone *tombstone)
 {
     uint32_t further = begin_values(reader, 2);
 
-    blot->to = pack_read_uint(reader, UINT64_MAX);
-    blot->key = pack_read_bin(reader, OBJECT_KEY_SIZE_MAX);
+    tombstone->to = pack_read_uint(reader, UINT64_MAX);
+    tombstone->key = pack_read_bin(reader, OBJECT_KEY_SIZE_MAX);
     end_values(reader, further);
 }
 
@@ -241,10 +242,10 @@ enum err origin_decode(struct bytes encoded, struct origin *out_origin)
             read_request(&reader, &origin.request);
         } else if (key == KEY_BACK) {
             origin.back = pack_read_uint(&reader, UINT64_MAX);
-        } else if (key == KEY_FIX) {
-            read_fix(&reader, &origin.fix);
-        } else if (key == KEY_BLOT) {
-            read_blot(&reader, &origin.blot);
+        } else if (key == KEY_STATE_HASH) {
+            read_state_hash(&reader, &origin.state_hash);
+        } else if (key == KEY_TOMBSTONE) {
+            read_tombstone(&reader, &origin.tombstone);
         } else if (key == KEY_MEASURED) {
             origin.measured = pack_read_bin(&reader, ORIGIN_MEASURED_MAX);
         } else {

@@ -36,7 +36,7 @@ struct origin_look {
     uint32_t operation; /* Where `about` is empty: the place of that operation. */
     uint64_t now_ms;    /* Its wall clock. */
     uint64_t silent_ms; /* Since the last sign of life; ORIGIN_SILENT. */
-    uint8_t seed[ORIGIN_SEED_SIZE]; /* Of all its chance (controllers/chance.h). */
+    uint8_t seed[ORIGIN_SEED_SIZE]; /* Of all its chance (controllers/seeded_random.h). */
     uint32_t place; /* 1 + that of the decision, where each is a command of its own; else 0. */
     uint32_t trigger;
 };
@@ -50,13 +50,13 @@ struct origin_request {
 };
 
 /* What the whole state was, so that who has one of the past can tell whether it is that. */
-struct origin_fix {
+struct origin_state_hash {
     uint64_t index;            /* Behind this entry; 0: no such thing. */
     uint8_t hash[SHA256_SIZE]; /* As image_hash() has it. */
 };
 
 /* The data of an object is to be in no state that is kept. */
-struct origin_blot {
+struct origin_tombstone {
     struct bytes key; /* Encoded; empty: no such thing. */
     uint64_t to;      /* Its versions up to this revision. */
 };
@@ -68,8 +68,8 @@ struct origin {
     struct origin_request request;
     struct bytes measured; /* What a reactor knew beside its view; empty: nothing. */
     uint64_t back; /* A revision: objects became again what they were there. 0: no such thing. */
-    struct origin_fix fix;
-    struct origin_blot blot;
+    struct origin_state_hash state_hash;
+    struct origin_tombstone tombstone;
 };
 
 /* Append the map to `out`. Where one of `operations`, a list that command_encode() made, has the

@@ -14,7 +14,7 @@
 #include "state/object_doc.h"
 #include "state/object_heartbeat.h"
 #include "state/object_peek.h"
-#include "writer/admission_rules.h"
+#include "writer/admission/admission_rules.h"
 #include "writer/metadata.h"
 #include "writer/part.h"
 #include "writer/secret.h"
@@ -139,7 +139,7 @@ enum err writing_put_again(struct writing *writing, uint32_t place, const struct
 
 enum err writing_encode(struct writing *writing, struct buffer *out_body)
 {
-    enum err err = tally_close(writing);
+    enum err err = admission_quota_close(writing);
     uint8_t *salt;
 
     if (err != ERR_OK || writing->count == 0) {
@@ -320,7 +320,7 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
         err = schema_default(kind->object, object, writing->source.arena);
     }
     if (err == ERR_OK) {
-        err = authorship_note(&writing->tree, kind, &writing->authorship, NULL, object);
+        err = field_manager_note(&writing->tree, kind, &writing->field_manager, NULL, object);
     }
     if (err == ERR_OK) {
         err = admission_rules_apply(&admission);
@@ -333,7 +333,7 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
     }
     if (err == ERR_OK) {
         bring_forward(writing, first);
-        err = tally_charge(writing, kind, NULL, object, true);
+        err = admission_quota_charge(writing, kind, NULL, object, true);
     }
     return err;
 }
@@ -354,9 +354,9 @@ static enum err drop(struct writing *writing, const struct schema_kind *kind,
     if (object_key_decode(object_key_encoded(object), &operation.key) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    tally_leave(writing, object);
+    admission_quota_leave(writing, object);
     err = writing_add(writing, &operation);
-    return err == ERR_OK ? tally_charge(writing, kind, doc, NULL, false) : err;
+    return err == ERR_OK ? admission_quota_charge(writing, kind, doc, NULL, false) : err;
 }
 
 /* Without what its kind says. */
@@ -480,7 +480,7 @@ static enum err complete_change(
 {
     struct admission admission = {
         .writing = writing, .kind = change->kind, .old = change->old, .object = object};
-    struct authorship authorship = writing->authorship;
+    struct field_manager field_manager = writing->field_manager;
     struct doc held = *change->old; /* Against which the object is held. */
     enum err err = ERR_OK;
 
@@ -488,13 +488,13 @@ static enum err complete_change(
         held = with_node(&writing->tree, change->old, object);
     }
     if (!change->is_whole) {
-        authorship.asked = part_is_of_spec(change->part) ? *object : doc_null();
+        field_manager.asked = part_is_of_spec(change->part) ? *object : doc_null();
         part_merge(&writing->tree, change->kind, change->part, change->old, object);
         err = schema_default(change->kind->object, object, writing->source.arena);
     }
     if (err == ERR_OK) {
         keep_metadata(writing, change, &held, object);
-        err = authorship_note(&writing->tree, change->kind, &authorship, change->old, object);
+        err = field_manager_note(&writing->tree, change->kind, &field_manager, change->old, object);
     }
     if (err == ERR_OK) {
         err = admission_rules_apply(&admission);
@@ -513,7 +513,7 @@ enum err writing_change(
     enum err err = writing->tree.err;
     uint32_t first;
 
-    tally_leave(writing, change.before);
+    admission_quota_leave(writing, change.before);
     first = writing->count;
     *object = untyped(&writing->tree, object);
     change.old = &old;
@@ -540,7 +540,7 @@ enum err writing_change(
         err = writing->tree.err;
     }
     if (err == ERR_OK && !writing->is_heartbeat) {
-        err = tally_charge(writing, change.kind, &old, object,
+        err = admission_quota_charge(writing, change.kind, &old, object,
             !change.is_whole && (change.part == NULL || part_is_of_spec(change.part)));
     }
     return err;

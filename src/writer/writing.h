@@ -25,9 +25,9 @@
 #include "security/seal.h"
 #include "state/command.h"
 #include "state/view.h"
-#include "writer/authorship.h"
+#include "writer/admission/admission_quota.h"
 #include "writer/failure.h"
-#include "writer/tally.h"
+#include "writer/field_manager.h"
 
 /* What commands are made of. */
 struct writing_source {
@@ -41,15 +41,15 @@ struct writing_source {
 
 struct writing {
     struct writing_source source;
-    struct authorship authorship; /* Of all objects; zeroed: nobody's. */
+    struct field_manager field_manager; /* Of all objects; zeroed: nobody's. */
     struct tree tree;
     struct bytes now; /* RFC 3339. */
     struct operation *operations;
     uint32_t count, capacity;
-    struct issues issues;   /* After ERR_INVALID: what is wrong with the object. */
-    struct failure failure; /* After ERR_FORBIDDEN: why it is refused. */
-    struct tally tally;     /* What it takes of quotas. */
-    bool is_heartbeat;      /* The last change says nothing but that somebody lives. */
+    struct issues issues;                   /* After ERR_INVALID: what is wrong with the object. */
+    struct failure failure;                 /* After ERR_FORBIDDEN: why it is refused. */
+    struct admission_quota admission_quota; /* What it takes of quotas. */
+    bool is_heartbeat; /* The last change says nothing but that somebody lives. */
 };
 
 void writing_init(struct writing *writing, const struct writing_source *source);

@@ -2,7 +2,7 @@
 /* What a fork is made of: the head of what a server hands out, and the mark in it. */
 #include "base/auto.h"
 #include "base/check.h"
-#include "record/fork_stream.h"
+#include "history/fork/fork_stream.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 

@@ -9,9 +9,9 @@
 #include "log/log_cursor.h"
 #include "log/purge.h"
 #include "log/status_pack.h"
+#include "server/ca_rotation.h"
 #include "server/join_record.h"
 #include "server/state_query.h"
-#include "server/succession.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,15 +21,15 @@ static void feed_objects(struct bytes input)
     struct join_server server;
     struct join_request request;
     struct join_reply reply;
-    struct succession succession;
+    struct ca_rotation ca_rotation;
     struct arena arena;
 
     (void)!join_record_decode_token(input, &token);
     (void)!join_record_decode_server(input, &server);
     (void)!join_record_decode_request(input, &request);
     arena_init(&arena, 1 << 20);
-    if (succession_decode(input, &arena, &succession) == ERR_OK) {
-        CHECK(succession.phase < SUCCESSION_PHASES);
+    if (ca_rotation_decode(input, &arena, &ca_rotation) == ERR_OK) {
+        CHECK(ca_rotation.phase < CA_ROTATION_PHASES);
     }
     arena_deinit(&arena);
     if (join_record_decode_reply(input, &reply) == ERR_OK) {

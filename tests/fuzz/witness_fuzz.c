@@ -4,7 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "security/note.h"
-#include "server/witness_request.h"
+#include "server/proofs/witness_request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

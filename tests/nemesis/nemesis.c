@@ -595,7 +595,7 @@ static void summarize(const struct nemesis *nemesis)
            " conflicts), %" PRIu64 " repeated elsewhere, %" PRIu64 " of unknown outcome, %" PRIu64
            " chapters\n",
         load->operations, load->commands, load->conflicts, load->repeated, load->unknown,
-        load->chapters);
+        load->snapshots);
     printf("nemesis: %u kills (%u of leaders), %u pauses, %u cuts, %u times a full disk, %u calms; "
            "%u transfers (%u more failed), %u joined, %u removed\n",
         faults->kills, faults->leaders_killed, faults->pauses, faults->cuts, faults->fills,

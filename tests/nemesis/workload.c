@@ -67,7 +67,7 @@ struct workload {
     struct dice dice;
     struct client *clients[LAB_PLACES_MAX];
     bool is_used[LAB_PLACES_MAX];
-    struct chapter **chapters;
+    struct chapter **snapshots;
     uint32_t chapters_count;
     struct worker workers[WORKLOAD_WORKERS];
     uint64_t value_next;
@@ -417,16 +417,16 @@ static void ask(struct worker *worker)
 static struct chapter *present_chapter(struct workload *workload)
 {
     uint32_t count = workload->chapters_count;
-    struct chapter *chapter = count > 0 ? workload->chapters[count - 1] : NULL;
+    struct chapter *chapter = count > 0 ? workload->snapshots[count - 1] : NULL;
 
     if (chapter == NULL || chapter->history.count >= CHAPTER_OPERATIONS) {
         chapter = calloc(1, sizeof *chapter);
-        workload->chapters = realloc(workload->chapters, (count + 1) * sizeof(struct chapter *));
-        CHECK(chapter != NULL && workload->chapters != NULL);
+        workload->snapshots = realloc(workload->snapshots, (count + 1) * sizeof(struct chapter *));
+        CHECK(chapter != NULL && workload->snapshots != NULL);
         history_init(&chapter->history);
         chapter->number = count + 1;
-        workload->chapters[count] = chapter;
-        workload->figures.chapters = ++workload->chapters_count;
+        workload->snapshots[count] = chapter;
+        workload->figures.snapshots = ++workload->chapters_count;
     }
     return chapter;
 }
@@ -530,10 +530,10 @@ void workload_destroy(struct workload **pointer)
         buffer_deinit(&workload->workers[i].arguments);
     }
     for (uint32_t i = 0; i < workload->chapters_count; i++) {
-        history_deinit(&workload->chapters[i]->history);
-        free(workload->chapters[i]);
+        history_deinit(&workload->snapshots[i]->history);
+        free(workload->snapshots[i]);
     }
-    free(workload->chapters);
+    free(workload->snapshots);
     ledger_deinit(&workload->ledger);
     free(workload);
 }
@@ -599,7 +599,7 @@ bool workload_check(const struct workload *workload, char out_text[WORKLOAD_TEXT
     char text[HISTORY_TEXT_MAX];
 
     for (uint32_t i = 0; i < workload->chapters_count; i++) {
-        enum history_verdict verdict = history_check(&workload->chapters[i]->history, text);
+        enum history_verdict verdict = history_check(&workload->snapshots[i]->history, text);
 
         if (verdict == HISTORY_UNDECIDED) {
             snprintf(out_text, WORKLOAD_TEXT_MAX, "chapter %u is too hard to judge", i + 1);

@@ -43,7 +43,7 @@ struct workload_figures {
     uint64_t conflicts; /* refused ones among them. */
     uint64_t repeated;  /* Asked again, elsewhere. */
     uint64_t unknown;   /* Given up. */
-    uint64_t chapters;
+    uint64_t snapshots;
 };
 
 void workload_create(const struct workload_options *options, struct workload **out_workload);

@@ -43,9 +43,9 @@ static void open_front(struct sim_tenant *tenant)
     struct error error = {0};
 
     CHECK(log_core_init(&tenant->core, env, tenant->server->replica, tenant->machine) == ERR_OK);
-    CHECK(recall_host_create(tenant->server->store, &tenant->recall) == ERR_OK);
-    recall_host_follow(tenant->recall, tenant->machine);
-    tenant->core.recall = tenant->recall;
+    CHECK(past_host_create(tenant->server->store, &tenant->past_read) == ERR_OK);
+    past_host_follow(tenant->past_read, tenant->machine);
+    tenant->core.past_read = tenant->past_read;
     CHECK(front_create(env, tenant->core.core, NULL, FRONT_ADDRESS, &tenant->front, &error) ==
           ERR_OK);
 }
@@ -154,7 +154,7 @@ static void on_tenant_closing(void *data, struct sim_server *server)
     }
     if (tenant->front != NULL) {
         core_close(tenant->core.core);
-        recall_host_stop(tenant->recall);
+        past_host_stop(tenant->past_read);
     }
 }
 
@@ -164,7 +164,7 @@ static void destroy_tenant(void *data, struct sim_server *server)
 
     reactor_host_destroy(&tenant->reactors);
     close_front(tenant);
-    recall_host_destroy(&tenant->recall);
+    past_host_destroy(&tenant->past_read);
     state_machine_unlisten(&tenant->listener);
     state_machine_destroy(&tenant->machine);
 }

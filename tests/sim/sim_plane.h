@@ -51,7 +51,7 @@ struct sim_tenant {
     struct reactor_host *reactors;
     struct state_machine_listener listener;
     struct log_core core; /* These serve guests. */
-    struct recall_host *recall;
+    struct past_host *past_read;
     struct front *front;
     bool is_front_stopped;
     struct env_job nudge;

@@ -10,9 +10,9 @@
 #include "base/uuid.h"
 #include "controllers/pod_facts.h"
 #include "controllers/rolling.h"
+#include "history/replay/command_body.h"
+#include "history/verify/decision_check.h"
 #include "log/log_cursor.h"
-#include "record/command_body.h"
-#include "record/retrial.h"
 #include "schema/quantity.h"
 #include "schema/tree.h"
 #include "sim/sim_plane.h"
@@ -303,7 +303,7 @@ bool sim_plane_is_settled(struct sim_plane *plane)
 /* The log of a server, as the worker of its archive reads it. */
 struct reading {
     struct store_job job;
-    struct retrial retrial;
+    struct decision_check decision_check;
     struct buffer *entries;
     uint64_t size, origins_size; /* Bytes of all entries, and of their origins. */
     uint64_t unexplained;        /* An entry by a reactor with neither a cause nor a look. */
@@ -337,13 +337,13 @@ static enum err weigh(void *data, const struct archive_entry *entry)
 static enum err run_retrial(
     struct store_job *job, const struct archive_ops *ops, struct archive *archive)
 {
-    const struct recall_log log = {.ops = ops, .archive = archive};
-    const struct retrial_task task = {.log = &log};
+    const struct past_log log = {.ops = ops, .archive = archive};
+    const struct decision_check_task task = {.log = &log};
     struct reading *reading = LIST_ITEM(job, struct reading, job);
-    enum err err = retrial_run(&task, &reading->retrial);
+    enum err err = decision_check_run(&task, &reading->decision_check);
 
-    return err == ERR_OK && reading->retrial.first > 0
-               ? recall_log_read(&log, reading->retrial.first, weigh, reading)
+    return err == ERR_OK && reading->decision_check.first > 0
+               ? past_log_read(&log, reading->decision_check.first, weigh, reading)
                : err;
 }
 
@@ -366,26 +366,27 @@ static void read_log(struct sim_plane *plane, struct reading *reading)
 uint64_t sim_plane_retry(struct sim_plane *plane)
 {
     struct reading reading = {.job = {.run = run_retrial, .on_done = on_log_read}};
-    const struct retrial *retrial = &reading.retrial;
+    const struct decision_check *decision_check = &reading.decision_check;
     uint64_t same;
 
     read_log(plane, &reading);
     if (reading.result != ERR_OK) {
         oracle_report(plane->oracle, "behind entry %" PRIu64 " nothing can be decided again: %s",
-            retrial->last, err_text(reading.result));
-    } else if (retrial->difference.size > 0) {
-        oracle_report(plane->oracle, "entry %" PRIu64 ": %.*s", retrial->last,
-            TEXT_OF(buffer_bytes(&retrial->difference)));
-    } else if (retrial->silent + retrial->strangers_count + retrial->purged > 0) {
-        oracle_report(
-            plane->oracle, "%" PRIu64 " decisions do not say what they looked at", retrial->silent);
+            decision_check->last, err_text(reading.result));
+    } else if (decision_check->difference.size > 0) {
+        oracle_report(plane->oracle, "entry %" PRIu64 ": %.*s", decision_check->last,
+            TEXT_OF(buffer_bytes(&decision_check->difference)));
+    } else if (decision_check->silent + decision_check->strangers_count + decision_check->purged >
+               0) {
+        oracle_report(plane->oracle, "%" PRIu64 " decisions do not say what they looked at",
+            decision_check->silent);
     } else if (reading.unexplained != 0) {
         oracle_report(plane->oracle, "entry %" PRIu64 " of a reactor does not say what led to it",
             reading.unexplained);
     }
     plane->origins_permille = reading.size == 0 ? 0 : 1000 * reading.origins_size / reading.size;
-    same = retrial->same;
-    retrial_deinit(&reading.retrial);
+    same = decision_check->same;
+    decision_check_deinit(&reading.decision_check);
     return same;
 }
 

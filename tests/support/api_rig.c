@@ -14,9 +14,9 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "history/fork/fork_view.h"
+#include "history/replay/command_body.h"
 #include "log/entry.h"
-#include "record/command_body.h"
-#include "record/fork_view.h"
 #include "state/command.h"
 #include "support/wire_body.h"
 #include "writer/writing.h"
@@ -167,7 +167,7 @@ static bool is_alone(void *data)
     return ((struct api_rig *)data)->is_alone;
 }
 
-static enum err recall(void *data, struct core_recall *asked)
+static enum err past_read(void *data, struct core_read_past *asked)
 {
     struct api_rig *rig = data;
     uint64_t revision = rig->past == NULL ? UINT64_MAX : view_stat(rig->past)->revision;
@@ -192,7 +192,7 @@ static enum err recall(void *data, struct core_recall *asked)
 }
 
 /* Two changes at a time. */
-static enum err recount(void *data, struct core_recount *asked)
+static enum err catchup(void *data, struct core_catchup *asked)
 {
     const struct api_rig *rig = data;
 
@@ -222,8 +222,8 @@ static const struct core_ops ops = {.propose = propose,
     .read = read_newest,
     .view = view_of,
     .is_alone = is_alone,
-    .recall = recall,
-    .recount = recount};
+    .past_read = past_read,
+    .catchup = catchup};
 
 static void start(struct api_rig *rig, struct tls_context *tls)
 {

@@ -15,8 +15,8 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/decision.h"
+#include "controllers/reconcile.h"
 #include "controllers/roster.h"
-#include "controllers/trial.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "schema/tree.h"
@@ -97,7 +97,7 @@ static void check_look(struct crew_rig *rig, const struct reactor *reactor, stru
         bytes_of(body.base + SALT_SIZE, body.size - SALT_SIZE), &about, &operations, &measured);
     struct again again = {.place = look.place, .operations = operations};
     void *memory = NULL;
-    struct trial trial = {.reactor = reactor,
+    struct reconcile reconcile = {.reactor = reactor,
         .input = {.view = view,
             .key = look.about,
             .now_ms = look.now_ms,
@@ -106,21 +106,21 @@ static void check_look(struct crew_rig *rig, const struct reactor *reactor, stru
             .arena = &arena,
             .memory = &memory},
         .seed = look.seed,
-        .reaction = calloc(1, sizeof *trial.reaction),
+        .reaction = calloc(1, sizeof *reconcile.reaction),
         .on_command = on_command,
         .data = &again};
 
-    assert_non_null(trial.reaction);
+    assert_non_null(reconcile.reaction);
     if (!bytes_are_equal(look.about, bytes_of_string("events"))) { /* They are told. */
         arena_init(&arena, ARENA_MAX);
         assert_int_equal(look.seen, view_stat(view)->index);
-        (void)!trial_hold(&trial);
+        (void)!reconcile_run(&reconcile);
         assert_true(again.is_found);
     }
     if (memory != NULL) {
         reactor->forget(memory);
     }
-    free(trial.reaction);
+    free(reconcile.reaction);
 }
 
 /* Those of tests count how often they are asked. */

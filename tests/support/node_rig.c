@@ -22,7 +22,7 @@ static enum err find_target(void *data, const struct node_request *request,
     return ERR_OK;
 }
 
-static enum err read_figures(void *data, enum exposition_form form, struct buffer *out)
+static enum err read_figures(void *data, enum stats_export_form form, struct buffer *out)
 {
     const struct node_rig *rig = data;
     enum err err = ERR_OK;

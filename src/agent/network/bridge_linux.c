@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "agent/network/bridge_linux_impl.h"
+#include "agent/network/forward_rules_linux.h"
 #include "agent/network/nftables_linux.h"
-#include "agent/network/passage_linux.h"
 #include "agent/network/ruleset.h"
 #include "agent/network/service_rules.h"
 #include "base/auto.h"
@@ -465,7 +465,7 @@ static void run_look(struct env_job *job)
     struct bridge *bridge = LIST_ITEM(job, struct bridge, look);
     struct error error;
 
-    if (bridge->is_configured && passage_open(bridge->bridge_name, &error) != ERR_OK) {
+    if (bridge->is_configured && forward_rules_open(bridge->bridge_name, &error) != ERR_OK) {
         trace(TRACE_WARNING, "network", "pods behind another packet filter: %s", error.text);
     }
 }
@@ -609,7 +609,7 @@ enum err bridge_linux_remove(
         err = bridge_link_delete(&rtnetlink, bridge->bridge_name, error);
     }
     if (err == ERR_OK) {
-        err = passage_close(bridge->bridge_name, error);
+        err = forward_rules_close(bridge->bridge_name, error);
     }
     if (err == ERR_OK) {
         err = nftables_run(REMOVE("ip"), error);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/network/bridge_linux_impl.h"
 
+#include "agent/network/forward_rules_linux.h"
 #include "agent/network/nftables_linux.h"
-#include "agent/network/passage_linux.h"
 #include "agent/network/ruleset.h"
 #include "base/auto.h"
 
@@ -30,5 +30,5 @@ enum err bridge_filter_update(struct bridge *bridge, struct error *error)
         return error_set(error, err, "the rules of all host ports: %s", err_text(err));
     }
     err = nftables_run((const char *)text.base, error);
-    return err == ERR_OK ? passage_open(bridge->bridge_name, error) : err;
+    return err == ERR_OK ? forward_rules_open(bridge->bridge_name, error) : err;
 }

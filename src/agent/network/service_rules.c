@@ -284,7 +284,7 @@ static struct bytes write_stay(
 {
     const char *client = clients[number_of(choice->family)];
     const char *inside = choice->is_inside ? "inside_" : "";
-    struct bytes recall = text_format(arena, "meta priority set %s map @affinity", client);
+    struct bytes past_read = text_format(arena, "meta priority set %s map @affinity", client);
     struct bytes follow =
         text_format(arena, "%s . " FRONT " . meta priority vmap @%sends", address, inside);
 
@@ -297,8 +297,8 @@ static struct bytes write_stay(
         "%.*s\n"
         "%.*s\n"
         "drop",
-        TEXT_OF(recall), TEXT_OF(follow), TEXT_OF(recall), client, address, inside, address,
-        choice->count, inside, client, choice->timeout_s, TEXT_OF(recall), TEXT_OF(follow));
+        TEXT_OF(past_read), TEXT_OF(follow), TEXT_OF(past_read), client, address, inside, address,
+        choice->count, inside, client, choice->timeout_s, TEXT_OF(past_read), TEXT_OF(follow));
 }
 
 /* While a transaction is taking effect a packet may see the old number with the new endpoints: the

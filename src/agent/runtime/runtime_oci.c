@@ -452,7 +452,7 @@ static void oci_container_measure(struct runtime *runtime, const char *id, bool 
     call->on_measured = on_measured;
     call->with_disk = with_disk;
     /* Who asks what is short of memory does not wait until disks are measured. */
-    env_worker_submit(with_disk ? call->oci->meter : call->oci->images, &call->job);
+    env_worker_submit(with_disk ? call->oci->stats_collector : call->oci->images, &call->job);
 }
 
 static void run_gauge(struct call *call)
@@ -526,7 +526,7 @@ static void oci_destroy(struct runtime *runtime)
         env_worker_destroy(&oci->pods[i]);
     }
     env_worker_destroy(&oci->images);
-    env_worker_destroy(&oci->meter);
+    env_worker_destroy(&oci->stats_collector);
     for (size_t i = 0; i < RUNTIME_OCI_PULL_WORKERS; i++) {
         env_worker_destroy(&oci->pulls[i]);
     }
@@ -595,7 +595,7 @@ static enum err create_workers(struct oci *oci)
         err = env_worker_create(oci->env, "images", &oci->images);
     }
     if (err == ERR_OK) {
-        err = env_worker_create(oci->env, "meter", &oci->meter);
+        err = env_worker_create(oci->env, "meter", &oci->stats_collector);
     }
     for (size_t i = 0; i < RUNTIME_OCI_POD_WORKERS && err == ERR_OK; i++) {
         err = env_worker_create(oci->env, "pods", &oci->pods[i]);

@@ -44,7 +44,7 @@ struct oci {
     struct env_worker *pulls[RUNTIME_OCI_PULL_WORKERS];
     struct env_worker *execs_workers[RUNTIME_OCI_EXEC_WORKERS];
     struct env_worker *watcher;
-    struct env_worker *meter; /* Nobody waits behind measurements. */
+    struct env_worker *stats_collector; /* Nobody waits behind measurements. */
     unsigned next_pull, next_exec;
     struct map containers; /* By id: struct box. */
     struct map sandboxes;  /* By uid: struct box. */

@@ -183,17 +183,17 @@ static const struct {
     {"attach", NODE_REQUEST_ATTACH, 4, true}, {"portForward", NODE_REQUEST_FORWARD, 3, true}};
 
 /* What is measured has names of up to two words; segments behind the last one are empty. */
-static bool is_figures(const struct url *url, enum exposition_form *out_form)
+static bool is_figures(const struct url *url, enum stats_export_form *out_form)
 {
-    static const char *const names[][2] = {[EXPOSITION_RESOURCE] = {"metrics", "resource"},
-        [EXPOSITION_CADVISOR] = {"metrics", "cadvisor"},
-        [EXPOSITION_SUMMARY] = {"stats", "summary"},
-        [EXPOSITION_AGENT] = {"metrics", ""}};
+    static const char *const names[][2] = {[STATS_EXPORT_RESOURCE] = {"metrics", "resource"},
+        [STATS_EXPORT_CADVISOR] = {"metrics", "cadvisor"},
+        [STATS_EXPORT_SUMMARY] = {"stats", "summary"},
+        [STATS_EXPORT_AGENT] = {"metrics", ""}};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (url->segments_count == (names[i][1][0] == '\0' ? 1 : 2) &&
             text_is(url->segments[0], names[i][0]) && text_is(url->segments[1], names[i][1])) {
-            *out_form = (enum exposition_form)i;
+            *out_form = (enum stats_export_form)i;
             return true;
         }
     }

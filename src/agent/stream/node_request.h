@@ -17,7 +17,7 @@
 #ifndef AGENT_STREAM_NODE_REQUEST_H
 #define AGENT_STREAM_NODE_REQUEST_H
 
-#include "agent/exposition.h"
+#include "agent/stats/stats_export.h"
 #include "agent/stream/output_lines.h"
 #include "api/http/http_head.h"
 #include "base/arena.h"
@@ -37,8 +37,8 @@ enum node_request_kind {
 struct node_request {
     enum node_request_kind kind;
     struct bytes namespace, pod;
-    struct bytes container;    /* Empty where the kind has none. */
-    enum exposition_form form; /* FIGURES */
+    struct bytes container;      /* Empty where the kind has none. */
+    enum stats_export_form form; /* FIGURES */
     /* OUTPUT */
     struct output_filter filter;
     bool is_following, is_previous;

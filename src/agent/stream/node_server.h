@@ -34,7 +34,7 @@ typedef enum err (*node_server_find_fn)(void *data, const struct node_request *r
 
 /* Append what was measured. */
 typedef enum err (*node_server_figures_fn)(
-    void *data, enum exposition_form form, struct buffer *out);
+    void *data, enum stats_export_form form, struct buffer *out);
 
 struct node_server_options {
     struct env *env;

@@ -90,15 +90,15 @@ static enum err begin_figures(
 {
     const struct node_server_options *server = &connection->server->options;
     const struct session_options options = {.pipe = connection->pipe};
-    AUTO(buffer_deinit) struct buffer text = {.size_max = EXPOSITION_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = STATS_EXPORT_SIZE_MAX};
     enum err err = server->on_figures_asked == NULL
                        ? ERR_UNSUPPORTED
                        : server->on_figures_asked(server->data, request->form, &text);
 
     if (err == ERR_OK) {
         err = figures_session_create(&options,
-            request->form == EXPOSITION_SUMMARY ? "application/json"
-                                                : "text/plain; version=0.0.4; charset=utf-8",
+            request->form == STATS_EXPORT_SUMMARY ? "application/json"
+                                                  : "text/plain; version=0.0.4; charset=utf-8",
             &text, &connection->session);
     }
     return err == ERR_OK ? err : error_set(error, err, "what was measured: %s", err_text(err));

@@ -145,7 +145,7 @@ void volumes_host_submit(struct volumes_call *call)
     struct volumes_host *host = call->host;
 
     call->is_submitted = true;
-    env_worker_submit(call->kind == VOLUMES_CALL_MEASURE ? host->meter
+    env_worker_submit(call->kind == VOLUMES_CALL_MEASURE ? host->stats_collector
                       : call->kind == VOLUMES_CALL_GAUGE ? host->gauge
                                                          : host->worker,
         &call->job);
@@ -299,7 +299,7 @@ static void free_host(struct volumes_host *host)
     host->is_ending = true;
     grpc_stop_raise(&host->stop);
     env_worker_destroy(&host->worker);
-    env_worker_destroy(&host->meter);
+    env_worker_destroy(&host->stats_collector);
     env_worker_destroy(&host->gauge);
     volumes_host_end_lanes(host);
     grpc_stop_deinit(&host->stop);
@@ -371,7 +371,7 @@ enum err volumes_host_create(
     if (err == ERR_OK) {
         err = env_worker_create(env, "volumes", &host->worker);
         if (err == ERR_OK) {
-            err = env_worker_create(env, "meter", &host->meter);
+            err = env_worker_create(env, "meter", &host->stats_collector);
         }
         if (err == ERR_OK) {
             err = env_worker_create(env, "gauge", &host->gauge);

@@ -28,7 +28,7 @@ struct volumes_host {
     struct volumes volumes;
     struct env *env;
     struct env_worker *worker;
-    struct env_worker *meter; /* Of MEASURE calls: nobody waits behind them. */
+    struct env_worker *stats_collector; /* Of MEASURE calls: nobody waits behind them. */
     struct env_worker *gauge; /* The same of GAUGE calls: a server of files may be silent. */
     struct volumes_lane lanes[VOLUMES_LANES_MAX];
     size_t lanes_count;

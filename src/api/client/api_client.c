@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "api/client/api_connection.h"
-#include "api/client/request_tally.h"
+#include "api/client/request_counter.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_json.h"
@@ -59,7 +59,7 @@ struct api_client {
     struct list waiting;
     unsigned count; /* Requests. */
     bool is_woken;  /* The timer will run at once. */
-    struct request_tally tally;
+    struct request_counter tally;
 };
 
 /* -- Requests ---------------------------------------------------------------------------------- */
@@ -107,7 +107,7 @@ static enum err result_of(unsigned code, const struct doc *doc)
 static void answer(
     struct api_client *client, struct api_request *request, const struct api_outcome *outcome)
 {
-    request_tally_note(&client->tally, request->method, outcome->code);
+    request_counter_note(&client->tally, request->method, outcome->code);
     if (request->on_answered != NULL) {
         request->on_answered(request->data, outcome);
     }
@@ -576,7 +576,7 @@ void api_client_cancel(struct api_client *client, struct api_request **pointer)
 
 void api_client_expose(const struct api_client *client, struct metric_text *text)
 {
-    request_tally_write(&client->tally, text);
+    request_counter_write(&client->tally, text);
 }
 
 const char *api_client_address(const struct api_client *client)

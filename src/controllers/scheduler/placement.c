@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "controllers/scheduler/node_cache.h"
-#include "controllers/volume_needs.h"
+#include "controllers/volume/volume_needs.h"
 #include "schema/tree.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"

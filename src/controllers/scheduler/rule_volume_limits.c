@@ -5,7 +5,7 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
-#include "controllers/volume_needs.h"
+#include "controllers/volume/volume_needs.h"
 #include "schema/tree.h"
 #include "state/object_peek.h"
 

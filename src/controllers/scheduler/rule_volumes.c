@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/scheduler/rule.h"
-#include "controllers/volume_needs.h"
+#include "controllers/volume/volume_needs.h"
 
 /* -- Where the volumes of a pod's claims can be reached, or made ------------------------------- */
 

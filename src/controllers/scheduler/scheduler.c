@@ -10,9 +10,9 @@
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
-#include "controllers/scheduler/misfits.h"
 #include "controllers/scheduler/preemption.h"
-#include "controllers/volume_needs.h"
+#include "controllers/scheduler/unschedulable_pods.h"
+#include "controllers/volume/volume_needs.h"
 #include "schema/builtin.h"
 #include "schema/pod_condition.h"
 #include "schema/removal.h"
@@ -94,7 +94,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 /* Of earlier passes. */
 struct memory {
     struct node_cache *cache;
-    struct misfits misfits;
+    struct unschedulable_pods unschedulable_pods;
 };
 
 /* Why a pod has no node. */
@@ -113,15 +113,15 @@ struct pass {
     struct node_search search;
     struct preemption preemption;
     const struct schema_kind *kind; /* Pod. */
-    struct arena trial; /* Of the pod that is looked at: most of those that fit nowhere leave
+    struct arena reconcile; /* Of the pod that is looked at: most of those that fit nowhere leave
                            nothing behind. */
     /* The last pod that fits nowhere, and what it was told: another that is just the same is told
      * the same. */
     struct arena misfit_arena;
-    struct placement_pod misfit;
+    struct placement_pod unschedulable_pod;
     struct bytes misfit_message;
     bool has_misfit;
-    bool is_misfit_wide; /* As misfits_add(). */
+    bool is_misfit_wide; /* As unschedulable_pods_add(). */
     /* Told behind all that got a node: so the place of those does not depend on whom the memory
      * kept from being looked at. */
     struct refusal refusals[SCHEDULER_BATCH_MAX];
@@ -149,7 +149,7 @@ static bool is_told(struct pass *pass, const struct refusal *refusal)
     const struct doc *there;
     struct doc doc;
 
-    if (pick_read(object_body(refusal->pod), status, &pass->trial, &doc) != ERR_OK) {
+    if (pick_read(object_body(refusal->pod), status, &pass->reconcile, &doc) != ERR_OK) {
         return false;
     }
     there = pod_condition_find(&doc, "PodScheduled");
@@ -304,7 +304,8 @@ static enum err turn_away(struct pass *pass, const struct object *object, struct
 
     arena_reset(&pass->misfit_arena);
     pass->misfit_message = refusal.message;
-    err = placement_read_pod(&pass->placement, object, &pass->misfit_arena, &pass->misfit);
+    err =
+        placement_read_pod(&pass->placement, object, &pass->misfit_arena, &pass->unschedulable_pod);
     pass->has_misfit = err == ERR_OK;
     if (err == ERR_OK) {
         refuse(pass, refusal);
@@ -343,7 +344,8 @@ static enum err take_place(
     /* Who takes ports may find them free with as many pods as before. */
     pass->is_misfit_wide = !node_search_is_narrow(&pass->search) || pod->kin.ports_count > 0;
     if (!pod->has_claims) { /* Else it depends on more than nodes. */
-        misfits_add(&pass->memory->misfits, object, pass->memory->cache, pass->is_misfit_wide);
+        unschedulable_pods_add(
+            &pass->memory->unschedulable_pods, object, pass->memory->cache, pass->is_misfit_wide);
     }
     if (outcome.is_waiting) {
         refusal.nominated = object_peek_text(object, "status", "nominatedNodeName");
@@ -394,7 +396,7 @@ static enum err find(struct pass *pass, const struct placement_pod *pod, uint32_
 
 static enum err schedule(struct pass *pass, struct object *object)
 {
-    struct misfits *misfits = &pass->memory->misfits;
+    struct unschedulable_pods *unschedulable_pods = &pass->memory->unschedulable_pods;
     const struct node_cache *cache = pass->memory->cache;
     struct bytes nominated = object_peek_text(object, "status", "nominatedNodeName");
     bool has_lost = is_displaced(pass, nominated);
@@ -402,17 +404,17 @@ static enum err schedule(struct pass *pass, struct object *object)
     uint32_t node = PLACEMENT_NOWHERE;
     enum err err;
 
-    if (misfits_has(misfits, object, cache) && !has_lost) {
+    if (unschedulable_pods_has(unschedulable_pods, object, cache) && !has_lost) {
         return expect(pass, object, nominated);
     }
-    arena_reset(&pass->trial);
-    err = placement_read_pod(&pass->placement, object, &pass->trial, &pod);
+    arena_reset(&pass->reconcile);
+    err = placement_read_pod(&pass->placement, object, &pass->reconcile, &pod);
     if (has_lost) {
         pod.nominated = bytes_of(NULL, 0); /* It looks for another one. */
     }
     if (err == ERR_OK && nominated.size == 0 && pass->has_misfit &&
-        placement_is_alike(&pass->misfit, &pod)) {
-        misfits_add(misfits, object, cache, pass->is_misfit_wide);
+        placement_is_alike(&pass->unschedulable_pod, &pod)) {
+        unschedulable_pods_add(unschedulable_pods, object, cache, pass->is_misfit_wide);
         refuse(pass, (struct refusal){.pod = object, .message = pass->misfit_message});
         return ERR_OK;
     }
@@ -449,7 +451,7 @@ static enum err schedule_all(struct pass *pass, struct index_walk *walk, struct 
     bool is_short = false; /* Others wait for the next pass. */
     enum err err = ERR_OK;
 
-    misfits_begin(&pass->memory->misfits);
+    unschedulable_pods_begin(&pass->memory->unschedulable_pods);
     while (pod != NULL && err == ERR_OK && !is_short) {
         is_short = reaction->decisions_count + pass->refusals_count >= SCHEDULER_BATCH_MAX ||
                    pass->preemption.victims_count >= PREEMPTION_VICTIMS_MAX ||
@@ -460,7 +462,7 @@ static enum err schedule_all(struct pass *pass, struct index_walk *walk, struct 
         }
     }
     if (err == ERR_OK && !is_short) {
-        is_short = misfits_end(&pass->memory->misfits);
+        is_short = unschedulable_pods_end(&pass->memory->unschedulable_pods);
     }
     reaction->again_ms = is_short ? pass->input->now_ms + 1 : 0;
     return err == ERR_OK ? tell_refused(pass) : err;
@@ -476,8 +478,8 @@ static enum err run(struct pass *pass)
     view_find(&walk, pass->input->view, INDEX_WAITING, bytes_of(NULL, 0));
     pod = next_waiting(&walk);
     if (pod == NULL) {
-        misfits_begin(&pass->memory->misfits);
-        (void)misfits_end(&pass->memory->misfits);
+        unschedulable_pods_begin(&pass->memory->unschedulable_pods);
+        (void)unschedulable_pods_end(&pass->memory->unschedulable_pods);
         return ERR_OK;
     }
     err = placement_init(placement, pass->memory->cache, pass->input->view, pass->input->arena);
@@ -508,7 +510,7 @@ static struct memory *remember(const struct reactor_input *input)
             free(memory);
             return NULL;
         }
-        misfits_init(&memory->misfits, input->chance);
+        unschedulable_pods_init(&memory->unschedulable_pods, input->chance);
         *input->memory = memory;
     }
     return memory;
@@ -519,7 +521,7 @@ static void forget(void *data)
     struct memory *memory = data;
 
     node_cache_destroy(&memory->cache);
-    misfits_deinit(&memory->misfits);
+    unschedulable_pods_deinit(&memory->unschedulable_pods);
     free(memory);
 }
 
@@ -540,11 +542,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (pass->memory == NULL) {
         return ERR_NO_MEMORY;
     }
-    arena_init(&pass->trial, SEARCH_MAX);
+    arena_init(&pass->reconcile, SEARCH_MAX);
     arena_init(&pass->misfit_arena, SEARCH_MAX);
     out_reaction->is_separate = true;
     err = run(pass);
-    arena_deinit(&pass->trial);
+    arena_deinit(&pass->reconcile);
     arena_deinit(&pass->misfit_arena);
     return err;
 }

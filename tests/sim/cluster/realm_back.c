@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/trace.h"
+#include "history/replay/command_body.h"
+#include "history/rollback/rollback.h"
 #include "log/log_cursor.h"
-#include "record/command_body.h"
-#include "record/course.h"
 #include "sim/cluster/realm_look.h"
 #include "state/origin.h"
 
@@ -25,23 +25,23 @@ static const struct {
 /* How many objects are not as they were; each by itself, since some may never have been there. */
 static uint32_t count_steps(struct realm_look *look)
 {
-    const struct course_options options = {0};
-    struct course_source source = {.then = look->realm->back.then,
+    const struct rollback_options options = {0};
+    struct rollback_source source = {.then = look->realm->back.then,
         .now = look->view,
         .arena = &look->arena,
         .now_text = bytes_of_string("2026-01-01T00:00:00Z")};
     uint32_t count = 0;
 
     for (size_t i = 0; i < SCOPES; i++) {
-        const struct course_scope scope = {
+        const struct rollback_scope scope = {
             .kind = schema_kind_named(bytes_of_string(objects[i].resource)),
             .namespace = bytes_of_string("default"),
             .name = bytes_of_string(objects[i].name)};
-        struct course course = {0};
-        enum err err = course_plot(&course, &source, &scope, &options);
+        struct rollback rollback = {0};
+        enum err err = rollback_plan(&rollback, &source, &scope, &options);
 
         CHECK(err == ERR_OK || err == ERR_NOT_FOUND);
-        count += err == ERR_OK ? course.count : 0;
+        count += err == ERR_OK ? rollback.count : 0;
     }
     return count;
 }

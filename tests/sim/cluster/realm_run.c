@@ -7,7 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/squeeze.h"
+#include "base/compression.h"
 #include "sim/cluster/realm.h"
 
 enum {
@@ -50,7 +50,7 @@ static void write_log(struct sim_plane *plane, const char *path)
 
     CHECK(file != NULL);
     sim_plane_copy_log(plane, &log);
-    CHECK(squeeze_pack(buffer_bytes(&log), &packed) == ERR_OK);
+    CHECK(compression_pack(buffer_bytes(&log), &packed) == ERR_OK);
     CHECK(fwrite(packed.base, 1, packed.size, file) == packed.size);
     CHECK(fclose(file) == 0);
 }

@@ -71,7 +71,7 @@ static void on_exited(void *data, const struct runtime_status *status)
 static int setup(void **cmocka_state)
 {
     static const struct resolver_facts resolver;
-    static const struct pod_gate gate;
+    static const struct pod_admission gate;
     const char *address;
 
     (void)cmocka_state;

@@ -168,7 +168,7 @@ static void a_worker_carries_a_pod_through_its_life(void **cmocka_state)
     struct network_paper *network = network_paper_create(rig.world.env);
     struct volumes_paper *volumes = volumes_paper_create(rig.world.env);
     const struct resolver_facts resolver = {0};
-    const struct pod_gate gate = {0};
+    const struct pod_admission gate = {0};
     struct list orphans, commands;
     struct pod_worker_shared shared = {.env = rig.world.env,
         .client = client,

@@ -11,9 +11,9 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "history/replay/command_body.h"
 #include "log/entry.h"
 #include "log/purge.h"
-#include "record/command_body.h"
 #include "state/command_pack.h"
 #include "state/origin.h"
 

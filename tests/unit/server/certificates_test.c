@@ -11,8 +11,8 @@
 #include "base/auto.h"
 #include "base/env_sim.h"
 #include "log/entry.h"
+#include "server/ca_rotation.h"
 #include "server/data_dir.h"
-#include "server/succession.h"
 #include "state/command.h"
 #include "support/tls_pair.h"
 
@@ -218,18 +218,19 @@ static void an_administrators_certificate_without_its_key_is_replaced(void **cmo
 }
 
 /* An entry by which another authority signs. */
-static void let_another_sign(struct state_machine *state, struct succession *succession)
+static void let_another_sign(struct state_machine *state, struct ca_rotation *ca_rotation)
 {
     AUTO(buffer_deinit) struct buffer payload = {.size_max = 1 << 20};
     AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
-    struct operation operation = {
-        .kind = OPERATION_PUT, .key = succession_key(), .uid = (const uint8_t *)"0123456789abcdef"};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = ca_rotation_key(),
+        .uid = (const uint8_t *)"0123456789abcdef"};
     struct machine_entry entry = {
         .kind = COMMAND_OBJECTS, .operations = 1, .index = 1, .revision = 1};
     struct machine *of = state_machine_of(state);
 
-    succession->phase = SUCCESSION_SIGNING;
-    assert_int_equal(succession_encode(env_wall_ms(env), succession, &payload), ERR_OK);
+    ca_rotation->phase = CA_ROTATION_SIGNING;
+    assert_int_equal(ca_rotation_encode(env_wall_ms(env), ca_rotation, &payload), ERR_OK);
     operation.payload = buffer_bytes(&payload);
     assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
     entry.body = buffer_bytes(&body);
@@ -244,16 +245,16 @@ static void assert_follows_after_failing(uint64_t nth)
     AUTO(buffer_deinit) struct buffer admin = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(state_machine_destroy) struct state_machine *state = NULL;
     struct certificates *certificates;
-    struct succession succession;
+    struct ca_rotation ca_rotation;
     struct pki_identity own;
 
     assert_int_equal(certificates_make_admin(env, DIR_NAME, &authority, NULL), ERR_OK);
     certificates = begin();
     assert_int_equal(state_machine_create(NULL, &state), ERR_OK);
     certificates_follow(certificates, state);
-    assert_int_equal(succession_make(env, &authority, &arena, &succession, NULL), ERR_OK);
+    assert_int_equal(ca_rotation_make(env, &authority, &arena, &ca_rotation, NULL), ERR_OK);
     env_sim_host_fail_write(machine, nth);
-    let_another_sign(state, &succession);
+    let_another_sign(state, &ca_rotation);
     env_sim_run_until(sim, env_sim_now_ns(sim) + 60 * 1000 * ENV_SIM_MS);
     authority_init(&saved, cluster_id);
     assert_int_equal(authority_load(env, DIR_NAME, &saved, NULL), ERR_OK);
@@ -261,15 +262,15 @@ static void assert_follows_after_failing(uint64_t nth)
         bytes_are_equal(buffer_bytes(&saved.certificate), buffer_bytes(&authority.certificate)));
     assert_true(bytes_are_equal(buffer_bytes(&saved.key), buffer_bytes(&authority.key)));
     buffer_clear(&authority.certificate); /* From here on only the new one is trusted. */
-    assert_int_equal(buffer_append(&authority.certificate, succession.certificate.base,
-                         succession.certificate.size),
+    assert_int_equal(buffer_append(&authority.certificate, ca_rotation.certificate.base,
+                         ca_rotation.certificate.size),
         ERR_OK);
     read_file(DATA_FILE_SERVER_CERTIFICATE, &own);
     assert_shows(certificates, &own);
     assert_int_equal(
         data_dir_read(env, DIR_NAME, DATA_FILE_ADMIN_CERTIFICATE, &admin, NULL), ERR_OK);
     assert_int_equal(pki_certificate_verify(
-                         succession.certificate, buffer_bytes(&admin), env_wall_ms(env), NULL),
+                         ca_rotation.certificate, buffer_bytes(&admin), env_wall_ms(env), NULL),
         ERR_OK);
     certificates_destroy(&certificates);
 }

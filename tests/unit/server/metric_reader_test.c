@@ -10,7 +10,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "controllers/autoscaler_metric.h"
+#include "controllers/autoscaler/autoscaler_metric.h"
 #include "support/node_paper.h"
 
 #define AUTOSCALERS "/apis/autoscaling/v2/namespaces/one/horizontalpodautoscalers"

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/cluster_dns.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent/dns/dns_server.h"
+#include "agent/dns/dns_store.h"
+#include "base/text.h"
+#include "base/trace.h"
+
+enum { RETRY_MS = 2000, PATH_SIZE = 1024 };
+
+struct cluster_dns {
+    struct cluster_dns_options options;
+    struct dns_table *table;
+    struct dns_store *store;
+    struct dns_forwarder *forwarder;
+    struct node_resolver *resolver;
+    struct dns_server *server;
+    struct env_timer *timer; /* Looks after the server. */
+    struct service_follower follower;
+    struct resolver_facts facts;
+    char listening[NAME_ADDRESS_MAX]; /* Where the server is. */
+    bool was_told;                    /* Of on_known. */
+    bool has_failed;                  /* The last try to listen. */
+};
+
+/* -- The server -------------------------------------------------------------------------------- */
+
+static enum err open_server(struct cluster_dns *names, const char *address, struct error *error)
+{
+    struct dns_server_options options = {
+        .env = names->options.env, .table = names->table, .forwarder = names->forwarder};
+    char text[ENV_ADDRESS_MAX];
+    enum err err = names->options.on_address_needed(address, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    snprintf(text, sizeof text, "%s:%u", address,
+        names->options.port == 0 ? CLUSTER_DNS_PORT : names->options.port);
+    options.address = text;
+    return dns_server_create(&options, &names->server, error);
+}
+
+static void set_resolvers(struct cluster_dns *names);
+
+/* Have the server where the cluster says. */
+static void place_server(struct cluster_dns *names)
+{
+    struct error error = {0};
+
+    if (strcmp(names->facts.server, names->listening) == 0) {
+        return;
+    }
+    dns_server_destroy(&names->server);
+    names->listening[0] = '\0';
+    set_resolvers(names);
+    if (names->facts.server[0] == '\0' || names->options.on_address_needed == NULL) {
+        return;
+    }
+    if (open_server(names, names->facts.server, &error) == ERR_OK) {
+        snprintf(names->listening, sizeof names->listening, "%s", names->facts.server);
+        trace(TRACE_INFO, "names", "the cluster's names are served at %s",
+            dns_server_address(names->server));
+        names->has_failed = false;
+        return;
+    }
+    trace(names->has_failed ? TRACE_DEBUG : TRACE_WARNING, "names",
+        "the cluster's names cannot be served: %s", error.text);
+    names->has_failed = true;
+    env_timer_start(names->timer, RETRY_MS, 0);
+}
+
+static void on_due(void *data)
+{
+    struct cluster_dns *names = data;
+
+    dns_table_server(names->table, names->facts.server);
+    place_server(names);
+    if (!names->was_told && cluster_dns_is_known(names)) {
+        names->was_told = true;
+        names->options.on_known(names->options.data);
+    }
+}
+
+/* -- The node's resolvers ---------------------------------------------------------------------- */
+
+/* All but our own server, which would ask itself. */
+static void set_resolvers(struct cluster_dns *names)
+{
+    char addresses[NAME_RESOLVERS_MAX][ENV_ADDRESS_MAX];
+    const char *list[NAME_RESOLVERS_MAX];
+    struct resolver_file file;
+    size_t count = 0;
+
+    resolver_file_read(names->facts.of_node, &file);
+    for (size_t i = 0; i < file.servers.count && count < NAME_RESOLVERS_MAX; i++) {
+        struct bytes server = file.servers.items[i];
+        if (!text_is(server, names->facts.server)) {
+            snprintf(addresses[count], ENV_ADDRESS_MAX,
+                memchr(server.base, ':', server.size) != NULL ? "[%.*s]:53" : "%.*s:53",
+                TEXT_OF(server));
+            list[count] = addresses[count];
+            count++;
+        }
+    }
+    dns_forwarder_set_resolvers(names->forwarder, list, count);
+}
+
+static void on_resolver_changed(void *data)
+{
+    struct cluster_dns *names = data;
+
+    names->facts.of_node = node_resolver_text(names->resolver);
+    set_resolvers(names);
+}
+
+/* -- The cluster ------------------------------------------------------------------------------- */
+
+static void tell_failure(struct bytes key, enum err err)
+{
+    if (err != ERR_OK) {
+        trace(TRACE_WARNING, "names", "names of %.*s are missing: %s", TEXT_OF(key), err_text(err));
+    }
+}
+
+static void on_service_changed(
+    void *data, struct bytes key, const struct doc *before, const struct doc *now)
+{
+    struct cluster_dns *names = data;
+
+    (void)before;
+    tell_failure(key, dns_table_set_service(names->table, key, now));
+    if (text_is(key, NAME_SERVICE_KEY)) {
+        env_timer_start(names->timer, 0, 0);
+    }
+}
+
+static void on_slice_changed(
+    void *data, struct bytes key, const struct doc *before, const struct doc *now)
+{
+    struct cluster_dns *names = data;
+
+    (void)before;
+    tell_failure(key, dns_table_set_slice(names->table, key, now));
+}
+
+static void on_synced(void *data)
+{
+    struct cluster_dns *names = data;
+
+    dns_table_settle(names->table);
+    env_timer_start(names->timer, 0, 0);
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+static enum err create_parts(struct cluster_dns *names)
+{
+    const struct cluster_dns_options *options = &names->options;
+    struct node_resolver_options resolver = {.env = options->env,
+        .path = options->resolv_conf,
+        .behind = options->resolv_behind,
+        .on_changed = on_resolver_changed,
+        .data = names};
+    uint8_t seed[SIPHASH_KEY_SIZE];
+    char path[PATH_SIZE];
+    enum err err;
+
+    env_random(options->env, seed, sizeof seed);
+    snprintf(path, sizeof path, "%s/names", options->data_dir);
+    err = dns_table_create(seed, &names->table);
+    if (err == ERR_OK) {
+        err = dns_store_create(options->env, path, names->table, &names->store);
+    }
+    if (err == ERR_OK) {
+        err = dns_forwarder_create(options->env, &names->forwarder);
+    }
+    if (err == ERR_OK) {
+        err = node_resolver_create(&resolver, &names->resolver);
+    }
+    return err == ERR_OK ? env_timer_create(options->env, on_due, names, &names->timer) : err;
+}
+
+enum err cluster_dns_create(
+    const struct cluster_dns_options *options, struct cluster_dns **out_names)
+{
+    struct cluster_dns *names = calloc(1, sizeof *names);
+    enum err err;
+
+    if (names == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    names->options = *options;
+    list_init(&names->follower.link);
+    err = create_parts(names);
+    if (err != ERR_OK) {
+        cluster_dns_destroy(&names);
+        return err;
+    }
+    on_resolver_changed(names);
+    names->follower.on_service_changed = on_service_changed;
+    names->follower.on_slice_changed = on_slice_changed;
+    names->follower.on_synced = on_synced;
+    names->follower.data = names;
+    service_feed_follow(options->feed, &names->follower);
+    env_timer_start(names->timer, 0, 0);
+    *out_names = names;
+    return ERR_OK;
+}
+
+void cluster_dns_destroy(struct cluster_dns **pointer)
+{
+    struct cluster_dns *names = *pointer;
+
+    *pointer = NULL;
+    if (names == NULL) {
+        return;
+    }
+    service_follower_leave(&names->follower);
+    dns_server_destroy(&names->server);
+    env_timer_destroy(&names->timer);
+    node_resolver_destroy(&names->resolver);
+    dns_forwarder_destroy(&names->forwarder);
+    dns_store_destroy(&names->store);
+    dns_table_destroy(&names->table);
+    free(names);
+}
+
+bool cluster_dns_is_known(const struct cluster_dns *names)
+{
+    return names->facts.server[0] != '\0' || service_feed_is_synced(names->options.feed);
+}
+
+const struct resolver_facts *cluster_dns_facts(const struct cluster_dns *names)
+{
+    return &names->facts;
+}

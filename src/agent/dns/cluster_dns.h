@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The cluster's DNS on a node, with all that belongs to it.
+ *
+ *   Services, slices ──▶ table ──▶ server at the cluster's DNS address ◀── pods, node
+ *                          │              └──▶ the node's resolvers
+ *                          └──▶ DATA/names, for a start without an API server
+ *
+ * The address is that of the Service kube-system/kube-dns. The node gets it once it is known, and
+ * the server listens there.
+ *
+ * Owner    create/destroy, before the feed.
+ * Thread   loop thread.
+ * Promise  on_known is called at most once, and never before cluster_dns_create() has returned:
+ *          the cluster has told of all its Services, or an earlier start has left the address.
+ */
+#ifndef AGENT_DNS_CLUSTER_DNS_H
+#define AGENT_DNS_CLUSTER_DNS_H
+
+#include "agent/dns/node_resolver.h"
+#include "agent/dns/resolver_file.h"
+#include "agent/service_feed.h"
+
+#define CLUSTER_DNS_PORT 53
+
+struct cluster_dns;
+
+struct cluster_dns_options {
+    struct env *env;
+    struct service_feed *feed;
+    const char *data_dir;
+    const char *resolv_conf;   /* Path of the node's own; NULL: as of node_resolver.h. */
+    const char *resolv_behind; /* The same. */
+    uint16_t port;             /* 0: CLUSTER_DNS_PORT. */
+    /* Give the node an address. NULL: no server is wanted here, only what pods' files need. */
+    enum err (*on_address_needed)(const char *address, struct error *error);
+    void (*on_known)(void *data);
+    void *data;
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err cluster_dns_create(
+    const struct cluster_dns_options *options, struct cluster_dns **out_names);
+
+/* Leaves NULL; accepts NULL inside. */
+void cluster_dns_destroy(struct cluster_dns **names);
+
+/* Whether pods may begin: it is known whether the cluster has a DNS server, and where. */
+bool cluster_dns_is_known(const struct cluster_dns *names);
+
+/* For the files of pods, as things are at each look; live as long as the names. */
+const struct resolver_facts *cluster_dns_facts(const struct cluster_dns *names);
+
+#endif

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/dns_answer.h"
+
+#include <arpa/inet.h>
+
+#include "base/text.h"
+
+#define PODS "pod." NAME_DOMAIN
+
+enum { HOPS_MAX = 8 };
+
+struct finding {
+    const struct dns_zone *zone;
+    struct dns_answer *answer;
+    uint32_t lines_max;
+    struct arena *arena;
+};
+
+static bool is_below(const char *name, const char *domain)
+{
+    size_t size = strlen(name), domain_size = strlen(domain);
+
+    return size >= domain_size && strcmp(name + size - domain_size, domain) == 0 &&
+           (size == domain_size || name[size - domain_size - 1] == '.');
+}
+
+static bool add(struct finding *finding, const char *owner, const struct name_value *value)
+{
+    struct dns_answer *answer = finding->answer;
+    uint32_t used = answer->count + answer->extra_count;
+
+    if (used == finding->lines_max) {
+        return false;
+    }
+    answer->lines[used] = (struct name_line){owner, value};
+    return true;
+}
+
+static bool is_asked(uint16_t type, const struct name_value *value)
+{
+    return type == value->type || type == NAME_ANY;
+}
+
+/* Add the records of that type, the one at `turn` first. */
+static void add_records(
+    struct finding *finding, const struct name_entry *entry, uint16_t type, uint32_t turn)
+{
+    const struct name_record *first = dns_zone_next(entry, NULL);
+    const struct name_record *record;
+
+    for (uint32_t skipped = entry->count == 0 ? 0 : turn % entry->count; skipped > 0; skipped--) {
+        first = dns_zone_next(entry, first);
+    }
+    record = first;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        if (is_asked(type, &record->value)) {
+            finding->answer->count += add(finding, entry->name, &record->value);
+        }
+        record = dns_zone_next(entry, record);
+        record = record == NULL ? dns_zone_next(entry, NULL) : record;
+    }
+}
+
+/* The addresses behind SRV records, for who would ask for them next. */
+static void add_extra(struct finding *finding)
+{
+    struct dns_answer *answer = finding->answer;
+    const char *before = NULL;
+
+    for (uint32_t i = 0; i < answer->count; i++) {
+        const struct name_value *value = answer->lines[i].value;
+        const struct name_entry *entry;
+        if (value->type != NAME_SRV || (before != NULL && strcmp(before, value->target) == 0)) {
+            continue;
+        }
+        before = value->target;
+        entry = dns_zone_find(finding->zone, value->target);
+        for (const struct name_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
+             record != NULL; record = dns_zone_next(entry, record)) {
+            if (record->value.type == NAME_A || record->value.type == NAME_AAAA) {
+                answer->extra_count += add(finding, entry->name, &record->value);
+            }
+        }
+    }
+}
+
+/* The address in "10-244-1-7.NAMESPACE.pod.cluster.local"; NULL where there is none. */
+static const struct name_value *read_pod(struct finding *finding, const char *name)
+{
+    struct name_value value = {0};
+    const char *dot = strchr(name, '.');
+    char text[INET6_ADDRSTRLEN] = "";
+    bool is_v4 = false;
+    struct name_value *copy;
+
+    if (dot == NULL || strchr(dot + 1, '.') == NULL ||
+        strcmp(strchr(dot + 1, '.') + 1, PODS) != 0 || dot - name >= (long)sizeof text) {
+        return NULL;
+    }
+    for (int is_v6 = 0; is_v6 < 2 && !is_v4; is_v6++) {
+        for (long i = 0; i < dot - name; i++) {
+            text[i] = name[i] == '-' ? (is_v6 ? ':' : '.') : name[i];
+        }
+        value.type = is_v6 ? NAME_AAAA : NAME_A;
+        is_v4 = inet_pton(is_v6 ? AF_INET6 : AF_INET, text, value.address) == 1;
+    }
+    copy = is_v4 ? arena_alloc(finding->arena, sizeof *copy) : NULL;
+    if (copy != NULL) {
+        *copy = value;
+    }
+    return copy;
+}
+
+/* A pod, whose name is its address; or what stands above pods, which has no records. */
+static void find_pod(struct finding *finding, const struct name_question *question)
+{
+    const struct name_value *value = read_pod(finding, question->name);
+    size_t above = strlen(question->name) - strlen(PODS);
+
+    if (value != NULL && is_asked(question->type, value)) {
+        finding->answer->count += add(finding, question->name, value);
+    } else if (value == NULL && above > 0 && memchr(question->name, '.', above - 1) != NULL) {
+        finding->answer->code = NAME_UNKNOWN;
+    }
+}
+
+/* The target of a CNAME record, which stands alone; NULL: there is none. */
+static const struct name_record *find_alias(const struct name_entry *entry, uint16_t type)
+{
+    const struct name_record *record = dns_zone_next(entry, NULL);
+
+    return type != NAME_CNAME && type != NAME_ANY && record != NULL &&
+                   record->value.type == NAME_CNAME
+               ? record
+               : NULL;
+}
+
+static void find(struct finding *finding, const struct name_question *question, uint32_t turn)
+{
+    struct dns_answer *answer = finding->answer;
+    const struct name_record *alias;
+    const char *name = question->name;
+
+    for (int i = 0; i < HOPS_MAX; i++) {
+        const struct name_entry *entry = dns_zone_find(finding->zone, name);
+        if (entry == NULL && is_below(name, PODS)) {
+            find_pod(finding, &(struct name_question){name, question->type});
+            return;
+        }
+        if (entry == NULL) {
+            answer->code = NAME_UNKNOWN;
+            return;
+        }
+        alias = find_alias(entry, question->type);
+        if (alias == NULL) {
+            add_records(finding, entry, question->type, turn);
+            return;
+        }
+        answer->count += add(finding, entry->name, &alias->value);
+        name = alias->value.target;
+        if (!is_below(name, NAME_DOMAIN)) {
+            answer->left = name;
+            return;
+        }
+    }
+    answer->code = NAME_FAILED; /* A circle. */
+}
+
+static bool is_ours(const struct dns_zone *zone, const char *name)
+{
+    const struct name_entry *entry;
+
+    if (is_below(name, NAME_DOMAIN)) {
+        return true;
+    }
+    if (!is_below(name, "in-addr.arpa") && !is_below(name, "ip6.arpa")) {
+        return false;
+    }
+    entry = dns_zone_find(zone, name);
+    return entry != NULL && entry->count > 0;
+}
+
+bool dns_answer_find(const struct dns_table *table, const struct name_question *question,
+    uint32_t turn, uint32_t lines_max, struct arena *arena, struct dns_answer *out_answer)
+{
+    struct finding finding = {.zone = dns_table_zone(table),
+        .answer = out_answer,
+        .lines_max = lines_max < DNS_ANSWER_LINES_MAX ? lines_max : DNS_ANSWER_LINES_MAX,
+        .arena = arena};
+
+    if (!is_ours(finding.zone, question->name)) {
+        return false;
+    }
+    *out_answer = (struct dns_answer){0};
+    out_answer->lines = arena_alloc_array(arena, finding.lines_max, sizeof *out_answer->lines);
+    if (out_answer->lines == NULL) {
+        out_answer->code = NAME_FAILED;
+        return true;
+    }
+    find(&finding, question, turn);
+    add_extra(&finding);
+    out_answer->has_authority =
+        out_answer->left == NULL && out_answer->code != NAME_FAILED &&
+        (out_answer->code == NAME_UNKNOWN || out_answer->count == 0 ||
+            (out_answer->lines[out_answer->count - 1].value->type == NAME_CNAME &&
+                question->type != NAME_CNAME && question->type != NAME_ANY));
+    return true;
+}

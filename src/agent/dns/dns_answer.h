@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the cluster's names answer to a question.
+ *
+ *   question ──▶ ours? ──no──▶ the node's resolvers
+ *                  │yes
+ *                  └──▶ code, answers, additional records, and what is left to ask elsewhere
+ *
+ * Ours is everything below NAME_DOMAIN, and the way back from an address of a Service or endpoint.
+ * A name that is there without such a record has no answers (NODATA); one that is not there has the
+ * code NAME_UNKNOWN; both come with the zone's SOA record (RFC 2308).
+ *
+ * Owner    the arena and the table, which must not change as long as the answer is in use.
+ * Thread   any: a pure function.
+ * Limit    DNS_ANSWER_LINES_MAX answers: more do not fit into any message.
+ */
+#ifndef AGENT_DNS_DNS_ANSWER_H
+#define AGENT_DNS_DNS_ANSWER_H
+
+#include "agent/dns/dns_table.h"
+#include "base/arena.h"
+
+#define DNS_ANSWER_LINES_MAX 4096
+#define NAME_TTL_S 5
+
+/* RFC 1035 4.1.1 */
+enum name_code {
+    NAME_FOUND = 0,
+    NAME_MALFORMED = 1,
+    NAME_FAILED = 2,
+    NAME_UNKNOWN = 3, /* NXDOMAIN */
+    NAME_UNSUPPORTED = 4,
+    NAME_REFUSED = 5
+};
+
+struct name_question {
+    const char *name; /* As in dns_zone.h. */
+    uint16_t type;    /* Mostly one of enum name_type. */
+};
+
+struct name_line {
+    const char *owner;
+    const struct name_value *value;
+};
+
+struct dns_answer {
+    enum name_code code;
+    struct name_line *lines; /* Answers, then additional records. */
+    uint32_t count;          /* Of answers. */
+    uint32_t extra_count;
+    bool has_authority; /* The SOA record belongs into the authority section. */
+    const char *left;   /* Where the last answer, a CNAME, leads out of the cluster; or NULL. */
+};
+
+/* False: the name is not ours. `turn` has another one of several addresses stand first each time;
+ * `lines_max` is what the message has room for. ERR_NO_MEMORY gives NAME_FAILED. */
+bool dns_answer_find(const struct dns_table *table, const struct name_question *question,
+    uint32_t turn, uint32_t lines_max, struct arena *arena, struct dns_answer *out_answer);
+
+#endif

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/dns_cache.h"
+
+#include <stdlib.h>
+
+struct kept {
+    struct list link; /* In dns_cache.used. */
+    uint64_t since_ms, until_ms;
+    size_t key_size, size;
+    uint8_t bytes[]; /* Key, message. */
+};
+
+struct dns_cache {
+    struct map answers;
+    struct list used; /* The one asked for last is the last. */
+    size_t size;
+};
+
+size_t dns_cache_key(const struct name_ask *ask, uint8_t out_key[DNS_CACHE_KEY_MAX])
+{
+    size_t size = strnlen(ask->question.name, NAME_TEXT_MAX);
+
+    bytes_put_u16(out_key, ask->question.type);
+    bytes_put_u16(out_key + 2, ask->flags);
+    memcpy(out_key + 4, ask->question.name, size);
+    return size + 4;
+}
+
+static void forget(struct dns_cache *cache, struct kept *kept)
+{
+    (void)map_remove(&cache->answers, bytes_of(kept->bytes, kept->key_size));
+    list_remove(&kept->link);
+    cache->size -= kept->size;
+    free(kept);
+}
+
+bool dns_cache_get(struct dns_cache *cache, const struct name_ask *ask, uint64_t now_ms,
+    struct name_upstream *out_upstream)
+{
+    uint8_t key[DNS_CACHE_KEY_MAX];
+    struct kept *kept = map_get(&cache->answers, bytes_of(key, dns_cache_key(ask, key)));
+
+    if (kept == NULL) {
+        return false;
+    }
+    if (now_ms >= kept->until_ms) {
+        forget(cache, kept);
+        return false;
+    }
+    list_remove(&kept->link);
+    list_push_back(&cache->used, &kept->link);
+    *out_upstream =
+        (struct name_upstream){.message = bytes_of(kept->bytes + kept->key_size, kept->size),
+            .age_s = (uint32_t)((now_ms - kept->since_ms) / 1000)};
+    return true;
+}
+
+void dns_cache_put(struct dns_cache *cache, const struct name_ask *ask, struct bytes message,
+    uint32_t ttl_s, uint64_t now_ms)
+{
+    uint8_t key[DNS_CACHE_KEY_MAX];
+    size_t key_size = dns_cache_key(ask, key);
+    struct kept *kept = map_get(&cache->answers, bytes_of(key, key_size));
+
+    if (kept != NULL) {
+        forget(cache, kept);
+    }
+    kept = ttl_s == 0 ? NULL : malloc(sizeof *kept + key_size + message.size);
+    if (kept == NULL) {
+        return;
+    }
+    ttl_s = ttl_s < DNS_CACHE_TTL_MAX_S ? ttl_s : DNS_CACHE_TTL_MAX_S;
+    *kept = (struct kept){.since_ms = now_ms,
+        .until_ms = now_ms + (uint64_t)ttl_s * 1000,
+        .key_size = key_size,
+        .size = message.size};
+    memcpy(kept->bytes, key, key_size);
+    memcpy(kept->bytes + key_size, message.base, message.size);
+    while (cache->answers.count == DNS_CACHE_COUNT_MAX ||
+           (cache->size + message.size > DNS_CACHE_SIZE_MAX && cache->answers.count > 0)) {
+        forget(cache, LIST_ITEM(cache->used.next, struct kept, link));
+    }
+    if (map_set(&cache->answers, bytes_of(kept->bytes, key_size), kept) != ERR_OK) {
+        free(kept);
+        return;
+    }
+    list_push_back(&cache->used, &kept->link);
+    cache->size += message.size;
+}
+
+void dns_cache_clear(struct dns_cache *cache)
+{
+    while (!list_is_empty(&cache->used)) {
+        forget(cache, LIST_ITEM(cache->used.next, struct kept, link));
+    }
+}
+
+enum err dns_cache_create(const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_cache **out_cache)
+{
+    struct dns_cache *cache = calloc(1, sizeof *cache);
+
+    if (cache == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    map_init(&cache->answers, seed, DNS_CACHE_COUNT_MAX);
+    list_init(&cache->used);
+    *out_cache = cache;
+    return ERR_OK;
+}
+
+void dns_cache_destroy(struct dns_cache **pointer)
+{
+    struct dns_cache *cache = *pointer;
+
+    *pointer = NULL;
+    if (cache != NULL) {
+        dns_cache_clear(cache);
+        map_deinit(&cache->answers);
+        free(cache);
+    }
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What upstreams have said lately, for as long as it holds.
+ *
+ * Owner    create/destroy; messages are copied.
+ * Thread   any, one at a time: the time is the caller's.
+ * Limit    DNS_CACHE_COUNT_MAX answers of DNS_CACHE_SIZE_MAX bytes together: beyond, those go
+ *          that were not asked for the longest. Nothing is kept for more than DNS_CACHE_TTL_MAX_S.
+ */
+#ifndef AGENT_DNS_DNS_CACHE_H
+#define AGENT_DNS_DNS_CACHE_H
+
+#include "agent/dns/dns_message.h"
+
+#define DNS_CACHE_COUNT_MAX 10000
+#define DNS_CACHE_SIZE_MAX ((size_t)16 << 20)
+#define DNS_CACHE_TTL_MAX_S 86400
+
+struct dns_cache;
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err dns_cache_create(
+    const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_cache **out_cache);
+
+/* Leaves NULL; accepts NULL inside. */
+void dns_cache_destroy(struct dns_cache **cache);
+
+/* What was said to such a question, whatever its id; valid until the cache changes. False: nothing
+ * that still holds. */
+bool dns_cache_get(struct dns_cache *cache, const struct name_ask *ask, uint64_t now_ms,
+    struct name_upstream *out_upstream);
+
+/* Keep `message` for `ttl_s`; what has no room, or holds for no time, is not kept. */
+void dns_cache_put(struct dns_cache *cache, const struct name_ask *ask, struct bytes message,
+    uint32_t ttl_s, uint64_t now_ms);
+
+/* Forget everything. */
+void dns_cache_clear(struct dns_cache *cache);
+
+/* The bytes that tell questions apart; returns their number. */
+#define DNS_CACHE_KEY_MAX (NAME_TEXT_MAX + 4)
+size_t dns_cache_key(const struct name_ask *ask, uint8_t out_key[DNS_CACHE_KEY_MAX]);
+
+#endif

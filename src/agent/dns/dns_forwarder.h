@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Asks the node's own resolvers for what is not the cluster's, and remembers what they say.
+ *
+ *   ask ──▶ cache ──▶ over UDP ──truncated──▶ over TCP ──▶ answer ──▶ cache, all who have asked
+ *                        │  no answer in NAME_TRY_MS, or a failure: the next resolver
+ *                        └──▶ after NAME_TRIES_MAX: nothing
+ *
+ * The resolver that has answered last is asked first. Questions that are alike are sent once. Each
+ * goes from a port of its own with a random id, and only the resolver's reply to it counts.
+ *
+ * Owner    create/destroy; what is open then is not answered any more.
+ * Thread   loop thread.
+ * Limit    NAME_ERRANDS_MAX questions at a time, NAME_RESOLVERS_MAX resolvers.
+ * Promise  an accepted question is answered exactly once, and never before dns_forwarder_ask() has
+ *          returned, unless it is taken back.
+ */
+#ifndef AGENT_DNS_DNS_FORWARDER_H
+#define AGENT_DNS_DNS_FORWARDER_H
+
+#include "agent/dns/dns_message.h"
+#include "base/env_udp.h"
+
+#define NAME_TRY_MS 1000
+#define NAME_TRIES_MAX 4 /* Clients mostly wait 5 s. */
+#define NAME_ERRANDS_MAX 1024
+#define NAME_RESOLVERS_MAX 8
+
+struct dns_forwarder;
+
+/* Who waits for an answer; embed it. */
+struct name_waiter {
+    /* `upstream` lives until the callback returns; without a message nobody has answered. */
+    void (*on_answered)(struct name_waiter *waiter, const struct name_upstream *upstream);
+    struct list link; /* Private. */
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err dns_forwarder_create(struct env *env, struct dns_forwarder **out_forwarder);
+
+/* Leaves NULL; accepts NULL inside. */
+void dns_forwarder_destroy(struct dns_forwarder **forwarder);
+
+/* Ask these from now on, "address:port" each; copied. Those beyond NAME_RESOLVERS_MAX are not
+ * asked. What other ones have said is forgotten. */
+void dns_forwarder_set_resolvers(
+    struct dns_forwarder *forwarder, const char *const *addresses, size_t count);
+
+/* What is known already; valid until the next call. False: it has to be asked. */
+bool dns_forwarder_cached(struct dns_forwarder *forwarder, const struct name_ask *ask,
+    struct name_upstream *out_upstream);
+
+/* Ask; the id in `ask` is not used. ERR_UNAVAILABLE: there is no resolver; ERR_TOO_MANY,
+ * ERR_INVALID, ERR_NO_MEMORY: `waiter` is not called. */
+MUST_USE enum err dns_forwarder_ask(
+    struct dns_forwarder *forwarder, const struct name_ask *ask, struct name_waiter *waiter);
+
+/* Do not wait any more. */
+void name_waiter_leave(struct name_waiter *waiter);
+
+#endif

@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/dns_message.h"
+
+#include <ctype.h>
+#include <ldns/ldns.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+
+enum {
+    HEADER_SIZE = 12,
+    ESCAPE_SIZE = 5,      /* "\\032" with its NUL. */
+    REPLY_BIT = 0x80,     /* Of the third byte. */
+    TYPE_TRANSFERS = 251, /* IXFR, AXFR, MAILB, MAILA: no records' types. */
+    TYPE_TRANSFERS_END = 254,
+    SRV_WEIGHT = 100,
+    /* Of the SOA record. */
+    REFRESH_S = 7200,
+    RETRY_S = 1800,
+    EXPIRE_S = 86400
+};
+
+static void free_packet(ldns_pkt **packet)
+{
+    ldns_pkt_free(*packet);
+}
+
+static void free_output(ldns_buffer **output)
+{
+    ldns_buffer_free(*output);
+}
+
+/* -- Names ------------------------------------------------------------------------------------- */
+
+/* The text of a name (RFC 1035 5.1), in lower case, without the last dot. */
+static void write_name(const ldns_rdf *name, char out[NAME_TEXT_MAX])
+{
+    const uint8_t *at = ldns_rdf_data(name);
+    const uint8_t *end = at + ldns_rdf_size(name);
+    char *to = out;
+
+    /* At most 255 bytes, each of which takes at most four. */
+    while (at < end && *at != 0) {
+        const uint8_t *label_end = at + 1 + *at;
+        if (to != out) {
+            *to++ = '.';
+        }
+        for (at++; at < label_end && at < end; at++) {
+            if (isalnum(*at) || *at == '-' || *at == '_') {
+                *to++ = (char)tolower(*at);
+            } else {
+                to += snprintf(to, ESCAPE_SIZE, "\\%03u", *at);
+            }
+        }
+    }
+    *to = '\0';
+}
+
+/* NULL: it is no name, or there is no memory. */
+static ldns_rdf *make_name(const char *name)
+{
+    return ldns_dname_new_frm_str(name[0] == '\0' ? "." : name);
+}
+
+/* -- What a client asks ------------------------------------------------------------------------ */
+
+static enum name_code judge(const ldns_pkt *packet)
+{
+    const ldns_rr *question;
+    uint16_t type;
+
+    if (ldns_pkt_get_opcode(packet) != LDNS_PACKET_QUERY) {
+        return NAME_UNSUPPORTED;
+    }
+    if (ldns_pkt_qdcount(packet) != 1) {
+        return NAME_MALFORMED;
+    }
+    question = ldns_rr_list_rr(ldns_pkt_question(packet), 0);
+    type = (uint16_t)ldns_rr_get_type(question);
+    return ldns_rr_get_class(question) != LDNS_RR_CLASS_IN ||
+                   (type >= TYPE_TRANSFERS && type <= TYPE_TRANSFERS_END)
+               ? NAME_REFUSED
+               : NAME_FOUND;
+}
+
+static void read_query(const ldns_pkt *packet, struct name_query *query)
+{
+    uint16_t room = ldns_pkt_edns_udp_size(packet);
+
+    query->refusal = judge(packet);
+    query->room = room < NAME_DATAGRAM_MIN   ? NAME_DATAGRAM_MIN
+                  : room > NAME_DATAGRAM_MAX ? NAME_DATAGRAM_MAX
+                                             : room;
+    query->flags = (uint16_t)((ldns_pkt_edns_do(packet) ? NAME_WANTS_DNSSEC : 0) |
+                              (ldns_pkt_cd(packet) ? NAME_CHECKS_ITSELF : 0));
+    if (ldns_pkt_edns(packet) && ldns_pkt_edns_version(packet) > 0) {
+        query->has_bad_version = true;
+        query->refusal = NAME_REFUSED;
+    }
+    if (ldns_pkt_qdcount(packet) == 1) {
+        const ldns_rr *question = ldns_rr_list_rr(ldns_pkt_question(packet), 0);
+        write_name(ldns_rr_owner(question), query->name);
+        query->question.type = (uint16_t)ldns_rr_get_type(question);
+    }
+}
+
+enum err dns_message_decode(struct bytes message, struct name_query *out_query)
+{
+    ldns_pkt *packet = NULL;
+    ldns_status status;
+
+    if (message.size < HEADER_SIZE || (message.base[2] & REPLY_BIT) != 0) {
+        return ERR_MALFORMED;
+    }
+    memset(out_query, 0, offsetof(struct name_query, name) + 1);
+    out_query->question = (struct name_question){.name = out_query->name};
+    out_query->flags = 0;
+    out_query->room = NAME_DATAGRAM_MIN;
+    out_query->refusal = NAME_MALFORMED;
+    out_query->has_bad_version = false;
+    status = ldns_wire2pkt(&packet, message.base, message.size);
+    if (status == LDNS_STATUS_OK) {
+        read_query(packet, out_query);
+    } else { /* Who has sent it is told so. */
+        packet = status == LDNS_STATUS_MEM_ERR ? NULL : ldns_pkt_new();
+        if (packet != NULL) {
+            ldns_pkt_set_id(packet, (uint16_t)(message.base[0] << 8 | message.base[1]));
+        }
+    }
+    out_query->packet = packet;
+    return packet == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+void name_query_deinit(struct name_query *query)
+{
+    ldns_pkt_free(query->packet);
+    query->packet = NULL;
+}
+
+/* -- Records ----------------------------------------------------------------------------------- */
+
+/* A record that is being made; the first failure sticks. */
+struct making {
+    ldns_rr *rr;
+    bool has_failed;
+};
+
+/* Takes `field`, which is NULL where there was no memory. */
+static void push(struct making *making, ldns_rdf *field)
+{
+    if (field == NULL || making->has_failed || !ldns_rr_push_rdf(making->rr, field)) {
+        making->has_failed = true;
+        ldns_rdf_deep_free(field);
+    }
+}
+
+static void push_name(struct making *making, const char *name)
+{
+    push(making, make_name(name));
+}
+
+static void push_number(struct making *making, uint32_t number)
+{
+    push(making, ldns_native2rdf_int32(LDNS_RDF_TYPE_INT32, number));
+}
+
+static void push_short(struct making *making, uint16_t number)
+{
+    push(making, ldns_native2rdf_int16(LDNS_RDF_TYPE_INT16, number));
+}
+
+static void push_text(struct making *making, const char *text)
+{
+    uint8_t field[UINT8_MAX + 1];
+    size_t size = strnlen(text, UINT8_MAX);
+
+    field[0] = (uint8_t)size;
+    memcpy(field + 1, text, size);
+    push(making, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_STR, size + 1, field));
+}
+
+static void push_authority(struct making *making, const char *server, uint32_t serial)
+{
+    push_name(making, server);
+    push_name(making, "hostmaster." NAME_DOMAIN);
+    push_number(making, serial);
+    push_number(making, REFRESH_S);
+    push_number(making, RETRY_S);
+    push_number(making, EXPIRE_S);
+    push_number(making, NAME_TTL_S);
+}
+
+/* NULL without memory. */
+static ldns_rr *make_record(ldns_rdf *owner, const struct name_value *value, uint32_t serial)
+{
+    struct making making = {.rr = ldns_rr_new()};
+
+    if (making.rr == NULL || owner == NULL) {
+        ldns_rr_free(making.rr);
+        ldns_rdf_deep_free(owner);
+        return NULL;
+    }
+    ldns_rr_set_owner(making.rr, owner);
+    ldns_rr_set_type(making.rr, (ldns_rr_type)value->type);
+    ldns_rr_set_class(making.rr, LDNS_RR_CLASS_IN);
+    ldns_rr_set_ttl(making.rr, NAME_TTL_S);
+    if (value->type == NAME_A) {
+        push(&making, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_A, 4, value->address));
+    } else if (value->type == NAME_AAAA) {
+        push(&making, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_AAAA, 16, value->address));
+    } else if (value->type == NAME_SOA) {
+        push_authority(&making, value->target, serial);
+    } else if (value->type == NAME_TXT) {
+        push_text(&making, value->target);
+    } else {
+        if (value->type == NAME_SRV) {
+            push_short(&making, 0);
+            push_short(&making, SRV_WEIGHT);
+            push_short(&making, (uint16_t)value->number);
+        }
+        push_name(&making, value->target);
+    }
+    if (making.has_failed) {
+        ldns_rr_free(making.rr);
+        return NULL;
+    }
+    return making.rr;
+}
+
+/* -- Replies ----------------------------------------------------------------------------------- */
+
+/* Takes `record`; false where it is NULL or there is no memory. */
+static bool put(ldns_pkt *reply, ldns_pkt_section section, ldns_rr *record)
+{
+    if (record != NULL && ldns_pkt_push_rr(reply, section, record)) {
+        return true;
+    }
+    ldns_rr_free(record);
+    return false;
+}
+
+/* The name as the client has written it, where it is the one that it asks for. */
+static ldns_rdf *make_owner(const struct name_query *query, const char *name)
+{
+    return strcmp(name, query->name) == 0
+               ? ldns_rdf_clone(ldns_rr_owner(ldns_rr_list_rr(ldns_pkt_question(query->packet), 0)))
+               : make_name(name);
+}
+
+static bool put_answer(ldns_pkt *reply, const struct name_query *query,
+    const struct dns_answer *answer, uint32_t serial)
+{
+    const struct name_value authority = {.type = NAME_SOA, .target = "ns.dns." NAME_DOMAIN};
+    bool is_done = true;
+
+    for (uint32_t i = 0; i < answer->count + answer->extra_count && is_done; i++) {
+        is_done = put(reply, i < answer->count ? LDNS_SECTION_ANSWER : LDNS_SECTION_ADDITIONAL,
+            make_record(make_owner(query, answer->lines[i].owner), answer->lines[i].value, serial));
+    }
+    if (is_done && answer->has_authority) {
+        is_done = put(
+            reply, LDNS_SECTION_AUTHORITY, make_record(make_name(NAME_DOMAIN), &authority, serial));
+    }
+    ldns_pkt_set_rcode(reply, (uint8_t)answer->code);
+    ldns_pkt_set_aa(reply, answer->left == NULL);
+    return is_done;
+}
+
+/* Move the records of a section. */
+static bool move(ldns_pkt *reply, ldns_pkt_section section, ldns_rr_list *from, uint32_t age_s)
+{
+    size_t count = ldns_rr_list_rr_count(from), moved = 0;
+
+    while (moved < count) {
+        ldns_rr *record = ldns_rr_list_rr(from, moved);
+        uint32_t ttl_s = ldns_rr_ttl(record);
+        ldns_rr_set_ttl(record, ttl_s > age_s ? ttl_s - age_s : 0);
+        if (!ldns_pkt_push_rr(reply, section, record)) {
+            break;
+        }
+        ldns_rr_list_set_rr(from, NULL, moved++);
+    }
+    return moved == count;
+}
+
+static bool put_upstream(ldns_pkt *reply, const struct name_upstream *upstream)
+{
+    AUTO(free_packet) ldns_pkt *packet = NULL;
+
+    if (ldns_wire2pkt(&packet, upstream->message.base, upstream->message.size) != LDNS_STATUS_OK) {
+        packet = NULL;
+        return false;
+    }
+    ldns_pkt_set_rcode(reply, (uint8_t)ldns_pkt_get_rcode(packet));
+    ldns_pkt_set_ad(reply, ldns_pkt_ad(packet) && ldns_pkt_ancount(reply) == 0);
+    return move(reply, LDNS_SECTION_ANSWER, ldns_pkt_answer(packet), upstream->age_s) &&
+           move(reply, LDNS_SECTION_AUTHORITY, ldns_pkt_authority(packet), upstream->age_s) &&
+           move(reply, LDNS_SECTION_ADDITIONAL, ldns_pkt_additional(packet), upstream->age_s);
+}
+
+/* Leave only the first `count` records of a section. */
+static void cut(ldns_pkt *reply, ldns_pkt_section section, ldns_rr_list *list, size_t count)
+{
+    while (ldns_rr_list_rr_count(list) > count) {
+        ldns_rr_free(ldns_rr_list_pop_rr(list));
+    }
+    ldns_pkt_set_section_count(reply, section, (uint16_t)ldns_rr_list_rr_count(list));
+}
+
+/* Write the reply; what is too much is left out from its end, additional records without a word. */
+static ldns_status encode(ldns_pkt *reply, size_t size_max, ldns_buffer *output)
+{
+    ldns_status status = ldns_pkt2buffer_wire(output, reply);
+
+    while (status == LDNS_STATUS_OK && ldns_buffer_position(output) > size_max) {
+        size_t size = ldns_buffer_position(output);
+        size_t count = ldns_pkt_ancount(reply);
+        size_t fitting = count * size_max / size;
+        if (ldns_pkt_arcount(reply) > 0) {
+            cut(reply, LDNS_SECTION_ADDITIONAL, ldns_pkt_additional(reply), 0);
+        } else {
+            ldns_pkt_set_tc(reply, true);
+            if (ldns_pkt_nscount(reply) > 0) {
+                cut(reply, LDNS_SECTION_AUTHORITY, ldns_pkt_authority(reply), 0);
+            } else if (count > 0) {
+                cut(reply, LDNS_SECTION_ANSWER, ldns_pkt_answer(reply),
+                    fitting < count ? fitting : count - 1);
+            } else {
+                return LDNS_STATUS_ERR; /* The question alone always fits. */
+            }
+        }
+        ldns_buffer_clear(output);
+        status = ldns_pkt2buffer_wire(output, reply);
+    }
+    return status;
+}
+
+static ldns_pkt *begin_reply(const struct name_query *query)
+{
+    const ldns_pkt *asked = query->packet;
+    ldns_pkt *reply = ldns_pkt_new();
+
+    if (reply == NULL) {
+        return NULL;
+    }
+    ldns_pkt_set_id(reply, ldns_pkt_id(asked));
+    ldns_pkt_set_qr(reply, true);
+    ldns_pkt_set_opcode(reply, ldns_pkt_get_opcode(asked));
+    ldns_pkt_set_rd(reply, ldns_pkt_rd(asked));
+    ldns_pkt_set_cd(reply, ldns_pkt_cd(asked));
+    ldns_pkt_set_ra(reply, true);
+    ldns_pkt_set_rcode(reply, (uint8_t)(query->has_bad_version         ? NAME_FOUND
+                                        : query->refusal == NAME_FOUND ? NAME_FAILED
+                                                                       : query->refusal));
+    if (ldns_pkt_edns(asked)) {
+        ldns_pkt_set_edns_udp_size(reply, NAME_DATAGRAM_MAX);
+        ldns_pkt_set_edns_do(reply, ldns_pkt_edns_do(asked));
+        ldns_pkt_set_edns_extended_rcode(reply, query->has_bad_version ? 1 : 0); /* BADVERS */
+    }
+    for (size_t i = 0; i < ldns_rr_list_rr_count(ldns_pkt_question(asked)); i++) {
+        if (!put(reply, LDNS_SECTION_QUESTION,
+                ldns_rr_clone(ldns_rr_list_rr(ldns_pkt_question(asked), i)))) {
+            ldns_pkt_free(reply);
+            return NULL;
+        }
+    }
+    return reply;
+}
+
+static enum err write_packet(ldns_pkt *packet, size_t size_max, struct buffer *buffer)
+{
+    AUTO(free_output) ldns_buffer *output = ldns_buffer_new(NAME_DATAGRAM_MIN);
+
+    if (output == NULL || encode(packet, size_max, output) != LDNS_STATUS_OK) {
+        return ERR_NO_MEMORY;
+    }
+    buffer_clear(buffer);
+    return buffer_append(buffer, ldns_buffer_begin(output), ldns_buffer_position(output));
+}
+
+enum err dns_message_write(const struct name_query *query, const struct dns_answer *answer,
+    const struct name_upstream *upstream, uint32_t serial, size_t size_max, struct buffer *buffer)
+{
+    AUTO(free_packet) ldns_pkt *reply = begin_reply(query);
+    bool is_done = reply != NULL;
+
+    if (is_done && answer != NULL) {
+        is_done = put_answer(reply, query, answer, serial);
+    }
+    if (is_done && upstream != NULL && upstream->message.size > 0) {
+        is_done = put_upstream(reply, upstream);
+    }
+    return is_done ? write_packet(reply, size_max, buffer) : ERR_NO_MEMORY;
+}
+
+/* -- Upstreams --------------------------------------------------------------------------------- */
+
+enum err dns_message_ask(const struct name_ask *ask, struct buffer *buffer)
+{
+    AUTO(free_packet) ldns_pkt *packet = ldns_pkt_new();
+    ldns_rdf *name = make_name(ask->question.name);
+    ldns_rr *question = ldns_rr_new();
+
+    if (packet == NULL || name == NULL || question == NULL) {
+        ldns_rdf_deep_free(name);
+        ldns_rr_free(question);
+        return packet == NULL || question == NULL ? ERR_NO_MEMORY : ERR_INVALID;
+    }
+    ldns_rr_set_question(question, true);
+    ldns_rr_set_owner(question, name);
+    ldns_rr_set_type(question, (ldns_rr_type)ask->question.type);
+    ldns_rr_set_class(question, LDNS_RR_CLASS_IN);
+    ldns_pkt_set_id(packet, ask->id);
+    ldns_pkt_set_rd(packet, true);
+    ldns_pkt_set_cd(packet, (ask->flags & NAME_CHECKS_ITSELF) != 0);
+    ldns_pkt_set_edns_udp_size(packet, NAME_DATAGRAM_MAX);
+    ldns_pkt_set_edns_do(packet, (ask->flags & NAME_WANTS_DNSSEC) != 0);
+    return put(packet, LDNS_SECTION_QUESTION, question)
+               ? write_packet(packet, DNS_MESSAGE_MAX, buffer)
+               : ERR_NO_MEMORY;
+}
+
+static uint32_t least_ttl(const ldns_rr_list *list, uint32_t ttl_s)
+{
+    for (size_t i = 0; i < ldns_rr_list_rr_count(list); i++) {
+        uint32_t other_s = ldns_rr_ttl(ldns_rr_list_rr(list, i));
+        ttl_s = other_s < ttl_s ? other_s : ttl_s;
+    }
+    return ttl_s;
+}
+
+/* How long it holds that there is nothing: what the SOA record says (RFC 2308 5); without one it
+ * is not kept. */
+static uint32_t negative_ttl(const ldns_pkt *packet)
+{
+    const ldns_rr_list *authority = ldns_pkt_authority(packet);
+
+    for (size_t i = 0; i < ldns_rr_list_rr_count(authority); i++) {
+        const ldns_rr *record = ldns_rr_list_rr(authority, i);
+        if (ldns_rr_get_type(record) == LDNS_RR_TYPE_SOA && ldns_rr_rd_count(record) == 7) {
+            uint32_t minimum_s = ldns_rdf2native_int32(ldns_rr_rdf(record, 6));
+            return least_ttl(authority, minimum_s);
+        }
+    }
+    return 0;
+}
+
+enum err dns_message_check(
+    struct bytes message, const struct name_ask *ask, struct name_facts *out_facts)
+{
+    AUTO(free_packet) ldns_pkt *packet = NULL;
+    char name[NAME_TEXT_MAX];
+    const ldns_rr *question;
+
+    if (ldns_wire2pkt(&packet, message.base, message.size) != LDNS_STATUS_OK) {
+        packet = NULL;
+        return ERR_MALFORMED;
+    }
+    if (!ldns_pkt_qr(packet) || ldns_pkt_id(packet) != ask->id || ldns_pkt_qdcount(packet) != 1) {
+        return ERR_MALFORMED;
+    }
+    question = ldns_rr_list_rr(ldns_pkt_question(packet), 0);
+    write_name(ldns_rr_owner(question), name);
+    if (strcmp(name, ask->question.name) != 0 ||
+        ldns_rr_get_type(question) != (ldns_rr_type)ask->question.type) {
+        return ERR_MALFORMED;
+    }
+    *out_facts = (struct name_facts){
+        .code = (enum name_code)ldns_pkt_get_rcode(packet), .is_truncated = ldns_pkt_tc(packet)};
+    if (out_facts->code == NAME_FOUND && ldns_pkt_ancount(packet) > 0) {
+        out_facts->ttl_s = least_ttl(ldns_pkt_answer(packet), UINT32_MAX);
+    } else if (out_facts->code == NAME_FOUND || out_facts->code == NAME_UNKNOWN) {
+        out_facts->ttl_s = negative_ttl(packet);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The cluster's DNS server on a node, over UDP and TCP.
+ *
+ *   datagram, stream ──▶ question ──▶ the cluster's names ──▶ reply
+ *                                          │ not ours, or an alias that leads out
+ *                                          └──▶ the node's resolvers ──▶ reply
+ *
+ * Owner    create/destroy. Table and forwarder stay the caller's, and outlive it.
+ * Thread   loop thread.
+ * Limit    DNS_SERVER_WAITING_MAX questions that wait for resolvers; further ones fail at once.
+ *          DNS_SERVER_STREAMS_MAX connections, of which the one that was silent for longest makes
+ *          room; each is closed after DNS_SERVER_SILENCE_MS without a question.
+ */
+#ifndef AGENT_DNS_DNS_SERVER_H
+#define AGENT_DNS_DNS_SERVER_H
+
+#include "agent/dns/dns_forwarder.h"
+
+#define DNS_SERVER_WAITING_MAX 4096
+#define DNS_SERVER_STREAMS_MAX 256
+#define DNS_SERVER_SILENCE_MS 10000
+
+struct dns_server;
+
+struct dns_server_options {
+    struct env *env;
+    const char *address; /* "10.96.0.10:53"; port 0 takes a free one. */
+    const struct dns_table *table;
+    struct dns_forwarder *forwarder;
+};
+
+/* ERR_CONNECTION and its like: it cannot listen there; ERR_NO_MEMORY. */
+MUST_USE enum err dns_server_create(
+    const struct dns_server_options *options, struct dns_server **out_server, struct error *error);
+
+/* Leaves NULL; accepts NULL inside. */
+void dns_server_destroy(struct dns_server **server);
+
+/* With its real port; lives as long as the server. */
+const char *dns_server_address(const struct dns_server *server);
+
+#endif

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the files of the DNS server share; private to dns_server*.c.
+ *
+ * Owner    dns_server.c: questions; dns_server_stream.c: connections.
+ * Thread   loop thread.
+ */
+#ifndef AGENT_DNS_DNS_SERVER_IMPL_H
+#define AGENT_DNS_DNS_SERVER_IMPL_H
+
+#include "agent/dns/dns_server.h"
+
+struct name_stream;
+
+/* A question, and where its reply goes. */
+struct name_case {
+    struct list link; /* In dns_server.waiting, while it waits. */
+    struct dns_server *server;
+    struct name_stream *stream; /* NULL: a datagram, of `peer`. */
+    struct env_peer peer;
+    struct name_waiter waiter;
+    struct name_query query;
+    char left[NAME_TEXT_MAX]; /* What the resolvers are asked for. */
+};
+
+struct dns_server {
+    struct dns_server_options options;
+    struct env_udp *udp;
+    struct env_listener *listener;
+    struct env_timer *timer; /* Looks for silent connections while there are any. */
+    struct list streams;     /* struct name_stream; the one that has spoken last is the last. */
+    size_t streams_count;
+    struct list waiting; /* struct name_case. */
+    size_t waiting_count;
+    struct name_case *spare; /* The next question. */
+    struct arena arena;      /* Of one answer. */
+    struct buffer reply;
+    uint32_t turn;
+};
+
+/* Answer `message`, now or later. */
+void dns_server_take(struct dns_server *server, struct bytes message, const struct env_peer *peer,
+    struct name_stream *stream);
+
+/* Forget a case that waits. */
+void name_case_drop(struct name_case *one);
+
+/* dns_server_stream.c */
+void dns_server_accepted(void *data, struct env_stream *stream);
+void dns_server_look(void *data);
+void name_stream_reply(struct name_stream *stream, struct bytes reply);
+void dns_server_close_streams(struct dns_server *server);
+
+#endif

@@ -1,0 +1,575 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/dns_table.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "schema/tree.h"
+
+#define SERVICE_LABEL "kubernetes.io/service-name"
+#define SERVER_NAME "ns.dns." NAME_DOMAIN
+
+enum { KEY_MAX = 512, ADDRESS_MAX = INET6_ADDRSTRLEN, STATIC_RECORDS = 3 };
+
+/* The records that an object has put into the zone. */
+struct share {
+    struct name_record **records;
+    uint32_t count;
+};
+
+struct service {
+    const struct doc *doc; /* NULL: not seen, or gone. */
+    struct share share;
+    struct list slices; /* struct slice. */
+    char key[];
+};
+
+struct slice {
+    struct list link; /* In service.slices. */
+    struct service *service;
+    const struct doc *doc;
+    struct share share;
+    char key[];
+};
+
+struct dns_table {
+    struct dns_zone zone;
+    struct map services; /* Also those of which only slices were seen. */
+    struct map slices;
+    struct share restored;
+    uint32_t restored_capacity;
+    uint32_t serial;
+};
+
+/* -- Shares ------------------------------------------------------------------------------------ */
+
+/* New records of an object; the first failure sticks, and what can be added is. */
+struct writing {
+    struct dns_zone *zone;
+    struct share share;
+    uint32_t capacity;
+    enum err err;
+};
+
+static void put(struct writing *writing, const char *name, const struct name_value *value)
+{
+    struct share *share = &writing->share;
+    enum err err;
+
+    if (share->count == writing->capacity) {
+        uint32_t capacity = writing->capacity == 0 ? 4 : writing->capacity * 2;
+        struct name_record **records =
+            realloc(share->records, capacity * sizeof(struct name_record *));
+        if (records == NULL) {
+            writing->err = ERR_NO_MEMORY;
+            return;
+        }
+        share->records = records;
+        writing->capacity = capacity;
+    }
+    err = dns_zone_add(writing->zone, name, value, &share->records[share->count]);
+    share->count += err == ERR_OK;
+    writing->err = writing->err == ERR_OK ? err : writing->err;
+}
+
+static void free_share(struct dns_table *table, struct share *share)
+{
+    for (uint32_t i = 0; i < share->count; i++) {
+        dns_zone_drop(&table->zone, share->records[i]);
+    }
+    free(share->records);
+    *share = (struct share){0};
+}
+
+/* The new records take the place of the old ones. */
+static enum err settle(struct dns_table *table, struct share *share, struct writing *writing)
+{
+    free_share(table, share);
+    *share = writing->share;
+    return writing->err;
+}
+
+/* -- Values ------------------------------------------------------------------------------------ */
+
+/* `text` in lower case, without a last dot; false where it has no room. */
+static bool lower(struct bytes text, char out[NAME_TEXT_MAX])
+{
+    size_t size = text.size > 0 && text.base[text.size - 1] == '.' ? text.size - 1 : text.size;
+
+    for (size_t i = 0; i < size && size < NAME_TEXT_MAX; i++) {
+        out[i] = (char)tolower(text.base[i]);
+    }
+    out[size < NAME_TEXT_MAX ? size : 0] = '\0';
+    return size > 0 && size < NAME_TEXT_MAX;
+}
+
+static bool read_address(struct bytes text, struct name_value *out_value)
+{
+    char address[ADDRESS_MAX];
+
+    *out_value = (struct name_value){0};
+    if (text.size == 0 || text.size >= sizeof address) {
+        return false;
+    }
+    snprintf(address, sizeof address, "%.*s", TEXT_OF(text));
+    out_value->type = strchr(address, ':') != NULL ? NAME_AAAA : NAME_A;
+    return inet_pton(out_value->type == NAME_A ? AF_INET : AF_INET6, address, out_value->address) ==
+           1;
+}
+
+/* The name that leads back from an address (RFC 1035 3.5, RFC 3596 2.5). */
+static void name_back(const struct name_value *address, char out[NAME_TEXT_MAX])
+{
+    const uint8_t *at = address->address;
+    char *end = out;
+
+    if (address->type == NAME_A) {
+        snprintf(out, NAME_TEXT_MAX, "%u.%u.%u.%u.in-addr.arpa", at[3], at[2], at[1], at[0]);
+        return;
+    }
+    for (int i = 15; i >= 0; i--) {
+        end += snprintf(end, 5, "%x.%x.", at[i] & 15, at[i] >> 4);
+    }
+    snprintf(end, 16, "ip6.arpa");
+}
+
+static void put_back(struct writing *writing, const struct name_value *address, const char *name)
+{
+    const struct name_value value = {.type = NAME_PTR, .target = name};
+    char back[NAME_TEXT_MAX];
+
+    name_back(address, back);
+    put(writing, back, &value);
+}
+
+/* SRV records: none for a port without a name. */
+static void put_port(
+    struct writing *writing, const struct doc *port, const char *service, const char *target)
+{
+    struct bytes protocol = tree_text(port, "protocol");
+    const struct name_value value = {
+        .type = NAME_SRV, .number = (uint32_t)tree_int(port, "port"), .target = target};
+    char name[NAME_TEXT_MAX], lowered[NAME_TEXT_MAX];
+    int size;
+
+    if (tree_text(port, "name").size == 0) {
+        return;
+    }
+    size = snprintf(name, sizeof name, "_%.*s._%.*s.%s", TEXT_OF(tree_text(port, "name")),
+        TEXT_OF(protocol.size > 0 ? protocol : bytes_of_string("tcp")), service);
+    if (size > 0 && size < NAME_TEXT_MAX && lower(bytes_of_string(name), lowered)) {
+        put(writing, lowered, &value);
+    }
+}
+
+/* -- Services ---------------------------------------------------------------------------------- */
+
+/* "name.namespace.svc.cluster.local" of "namespace/name". */
+static bool name_service(const char *key, char out[NAME_TEXT_MAX])
+{
+    const char *slash = strchr(key, '/');
+    int size = slash == NULL ? -1
+                             : snprintf(out, NAME_TEXT_MAX, "%s.%.*s.svc." NAME_DOMAIN, slash + 1,
+                                   (int)(slash - key), key);
+
+    return size > 0 && size < NAME_TEXT_MAX;
+}
+
+static bool is_headless(const struct doc *service)
+{
+    return tree_is_word(tree_text(tree_at(service, "spec"), "clusterIP"), "None");
+}
+
+static void put_cluster_address(
+    struct writing *writing, const char *key, const char *name, struct bytes text)
+{
+    struct name_value address;
+
+    if (!read_address(text, &address)) {
+        return;
+    }
+    put(writing, name, &address);
+    put_back(writing, &address, name);
+    if (strcmp(key, NAME_SERVICE_KEY) == 0) {
+        put(writing, SERVER_NAME, &address);
+    }
+}
+
+static void write_service(struct writing *writing, const struct service *service)
+{
+    const struct doc *spec = tree_at(service->doc, "spec");
+    const struct doc *addresses = tree_at(spec, "clusterIPs");
+    const struct doc *ports = tree_at(spec, "ports");
+    char name[NAME_TEXT_MAX], target[NAME_TEXT_MAX];
+
+    if (!name_service(service->key, name)) {
+        return;
+    }
+    if (tree_is_word(tree_text(spec, "type"), "ExternalName")) {
+        if (lower(tree_text(spec, "externalName"), target)) {
+            put(writing, name, &(struct name_value){.type = NAME_CNAME, .target = target});
+        }
+        return;
+    }
+    if (tree_text(spec, "clusterIP").size == 0 || is_headless(service->doc)) {
+        return;
+    }
+    if (tree_count(addresses) == 0) {
+        put_cluster_address(writing, service->key, name, tree_text(spec, "clusterIP"));
+    }
+    for (uint32_t i = 0; i < tree_count(addresses); i++) {
+        if (addresses->elements[i].type == DOC_STRING) {
+            put_cluster_address(writing, service->key, name, doc_bytes(&addresses->elements[i]));
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        put_port(writing, &ports->elements[i], name, name);
+    }
+}
+
+/* -- Endpoints --------------------------------------------------------------------------------- */
+
+static bool is_ready(const struct doc *endpoint, const struct doc *service)
+{
+    const struct doc *ready = tree_at(endpoint, "conditions.ready");
+
+    return ready == NULL || (ready->type == DOC_BOOL && ready->boolean) ||
+           tree_is_true(tree_at(service, "spec"), "publishNotReadyAddresses");
+}
+
+/* "HOSTNAME.SERVICE", or "10-244-1-7.SERVICE". */
+static bool name_endpoint(
+    struct bytes hostname, struct bytes address, const char *service, char out[NAME_TEXT_MAX])
+{
+    struct bytes label = hostname.size > 0 ? hostname : address;
+    char name[NAME_TEXT_MAX];
+    int size = snprintf(name, sizeof name, "%.*s.%s", TEXT_OF(label), service);
+
+    for (size_t i = 0; hostname.size == 0 && i < address.size && i < sizeof name; i++) {
+        name[i] = name[i] == '.' || name[i] == ':' ? '-' : name[i];
+    }
+    return size > 0 && size < NAME_TEXT_MAX && lower(bytes_of_string(name), out);
+}
+
+/* The Service's own name leads to its endpoints only where it is headless; a hostname leads to its
+ * endpoint anyway. */
+static void put_endpoint(struct writing *writing, const struct slice *slice, const char *service,
+    const struct doc *endpoint)
+{
+    const struct doc *addresses = tree_at(endpoint, "addresses");
+    const struct doc *ports = tree_at(slice->doc, "ports");
+    struct bytes hostname = tree_text(endpoint, "hostname");
+    bool is_alone = !is_headless(slice->service->doc);
+    char name[NAME_TEXT_MAX];
+    struct name_value address;
+
+    for (uint32_t i = 0; i < tree_count(addresses); i++) {
+        struct bytes text = addresses->elements[i].type == DOC_STRING
+                                ? doc_bytes(&addresses->elements[i])
+                                : bytes_of(NULL, 0);
+        if ((is_alone && hostname.size == 0) || !read_address(text, &address) ||
+            !name_endpoint(hostname, text, service, name)) {
+            continue;
+        }
+        put(writing, name, &address);
+        put_back(writing, &address, name);
+        if (is_alone) {
+            continue;
+        }
+        put(writing, service, &address);
+        for (uint32_t k = 0; k < tree_count(ports); k++) {
+            put_port(writing, &ports->elements[k], service, name);
+        }
+    }
+}
+
+static enum err write_slice(struct dns_table *table, struct slice *slice)
+{
+    struct writing writing = {.zone = &table->zone};
+    const struct doc *service = slice->service->doc;
+    const struct doc *endpoints = tree_at(slice->doc, "endpoints");
+    char name[NAME_TEXT_MAX];
+
+    if (service != NULL && name_service(slice->service->key, name) &&
+        !tree_is_word(tree_text(tree_at(service, "spec"), "type"), "ExternalName")) {
+        for (uint32_t i = 0; i < tree_count(endpoints); i++) {
+            if (is_ready(&endpoints->elements[i], service)) {
+                put_endpoint(&writing, slice, name, &endpoints->elements[i]);
+            }
+        }
+    }
+    return settle(table, &slice->share, &writing);
+}
+
+/* -- Changes ----------------------------------------------------------------------------------- */
+
+static struct service *service_of(struct dns_table *table, struct bytes key, enum err *out_err)
+{
+    struct service *service = map_get(&table->services, key);
+
+    *out_err = ERR_OK;
+    if (service != NULL) {
+        return service;
+    }
+    service = calloc(1, sizeof *service + key.size + 1);
+    if (service == NULL) {
+        *out_err = ERR_NO_MEMORY;
+        return NULL;
+    }
+    memcpy(service->key, key.base, key.size);
+    list_init(&service->slices);
+    *out_err = map_set(&table->services, bytes_of(service->key, key.size), service);
+    if (*out_err != ERR_OK) {
+        free(service);
+        return NULL;
+    }
+    return service;
+}
+
+static void forget_service(struct dns_table *table, struct service *service)
+{
+    if (service->doc == NULL && list_is_empty(&service->slices)) {
+        free_share(table, &service->share);
+        (void)map_remove(&table->services, bytes_of_string(service->key));
+        free(service);
+    }
+}
+
+enum err dns_table_set_service(struct dns_table *table, struct bytes key, const struct doc *doc)
+{
+    struct writing writing = {.zone = &table->zone};
+    struct service *service = map_get(&table->services, key);
+    enum err err = ERR_OK;
+
+    table->serial++;
+    if (service == NULL && doc != NULL) {
+        service = service_of(table, key, &err);
+    }
+    if (service == NULL) {
+        return err;
+    }
+    service->doc = doc;
+    if (doc != NULL) {
+        write_service(&writing, service);
+    }
+    err = settle(table, &service->share, &writing);
+    for (struct list *link = service->slices.next; link != &service->slices; link = link->next) {
+        enum err slice_err = write_slice(table, LIST_ITEM(link, struct slice, link));
+        err = err == ERR_OK ? slice_err : err;
+    }
+    forget_service(table, service);
+    return err;
+}
+
+static void free_slice(struct dns_table *table, struct slice *slice)
+{
+    struct service *service = slice->service;
+
+    free_share(table, &slice->share);
+    (void)map_remove(&table->slices, bytes_of_string(slice->key));
+    list_remove(&slice->link);
+    free(slice);
+    if (service != NULL) {
+        forget_service(table, service);
+    }
+}
+
+/* A slice that is not known yet, and belongs to nothing. */
+static enum err add_slice(struct dns_table *table, struct bytes key, struct slice **out_slice)
+{
+    struct slice *slice = calloc(1, sizeof *slice + key.size + 1);
+    enum err err;
+
+    if (slice == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    memcpy(slice->key, key.base, key.size);
+    list_init(&slice->link);
+    err = map_set(&table->slices, bytes_of(slice->key, key.size), slice);
+    if (err != ERR_OK) {
+        free(slice);
+        return err;
+    }
+    *out_slice = slice;
+    return ERR_OK;
+}
+
+/* Have the slice belong to the Service that its label names. */
+static enum err attach(struct dns_table *table, struct slice *slice, const struct doc *doc)
+{
+    const struct doc *metadata = tree_at(doc, "metadata");
+    struct bytes name = tree_text(tree_at(metadata, "labels"), SERVICE_LABEL);
+    struct service *before = slice->service;
+    char key[KEY_MAX];
+    int size = snprintf(
+        key, sizeof key, "%.*s/%.*s", TEXT_OF(tree_text(metadata, "namespace")), TEXT_OF(name));
+    enum err err;
+
+    if (size <= 0 || size >= KEY_MAX) {
+        return ERR_TOO_BIG;
+    }
+    slice->service = service_of(table, bytes_of_string(key), &err);
+    if (slice->service == before) {
+        return err;
+    }
+    list_remove(&slice->link);
+    if (slice->service != NULL) {
+        list_push_back(&slice->service->slices, &slice->link);
+    }
+    if (before != NULL) {
+        forget_service(table, before);
+    }
+    return err;
+}
+
+enum err dns_table_set_slice(struct dns_table *table, struct bytes key, const struct doc *doc)
+{
+    struct slice *slice = map_get(&table->slices, key);
+    enum err err = ERR_OK;
+
+    table->serial++;
+    if (doc == NULL) {
+        if (slice != NULL) {
+            free_slice(table, slice);
+        }
+        return ERR_OK;
+    }
+    if (slice == NULL) {
+        err = add_slice(table, key, &slice);
+    }
+    if (err == ERR_OK) {
+        slice->doc = doc;
+        err = attach(table, slice, doc);
+    }
+    if (err == ERR_OK) {
+        return write_slice(table, slice);
+    }
+    if (slice != NULL) {
+        free_slice(table, slice);
+    }
+    return err;
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+/* What is there without any Service. */
+static enum err add_static(struct dns_table *table)
+{
+    static const struct {
+        const char *name;
+        struct name_value value;
+    } list[STATIC_RECORDS] = {
+        {NAME_DOMAIN, {.type = NAME_SOA, .target = SERVER_NAME}},
+        {NAME_DOMAIN, {.type = NAME_NS, .target = SERVER_NAME}},
+        {"dns-version." NAME_DOMAIN, {.type = NAME_TXT, .target = "1.1.0"}},
+    };
+    struct name_record *record;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < STATIC_RECORDS && err == ERR_OK; i++) {
+        err = dns_zone_add(&table->zone, list[i].name, &list[i].value, &record);
+    }
+    return err;
+}
+
+enum err dns_table_create(const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_table **out_table)
+{
+    struct dns_table *table = calloc(1, sizeof *table);
+    enum err err;
+
+    if (table == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    dns_zone_init(&table->zone, seed);
+    map_init(&table->services, seed, DNS_TABLE_OBJECTS_MAX);
+    map_init(&table->slices, seed, DNS_TABLE_OBJECTS_MAX);
+    err = add_static(table);
+    if (err != ERR_OK) {
+        dns_table_destroy(&table);
+        return err;
+    }
+    *out_table = table;
+    return ERR_OK;
+}
+
+void dns_table_destroy(struct dns_table **pointer)
+{
+    struct dns_table *table = *pointer;
+    uint32_t cursor = 0;
+    struct bytes key;
+    void *value;
+
+    *pointer = NULL;
+    if (table == NULL) {
+        return;
+    }
+    while (map_next(&table->slices, &cursor, &key, &value)) {
+        free(((struct slice *)value)->share.records);
+        free(value);
+    }
+    cursor = 0;
+    while (map_next(&table->services, &cursor, &key, &value)) {
+        free(((struct service *)value)->share.records);
+        free(value);
+    }
+    free(table->restored.records);
+    map_deinit(&table->slices);
+    map_deinit(&table->services);
+    dns_zone_deinit(&table->zone);
+    free(table);
+}
+
+void dns_table_tell(struct dns_table *table,
+    void (*on_changed)(void *data, const struct name_record *record, bool is_there), void *data)
+{
+    table->zone.on_changed = on_changed;
+    table->zone.data = data;
+}
+
+enum err dns_table_restore(
+    struct dns_table *table, const char *name, const struct name_value *value)
+{
+    struct writing writing = {
+        .zone = &table->zone, .share = table->restored, .capacity = table->restored_capacity};
+
+    put(&writing, name, value);
+    table->restored = writing.share;
+    table->restored_capacity = writing.capacity;
+    table->serial++;
+    return writing.err;
+}
+
+void dns_table_settle(struct dns_table *table)
+{
+    free_share(table, &table->restored);
+    table->restored_capacity = 0;
+    table->serial++;
+}
+
+void dns_table_server(const struct dns_table *table, char out_address[NAME_ADDRESS_MAX])
+{
+    const struct name_entry *entry = dns_zone_find(&table->zone, SERVER_NAME);
+    const struct name_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
+
+    out_address[0] = '\0';
+    while (record != NULL && record->value.type != NAME_A) {
+        record = dns_zone_next(entry, record);
+    }
+    if (record != NULL) {
+        (void)inet_ntop(AF_INET, record->value.address, out_address, NAME_ADDRESS_MAX);
+    }
+}
+
+const struct dns_zone *dns_table_zone(const struct dns_table *table)
+{
+    return &table->zone;
+}
+
+uint32_t dns_table_serial(const struct dns_table *table)
+{
+    return table->serial;
+}

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The cluster's names: what Services and their EndpointSlices say, as records of a zone.
+ *
+ *   Service ──────────┐                  web.default.svc.cluster.local     A, AAAA, CNAME
+ *   EndpointSlices ───┴──▶ records ──▶   _http._tcp.web.default.svc...     SRV
+ *                                        db-0.db.default.svc...            A, AAAA
+ *                                        10.0.96.10.in-addr.arpa           PTR
+ *
+ * As "Kubernetes DNS-Based Service Discovery", version 1.1, has them. An endpoint without a
+ * hostname is called by its address, as "10-244-1-7". Endpoints that are not ready have no records,
+ * but where the Service has publishNotReadyAddresses.
+ *
+ * Owner    create/destroy. The documents stay the caller's: each until the next one for its key, or
+ *          NULL, was given.
+ * Thread   any, one at a time: no I/O.
+ * Limit    that of the zone, and DNS_TABLE_OBJECTS_MAX Services and slices.
+ */
+#ifndef AGENT_DNS_DNS_TABLE_H
+#define AGENT_DNS_DNS_TABLE_H
+
+#include "agent/dns/dns_zone.h"
+#include "base/doc.h"
+
+#define DNS_TABLE_OBJECTS_MAX 1000000
+#define NAME_DOMAIN "cluster.local"
+#define NAME_SERVICE_KEY "kube-system/kube-dns" /* Of the Service with the address of the DNS. */
+
+struct dns_table;
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err dns_table_create(
+    const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_table **out_table);
+
+/* Leaves NULL; accepts NULL inside. */
+void dns_table_destroy(struct dns_table **table);
+
+/* The Service `key`, "namespace/name", is now `service`; NULL: it is gone. After an error some of
+ * its records may be missing; none of the former ones is left. */
+MUST_USE enum err dns_table_set_service(
+    struct dns_table *table, struct bytes key, const struct doc *service);
+
+/* The same for an EndpointSlice. */
+MUST_USE enum err dns_table_set_slice(
+    struct dns_table *table, struct bytes key, const struct doc *slice);
+
+const struct dns_zone *dns_table_zone(const struct dns_table *table);
+
+/* Have `on_changed` told of each record that comes or goes from now on, as of dns_zone. */
+void dns_table_tell(struct dns_table *table,
+    void (*on_changed)(void *data, const struct name_record *record, bool is_there), void *data);
+
+/* Records from before, until it is known which of them still hold. Errors: dns_zone_add(). */
+MUST_USE enum err dns_table_restore(
+    struct dns_table *table, const char *name, const struct name_value *value);
+
+/* It is: what no Service and no slice has said since then goes. */
+void dns_table_settle(struct dns_table *table);
+
+/* The IPv4 address of the cluster's DNS server, a text; "" while there is none. */
+#define NAME_ADDRESS_MAX 46
+void dns_table_server(const struct dns_table *table, char out_address[NAME_ADDRESS_MAX]);
+
+/* Changes so far. */
+uint32_t dns_table_serial(const struct dns_table *table);
+
+#endif

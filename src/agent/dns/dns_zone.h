@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Names and what the DNS says of them: records that come and go one by one.
+ *
+ * A name is there as long as it, or a name below it, has a record (RFC 8020). One record may be
+ * added for several reasons: it goes with the last of them.
+ *
+ * Names are texts in lower case without the last dot, as "web.default.svc.cluster.local".
+ *
+ * Owner    the caller's storage; names and records belong to the zone.
+ * Thread   any, one at a time: no I/O.
+ * Limit    DNS_ZONE_RECORDS_MAX records. Each call takes as long as the name has labels, whatever
+ *          the number of records.
+ */
+#ifndef AGENT_DNS_DNS_ZONE_H
+#define AGENT_DNS_DNS_ZONE_H
+
+#include "base/list.h"
+#include "base/map.h"
+
+#define DNS_ZONE_RECORDS_MAX 4000000
+#define NAME_TEXT_MAX 1024 /* Bytes of a name's text with its NUL; some take four for one. */
+
+/* RFC 1035, 3596, 2782. */
+enum name_type {
+    NAME_A = 1,
+    NAME_NS = 2,
+    NAME_CNAME = 5,
+    NAME_SOA = 6,
+    NAME_PTR = 12,
+    NAME_TXT = 16,
+    NAME_AAAA = 28,
+    NAME_SRV = 33,
+    NAME_ANY = 255
+};
+
+/* A name that is there. */
+struct name_entry {
+    struct list records;       /* struct name_record, in the order in which they came. */
+    struct name_entry *parent; /* NULL: the name has one label. */
+    uint32_t count;            /* Of records. */
+    uint32_t below;            /* Names right below it. */
+    char name[];
+};
+
+/* What differs between the records of a name. */
+struct name_value {
+    enum name_type type;
+    uint8_t address[16]; /* NAME_A: the first four. */
+    uint32_t number;     /* NAME_SRV: the port; NAME_SOA: the serial number. */
+    const char *target;  /* A name, or the text of NAME_TXT; NULL where there is none. */
+};
+
+struct name_record {
+    struct list link; /* In name_entry.records. */
+    struct name_entry *entry;
+    struct name_value value;
+    uint32_t reasons;
+    uint32_t key_size;
+    uint8_t key[]; /* All of the above; `target` points into it. */
+};
+
+struct dns_zone {
+    struct map entries; /* By name. */
+    struct map records; /* By name_record.key. */
+    /* A record has come, or is about to go; NULL: nobody wants to know. */
+    void (*on_changed)(void *data, const struct name_record *record, bool is_there);
+    void *data;
+};
+
+void dns_zone_init(struct dns_zone *zone, const uint8_t seed[SIPHASH_KEY_SIZE]);
+
+/* Accepts a zeroed zone. */
+void dns_zone_deinit(struct dns_zone *zone);
+
+/* What is pointed to is copied. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY: the zone is as before. */
+MUST_USE enum err dns_zone_add(struct dns_zone *zone, const char *name,
+    const struct name_value *value, struct name_record **out_record);
+
+/* Take back one dns_zone_add(), which gave `record`. */
+void dns_zone_drop(struct dns_zone *zone, struct name_record *record);
+
+/* That very record; NULL: it is not there. */
+struct name_record *dns_zone_match(
+    const struct dns_zone *zone, const char *name, const struct name_value *value);
+
+/* NULL: the name is not there. */
+const struct name_entry *dns_zone_find(const struct dns_zone *zone, const char *name);
+
+/* The record that follows `record`, the first one after NULL; NULL behind the last. */
+const struct name_record *dns_zone_next(
+    const struct name_entry *entry, const struct name_record *record);
+
+#endif

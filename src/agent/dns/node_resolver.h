@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The node's own resolv.conf, followed while it changes.
+ *
+ * Where it names systemd-resolved (127.0.0.53), which nobody reaches from a pod, the file with the
+ * resolvers behind that counts.
+ *
+ * Owner    create/destroy.
+ * Thread   loop thread; files are read on a worker, but for the first time.
+ * Limit    NODE_RESOLVER_SIZE_MAX bytes of a file.
+ * Promise  a change is noticed at once in the files' own folders, elsewhere within
+ *          NODE_RESOLVER_LOOK_MS.
+ */
+#ifndef AGENT_DNS_NODE_RESOLVER_H
+#define AGENT_DNS_NODE_RESOLVER_H
+
+#include "base/bytes.h"
+#include "base/env.h"
+
+#define NODE_RESOLVER_FILE "/etc/resolv.conf"
+#define NODE_RESOLVER_BEHIND "/run/systemd/resolve/resolv.conf"
+#define NODE_RESOLVER_SIZE_MAX (64u << 10)
+#define NODE_RESOLVER_LOOK_MS 60000
+
+struct node_resolver;
+
+struct node_resolver_options {
+    struct env *env;
+    const char *path;   /* NULL: NODE_RESOLVER_FILE. Copied. */
+    const char *behind; /* NULL: NODE_RESOLVER_BEHIND. Copied. */
+    void (*on_changed)(void *data);
+    void *data;
+};
+
+/* The file may be missing: then it says nothing. ERR_NO_MEMORY. */
+MUST_USE enum err node_resolver_create(
+    const struct node_resolver_options *options, struct node_resolver **out_resolver);
+
+/* Leaves NULL; accepts NULL inside. */
+void node_resolver_destroy(struct node_resolver **resolver);
+
+/* What counts now; valid until the next on_changed() has returned. */
+struct bytes node_resolver_text(const struct node_resolver *resolver);
+
+#endif

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/resolver_file.h"
+
+#include "agent/dns/dns_table.h"
+#include "base/buffer.h"
+#include "base/text.h"
+#include "schema/tree.h"
+
+enum { FILE_MAX = 64 << 10 };
+
+/* -- Words ------------------------------------------------------------------------------------- */
+
+static struct bytes key_of(const struct resolver_words *words, struct bytes word)
+{
+    struct bytes rest = word;
+    struct bytes key = word;
+
+    return words->key_end != '\0' && text_next(&rest, words->key_end, &key) ? key : word;
+}
+
+/* A later word takes the place of an earlier one with its key. */
+static void add_word(struct resolver_words *words, struct bytes word)
+{
+    size_t i = 0;
+
+    while (
+        i < words->count && !bytes_are_equal(key_of(words, words->items[i]), key_of(words, word))) {
+        i++;
+    }
+    if (i < RESOLVER_WORDS_MAX && word.size > 0) {
+        words->items[i] = word;
+        words->count += i == words->count;
+    }
+}
+
+/* Take the next word off `rest`; false where there is none. */
+static bool next_word(struct bytes *rest, struct bytes *out_word)
+{
+    size_t size = 0;
+
+    *rest = text_trim(*rest);
+    while (size < rest->size && rest->base[size] != ' ' && rest->base[size] != '\t') {
+        size++;
+    }
+    *out_word = bytes_of(rest->base, size);
+    *rest = bytes_of(rest->base + size, rest->size - size);
+    return size > 0;
+}
+
+static void add_line(struct resolver_words *words, struct bytes line)
+{
+    struct bytes word;
+
+    while (next_word(&line, &word)) {
+        add_word(words, word);
+    }
+}
+
+static void add_list(struct resolver_words *words, const struct doc *list)
+{
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        if (list->elements[i].type == DOC_STRING) {
+            add_word(words, doc_bytes(&list->elements[i]));
+        }
+    }
+}
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+void resolver_file_read(struct bytes text, struct resolver_file *out_file)
+{
+    struct bytes line;
+
+    *out_file = (struct resolver_file){.options.key_end = ':'};
+    while (text_next(&text, '\n', &line)) {
+        struct bytes key;
+
+        if (!next_word(&line, &key)) {
+            continue;
+        }
+        if (text_is(key, "nameserver")) {
+            add_line(&out_file->servers, line);
+        } else if (text_is(key, "options")) {
+            add_line(&out_file->options, line);
+        } else if (text_is(key, "search") || text_is(key, "domain")) {
+            out_file->searches.count = 0; /* The last one counts. */
+            add_line(&out_file->searches, line);
+        }
+    }
+}
+
+/* -- A pod's ----------------------------------------------------------------------------------- */
+
+static bool is_policy(const struct pod_spec *spec, const char *policy)
+{
+    return tree_is_word(tree_text(tree_at(spec->pod, "spec"), "dnsPolicy"), policy);
+}
+
+/* Whether the cluster's names are looked up first. */
+static bool is_cluster_first(const struct pod_spec *spec)
+{
+    return is_policy(spec, "ClusterFirstWithHostNet") ||
+           (!spec->is_host_network && !is_policy(spec, "Default") && !is_policy(spec, "None"));
+}
+
+static void begin_cluster(struct resolver_file *file, const struct pod_spec *spec,
+    const char *server, const struct resolver_file *of_node, struct arena *arena)
+{
+    add_word(&file->servers, bytes_of_string(server));
+    add_word(
+        &file->searches, text_format(arena, "%.*s.svc." NAME_DOMAIN, TEXT_OF(spec->namespace)));
+    add_word(&file->searches, bytes_of_string("svc." NAME_DOMAIN));
+    add_word(&file->searches, bytes_of_string(NAME_DOMAIN));
+    for (size_t i = 0; i < of_node->searches.count; i++) {
+        add_word(&file->searches, of_node->searches.items[i]);
+    }
+    add_word(&file->options, bytes_of_string("ndots:5"));
+}
+
+static void add_config(struct resolver_file *file, const struct doc *config, struct arena *arena)
+{
+    const struct doc *options = tree_at(config, "options");
+
+    add_list(&file->servers, tree_at(config, "nameservers"));
+    add_list(&file->searches, tree_at(config, "searches"));
+    for (uint32_t i = 0; i < tree_count(options); i++) {
+        struct bytes name = tree_text(&options->elements[i], "name");
+        struct bytes value = tree_text(&options->elements[i], "value");
+        add_word(&file->options,
+            value.size == 0 ? name
+                            : text_format(arena, "%.*s:%.*s", TEXT_OF(name), TEXT_OF(value)));
+    }
+}
+
+/* What resolvers would not look at, or stumble over; true where there was something. */
+static bool cut(struct resolver_file *file)
+{
+    size_t servers = file->servers.count, searches = file->searches.count;
+    size_t size = 0;
+
+    file->servers.count = servers < RESOLVER_SERVERS_MAX ? servers : RESOLVER_SERVERS_MAX;
+    file->searches.count = 0;
+    while (file->searches.count < searches && file->searches.count < RESOLVER_SEARCHES_MAX) {
+        size += file->searches.items[file->searches.count].size + (size > 0);
+        if (size > RESOLVER_SEARCH_SIZE_MAX) {
+            break;
+        }
+        file->searches.count++;
+    }
+    return file->servers.count < servers || file->searches.count < searches;
+}
+
+static bool write_line(
+    struct buffer *text, const char *key, const struct bytes *words, size_t count)
+{
+    bool is_done = count == 0 || buffer_append(text, key, strlen(key)) == ERR_OK;
+
+    for (size_t i = 0; i < count && is_done; i++) {
+        is_done = buffer_append(text, " ", 1) == ERR_OK &&
+                  buffer_append(text, words[i].base, words[i].size) == ERR_OK;
+    }
+    return is_done && (count == 0 || buffer_append(text, "\n", 1) == ERR_OK);
+}
+
+static const char *write_text(const struct resolver_file *file, struct arena *arena)
+{
+    const char *copy = NULL;
+    struct buffer text;
+    bool is_done;
+
+    buffer_init(&text, FILE_MAX);
+    is_done = write_line(&text, "search", file->searches.items, file->searches.count);
+    for (size_t i = 0; i < file->servers.count && is_done; i++) {
+        is_done = write_line(&text, "nameserver", &file->servers.items[i], 1);
+    }
+    if (is_done && write_line(&text, "options", file->options.items, file->options.count) &&
+        buffer_append(&text, "", 1) == ERR_OK) {
+        copy = (const char *)arena_copy(arena, buffer_bytes(&text));
+    }
+    buffer_deinit(&text);
+    return copy;
+}
+
+const char *resolver_file_of_pod(const struct pod_spec *spec, const struct resolver_facts *facts,
+    struct arena *arena, bool *out_is_cut)
+{
+    struct resolver_file node, file = {.options.key_end = ':'};
+
+    resolver_file_read(facts->of_node, &node);
+    if (is_cluster_first(spec) && facts->server[0] != '\0') {
+        begin_cluster(&file, spec, facts->server, &node, arena);
+    } else if (!is_policy(spec, "None")) {
+        file = node;
+    }
+    add_config(&file, tree_at(spec->pod, "spec.dnsConfig"), arena);
+    *out_is_cut = cut(&file);
+    return write_text(&file, arena);
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resolv.conf(5): what the node's says, and what a pod's own has to say.
+ *
+ *   dnsPolicy             servers                    search
+ *   ClusterFirst          the cluster's              NAMESPACE.svc.cluster.local
+ *                                                    svc.cluster.local cluster.local, the node's
+ *   Default               the node's                 the node's
+ *   None                  none                       none
+ *
+ * and with each what `dnsConfig` adds. ClusterFirst is Default in the node's network, where
+ * ClusterFirstWithHostNet stays; and wherever the cluster has no server yet.
+ *
+ * Thread   any: pure functions.
+ * Limit    those of Kubernetes: RESOLVER_SERVERS_MAX servers, RESOLVER_SEARCHES_MAX domains of
+ *          RESOLVER_SEARCH_SIZE_MAX bytes together; further ones are left out.
+ */
+#ifndef AGENT_DNS_RESOLVER_FILE_H
+#define AGENT_DNS_RESOLVER_FILE_H
+
+#include "agent/pod_spec.h"
+#include "base/arena.h"
+
+#define RESOLVER_SERVERS_MAX 3
+#define RESOLVER_SEARCHES_MAX 32
+#define RESOLVER_SEARCH_SIZE_MAX 2048
+#define RESOLVER_WORDS_MAX 64
+
+/* Words of a line, each once; they belong to whom they were read from. */
+struct resolver_words {
+    struct bytes items[RESOLVER_WORDS_MAX];
+    size_t count;
+    char key_end; /* What stands behind it does not tell words apart; NUL: all does. */
+};
+
+struct resolver_file {
+    struct resolver_words servers, searches, options;
+};
+
+/* What a file says; lines that are none are passed over. */
+void resolver_file_read(struct bytes text, struct resolver_file *out_file);
+
+/* What pods' files are made from. */
+struct resolver_facts {
+    struct bytes of_node; /* The node's own file. */
+    char server[46];      /* Address of the cluster's DNS; "": there is none. */
+};
+
+/* Content of a pod's file; `out_is_cut` gets whether something was left out. NULL without memory.
+ */
+const char *resolver_file_of_pod(const struct pod_spec *spec, const struct resolver_facts *facts,
+    struct arena *arena, bool *out_is_cut);
+
+#endif

@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/eviction/eviction_manager.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent/eviction/eviction_rank.h"
+#include "base/list.h"
+#include "base/text.h"
+#include "base/trace.h"
+
+enum {
+    LOOK_MS = 2000,
+    PRUNE_MS = 300000,     /* Between two looks at images that nobody asks for. */
+    PRUNE_SOON_MS = 30000, /* The same while the disk is short. */
+    WEIGH_MAX_MS = 20000,  /* Pods that take longer to be weighed are left out. */
+    LEAVE_MAX_MS = 30000,  /* A pod that takes longer to leave is not waited for. */
+    PODS_MAX = 4096,
+    MESSAGE_MAX = 512
+};
+
+struct eviction_manager {
+    struct eviction_manager_options options;
+    struct env_timer *timer;
+    struct host_load load;
+    bool is_pruning;
+    uint64_t wanted;         /* Bytes of disk that the pruning is to leave free. */
+    uint64_t prune_again_ms; /* Loop clock, as the next ones. */
+    uint64_t weighed_ms;     /* When the pods began to be weighed; 0: they were not. */
+    uint64_t evictions[PRESSURE_KINDS];
+    uint64_t leaving_ms; /* Since when the next pod waits for others to leave; 0: it does not. */
+    enum pressure_kind kind; /* For what. */
+    bool has_pruned;         /* Since the disk is short. */
+};
+
+/* -- What is told ------------------------------------------------------------------------------ */
+
+__attribute__((format(printf, 4, 5))) static void tell(
+    const struct eviction_manager *eviction_manager, bool is_warning, const char *reason,
+    const char *format, ...)
+{
+    struct event_about about = {.kind = "Node",
+        .name = bytes_of_string(eviction_manager->options.node),
+        .uid = bytes_of_string(eviction_manager->options.node)};
+    char text[MESSAGE_MAX];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    trace(is_warning ? TRACE_WARNING : TRACE_INFO, "agent", "%s: %s", reason, text);
+    event_recorder_tell(
+        eviction_manager->options.recorder, &about, is_warning, reason, bytes_of_string(text));
+}
+
+static void tell_changes(
+    const struct eviction_manager *eviction_manager, const struct pressure *before)
+{
+    static const char *const reasons[PRESSURE_KINDS][2] = {
+        {"NodeHasSufficientMemory", "NodeHasInsufficientMemory"},
+        {"NodeHasNoDiskPressure", "NodeHasDiskPressure"},
+        {"NodeHasSufficientPID", "NodeHasInsufficientPID"}};
+
+    for (unsigned i = 0; i < PRESSURE_KINDS; i++) {
+        bool is_short = eviction_manager->options.pressure->is_short[i];
+
+        if (is_short != before->is_short[i]) {
+            tell(eviction_manager, false, reasons[i][is_short], "Node %s status is now: %s",
+                eviction_manager->options.node, reasons[i][is_short]);
+        }
+    }
+}
+
+/* -- Images ------------------------------------------------------------------------------------ */
+
+static void on_pruned(void *data, const struct error *error)
+{
+    struct eviction_manager *eviction_manager = data;
+    struct host_load load;
+
+    eviction_manager->is_pruning = false;
+    if (error != NULL && error->code == ERR_BUSY) { /* Images are being brought in. */
+        eviction_manager->prune_again_ms = env_now_ms(eviction_manager->options.env) + LOOK_MS;
+        return;
+    }
+    eviction_manager->has_pruned = true;
+    eviction_manager->options.on_load_read(eviction_manager->options.load_data, &load);
+    if (error != NULL && error->code != ERR_OK) {
+        tell(eviction_manager, true, "ImageGCFailed", "%s", error->text);
+    } else if (eviction_manager->wanted != 0 && pressure_wanted_disk(&load) != 0) {
+        tell(eviction_manager, true, "FreeDiskSpaceFailed",
+            "Failed to garbage collect required amount of images: %lld bytes of the disk are free, "
+            "and the images that are left are in use, or were a moment ago",
+            (long long)load.disk.free);
+    }
+}
+
+static void prune_images(struct eviction_manager *eviction_manager)
+{
+    uint64_t now_ms = env_now_ms(eviction_manager->options.env);
+    struct runtime *runtime = eviction_manager->options.runtime;
+
+    if (eviction_manager->is_pruning || now_ms < eviction_manager->prune_again_ms) {
+        return;
+    }
+    eviction_manager->is_pruning = true;
+    eviction_manager->wanted = pressure_wanted_disk(&eviction_manager->load);
+    eviction_manager->prune_again_ms =
+        now_ms + (eviction_manager->wanted != 0 ? PRUNE_SOON_MS : PRUNE_MS);
+    runtime->ops->images_prune(runtime, eviction_manager->wanted, on_pruned, eviction_manager);
+}
+
+/* -- Pods -------------------------------------------------------------------------------------- */
+
+static void weigh_all(struct eviction_manager *eviction_manager, enum pressure_kind kind)
+{
+    struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    while ((worker = eviction_manager->options.on_pod_wanted(
+                eviction_manager->options.data, &cursor)) != NULL) {
+        pod_worker_weigh(worker, kind == PRESSURE_DISK);
+    }
+    eviction_manager->kind = kind;
+    eviction_manager->weighed_ms = env_now_ms(eviction_manager->options.env);
+}
+
+/* Evict the first of those that are weighed, once all are or it took too long. */
+static void choose(struct eviction_manager *eviction_manager)
+{
+    struct eviction_rank_pod *pods = calloc(PODS_MAX, sizeof *pods);
+    struct pod_worker **workers = calloc(PODS_MAX, sizeof *workers);
+    uint64_t waited_ms = env_now_ms(eviction_manager->options.env) - eviction_manager->weighed_ms;
+    char message[POD_MESSAGE_MAX];
+    struct pod_worker *worker;
+    uint32_t cursor = 0;
+    size_t count = 0;
+    bool is_waiting = false;
+    int chosen = -1;
+
+    while (pods != NULL && workers != NULL && count < PODS_MAX &&
+           (worker = eviction_manager->options.on_pod_wanted(
+                eviction_manager->options.data, &cursor)) != NULL) {
+        const struct pod_use *use = pod_worker_weight(worker);
+
+        if (use != NULL) {
+            workers[count] = worker;
+            pods[count++] = (struct eviction_rank_pod){.spec = pod_worker_spec(worker), .use = use};
+        } else {
+            is_waiting = is_waiting || pod_worker_life(worker)->stage == POD_RUNNING;
+        }
+    }
+    if (!is_waiting || waited_ms >= WEIGH_MAX_MS) {
+        chosen = eviction_rank_choose(eviction_manager->kind, pods, count);
+        eviction_manager->weighed_ms = 0;
+    }
+    if (chosen >= 0) {
+        eviction_rank_describe(
+            eviction_manager->kind, &eviction_manager->load, &pods[chosen], message);
+        pod_worker_evict(workers[chosen], message);
+        eviction_manager->evictions[eviction_manager->kind]++;
+        eviction_manager->leaving_ms = 0;
+    }
+    free(pods);
+    free(workers);
+}
+
+/* Whether a pod that was evicted still takes what is needed. */
+static bool is_leaving(const struct eviction_manager *eviction_manager)
+{
+    struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    while ((worker = eviction_manager->options.on_pod_wanted(
+                eviction_manager->options.data, &cursor)) != NULL) {
+        if (pod_worker_is_leaving(worker)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether another pod has to wait until it is known what the last one has left. */
+static bool is_waiting(struct eviction_manager *eviction_manager)
+{
+    uint64_t now_ms = env_now_ms(eviction_manager->options.env);
+
+    if (!is_leaving(eviction_manager)) {
+        eviction_manager->leaving_ms = 0;
+        return false;
+    }
+    eviction_manager->leaving_ms =
+        eviction_manager->leaving_ms == 0 ? now_ms : eviction_manager->leaving_ms;
+    return now_ms - eviction_manager->leaving_ms < LEAVE_MAX_MS;
+}
+
+/* The kind for which a pod has to go now; PRESSURE_KINDS: none. What is better already, but for too
+ * short a time to say so, costs no pod. */
+static enum pressure_kind find_need(const struct eviction_manager *eviction_manager)
+{
+    for (unsigned i = 0; i < PRESSURE_KINDS; i++) {
+        if (eviction_manager->options.pressure->is_short[i] &&
+            eviction_manager->options.pressure->better_since_ms[i] == 0 &&
+            (i != PRESSURE_DISK || eviction_manager->has_pruned)) {
+            return i;
+        }
+    }
+    return PRESSURE_KINDS;
+}
+
+static void relieve(struct eviction_manager *eviction_manager)
+{
+    static const char *const names[PRESSURE_KINDS] = {"memory", "ephemeral-storage", "pids"};
+    enum pressure_kind kind = find_need(eviction_manager);
+
+    if (kind == PRESSURE_KINDS) {
+        eviction_manager->weighed_ms = 0;
+        eviction_manager->leaving_ms = 0;
+    } else if (is_waiting(eviction_manager)) {
+        eviction_manager->weighed_ms = 0;
+    } else if (eviction_manager->weighed_ms == 0 || eviction_manager->kind != kind) {
+        tell(eviction_manager, true, "EvictionThresholdMet", "Attempting to reclaim %s",
+            names[kind]);
+        weigh_all(eviction_manager, kind);
+    } else {
+        choose(eviction_manager);
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+static void on_look_due(void *data)
+{
+    struct eviction_manager *eviction_manager = data;
+    struct pressure before = *eviction_manager->options.pressure;
+    bool had_wish = pressure_wanted_disk(&eviction_manager->load) != 0;
+
+    eviction_manager->options.on_load_read(
+        eviction_manager->options.load_data, &eviction_manager->load);
+    if (pressure_look(eviction_manager->options.pressure, &eviction_manager->load,
+            env_now_ms(eviction_manager->options.env))) {
+        tell_changes(eviction_manager, &before);
+        eviction_manager->options.on_pressure_changed(eviction_manager->options.data);
+    }
+    if (!had_wish && pressure_wanted_disk(&eviction_manager->load) != 0) {
+        eviction_manager->prune_again_ms = 0;
+    }
+    eviction_manager->has_pruned = eviction_manager->has_pruned && before.is_short[PRESSURE_DISK];
+    prune_images(eviction_manager);
+    relieve(eviction_manager);
+}
+
+enum err eviction_manager_create(
+    const struct eviction_manager_options *options, struct eviction_manager **out_eviction_manager)
+{
+    struct eviction_manager *eviction_manager = calloc(1, sizeof *eviction_manager);
+    enum err err;
+
+    if (eviction_manager == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    eviction_manager->options = *options;
+    err = env_timer_create(options->env, on_look_due, eviction_manager, &eviction_manager->timer);
+    if (err != ERR_OK) {
+        eviction_manager_destroy(&eviction_manager);
+        return err;
+    }
+    /* What an earlier agent left is found first: its images are in use, too. */
+    eviction_manager->prune_again_ms = env_now_ms(options->env) + PRUNE_SOON_MS;
+    env_timer_start(eviction_manager->timer, 0, LOOK_MS);
+    *out_eviction_manager = eviction_manager;
+    return ERR_OK;
+}
+
+void eviction_manager_expose(
+    const struct eviction_manager *eviction_manager, struct metric_text *text)
+{
+    static const char name[] = "kubelet_evictions";
+    static const char *const signals[PRESSURE_KINDS] = {[PRESSURE_MEMORY] = "memory.available",
+        [PRESSURE_DISK] = "nodefs.available",
+        [PRESSURE_PIDS] = "pid.available"};
+
+    metric_text_family(text, name, "counter", "Pods that had to go, by what was short");
+    for (unsigned i = 0; eviction_manager != NULL && i < PRESSURE_KINDS; i++) {
+        metric_text_begin(text, name, "");
+        metric_text_label(text, "eviction_signal", bytes_of_string(signals[i]));
+        metric_text_uint(text, eviction_manager->evictions[i]);
+    }
+}
+
+void eviction_manager_destroy(struct eviction_manager **pointer)
+{
+    struct eviction_manager *eviction_manager = *pointer;
+
+    *pointer = NULL;
+    if (eviction_manager == NULL) {
+        return;
+    }
+    env_timer_destroy(&eviction_manager->timer);
+    free(eviction_manager);
+}

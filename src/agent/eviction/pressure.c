@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/eviction/pressure.h"
+
+/* The kubelet's defaults: evictionHard and imageGCHighThresholdPercent, -LowThresholdPercent. */
+enum {
+    MEMORY_MIN = 100 << 20,
+    DISK_MIN_PERCENT = 10,
+    INODES_MIN_PERCENT = 5,
+    PIDS_MIN_PERCENT = 5,
+    IMAGES_BEGIN_PERCENT = 15, /* Of the disk is free: images begin to go ... */
+    IMAGES_END_PERCENT = 20,   /* ... until so much is. */
+    CALM_MS = 10000            /* For so long there was enough again. */
+};
+
+static int64_t part_of(const struct host_room *room, int percent)
+{
+    return room->size / 100 * percent;
+}
+
+static bool is_below(const struct host_room *room, int64_t threshold)
+{
+    return room->size > 0 && room->free < threshold;
+}
+
+int64_t pressure_threshold(enum pressure_kind kind, const struct host_load *load)
+{
+    return kind == PRESSURE_MEMORY ? MEMORY_MIN
+           : kind == PRESSURE_DISK ? part_of(&load->disk, DISK_MIN_PERCENT)
+                                   : part_of(&load->pids, PIDS_MIN_PERCENT);
+}
+
+int64_t pressure_threshold_files(const struct host_load *load)
+{
+    return part_of(&load->inodes, INODES_MIN_PERCENT);
+}
+
+bool pressure_look(struct pressure *pressure, const struct host_load *load, uint64_t now_ms)
+{
+    const struct host_room *rooms[PRESSURE_KINDS] = {&load->memory, &load->disk, &load->pids};
+    bool has_changed = false;
+
+    for (unsigned i = 0; i < PRESSURE_KINDS; i++) {
+        bool is_short =
+            is_below(rooms[i], pressure_threshold(i, load)) ||
+            (i == PRESSURE_DISK && is_below(&load->inodes, pressure_threshold_files(load)));
+
+        if (is_short) {
+            pressure->better_since_ms[i] = 0;
+        } else if (pressure->is_short[i]) {
+            if (pressure->better_since_ms[i] == 0) {
+                pressure->better_since_ms[i] = now_ms == 0 ? 1 : now_ms;
+            }
+            is_short = now_ms < pressure->better_since_ms[i] + CALM_MS;
+        }
+        has_changed = has_changed || is_short != pressure->is_short[i];
+        pressure->is_short[i] = is_short;
+    }
+    return has_changed;
+}
+
+uint64_t pressure_wanted_disk(const struct host_load *load)
+{
+    if (is_below(&load->inodes, pressure_threshold_files(load))) {
+        return UINT64_MAX;
+    }
+    return is_below(&load->disk, part_of(&load->disk, IMAGES_BEGIN_PERCENT))
+               ? (uint64_t)part_of(&load->disk, IMAGES_END_PERCENT)
+               : 0;
+}

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/network/forward_rules_linux.h"
+
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/network/nftables_linux.h"
+#include "base/auto.h"
+#include "base/text.h"
+
+#define LISTING_MAX (4u << 20)
+
+/* What other programs make of the table that iptables(8) sees: Docker asks in the first chain what
+ * others want to let through, and drops by the policy of the second one what it does not know. */
+static const struct {
+    const char *name;
+    const char *verb;   /* Where our rules go: before all others, or behind them. */
+    const char *needed; /* Without this the chain is in nobody's way. */
+} chains[] = {
+    {"DOCKER-USER", "insert", ""},
+    {"FORWARD", "add", "policy drop"},
+};
+enum { CHAINS = sizeof chains / sizeof chains[0] };
+
+static const char *const families[] = {"ip", "ip6"};
+enum { FAMILIES = sizeof families / sizeof families[0] };
+
+static enum err list_chain(
+    const char *family, const char *name, struct buffer *out_text, struct error *error)
+{
+    char command[128];
+
+    (void)snprintf(command, sizeof command, "list chain %s filter %s", family, name);
+    buffer_clear(out_text);
+    return nftables_ask(command, out_text, error);
+}
+
+static bool has_text(struct bytes text, const char *wanted)
+{
+    return wanted[0] == '\0' ||
+           (text.size > 0 && memmem(text.base, text.size, wanted, strlen(wanted)) != NULL);
+}
+
+/* What passes by way of the bridge, from pods and to them. */
+static const char *const ways[] = {"iifname", "oifname"};
+enum { WAYS = sizeof ways / sizeof ways[0] };
+
+/* Whether the line is our rule for that way: `iifname "reckon0" counter packets 0 bytes 0 accept`.
+ * One that lets only some of it pass, or nothing, is somebody else's. */
+static bool is_ours(const char *bridge, struct bytes line, const char *way)
+{
+    struct bytes rest = text_trim(line);
+    struct bytes word;
+    char begin[IF_NAMESIZE + 40];
+    int size = snprintf(begin, sizeof begin, "%s \"%s\" counter packets ", way, bridge);
+
+    if (!text_begins(rest, begin)) {
+        return false;
+    }
+    rest = bytes_of(rest.base + size, rest.size - (size_t)size);
+    for (int i = 0; i < 3; i++) {
+        (void)text_next(&rest, ' ', &word); /* Both figures, and the word between them. */
+    }
+    return text_begins(rest, "accept");
+}
+
+static bool is_open(const char *bridge, struct bytes rules, const char *way)
+{
+    struct bytes line;
+
+    while (text_next(&rules, '\n', &line)) {
+        if (is_ours(bridge, line, way)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err open_family(const char *bridge, const char *family, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {0};
+    char command[512];
+    struct error none;
+    int size = 0;
+
+    buffer_init(&text, LISTING_MAX);
+    for (size_t i = 0; i < CHAINS; i++) {
+        if (list_chain(family, chains[i].name, &text, &none) != ERR_OK ||
+            !has_text(buffer_bytes(&text), chains[i].needed)) {
+            continue;
+        }
+        for (size_t k = 0; k < WAYS; k++) {
+            if (!is_open(bridge, buffer_bytes(&text), ways[k])) {
+                size += snprintf(command + size, sizeof command - (size_t)size,
+                    "%s rule %s filter %s %s \"%s\" counter accept\n", chains[i].verb, family,
+                    chains[i].name, ways[k], bridge);
+            }
+        }
+        return size == 0 ? ERR_OK : nftables_run(command, error);
+    }
+    return ERR_OK; /* Nobody drops what is forwarded. */
+}
+
+enum err forward_rules_open(const char *bridge, struct error *error)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < FAMILIES && err == ERR_OK; i++) {
+        err = open_family(bridge, families[i], error);
+    }
+    return err;
+}
+
+static enum err close_chain(
+    const char *bridge, const char *family, const char *chain, struct error *error)
+{
+    static const char mark[] = "# handle ";
+    AUTO(buffer_deinit) struct buffer text = {0};
+    struct bytes rest = bytes_of(NULL, 0);
+    struct bytes line;
+    char command[256];
+    struct error none;
+    enum err err = ERR_OK;
+
+    buffer_init(&text, LISTING_MAX);
+    if (list_chain(family, chain, &text, &none) == ERR_OK) {
+        rest = buffer_bytes(&text);
+    }
+    while (err == ERR_OK && text_next(&rest, '\n', &line)) {
+        const uint8_t *at = memmem(line.base, line.size, mark, sizeof mark - 1);
+
+        if (at != NULL && (is_ours(bridge, line, ways[0]) || is_ours(bridge, line, ways[1]))) {
+            at += sizeof mark - 1;
+            (void)snprintf(command, sizeof command, "delete rule %s filter %s handle %.*s", family,
+                chain, (int)(line.base + line.size - at), (const char *)at);
+            err = nftables_run(command, error);
+        }
+    }
+    return err;
+}
+
+enum err forward_rules_close(const char *bridge, struct error *error)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < FAMILIES * CHAINS && err == ERR_OK; i++) {
+        err = close_chain(bridge, families[i / CHAINS], chains[i % CHAINS].name, error);
+    }
+    return err;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What an earlier agent left on the node: containers, networks and volumes of pods. Workers take
+ * over those of pods that the API still knows; the rest is removed.
+ *
+ *   orphans_create() ─▶ on_listed ─▶ orphans_hand_over(worker)... ─▶ orphans_clean()
+ *
+ * Owner    create/destroy, after runtime, network and volumes.
+ * Thread   loop thread.
+ */
+#ifndef AGENT_ORPHANS_H
+#define AGENT_ORPHANS_H
+
+#include "agent/pod_worker.h"
+
+struct orphans;
+
+/* Begin to list them; `on_listed` is called once they are known, never before the call has
+ * returned. The three outlive the leftovers. ERR_NO_MEMORY. */
+MUST_USE enum err orphans_create(struct runtime *runtime, struct network *network,
+    struct volumes *volumes, void (*on_listed)(void *data), void *data,
+    struct orphans **out_orphans);
+
+/* Leaves NULL; accepts NULL inside. */
+void orphans_destroy(struct orphans **orphans);
+
+bool orphans_are_listed(const struct orphans *orphans);
+
+/* Whether something is left of the pod. */
+bool orphans_has(const struct orphans *orphans, struct bytes pod_uid);
+
+/* Give a new worker what is left of its pod's containers. */
+void orphans_hand_over(struct orphans *orphans, struct pod_worker *worker);
+
+/* A container has ended whose pod has no worker yet. */
+void orphans_exited(struct orphans *orphans, const struct runtime_status *status);
+
+/* Remove all of the pods that `is_known` denies. */
+void orphans_clean(
+    struct orphans *orphans, bool (*is_known)(void *data, const char *pod_uid), void *data);
+
+/* Whether that is done, and how many pods could not be removed: why was traced. */
+bool orphans_are_gone(const struct orphans *orphans);
+unsigned orphans_failures(const struct orphans *orphans);
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which pods a node turns away before it has begun with them, as the kubelet does: such a pod has
+ * failed, and its owner makes another one.
+ *
+ * Owner    nobody.
+ * Thread   any: pure functions.
+ */
+#ifndef AGENT_POD_ADMISSION_H
+#define AGENT_POD_ADMISSION_H
+
+#include "agent/eviction/pressure.h"
+#include "agent/pod_life.h"
+
+struct pod_admission {
+    const char *unsafe_sysctls; /* Allowed beside the safe ones: "kernel.msg*,net.core.somaxconn";
+                                   NULL: none. */
+    const struct pressure *pressure; /* What the node is short of; NULL: nothing. */
+};
+
+/* Why the pod is turned away, and the message; NULL: it is taken in. */
+const char *pod_admission_check(const struct pod_admission *gate, const struct pod_spec *spec,
+    char out_message[POD_MESSAGE_MAX]);
+
+#endif

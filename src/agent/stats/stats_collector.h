@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Measures every STATS_COLLECTOR_MS what the node's containers use, and tells the API: from these
+ * figures it answers `kubectl top` (Measurement, docs/API.md).
+ *
+ * Owner    create/destroy, when the runtime is gone and will answer no more, before the client.
+ * Thread   loop thread.
+ * Limit    MEASUREMENT_PODS_MAX pods; others are not measured.
+ */
+#ifndef AGENT_STATS_STATS_COLLECTOR_H
+#define AGENT_STATS_STATS_COLLECTOR_H
+
+#include "agent/pod_worker.h"
+#include "schema/measurement.h"
+
+#define STATS_COLLECTOR_MS 10000
+
+struct stats_collector;
+
+/* Texts and what is pointed to outlive the meter. */
+struct stats_collector_options {
+    struct env *env;
+    struct runtime *runtime;
+    struct api_client *client;
+    const char *node;
+    /* The next pod that is looked after; `cursor` is 0 at first. NULL behind the last one. */
+    struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
+    void *data;
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err stats_collector_create(
+    const struct stats_collector_options *options, struct stats_collector **out_stats_collector);
+
+/* Leaves NULL; accepts NULL inside. */
+void stats_collector_destroy(struct stats_collector **stats_collector);
+
+/* What was read last of the container `id`, "" for the machine, and what it uses; NULL: nothing. */
+const struct runtime_gauge *stats_collector_gauge(
+    const struct stats_collector *stats_collector, const char *id, struct measurement_use *out_use);
+
+/* When that was, by the wall clock; 0: never. */
+uint64_t stats_collector_taken_ms(const struct stats_collector *stats_collector);
+
+/* The Node as the API has it now, to which the figures belong; NULL: it has none. */
+void stats_collector_look(struct stats_collector *stats_collector, const struct doc *node);
+
+#endif

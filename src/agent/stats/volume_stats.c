@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/stats/volume_stats.h"
+
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/map.h"
+#include "base/text.h"
+#include "schema/tree.h"
+
+enum { SOON_MS = 2000 };
+
+/* All that is measured at once: the node's disk first. */
+struct round {
+    struct volumes_gauge *gauges;
+    size_t count;
+    size_t capacity;
+    uint64_t wall_ms;
+    struct map by_name; /* Those that are known, by key_of(). */
+};
+
+struct volume_stats {
+    struct volume_stats_options options;
+    struct env_timer *timer;
+    struct round rounds[2];
+    struct round *now, *before; /* `now` is the volumes' while is_reading. */
+    bool is_reading;
+};
+
+/* What it was asked for with; the texts' ends are zeroes. */
+static struct bytes key_of(const struct volumes_gauge *gauge)
+{
+    return bytes_of(gauge, offsetof(struct volumes_gauge, is_known));
+}
+
+static struct volumes_gauge gauge_for(struct bytes pod_uid, struct bytes name)
+{
+    struct volumes_gauge gauge = {0};
+
+    if (pod_uid.size < sizeof gauge.pod_uid && name.size < sizeof gauge.name) {
+        (void)snprintf(gauge.pod_uid, sizeof gauge.pod_uid, "%.*s", TEXT_OF(pod_uid));
+        (void)snprintf(gauge.name, sizeof gauge.name, "%.*s", TEXT_OF(name));
+    }
+    return gauge;
+}
+
+static void clear(struct round *round)
+{
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *value;
+
+    while (map_next(&round->by_name, &cursor, &key, &value)) {
+        (void)map_remove(&round->by_name, key);
+    }
+    round->count = 0;
+}
+
+/* Without memory it is not measured. */
+static void add(struct round *round, struct bytes pod_uid, struct bytes name)
+{
+    size_t capacity = round->capacity == 0 ? 64 : 2 * round->capacity;
+    struct volumes_gauge *gauge;
+
+    if (round->count == VOLUME_STATS_MAX) {
+        return;
+    }
+    if (round->count == round->capacity) {
+        gauge = realloc(round->gauges, capacity * sizeof *gauge);
+        if (gauge == NULL) {
+            return;
+        }
+        round->gauges = gauge;
+        round->capacity = capacity;
+    }
+    round->gauges[round->count++] = gauge_for(pod_uid, name);
+}
+
+/* What is not the pod's own, such as a folder of the host, is not its to answer for. */
+static void add_pod(struct round *round, const struct pod_worker *worker)
+{
+    const struct pod_spec *spec = pod_worker_spec(worker);
+    const struct doc *volumes = tree_at(spec->pod, "spec.volumes");
+
+    for (uint32_t i = 0; i < tree_count(volumes); i++) {
+        const struct doc *volume = &volumes->elements[i];
+
+        if (tree_at(volume, "hostPath") == NULL && tree_at(volume, "image") == NULL) {
+            add(round, spec->uid, tree_text(volume, "name"));
+        }
+    }
+}
+
+static void on_read(void *data, const struct error *error)
+{
+    struct volume_stats *stats_collector = data;
+    struct round *round = stats_collector->now;
+
+    stats_collector->is_reading = false;
+    if (error->code != ERR_OK) {
+        return;
+    }
+    for (size_t i = 0; i < round->count; i++) {
+        if (round->gauges[i].is_known) {
+            (void)!map_set(&round->by_name, key_of(&round->gauges[i]), &round->gauges[i]);
+        }
+    }
+    stats_collector->now = stats_collector->before;
+    stats_collector->before = round;
+}
+
+static void on_due(void *data)
+{
+    struct volume_stats *stats_collector = data;
+    struct volumes *volumes = stats_collector->options.volumes;
+    const struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    if (stats_collector->is_reading) {
+        return;
+    }
+    clear(stats_collector->now);
+    stats_collector->now->wall_ms = env_wall_ms(stats_collector->options.env);
+    add(stats_collector->now, bytes_of(NULL, 0), bytes_of(NULL, 0));
+    while ((worker = stats_collector->options.on_pod_wanted(
+                stats_collector->options.data, &cursor)) != NULL) {
+        if (pod_worker_life(worker)->stage == POD_RUNNING) {
+            add_pod(stats_collector->now, worker);
+        }
+    }
+    stats_collector->is_reading = true;
+    volumes->ops->gauge(volumes, stats_collector->now->gauges, stats_collector->now->count, on_read,
+        stats_collector);
+}
+
+const struct volumes_gauge *volume_stats_gauge(
+    const struct volume_stats *stats_collector, struct bytes pod_uid, struct bytes name)
+{
+    struct volumes_gauge wanted = gauge_for(pod_uid, name);
+
+    return map_get(&stats_collector->before->by_name, key_of(&wanted));
+}
+
+uint64_t volume_stats_taken_ms(const struct volume_stats *stats_collector)
+{
+    return stats_collector->before->wall_ms;
+}
+
+enum err volume_stats_create(
+    const struct volume_stats_options *options, struct volume_stats **out_stats_collector)
+{
+    struct volume_stats *stats_collector = calloc(1, sizeof *stats_collector);
+    uint8_t seed[SIPHASH_KEY_SIZE];
+    enum err err;
+
+    if (stats_collector == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    stats_collector->options = *options;
+    env_random(options->env, seed, sizeof seed);
+    map_init(&stats_collector->rounds[0].by_name, seed, VOLUME_STATS_MAX);
+    map_init(&stats_collector->rounds[1].by_name, seed, VOLUME_STATS_MAX);
+    stats_collector->now = &stats_collector->rounds[0];
+    stats_collector->before = &stats_collector->rounds[1];
+    err = env_timer_create(options->env, on_due, stats_collector, &stats_collector->timer);
+    if (err != ERR_OK) {
+        volume_stats_destroy(&stats_collector);
+        return err;
+    }
+    env_timer_start(stats_collector->timer, SOON_MS, VOLUME_STATS_MS);
+    *out_stats_collector = stats_collector;
+    return ERR_OK;
+}
+
+void volume_stats_destroy(struct volume_stats **pointer)
+{
+    struct volume_stats *stats_collector = *pointer;
+
+    *pointer = NULL;
+    if (stats_collector == NULL) {
+        return;
+    }
+    env_timer_destroy(&stats_collector->timer);
+    for (size_t i = 0; i < sizeof stats_collector->rounds / sizeof *stats_collector->rounds; i++) {
+        map_deinit(&stats_collector->rounds[i].by_name);
+        free(stats_collector->rounds[i].gauges);
+    }
+    free(stats_collector);
+}

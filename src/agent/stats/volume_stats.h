@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Measures every VOLUME_STATS_MS how full the volumes of the node's pods are, and its disk.
+ *
+ * Owner    create/destroy, when the volumes are gone and will answer no more.
+ * Thread   loop thread.
+ * Limit    VOLUME_STATS_MAX volumes; others are not measured.
+ */
+#ifndef AGENT_STATS_VOLUME_STATS_H
+#define AGENT_STATS_VOLUME_STATS_H
+
+#include "agent/pod_worker.h"
+
+#define VOLUME_STATS_MS 60000 /* As the kubelet's default. */
+#define VOLUME_STATS_MAX 8192
+
+struct volume_stats;
+
+/* What is pointed to outlives the meter. */
+struct volume_stats_options {
+    struct env *env;
+    struct volumes *volumes;
+    /* As of stats_collector_options. */
+    struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
+    void *data;
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err volume_stats_create(
+    const struct volume_stats_options *options, struct volume_stats **out_stats_collector);
+
+/* Leaves NULL; accepts NULL inside. */
+void volume_stats_destroy(struct volume_stats **stats_collector);
+
+/* What is known of the volume `name` of a pod; with "" and "" of the node's disk. NULL: nothing. */
+const struct volumes_gauge *volume_stats_gauge(
+    const struct volume_stats *stats_collector, struct bytes pod_uid, struct bytes name);
+
+/* When that was, by the wall clock; 0: never. */
+uint64_t volume_stats_taken_ms(const struct volume_stats *stats_collector);
+
+#endif

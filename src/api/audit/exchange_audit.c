@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/audit/exchange_audit.h"
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "schema/builtin.h"
+#include "state/level.h"
+#include "state/origin.h"
+
+enum { SALT_SIZE = 16 };
+
+/* A header that the log can keep; empty where there is none. */
+static struct bytes kept_header(const struct exchange *exchange, const char *name)
+{
+    struct bytes value = http_head_value(&exchange->head, name);
+
+    return value.size <= ORIGIN_TEXT_MAX && utf8_is_valid(value) ? value : bytes_of(NULL, 0);
+}
+
+bool exchange_audit_origin(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    struct buffer *command = &exchange->command;
+    struct bytes operations = bytes_of(command->base + SALT_SIZE, command->size - SALT_SIZE);
+    struct origin origin = {.has_request = true,
+        .request = {.verb = bytes_of_string(route_verb_name(route->verb)),
+            .session = kept_header(exchange, "kubectl-session"),
+            .reason = kept_header(exchange, "reckon-reason")},
+        .back = exchange->past.back.revision};
+
+    /* Nodes write most, and always the same. */
+    if (text_begins(exchange->actor.user, "system:node:") ||
+        view_level(exchange->shared->window.view) < LEVEL_ORIGINS) {
+        return false;
+    }
+    if (route->subresource != NULL) {
+        origin.request.subresource = bytes_of_string(route->subresource->name);
+    }
+    return origin_encode(&origin, operations, command) == ERR_OK;
+}
+
+/* -- What changes nothing ---------------------------------------------------------------------- */
+
+/* Neither a service account, nor a node, nor a server. */
+static bool is_person(const struct core_actor *actor)
+{
+    static const char *const others[] = {"system:serviceaccount:", "system:node:", "server:"};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (text_begins(actor->user, others[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the answer shows what the log says nothing of otherwise: it was read, or a change of it
+ * was a dry run or changed nothing. */
+static bool shows_unwritten(const struct exchange *exchange)
+{
+    const struct core_write *write = &exchange->write;
+    enum route_verb verb = exchange->route.verb;
+
+    if (write->is_committed && write->result == ERR_OK) {
+        return false;
+    }
+    return verb != ROUTE_LIST && (verb != ROUTE_DELETE || exchange->success_code != 0);
+}
+
+/* Lists and watches stream: they are told of as they begin, with code 0. */
+static bool is_read_of_secret(const struct exchange *exchange, unsigned code)
+{
+    const struct route *route = &exchange->route;
+
+    return route->place == ROUTE_OBJECTS && route->kind != NULL &&
+           route->kind->builtin == KIND_SECRET &&
+           (code == 0 || (code == 200 && shows_unwritten(exchange)));
+}
+
+/* Strangers have no name: they are counted in the metrics. */
+static bool is_known(const struct core_actor *actor)
+{
+    return actor->credential.size > 0 || !text_is(actor->user, "system:anonymous");
+}
+
+void exchange_audit_answer(struct exchange *exchange, unsigned code)
+{
+    const struct route *route = &exchange->route;
+    bool is_refused = (code == 401 || code == 403) && is_known(&exchange->actor);
+    struct audit_sight sight = {.actor = &exchange->actor,
+        .refused = is_refused ? code : 0,
+        .verb = bytes_of_string(route_verb_name(route->verb))};
+
+    if (!is_refused && (!is_read_of_secret(exchange, code) || !is_person(&exchange->actor))) {
+        return;
+    }
+    if (route->place == ROUTE_OBJECTS && route->kind != NULL) {
+        sight.group = bytes_of_string(route->kind->group);
+        sight.resource = bytes_of_string(route->kind->plural);
+        sight.namespace = route->namespace;
+        sight.name = route->name;
+        if (route->subresource != NULL) {
+            sight.subresource = bytes_of_string(route->subresource->name);
+        }
+    } else {
+        sight.path = exchange->url.path;
+    }
+    if (exchange->shared->audit != NULL) {
+        audit_see(exchange->shared->audit, &sight);
+    }
+}
+
+void exchange_audit_fork(struct exchange *exchange)
+{
+    const struct audit_sight sight = {
+        .actor = &exchange->actor, .verb = bytes_of_string("get"), .path = exchange->head.target};
+
+    if (exchange->shared->audit != NULL) {
+        audit_see(exchange->shared->audit, &sight);
+    }
+}

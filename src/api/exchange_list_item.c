@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/exchange_list_item.h"
+
+#include <stdlib.h>
+
+#include "api/exchange_neighbour.h"
+#include "api/metrics/exchange_metrics.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "schema/proto_encode.h"
+#include "state/object_doc.h"
+#include "state/object_json.h"
+#include "state/object_message.h"
+
+enum {
+    LONG = 64 << 10, /* Bytes of an object: some milliseconds. */
+    SCRATCH_MAX = 64 << 20,
+    TEXT_MAX = 32 << 20
+};
+
+/* An object on its way aside, and its text on its way back. */
+struct list_item {
+    struct env_job job;
+    struct exchange *exchange;
+    struct exchange there; /* What it asks for, as if the front aside were asked: with the keys of
+                              Secrets that are at hand there. */
+    struct env *home;      /* The front's world. */
+    struct object *object;
+    struct buffer text;
+    enum err err;
+};
+
+enum err exchange_list_item_write(
+    struct exchange *exchange, struct object *object, struct arena *scratch, struct buffer *out)
+{
+    bool is_table = exchange->media.form == MEDIA_TABLE;
+    struct tree tree;
+    struct doc doc;
+    enum err err;
+
+    if (exchange->media.form == MEDIA_PLAIN) {
+        err = exchange_expose(exchange, object);
+        return err == ERR_OK ? object_json_append(object, exchange->route.kind, out) : err;
+    }
+    err =
+        exchange_neighbour_doc(exchange, object, is_table ? 0 : OBJECT_DOC_METADATA, scratch, &doc);
+    if (err == ERR_OK) {
+        err = exchange_unseal(exchange, object, scratch, &doc);
+    }
+    if (err == ERR_OK && is_table) {
+        tree_init(&tree, scratch);
+        doc = exchange_table_row(exchange, &tree, &doc);
+        err = tree.err;
+    }
+    return err == ERR_OK ? doc_json_encode(&doc, DOC_JSON_COMPACT, out) : err;
+}
+
+enum err exchange_list_item_message(struct exchange *exchange, struct object *object,
+    struct arena *scratch, struct protobuf_writer *writer, struct bytes *out_message)
+{
+    const struct schema_struct *metadata =
+        schema_struct_find("io.k8s.apimachinery.pkg.apis.meta.v1.PartialObjectMetadata");
+    struct doc doc;
+    enum err err;
+
+    if (exchange->media.form == MEDIA_PLAIN) {
+        err = exchange_expose(exchange, object);
+        return err == ERR_OK ? object_message(object, exchange->route.kind, writer, out_message)
+                             : err;
+    }
+    err = exchange_neighbour_doc(exchange, object, OBJECT_DOC_METADATA, scratch, &doc);
+    if (err == ERR_OK) {
+        err = exchange_unseal(exchange, object, scratch, &doc);
+    }
+    if (err == ERR_OK) {
+        protobuf_writer_clear(writer);
+        err = proto_encode(metadata, &doc, writer);
+        *out_message = protobuf_writer_bytes(writer);
+    }
+    return err;
+}
+
+/* Whole objects are kept with what was made of them; metrics are another object's. */
+bool exchange_list_item_takes_long(const struct exchange *exchange, const struct object *object)
+{
+    enum object_form form = exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON;
+
+    return exchange->shared->aside != NULL && object_body(object).size > LONG &&
+           (exchange->media.form != MEDIA_PLAIN || object_text(object, form).size == 0) &&
+           !exchange_has_metrics(exchange);
+}
+
+static void end(struct list_item *list_item)
+{
+    buffer_deinit(&list_item->text);
+    object_unref(list_item->object);
+    free(list_item);
+}
+
+static void on_returned(struct env_job *job)
+{
+    struct list_item *list_item = LIST_ITEM(job, struct list_item, job);
+    struct exchange *exchange = list_item->exchange;
+
+    if (exchange_stop_waiting(exchange)) {
+        exchange->flow.list_item = list_item->text;
+        exchange->flow.list_item_err = list_item->err;
+        exchange->flow.has_list_item = true;
+        list_item->text = (struct buffer){0};
+        exchange->on_step(exchange);
+    }
+    end(list_item);
+}
+
+/* A message that is kept with the object is found there. */
+static enum err write_message(
+    struct exchange *exchange, struct object *object, struct arena *scratch, struct buffer *out)
+{
+    AUTO(protobuf_writer_deinit) struct protobuf_writer writer = {0};
+    struct bytes message;
+    enum err err;
+
+    protobuf_writer_init(&writer, TEXT_MAX);
+    err = exchange_list_item_message(exchange, object, scratch, &writer, &message);
+    return err != ERR_OK || (exchange->media.form == MEDIA_PLAIN &&
+                                object_text(object, OBJECT_PROTOBUF).size > 0)
+               ? err
+               : buffer_append(out, message.base, message.size);
+}
+
+static void on_arrived(struct env_job *job)
+{
+    AUTO(arena_deinit) struct arena scratch = {0};
+    struct list_item *list_item = LIST_ITEM(job, struct list_item, job);
+    struct exchange *exchange = &list_item->there;
+
+    arena_init(&scratch, SCRATCH_MAX);
+    list_item->err =
+        exchange->media.is_protobuf
+            ? write_message(exchange, list_item->object, &scratch, &list_item->text)
+            : exchange_list_item_write(exchange, list_item->object, &scratch, &list_item->text);
+    list_item->job.on_done = on_returned;
+    env_post(list_item->home, &list_item->job);
+}
+
+enum err exchange_list_item_begin(
+    struct exchange *exchange, struct object *object, exchange_step_fn on_step)
+{
+    struct list_item *list_item = calloc(1, sizeof *list_item);
+
+    if (list_item == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    list_item->exchange = exchange;
+    list_item->there = *exchange;
+    list_item->there.shared = exchange->shared->aside;
+    list_item->home = exchange->shared->env;
+    list_item->object = object_ref(object);
+    buffer_init(&list_item->text, TEXT_MAX);
+    list_item->job.on_done = on_arrived;
+    exchange->shared->waiting++;
+    exchange->is_waiting = true;
+    exchange->on_step = on_step;
+    env_post(exchange->shared->aside->env, &list_item->job);
+    return ERR_OK;
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * GET /record/fork: the whole state as of a moment, for a cluster that begins with it (reckon
+ * fork). Only who may read everything asks for that, and the log says who did.
+ */
+#include "api/exchange_impl.h"
+
+#include "api/audit/exchange_audit.h"
+#include "api/exchange_access.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "history/fork/fork_stream.h"
+#include "history/fork/fork_view.h"
+#include "security/pki.h"
+#include "state/image.h"
+
+#define CLUSTER_DEFAULT "reckon"
+
+enum { CHUNK = 64 << 10 };
+
+/* -- The answer -------------------------------------------------------------------------------- */
+
+static enum err write_head(
+    struct exchange *exchange, const struct fork_choice *choice, struct buffer *out)
+{
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = FORK_STREAM_HEAD_MAX};
+    AUTO(pki_secret_deinit) struct buffer keys = {.size_max = FORK_STREAM_HEAD_MAX};
+    struct fork_stream stream = {0};
+    enum err err = fork_encode(&choice->origin, &mark);
+
+    if (err == ERR_OK && choice->has_secrets) {
+        err = seal_keys_write(&exchange->shared->seal_keys, exchange->view, &keys);
+    }
+    stream.mark = buffer_bytes(&mark);
+    stream.keys = buffer_bytes(&keys);
+    return err == ERR_OK ? fork_stream_begin(&stream, out) : err;
+}
+
+static enum err write_image(struct exchange *exchange, struct buffer *out)
+{
+    struct exchange_flow *flow = &exchange->flow;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
+        size_t before = out->size;
+
+        err = image_writer_next(exchange->image, CHUNK, out);
+        flow->work += out->size - before;
+        if (err == ERR_OK && out->size == before) {
+            flow->is_over = true;
+            break;
+        }
+    }
+    return err;
+}
+
+static void answer_fork(struct exchange *exchange)
+{
+    enum err err = write_head(exchange, exchange->forking, &exchange->reply.body);
+
+    exchange->flow = (struct exchange_flow){0};
+    if (err == ERR_OK) {
+        exchange->image = image_writer_create(exchange->view);
+        err = exchange->image != NULL ? ERR_OK : ERR_NO_MEMORY;
+    }
+    if (err != ERR_OK) {
+        buffer_clear(&exchange->reply.body);
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange_audit_fork(exchange);
+    exchange_flow_write(exchange, "application/octet-stream", write_image);
+}
+
+/* -- The question ------------------------------------------------------------------------------ */
+
+static bool may_read_secrets(struct exchange *exchange)
+{
+    const struct rbac_action action = {
+        .verb = bytes_of_string("list"), .resource = bytes_of_string("secrets")};
+
+    if (exchange_may(exchange, &action)) {
+        return true;
+    }
+    exchange_forbid(exchange, &action);
+    return false;
+}
+
+void exchange_fork(struct exchange *exchange)
+{
+    struct bytes at = url_parameter(&exchange->url, "at");
+    struct bytes cluster = url_parameter(&exchange->url, "cluster");
+    struct fork_choice *choice = arena_alloc(&exchange->arena, sizeof *choice);
+
+    if (choice == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return;
+    }
+    *choice = (struct fork_choice){
+        .origin.cluster = cluster.size > 0 ? cluster : bytes_of_string(CLUSTER_DEFAULT)};
+    (void)text_read_bool(url_parameter(&exchange->url, "secrets"), &choice->has_secrets);
+    if (choice->has_secrets && !may_read_secrets(exchange)) {
+        return;
+    }
+    at = at.size > 0 ? at : bytes_of_string("-0s");
+    if (cluster.size > FORK_CLUSTER_MAX ||
+        when_parse(at, env_wall_ms(exchange->shared->env), &exchange->past.when) != ERR_OK) {
+        exchange_fail(
+            exchange, failure_make(&exchange->arena, 400, "BadRequest",
+                          "at=%.*s: a revision is expected, a time such as 2026-01-02T03:04:05Z, "
+                          "or how long ago, such as -15m",
+                          TEXT_OF(at)));
+        return;
+    }
+    exchange->past.is_asked = true; /* What is no longer kept is said so. */
+    exchange->forking = choice;
+    exchange_read_past(exchange, answer_fork);
+}

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/history/exchange_past.h"
+
+#include "api/exchange_access.h"
+#include "api/exchange_impl.h"
+#include "api/seal_keys.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "schema/builtin.h"
+
+enum { SEGMENTS = 2 }; /* "at" and WHEN. */
+
+/* -- The path ---------------------------------------------------------------------------------- */
+
+/* What is left of the path behind its first segments. */
+static struct bytes cut_path(struct bytes path)
+{
+    for (int i = 0; i < SEGMENTS; i++) {
+        while (path.size > 0 && path.base[0] == '/') {
+            path = bytes_of(path.base + 1, path.size - 1);
+        }
+        while (path.size > 0 && path.base[0] != '/') {
+            path = bytes_of(path.base + 1, path.size - 1);
+        }
+    }
+    return path.size > 0 ? path : bytes_of_string("/");
+}
+
+void exchange_past_find(struct exchange *exchange)
+{
+    struct exchange_past *past = &exchange->past;
+    struct url *url = &exchange->url;
+
+    if (url->segments_count < SEGMENTS || !text_is(url->segments[0], "at")) {
+        return;
+    }
+    past->is_asked = true;
+    past->path = url->path;
+    past->moment = url->segments[1];
+    url->path = cut_path(url->path);
+    url->segments_count -= SEGMENTS;
+    memmove(url->segments, url->segments + SEGMENTS, url->segments_count * sizeof url->segments[0]);
+}
+
+/* -- Who may what ------------------------------------------------------------------------------ */
+
+static bool is_alive(const struct route *route)
+{
+    static const char *const streams[] = {"attach", "exec", "log", "portforward", "proxy", NULL};
+
+    return route->place == ROUTE_OBJECTS && route->subresource != NULL &&
+           schema_list_has(streams, bytes_of_string(route->subresource->name));
+}
+
+static bool refuse(struct exchange *exchange, unsigned code, const char *reason, struct bytes text)
+{
+    exchange_fail(exchange, failure_make(&exchange->arena, code, reason, "%.*s", TEXT_OF(text)));
+    return false;
+}
+
+bool exchange_past_allow(struct exchange *exchange)
+{
+    struct exchange_past *past = &exchange->past;
+    struct rbac_action action = {.verb = bytes_of_string("get"), .path = past->path};
+
+    /* Which resources there are is today's answer. */
+    if (!past->is_asked || exchange->route.place != ROUTE_OBJECTS) {
+        return true;
+    }
+    if (!exchange_may(exchange, &action)) {
+        exchange_forbid(exchange, &action);
+        return false;
+    }
+    if (!text_is(exchange->head.method, "GET") && !exchange_is_head(exchange)) {
+        return refuse(exchange, 405, "MethodNotAllowed",
+            bytes_of_string("the past cannot be changed; kubectl rollback brings it back"));
+    }
+    if (is_alive(&exchange->route)) {
+        return refuse(exchange, 405, "MethodNotAllowed",
+            bytes_of_string("the containers of the past cannot be reached"));
+    }
+    if (when_parse(past->moment, env_wall_ms(exchange->shared->env), &past->when) != ERR_OK) {
+        return refuse(exchange, 400, "BadRequest",
+            text_format(&exchange->arena,
+                "/at/%.*s: a revision is expected, a time such as 2026-01-02T03:04:05Z, or how "
+                "long ago, such as -15m",
+                TEXT_OF(past->moment)));
+    }
+    return true;
+}
+
+static struct bytes uid_of_namespace(const struct view *view, struct bytes name)
+{
+    struct object_key key = object_key_of("", "namespaces", "", "");
+    const struct object *object;
+
+    key.name = name;
+    object = view_get(view, &key);
+    return object == NULL ? bytes_of(NULL, 0) : bytes_of(object_uid(object), OBJECT_UID_SIZE);
+}
+
+/* Names of namespaces change tenants: what lay in another one of that name is only for who may read
+ * the resource everywhere. */
+static bool may_read_namespace(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    struct rbac_action action = {.verb = bytes_of_string(route_verb_name(route->verb))};
+    struct bytes then;
+
+    if (route->namespace.size == 0) {
+        return true;
+    }
+    then = uid_of_namespace(exchange->view, route->namespace);
+    if (then.size == 0 ||
+        bytes_are_equal(then, uid_of_namespace(exchange->shared->window.view, route->namespace))) {
+        return true;
+    }
+    action.group = bytes_of_string(route->kind->group);
+    action.resource = bytes_of_string(route->kind->plural);
+    if (route->subresource != NULL) {
+        action.subresource = bytes_of_string(route->subresource->name);
+    }
+    if (exchange_may(exchange, &action)) {
+        return true;
+    }
+    exchange_forbid(exchange, &action);
+    return false;
+}
+
+/* -- The state --------------------------------------------------------------------------------- */
+
+static struct bytes time_text(struct exchange *exchange)
+{
+    char text[TIMESTAMP_SIZE + 1];
+
+    timestamp_write(exchange->past.past_read.time_ms, text);
+    return text_format(&exchange->arena, "%s", text);
+}
+
+static void fail_past(struct exchange *exchange)
+{
+    const struct core_read_past *past_read = &exchange->past.past_read;
+    struct arena *arena = &exchange->arena;
+
+    if (!exchange->past.is_asked && past_read->result != ERR_NO_MEMORY) {
+        exchange_fail(exchange, failure_make(arena, 410, "Expired",
+                                    "The resourceVersion for the provided list is too old."));
+    } else if (past_read->result == ERR_GONE) {
+        exchange_fail(
+            exchange, failure_make(arena, 410, "Expired",
+                          "that is older than what is kept: the oldest is revision %llu, "
+                          "%.*s",
+                          (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange))));
+    } else if (past_read->result == ERR_NOT_FOUND && past_read->gone.size > 0) {
+        exchange_fail(exchange, failure_make(arena, 404, "NotFound",
+                                    "the object was not deleted, as far as the log is kept"));
+    } else if (past_read->result == ERR_NOT_FOUND) {
+        exchange_fail(
+            exchange, failure_make(arena, 404, "NotFound", "there is no revision %llu yet",
+                          (unsigned long long)past_read->when.revision));
+    } else {
+        exchange_fail_err(exchange, past_read->result);
+    }
+}
+
+void exchange_past_recalled(struct exchange *exchange)
+{
+    const struct core_read_past *past_read = &exchange->past.past_read;
+
+    if (past_read->result != ERR_OK) {
+        fail_past(exchange);
+        return;
+    }
+    if (!may_read_namespace(exchange)) {
+        return;
+    }
+    if (exchange->past.is_asked && exchange->route.kind != NULL) { /* Others say so themselves. */
+        exchange_warn(
+            exchange, text_format(&exchange->arena, "as of revision %llu, %.*s",
+                          (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange))));
+    }
+    exchange->on_step(exchange);
+}
+
+enum err exchange_past_ask(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    struct core_read_past *past_read = &exchange->past.past_read;
+    enum err err;
+
+    *past_read = (struct core_read_past){.when = exchange->past.when,
+        .gone = exchange->past.gone,
+        .namespace = route->namespace,
+        .fork = exchange->forking};
+    if (route->kind == NULL) { /* Everything. */
+        past_read->range.end = (struct object_key_bytes){.size = 1, .base = {UINT8_MAX}};
+        return ERR_OK;
+    }
+    err = object_key_range_of(bytes_of_string(route->kind->stored_group),
+        bytes_of_string(route->kind->plural), route->namespace, &past_read->range);
+    /* Of a name that no object can have nothing is found among all the others. */
+    if (err == ERR_OK && route->verb == ROUTE_GET) {
+        const struct object_key key = exchange_key(exchange, route->name);
+
+        (void)!object_key_encode(&key, &past_read->key);
+    }
+    return err == ERR_OK
+               ? object_key_range_of(bytes_of_string(SEAL_KEYS_GROUP),
+                     bytes_of_string(SEAL_KEYS_RESOURCE), bytes_of(NULL, 0), &past_read->keys)
+               : err;
+}
+
+uint64_t exchange_now_ms(const struct exchange *exchange)
+{
+    return exchange->past.is_asked ? exchange->past.past_read.time_ms
+                                   : env_wall_ms(exchange->shared->env);
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Requests below /at/WHEN: the cluster as it was then, for who may read it now.
+ *
+ * Owner    stands in each exchange.
+ * Thread   the front's thread.
+ */
+#ifndef API_HISTORY_EXCHANGE_PAST_H
+#define API_HISTORY_EXCHANGE_PAST_H
+
+#include "api/core.h"
+#include "api/history/exchange_rollback.h"
+
+struct exchange;
+
+struct exchange_past {
+    bool is_asked;
+    struct bytes path;   /* As it came, with "/at/WHEN". */
+    struct bytes moment; /* WHEN. */
+    struct when when;
+    struct object_key_bytes gone;       /* As in core_read_past. */
+    struct core_read_past past_read;    /* Then, what it gave. */
+    const struct core_inquiry *inquiry; /* Of exchange_inquire(). */
+    struct exchange_back back;
+};
+
+/* Take "/at/WHEN" off the url. */
+void exchange_past_find(struct exchange *exchange);
+
+/* Whether who asks may do that with the past; false: no, which was answered. */
+bool exchange_past_allow(struct exchange *exchange);
+
+/* As exchange_read() with the state as of past.when. */
+void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchange *exchange));
+
+/* Fill in what is to be recalled; then, with the state as exchange->view, take the next step. */
+MUST_USE enum err exchange_past_ask(struct exchange *exchange);
+void exchange_past_recalled(struct exchange *exchange);
+
+/* Ask about the past; the answer stands in exchange->past.inquiry for the next step alone. The
+ * inquiry stays as long as the exchange. */
+void exchange_inquire(struct exchange *exchange, struct core_inquiry *inquiry,
+    void (*on_step)(struct exchange *exchange));
+
+/* GET /record/history, diff, blame and why: what the log says of objects. */
+void exchange_tell(struct exchange *exchange);
+
+/* GET /record/log/: checkpoints of the log, and what proves its entries. */
+void exchange_prove(struct exchange *exchange);
+
+/* GET /record/fork: the state with which another cluster can begin, to try things there. */
+void exchange_fork(struct exchange *exchange);
+
+/* The time that ages count from. */
+uint64_t exchange_now_ms(const struct exchange *exchange);
+
+#endif

@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * GET /record/history, diff, blame and why: what the log says of objects, for who may read them.
+ * GET /record/log/: what proves it.
+ */
+#include "api/exchange_impl.h"
+
+#include "api/exchange_access.h"
+#include "base/text.h"
+#include "state/fork.h"
+
+#define ANSWER_MAX (64u << 20)
+
+/* What the asker may know of the objects of a kind. */
+enum verdict {
+    IN_NAMESPACE = 1, /* Those in the namespace that is asked about, as long as it is this one. */
+    EVERYWHERE = 2,
+    BY_NAME = 4 /* The one that is asked for. */
+};
+
+/* Stays in the exchange's arena until the answer. */
+struct inquiry {
+    struct core_inquiry core;
+    struct query_subject subject;
+    uint64_t since;    /* Revision that made the present namespace; names change tenants. */
+    uint8_t *verdicts; /* For each of schema_kinds(). */
+};
+
+/* -- Who may know what ------------------------------------------------------------------------- */
+
+static bool may_read(struct exchange *exchange, const struct schema_kind *kind,
+    struct bytes namespace, struct bytes name)
+{
+    const struct rbac_action action = {.verb = bytes_of_string(name.size > 0 ? "get" : "list"),
+        .group = bytes_of_string(kind->group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = namespace,
+        .name = name};
+
+    return exchange_may(exchange, &action);
+}
+
+static void judge(struct exchange *exchange, struct inquiry *inquiry)
+{
+    const struct query_subject *subject = &inquiry->subject;
+    const struct bytes none = {0};
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        uint8_t verdict = may_read(exchange, &kinds[i], none, none) ? EVERYWHERE : 0;
+        if (verdict == 0 && subject->namespace.size > 0 && kinds[i].is_namespaced &&
+            may_read(exchange, &kinds[i], subject->namespace, none)) {
+            verdict = IN_NAMESPACE;
+        }
+        if (subject->kind != NULL && subject->name.size > 0 &&
+            subject->kind->builtin == kinds[i].builtin &&
+            may_read(exchange, &kinds[i], subject->namespace, subject->name)) {
+            verdict |= BY_NAME;
+        }
+        inquiry->verdicts[i] = verdict;
+    }
+}
+
+/* On a worker: looks at nothing but the inquiry. */
+static bool is_allowed(const struct core_inquiry *core, struct bytes encoded, uint64_t revision)
+{
+    const struct inquiry *inquiry = (const void *)core; /* Its first member. */
+    bool is_named = bytes_are_equal(encoded, object_key_bytes_of(&inquiry->subject.key));
+    bool is_here, is_now = revision >= inquiry->since;
+    struct object_key key;
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+
+    if (object_key_decode(encoded, &key) != ERR_OK) {
+        return false;
+    }
+    is_here = bytes_are_equal(key.namespace, inquiry->subject.namespace);
+    for (size_t i = 0; i < count; i++) {
+        uint8_t verdict = inquiry->verdicts[i];
+        if (text_is(key.resource, kinds[i].plural) && text_is(key.group, kinds[i].group)) {
+            return (verdict & EVERYWHERE) || (is_here && is_now && (verdict & IN_NAMESPACE)) ||
+                   (is_named && is_now && (verdict & BY_NAME));
+        }
+    }
+    return false;
+}
+
+/* Whether there is anything that may be told; false: 403 was answered. */
+static bool allow(struct exchange *exchange, const struct inquiry *inquiry)
+{
+    const struct query_subject *subject = &inquiry->subject;
+    struct rbac_action action = {.verb = bytes_of_string(subject->name.size > 0 ? "get" : "list"),
+        .namespace = subject->namespace,
+        .name = subject->name};
+
+    if (subject->kind == NULL ||
+        may_read(exchange, subject->kind, subject->namespace, subject->name)) {
+        return true;
+    }
+    action.group = bytes_of_string(subject->kind->group);
+    action.resource = bytes_of_string(subject->kind->plural);
+    exchange_forbid(exchange, &action);
+    return false;
+}
+
+/* The revision that made the namespace; later than all where there is none. */
+static uint64_t since_of(const struct exchange *exchange, struct bytes namespace)
+{
+    struct object_key key = object_key_of("", "namespaces", "", "");
+    const struct object *object;
+
+    if (namespace.size == 0) {
+        return 0;
+    }
+    key.name = namespace;
+    object = view_get(exchange->shared->window.view, &key);
+    return object == NULL ? UINT64_MAX : object_created_revision(object);
+}
+
+/* -- The exchange ------------------------------------------------------------------------------ */
+
+static void answer_as(struct exchange *exchange, const char *type)
+{
+    const struct core_inquiry *core = exchange->past.inquiry;
+
+    if (core->result != ERR_OK) {
+        struct failure failure = failure_of(&exchange->arena, core->result);
+        if (core->error.code != ERR_OK) {
+            failure.message = text_format(&exchange->arena, "%s", core->error.text);
+        }
+        exchange_fail(exchange, failure);
+        return;
+    }
+    buffer_clear(&exchange->reply.body);
+    if (buffer_append(&exchange->reply.body, core->answer.base, core->answer.size) != ERR_OK) {
+        exchange_fail_err(exchange, ERR_TOO_BIG);
+        return;
+    }
+    exchange_forbid_guesses(exchange);
+    exchange_answer_body(exchange, 200, type);
+}
+
+static void answer(struct exchange *exchange)
+{
+    answer_as(exchange, "application/json");
+}
+
+static void read_question(const struct exchange *exchange, struct query_question *question)
+{
+    const struct query_question_field *field = query_question_fields;
+
+    question->verb = query_verb_find(exchange->route.document);
+    for (; field->name != NULL; field++) {
+        *query_question_text(question, field) = url_parameter(&exchange->url, field->name);
+    }
+}
+
+/* To know from where others came, and with which credentials. */
+static struct rbac_action knowing_actors(void)
+{
+    return (struct rbac_action){
+        .verb = bytes_of_string("get"), .path = bytes_of_string("/record/actors")};
+}
+
+/* What a fork calls a later revision is something else where the plan is to be carried out. */
+static bool is_plan_for_others(struct exchange *exchange, const struct query_question *question)
+{
+    struct fork_origin origin;
+    struct when when;
+
+    if (!text_is(question->patch, "plan") ||
+        !view_is_fork(exchange->shared->window.view, &origin) ||
+        (when_parse(question->from, 0, &when) == ERR_OK && when.revision == origin.revision)) {
+        return true;
+    }
+    exchange_fail(exchange,
+        failure_bad(&exchange->arena, "a plan begins where the fork does: at revision %llu",
+            (unsigned long long)origin.revision));
+    return false;
+}
+
+void exchange_tell(struct exchange *exchange)
+{
+    const struct rbac_action actors = knowing_actors();
+    struct inquiry *inquiry = arena_alloc(&exchange->arena, sizeof *inquiry);
+    struct error error = {0};
+    size_t count;
+
+    (void)schema_kinds(&count);
+    if (inquiry != NULL) {
+        *inquiry = (struct inquiry){.verdicts = arena_alloc(&exchange->arena, count)};
+    }
+    if (inquiry == NULL || inquiry->verdicts == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return;
+    }
+    read_question(exchange, &inquiry->core.question);
+    if (query_question_resolve(&inquiry->core.question, &inquiry->subject, &error) != ERR_OK) {
+        exchange_fail(exchange, failure_bad(&exchange->arena, "%s", error.text));
+        return;
+    }
+    if (!allow(exchange, inquiry) || !is_plan_for_others(exchange, &inquiry->core.question)) {
+        return;
+    }
+    judge(exchange, inquiry);
+    inquiry->since = since_of(exchange, inquiry->subject.namespace);
+    inquiry->core.is_allowed = is_allowed;
+    inquiry->core.flags = exchange_may(exchange, &actors) ? QUERY_ACTORS : 0;
+    inquiry->core.now_ms = env_wall_ms(exchange->shared->env);
+    inquiry->core.roots = exchange->shared->seal_keys.base;
+    buffer_init(&inquiry->core.answer, ANSWER_MAX);
+    exchange_inquire(exchange, &inquiry->core, answer);
+}
+
+/* -- Proofs ------------------------------------------------------------------------------------ */
+
+static void answer_proof(struct exchange *exchange)
+{
+    struct bytes proof = exchange->past.inquiry->proof;
+
+    answer_as(exchange, text_begins(proof, "proof/")  ? "application/json"
+                        : text_begins(proof, "tile/") ? "application/octet-stream"
+                                                      : "text/plain; charset=utf-8");
+}
+
+void exchange_prove(struct exchange *exchange)
+{
+    const struct rbac_action actors = knowing_actors();
+    const struct url *url = &exchange->url;
+    struct core_inquiry *core = arena_alloc(&exchange->arena, sizeof *core);
+    struct bytes proof = {0};
+
+    for (size_t i = 2; i < url->segments_count; i++) {
+        proof = text_format(&exchange->arena, "%.*s%s%.*s", TEXT_OF(proof), i > 2 ? "/" : "",
+            TEXT_OF(url->segments[i]));
+    }
+    if (core == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return;
+    }
+    if (proof.size == 0) {
+        exchange_answer_nowhere(exchange);
+        return;
+    }
+    /* Entries tell who made them, and from where. */
+    if ((text_begins(proof, "proof/") || text_begins(proof, "tile/entries/")) &&
+        !exchange_may(exchange, &actors)) {
+        exchange_forbid(exchange, &actors);
+        return;
+    }
+    *core = (struct core_inquiry){.proof = proof};
+    buffer_init(&core->answer, ANSWER_MAX);
+    exchange_inquire(exchange, core, answer_proof);
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/history/exchange_watch_catchup.h"
+
+#include "api/exchange_access.h"
+#include "api/exchange_impl.h"
+
+/* Whether names can have changed hands since: what lay in another namespace of that name is only
+ * for who may read the resource everywhere. */
+static bool may_look_back(struct exchange *exchange, uint64_t revision)
+{
+    const struct route *route = &exchange->route;
+    struct object_key key = object_key_of("", "namespaces", "", "");
+    struct rbac_action action = {.verb = bytes_of_string("watch")};
+    const struct object *namespace;
+
+    if (route->namespace.size == 0) {
+        return true;
+    }
+    key.name = route->namespace;
+    namespace = view_get(exchange->shared->window.view, &key);
+    if (namespace != NULL && object_created_revision(namespace) <= revision) {
+        return true;
+    }
+    action.group = bytes_of_string(route->kind->group);
+    action.resource = bytes_of_string(route->kind->plural);
+    return exchange_may(exchange, &action);
+}
+
+bool exchange_watch_catchup_begin(struct exchange *exchange, uint64_t revision)
+{
+    if (revision == 0 || !may_look_back(exchange, revision)) {
+        return false;
+    }
+    exchange->watch.catchup = (struct exchange_watch_catchup){.phase = CATCHUP_WANTED};
+    return true;
+}
+
+void exchange_watch_catchup_deinit(struct exchange *exchange)
+{
+    if (exchange->watch.catchup.phase == CATCHUP_TOLD) {
+        change_list_deinit(&exchange->watch.catchup.asked.changes);
+    }
+    exchange->watch.catchup.phase = CATCHUP_OVER;
+}
+
+static void on_recounted(struct core_catchup *asked)
+{
+    struct exchange_watch_catchup *catchup = LIST_ITEM(asked, struct exchange_watch_catchup, asked);
+    struct exchange_watch *watch = LIST_ITEM(catchup, struct exchange_watch, catchup);
+    struct exchange *exchange = LIST_ITEM(watch, struct exchange, watch);
+    bool is_wanted = !exchange->is_abandoned && exchange->is_watching;
+
+    if (asked->result == ERR_OK && !is_wanted) {
+        change_list_deinit(&asked->changes);
+    }
+    if (!exchange_stop_waiting(exchange) || !is_wanted) {
+        return;
+    }
+    catchup->next = 0;
+    if (asked->result == ERR_OK) {
+        catchup->phase = CATCHUP_TOLD;
+    } else if (asked->result == ERR_TOO_MANY || asked->result == ERR_NO_MEMORY) {
+        catchup->phase = CATCHUP_PUT_OFF;
+    } else {
+        catchup->phase = CATCHUP_FAILED;
+    }
+    exchange_watch_advance(exchange);
+}
+
+void exchange_watch_catchup_ask(struct exchange *exchange)
+{
+    struct exchange_watch *watch = &exchange->watch;
+    const struct schema_kind *kind = exchange->route.kind;
+    struct core_catchup *asked = &watch->catchup.asked;
+
+    *asked = (struct core_catchup){.after = watch->revision, .on_done = on_recounted};
+    if (object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
+            exchange->route.namespace, &asked->range) != ERR_OK) {
+        watch->catchup.phase = CATCHUP_FAILED;
+        return;
+    }
+    watch->catchup.phase = CATCHUP_ASKED;
+    exchange->is_waiting = true;
+    exchange->shared->waiting++;
+    core_catchup(exchange->shared->core, exchange->shared->env, asked);
+}
+
+const struct change *exchange_watch_catchup_next(struct exchange *exchange)
+{
+    struct exchange_watch *watch = &exchange->watch;
+    struct exchange_watch_catchup *catchup = &watch->catchup;
+
+    if (catchup->next < catchup->asked.changes.count) {
+        return &catchup->asked.changes.items[catchup->next++];
+    }
+    /* All up to here was told; the window may have the rest by now. */
+    watch->revision = catchup->asked.revision;
+    exchange_watch_catchup_deinit(exchange);
+    if (watch->revision < exchange->shared->window.floor) {
+        catchup->phase = CATCHUP_WANTED;
+    } else {
+        watch->start_revision = watch->revision;
+        feed_window_seek(&exchange->shared->window, watch->revision, &watch->cursor);
+    }
+    return NULL;
+}

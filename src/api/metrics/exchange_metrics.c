@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/metrics/exchange_metrics.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/measurement.h"
+#include "schema/moment.h"
+#include "schema/quantity.h"
+#include "state/object_doc.h"
+#include "state/object_figures.h"
+#include "state/object_peek.h"
+
+bool exchange_has_metrics(const struct exchange *exchange)
+{
+    uint16_t builtin = exchange->route.kind->builtin;
+
+    return builtin == KIND_NODE_METRICS || builtin == KIND_POD_METRICS;
+}
+
+/* -- Documents --------------------------------------------------------------------------------- */
+
+static struct doc quantity_of(struct tree *tree, __int128 nanos, enum quantity_form form)
+{
+    struct quantity quantity = {.nanos = nanos, .form = form};
+    char text[QUANTITY_TEXT_MAX];
+
+    return tree_copy_text(tree, bytes_of(text, quantity_write(&quantity, text)));
+}
+
+static struct doc usage_of(struct tree *tree, const struct measurement_use *use)
+{
+    struct doc usage = doc_object();
+
+    tree_set(tree, &usage, "cpu", quantity_of(tree, use->cpu, QUANTITY_DECIMAL));
+    tree_set(tree, &usage, "memory",
+        quantity_of(tree, (__int128)use->memory * 1000000000, QUANTITY_BINARY));
+    return usage;
+}
+
+static struct doc time_of(struct tree *tree, uint64_t wall_ms)
+{
+    struct moment moment = {.seconds = (int64_t)(wall_ms / 1000)};
+    char text[MOMENT_TEXT_MAX];
+
+    return tree_copy_text(tree, bytes_of(text, moment_write(&moment, false, text)));
+}
+
+/* "10.012s", "1m2s", as Go writes a duration. */
+static struct doc window_of(struct tree *tree, uint64_t window_ms)
+{
+    unsigned long long minutes = window_ms / 60000;
+    unsigned long long seconds = window_ms % 60000 / 1000;
+    unsigned long long fraction = window_ms % 1000;
+    unsigned digits = 3;
+
+    while (fraction > 0 && fraction % 10 == 0) {
+        fraction /= 10;
+        digits--;
+    }
+    if (minutes > 0) {
+        return fraction == 0
+                   ? tree_format(tree, "%llum%llus", minutes, seconds)
+                   : tree_format(tree, "%llum%llu.%0*llus", minutes, seconds, digits, fraction);
+    }
+    return fraction == 0 ? tree_format(tree, "%llus", seconds)
+                         : tree_format(tree, "%llu.%0*llus", seconds, digits, fraction);
+}
+
+/* Name, labels and the time of the answer: these objects are no older. */
+static struct doc metadata_of(struct exchange *exchange, struct tree *tree, const struct doc *owner)
+{
+    static const char *const kept[] = {"name", "namespace", "labels"};
+    const struct doc *from = tree_at(owner, "metadata");
+    struct doc metadata = doc_object();
+
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        const struct doc *value = tree_at(from, kept[i]);
+        if (value != NULL) {
+            tree_set(tree, &metadata, kept[i], *value);
+        }
+    }
+    tree_set(
+        tree, &metadata, "creationTimestamp", time_of(tree, env_wall_ms(exchange->shared->env)));
+    return metadata;
+}
+
+/* The containers; nothing where one of them is so new that nothing is known of it. Returns over
+ * which time they were measured. */
+static uint64_t add_containers(
+    struct tree *tree, struct measurement_pod *pod, struct doc *out_containers)
+{
+    struct measurement_container container;
+    uint64_t window_ms = 0;
+
+    while (measurement_next_container(pod, &container)) {
+        struct doc doc = doc_object();
+
+        if (container.use.window_ms == 0) {
+            return 0;
+        }
+        window_ms = container.use.window_ms > window_ms ? container.use.window_ms : window_ms;
+        tree_set(tree, &doc, "name", tree_copy_text(tree, container.name));
+        tree_set(tree, &doc, "usage", usage_of(tree, &container.use));
+        tree_append(tree, out_containers, doc);
+    }
+    return window_ms;
+}
+
+enum err exchange_metrics_doc(struct exchange *exchange, const struct object *object,
+    struct arena *arena, struct doc *out_doc)
+{
+    AUTO(buffer_deinit) struct buffer figures = {.size_max = MEASUREMENT_SIZE_MAX};
+    const struct schema_kind *kind = exchange->route.kind;
+    bool is_pod = kind->builtin == KIND_POD_METRICS;
+    struct doc owner, doc = doc_object(), containers = doc_array();
+    struct measurement measurement;
+    struct measurement_pod pod;
+    struct object_key key;
+    uint64_t window_ms;
+    struct tree tree;
+    enum err err = object_key_decode(object_key_encoded(object), &key);
+
+    if (err == ERR_OK) {
+        err = object_figures_read(exchange->view,
+            is_pod ? object_peek_text(object, "spec", "nodeName") : key.name, &figures);
+    }
+    if (err == ERR_OK) {
+        err = measurement_read(buffer_bytes(&figures), &measurement);
+    }
+    if (err == ERR_OK && is_pod &&
+        !measurement_find(buffer_bytes(&figures), object_uid(object), &pod)) {
+        err = ERR_NOT_FOUND;
+    }
+    if (err == ERR_OK) {
+        err = object_doc_of(object, builtin_kind(is_pod ? KIND_POD : KIND_NODE),
+            OBJECT_DOC_METADATA, arena, &owner);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    tree_init(&tree, arena);
+    window_ms = is_pod ? add_containers(&tree, &pod, &containers) : measurement.node.window_ms;
+    if (tree.err == ERR_OK && window_ms == 0) {
+        return ERR_NOT_FOUND;
+    }
+    tree_set(&tree, &doc, "kind", doc_text(kind->kind));
+    tree_set(&tree, &doc, "apiVersion", doc_string(object_doc_version(kind, arena)));
+    tree_set(&tree, &doc, "metadata", metadata_of(exchange, &tree, &owner));
+    tree_set(&tree, &doc, "timestamp", time_of(&tree, measurement.taken_ms));
+    tree_set(&tree, &doc, "window", window_of(&tree, window_ms));
+    if (is_pod) {
+        tree_set(&tree, &doc, "containers", containers);
+    } else {
+        tree_set(&tree, &doc, "usage", usage_of(&tree, &measurement.node));
+    }
+    *out_doc = doc;
+    return tree.err;
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* GET /metrics/state: what objects say to Prometheus, written while it is sent. */
+#include "api/exchange_impl.h"
+
+#include "api/exchange_access.h"
+#include "api/metrics/object_metrics.h"
+#include "base/text.h"
+
+enum { SCRATCH_MAX = 4 << 20, LOOK = 4096 /* The work of looking at an object. */ };
+
+struct exchange_telling {
+    struct object_metrics_allowed allowed;
+    struct bytes resources; /* Those that are wanted; empty: all. */
+    unsigned next;          /* Series. */
+    bool is_open;           /* Objects of the one before are left. */
+};
+
+static bool is_wanted(const struct exchange_telling *telling, const char *resource)
+{
+    struct bytes rest = telling->resources;
+    struct bytes word;
+
+    while (text_next(&rest, ',', &word)) {
+        if (text_is(word, resource)) {
+            return true;
+        }
+    }
+    return telling->resources.size == 0;
+}
+
+/* Begin the next series. Who asks sees the objects of a kind only where it may list them all. */
+static enum err open_next(struct exchange *exchange, struct metric_text *text)
+{
+    struct exchange_telling *telling = exchange->telling;
+    struct rbac_action action = {.verb = bytes_of_string("list")};
+    const char *group, *resource;
+    struct object_key_range range;
+    enum err err;
+
+    object_metrics_kind(telling->next, &group, &resource);
+    action.group = bytes_of_string(group);
+    action.resource = bytes_of_string(resource);
+    telling->is_open = is_wanted(telling, resource) && exchange_may(exchange, &action) &&
+                       object_metrics_begin(telling->next, &telling->allowed, text);
+    telling->next++;
+    if (!telling->is_open) {
+        return ERR_OK;
+    }
+    err = object_key_range_of(action.group, action.resource, bytes_of(NULL, 0), &range);
+    return err == ERR_OK ? view_list_init(&exchange->flow.objects, exchange->view, &range,
+                               bytes_of(NULL, 0), 0)
+                         : err;
+}
+
+static enum err write_samples(struct exchange *exchange, struct buffer *out)
+{
+    struct exchange_telling *telling = exchange->telling;
+    struct exchange_flow *flow = &exchange->flow;
+    struct metric_text text;
+
+    metric_text_init(&text, out);
+    while (text.err == ERR_OK && out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
+        const struct object *object = telling->is_open ? view_list_next(&flow->objects) : NULL;
+        size_t before = out->size;
+
+        if (object != NULL) {
+            arena_reset(&flow->scratch);
+            object_metrics_write(
+                telling->next - 1, object, &telling->allowed, &flow->scratch, &text);
+            flow->work += out->size - before + LOOK;
+        } else if (telling->next < object_metrics_count()) {
+            text.err = open_next(exchange, &text);
+        } else {
+            flow->is_over = true;
+            break;
+        }
+    }
+    return text.err;
+}
+
+static void on_read(struct exchange *exchange)
+{
+    exchange->flow = (struct exchange_flow){0};
+    arena_init(&exchange->flow.scratch, SCRATCH_MAX);
+    exchange_flow_write(exchange, METRIC_TEXT_TYPE, write_samples);
+}
+
+void exchange_answer_object_figures(struct exchange *exchange)
+{
+    struct exchange_telling *telling = arena_alloc(&exchange->arena, sizeof *telling);
+
+    if (telling == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return;
+    }
+    *telling = (struct exchange_telling){
+        .allowed = {.labels = url_parameter(&exchange->url, "metric-labels-allowlist"),
+            .annotations = url_parameter(&exchange->url, "metric-annotations-allowlist")},
+        .resources = url_parameter(&exchange->url, "resources")};
+    exchange->telling = telling;
+    exchange_read(exchange, true, on_read);
+}

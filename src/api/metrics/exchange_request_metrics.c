@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Figures for Prometheus: each request is counted as it ends, and /metrics tells them. */
+#include "api/exchange_impl.h"
+
+#include "api/exchange_registered.h"
+#include "api/metrics/request_metrics.h"
+#include "base/env_metrics.h"
+#include "base/text.h"
+
+#define PATCH_OF_APPLY "application/apply-patch"
+
+/* -- Counting ---------------------------------------------------------------------------------- */
+
+/* The words of Kubernetes' metrics, which are not quite those of RBAC. */
+static const char *verb_of(const struct exchange *exchange)
+{
+    static const char *const words[] = {[ROUTE_GET] = "GET",
+        [ROUTE_LIST] = "LIST",
+        [ROUTE_WATCH] = "WATCH",
+        [ROUTE_CREATE] = "POST",
+        [ROUTE_UPDATE] = "PUT",
+        [ROUTE_PATCH] = "PATCH",
+        [ROUTE_DELETE] = "DELETE",
+        [ROUTE_DELETE_COLLECTION] = "DELETECOLLECTION",
+        [ROUTE_NO_VERB] = "other"};
+    static const char *const connections[] = {"attach", "exec", "portforward", "proxy", NULL};
+    const struct route *route = &exchange->route;
+
+    if (route->subresource != NULL &&
+        schema_list_has(connections, bytes_of_string(route->subresource->name))) {
+        return "CONNECT";
+    }
+    return route->verb == ROUTE_PATCH &&
+                   text_begins(http_head_value(&exchange->head, "content-type"), PATCH_OF_APPLY)
+               ? "APPLY"
+               : words[route->verb];
+}
+
+/* What is no resource is told apart by its path, as far as that is one of a few. */
+static const char *path_of(const struct exchange *exchange)
+{
+    static const char *const paths[] = {[ROUTE_PATHS] = "/",
+        [ROUTE_VERSION] = "/version",
+        [ROUTE_FIGURES] = "/metrics",
+        [ROUTE_OBJECT_FIGURES] = "/metrics/state",
+        [ROUTE_ISSUER] = "/.well-known/openid-configuration",
+        [ROUTE_ISSUER_KEYS] = "/openid/v1/jwks",
+        [ROUTE_CORE_VERSIONS] = "/api",
+        [ROUTE_GROUPS] = "/apis",
+        [ROUTE_GROUP] = "/apis",
+        [ROUTE_RESOURCES] = "/apis",
+        [ROUTE_OPENAPI_V2] = "/openapi/v2",
+        [ROUTE_OPENAPI_V3] = "/openapi/v3",
+        [ROUTE_OPENAPI_DOCUMENT] = "/openapi/v3",
+        [ROUTE_RECORD] = "/record",
+        [ROUTE_REGISTERED] = "/apis",
+        [ROUTE_OBJECTS] = NULL};
+    enum route_place place = exchange->route.place;
+
+    if (place == ROUTE_HEALTH) {
+        return text_is(exchange->url.segments[0], "livez")    ? "/livez"
+               : text_is(exchange->url.segments[0], "readyz") ? "/readyz"
+                                                              : "/healthz";
+    }
+    return paths[place] == NULL ? "" : paths[place];
+}
+
+void exchange_count(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    struct request_metrics_key key = {.group = "",
+        .version = "",
+        .resource = "",
+        .subresource = path_of(exchange),
+        .verb = verb_of(exchange),
+        .scope = "",
+        .is_dry_run = exchange->is_dry_run,
+        .code = exchange->reply.code};
+
+    if (exchange->begun_ns == 0 || exchange->reply.code == 0) {
+        return;
+    }
+    if (route->place == ROUTE_OBJECTS) {
+        key.group = route->kind->group;
+        key.version = route->kind->version;
+        key.resource = route->kind->plural;
+        key.subresource = route->subresource == NULL ? "" : route->subresource->name;
+        key.scope = route->name.size > 0 || route->verb == ROUTE_CREATE ? "resource"
+                    : route->namespace.size > 0                         ? "namespace"
+                                                                        : "cluster";
+    }
+    request_metrics_note(core_request_metrics(exchange->shared->core), &key,
+        env_now_ns(exchange->shared->env) - exchange->begun_ns);
+}
+
+/* -- Telling ----------------------------------------------------------------------------------- */
+
+static void on_told(struct core_figures *figures)
+{
+    struct exchange *exchange = LIST_ITEM(figures, struct exchange, figures);
+    struct buffer *body = &exchange->reply.body;
+    struct metric_text text;
+
+    if (!exchange_stop_waiting(exchange)) {
+        return;
+    }
+    metric_text_init(&text, body);
+    env_metrics_write(&text, EXCHANGE_VERSION);
+    exchange_tell_registered(exchange, &text);
+    if (text.err == ERR_OK) {
+        text.err = request_metrics_write(core_request_metrics(exchange->shared->core), body);
+    }
+    if (text.err == ERR_OK) {
+        text.err = figures->result;
+    }
+    if (text.err != ERR_OK) {
+        exchange_fail_err(exchange, text.err);
+        return;
+    }
+    exchange_answer_body(exchange, 200, METRIC_TEXT_TYPE);
+}
+
+static void ask(struct exchange *exchange)
+{
+    exchange->figures = (struct core_figures){.on_done = on_told, .out = &exchange->reply.body};
+    core_tell_figures(exchange->shared->core, exchange->shared->env, &exchange->figures);
+}
+
+void exchange_answer_figures(struct exchange *exchange)
+{
+    exchange_wait(exchange, ask);
+}

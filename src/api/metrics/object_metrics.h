@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What objects say to Prometheus, under the names that kube-state-metrics has for it
+ * (object_metrics.def): a cluster needs no component for it.
+ *
+ * The series stand in a list, those of a kind behind each other. Who writes them all goes through
+ * the objects of the kind once for each series, as the format wants all samples of one together;
+ * only the part of the object that the series is about is read.
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef API_METRICS_OBJECT_METRICS_H
+#define API_METRICS_OBJECT_METRICS_H
+
+#include "base/arena.h"
+#include "base/metric_text.h"
+#include "state/object.h"
+
+/* Labels and annotations that are told, as the options of kube-state-metrics name them:
+ * "pods=[app,team],nodes=[*]"; empty: none. */
+struct object_metrics_allowed {
+    struct bytes labels, annotations;
+};
+
+/* How many series there are. */
+unsigned object_metrics_count(void);
+
+/* Whose objects the series `place` is about; constants. */
+void object_metrics_kind(unsigned place, const char **out_group, const char **out_resource);
+
+/* Begin the series. False: nothing of it is told. */
+bool object_metrics_begin(
+    unsigned place, const struct object_metrics_allowed *allowed, struct metric_text *text);
+
+/* Append the object's samples. What cannot be read is left out. `scratch` is only used here. */
+void object_metrics_write(unsigned place, const struct object *object,
+    const struct object_metrics_allowed *allowed, struct arena *scratch, struct metric_text *text);
+
+#endif

@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/metrics/request_metrics.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/beacon.h"
+#include "base/metric_text.h"
+#include "base/number.h"
+#include "base/once.h"
+
+enum { PROBES_MAX = 64, MILLI = 1000000, FIRST_OF_SLI = 2 };
+
+/* An upper bound, in thousandths of a second or whole seconds, and how it is told. */
+struct bound {
+    uint64_t value;
+    const char *text;
+};
+
+/* Those of Kubernetes: alert rules name some. */
+static const struct bound durations[] = {{5, "0.005"}, {25, "0.025"}, {50, "0.05"}, {100, "0.1"},
+    {200, "0.2"}, {400, "0.4"}, {600, "0.6"}, {800, "0.8"}, {1000, "1"}, {1250, "1.25"},
+    {1500, "1.5"}, {2000, "2"}, {3000, "3"}, {4000, "4"}, {5000, "5"}, {6000, "6"}, {8000, "8"},
+    {10000, "10"}, {15000, "15"}, {20000, "20"}, {30000, "30"}, {45000, "45"}, {60000, "60"}};
+static const struct bound lives[] = {{0, "0"}, {1800, "1800"}, {3600, "3600"}, {7200, "7200"},
+    {21600, "21600"}, {43200, "43200"}, {86400, "86400"}, {172800, "172800"}, {345600, "345600"},
+    {604800, "604800"}, {2592000, "2.592e+06"}, {7776000, "7.776e+06"}, {15552000, "1.5552e+07"},
+    {31104000, "3.1104e+07"}};
+
+enum { DURATIONS = sizeof durations / sizeof durations[0], LIVES = sizeof lives / sizeof lives[0] };
+
+/* The last bucket has what lies beyond all bounds. */
+struct series {
+    struct request_metrics_key key;
+    struct beacon buckets[DURATIONS + 1];
+    struct beacon sum_ns;
+};
+
+struct request_metrics {
+    struct once series[REQUEST_METRICS_SERIES_MAX]; /* By hash. */
+    struct beacon lost;                             /* Requests of which there is no series. */
+    struct beacon lives[LIVES + 1];
+    struct beacon lives_sum_s;
+};
+
+/* -- Counting ---------------------------------------------------------------------------------- */
+
+static size_t bucket_of(const struct bound *bounds, size_t count, uint64_t value)
+{
+    size_t bucket = 0;
+
+    while (bucket < count && value > bounds[bucket].value) {
+        bucket++;
+    }
+    return bucket;
+}
+
+/* In the order in which they are told: those that differ in the code alone follow each other. */
+static int compare_keys(
+    const struct request_metrics_key *one, const struct request_metrics_key *other)
+{
+    const char *const pairs[][2] = {{one->group, other->group}, {one->resource, other->resource},
+        {one->version, other->version}, {one->subresource, other->subresource},
+        {one->verb, other->verb}, {one->scope, other->scope}};
+
+    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+        int order = pairs[i][0] == pairs[i][1] ? 0 : strcmp(pairs[i][0], pairs[i][1]);
+        if (order != 0) {
+            return order;
+        }
+    }
+    return one->is_dry_run != other->is_dry_run ? (int)one->is_dry_run - (int)other->is_dry_run
+                                                : (int)one->code - (int)other->code;
+}
+
+static uint32_t hash_of(const struct request_metrics_key *key)
+{
+    const char *const words[] = {key->group, key->resource, key->subresource, key->verb};
+    uint32_t hash = 2 * key->code + key->is_dry_run;
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        for (const char *letter = words[i]; *letter != '\0'; letter++) {
+            hash = (hash ^ (uint8_t)*letter) * 16777619;
+        }
+    }
+    return hash ^ hash >> 16;
+}
+
+static struct series *make_series(const struct request_metrics_key *key)
+{
+    struct series *series = calloc(1, sizeof *series);
+
+    if (series != NULL) {
+        series->key = *key;
+    }
+    return series;
+}
+
+/* NULL: there is no room. */
+static struct series *find_series(
+    struct request_metrics *request_metrics, const struct request_metrics_key *key)
+{
+    uint32_t hash = hash_of(key);
+
+    for (uint32_t i = 0; i < PROBES_MAX; i++) {
+        struct once *place = &request_metrics->series[(hash + i) % REQUEST_METRICS_SERIES_MAX];
+        struct series *series = once_get(place);
+
+        if (series == NULL) {
+            series = make_series(key);
+            if (series == NULL || once_offer(place, series)) {
+                return series;
+            }
+            free(series); /* Another thread was faster. */
+            series = once_get(place);
+        }
+        if (compare_keys(&series->key, key) == 0) {
+            return series;
+        }
+    }
+    return NULL;
+}
+
+void request_metrics_note(struct request_metrics *request_metrics,
+    const struct request_metrics_key *key, uint64_t duration_ns)
+{
+    struct series *series = find_series(request_metrics, key);
+
+    if (series == NULL) {
+        beacon_add(&request_metrics->lost, 1);
+        return;
+    }
+    beacon_add(
+        &series->buckets[bucket_of(durations, DURATIONS, (duration_ns + MILLI - 1) / MILLI)], 1);
+    beacon_add(&series->sum_ns, duration_ns);
+}
+
+void request_metrics_note_certificate(struct request_metrics *request_metrics, uint64_t left_ms)
+{
+    beacon_add(&request_metrics->lives[bucket_of(lives, LIVES, left_ms / 1000)], 1);
+    beacon_add(&request_metrics->lives_sum_s, left_ms / 1000);
+}
+
+/* -- Telling ----------------------------------------------------------------------------------- */
+
+struct found {
+    const struct series *series[REQUEST_METRICS_SERIES_MAX];
+    size_t count;
+};
+
+static int compare_series(const void *one, const void *other)
+{
+    const struct series *const *left = one, *const *right = other;
+
+    return compare_keys(&(*left)->key, &(*right)->key);
+}
+
+static void label_series(
+    struct metric_text *text, const struct request_metrics_key *key, bool has_code)
+{
+    char code[NUMBER_TEXT_MAX];
+
+    if (has_code) {
+        metric_text_label(text, "code", bytes_of(code, number_write_uint(key->code, code)));
+    }
+    metric_text_label(text, "component", bytes_of_string("apiserver"));
+    metric_text_label(text, "dry_run", bytes_of_string(key->is_dry_run ? "All" : ""));
+    metric_text_label(text, "group", bytes_of_string(key->group));
+    metric_text_label(text, "resource", bytes_of_string(key->resource));
+    metric_text_label(text, "scope", bytes_of_string(key->scope));
+    metric_text_label(text, "subresource", bytes_of_string(key->subresource));
+    metric_text_label(text, "verb", bytes_of_string(key->verb));
+    metric_text_label(text, "version", bytes_of_string(key->version));
+}
+
+static uint64_t count_of(const struct series *series)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i <= DURATIONS; i++) {
+        count += beacon_see(&series->buckets[i]);
+    }
+    return count;
+}
+
+static void add_requests(struct metric_text *text, const struct found *found)
+{
+    static const char name[] = "apiserver_request_total";
+
+    metric_text_family(text, name, "counter", "Requests that were answered.");
+    for (size_t i = 0; i < found->count; i++) {
+        metric_text_begin(text, name, "");
+        label_series(text, &found->series[i]->key, true);
+        metric_text_uint(text, count_of(found->series[i]));
+    }
+}
+
+/* Those that the server refused for its own sake; that an eviction has to wait is its answer. */
+static void add_terminations(struct metric_text *text, const struct found *found)
+{
+    static const char name[] = "apiserver_request_terminations_total";
+
+    metric_text_family(
+        text, name, "counter", "Requests that were refused because there were too many.");
+    for (size_t i = 0; i < found->count; i++) {
+        const struct request_metrics_key *key = &found->series[i]->key;
+
+        if (key->code == 429 && strcmp(key->subresource, "eviction") != 0) {
+            metric_text_begin(text, name, "");
+            label_series(text, key, true);
+            metric_text_uint(text, count_of(found->series[i]));
+        }
+    }
+}
+
+/* How many series from `first` on differ in their code alone. */
+static size_t count_alike(const struct found *found, size_t first)
+{
+    struct request_metrics_key key = found->series[first]->key;
+    size_t end = first;
+
+    while (end < found->count) {
+        key.code = found->series[end]->key.code;
+        if (compare_keys(&key, &found->series[end]->key) != 0) {
+            break;
+        }
+        end++;
+    }
+    return end - first;
+}
+
+/* The sum of these series, in buckets from `first_bound` on. */
+static void add_histogram(struct metric_text *text, const char *name, size_t first_bound,
+    const struct series *const *series, size_t series_count)
+{
+    uint64_t count = 0, sum_ns = 0;
+
+    for (size_t i = 0; i <= DURATIONS; i++) {
+        for (size_t j = 0; j < series_count; j++) {
+            count += beacon_see(&series[j]->buckets[i]);
+        }
+        if (i >= first_bound) {
+            metric_text_begin(text, name, "_bucket");
+            label_series(text, &series[0]->key, false);
+            metric_text_label(
+                text, "le", bytes_of_string(i < DURATIONS ? durations[i].text : "+Inf"));
+            metric_text_uint(text, count);
+        }
+    }
+    for (size_t j = 0; j < series_count; j++) {
+        sum_ns += beacon_see(&series[j]->sum_ns);
+    }
+    metric_text_begin(text, name, "_sum");
+    label_series(text, &series[0]->key, false);
+    metric_text_seconds(text, sum_ns);
+    metric_text_begin(text, name, "_count");
+    label_series(text, &series[0]->key, false);
+    metric_text_uint(text, count);
+}
+
+static void add_durations(struct metric_text *text, const struct found *found, const char *name,
+    const char *help, size_t first_bound)
+{
+    size_t alike;
+
+    metric_text_family(text, name, "histogram", help);
+    for (size_t i = 0; i < found->count; i += alike) {
+        alike = count_alike(found, i);
+        add_histogram(text, name, first_bound, &found->series[i], alike);
+    }
+}
+
+static void add_lives(struct metric_text *text, const struct request_metrics *request_metrics)
+{
+    static const char name[] = "apiserver_client_certificate_expiration_seconds";
+    uint64_t count = 0;
+
+    metric_text_family(
+        text, name, "histogram", "For how long the certificates of who asks are still good.");
+    for (size_t i = 0; i <= LIVES; i++) {
+        count += beacon_see(&request_metrics->lives[i]);
+        metric_text_begin(text, name, "_bucket");
+        metric_text_label(text, "le", bytes_of_string(i < LIVES ? lives[i].text : "+Inf"));
+        metric_text_uint(text, count);
+    }
+    metric_text_begin(text, name, "_sum");
+    metric_text_uint(text, beacon_see(&request_metrics->lives_sum_s));
+    metric_text_begin(text, name, "_count");
+    metric_text_uint(text, count);
+}
+
+enum err request_metrics_write(const struct request_metrics *request_metrics, struct buffer *out)
+{
+    static const char lost[] = "reckon_api_requests_without_series_total";
+    struct found *found = calloc(1, sizeof *found);
+    struct metric_text text;
+
+    if (found == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (size_t i = 0; i < REQUEST_METRICS_SERIES_MAX; i++) {
+        const struct series *series = once_get(&request_metrics->series[i]);
+        if (series != NULL) {
+            found->series[found->count++] = series;
+        }
+    }
+    qsort(found->series, found->count, sizeof *found->series, compare_series);
+    metric_text_init(&text, out);
+    add_requests(&text, found);
+    add_terminations(&text, found);
+    add_durations(&text, found, "apiserver_request_duration_seconds",
+        "How long requests took, to the end of their answer.", 0);
+    add_durations(&text, found, "apiserver_request_sli_duration_seconds",
+        "The same without the time that others took: there are no others.", FIRST_OF_SLI);
+    add_lives(&text, request_metrics);
+    metric_text_family(&text, lost, "counter", "Requests that are in none of the series above.");
+    metric_text_begin(&text, lost, "");
+    metric_text_uint(&text, beacon_see(&request_metrics->lost));
+    free(found);
+    return text.err;
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+enum err request_metrics_create(struct request_metrics **out_request_metrics)
+{
+    *out_request_metrics = calloc(1, sizeof **out_request_metrics);
+    return *out_request_metrics == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+void request_metrics_destroy(struct request_metrics **pointer)
+{
+    struct request_metrics *request_metrics = *pointer;
+
+    *pointer = NULL;
+    if (request_metrics == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < REQUEST_METRICS_SERIES_MAX; i++) {
+        free(once_get(&request_metrics->series[i]));
+    }
+    free(request_metrics);
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How many requests the API has answered, and how long that took, for Prometheus: under the names
+ * that Kubernetes' API server has for it, by which dashboards and alert rules find it.
+ *
+ * Owner    create/destroy; the core has one for all fronts.
+ * Thread   any.
+ * Limit    REQUEST_METRICS_SERIES_MAX different series; requests beyond them are only counted as
+ * such.
+ */
+#ifndef API_METRICS_REQUEST_METRICS_H
+#define API_METRICS_REQUEST_METRICS_H
+
+#include "base/buffer.h"
+
+#define REQUEST_METRICS_SERIES_MAX 8192
+
+struct request_metrics;
+
+/* What a request was; constants, none of them NULL. */
+struct request_metrics_key {
+    const char *group, *version, *resource;
+    const char *subresource; /* Of what is no resource the path. */
+    const char *verb;        /* "LIST", "CONNECT". */
+    const char *scope;       /* "cluster", "namespace", "resource"; "": it is no resource. */
+    bool is_dry_run;
+    unsigned code;
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err request_metrics_create(struct request_metrics **out_request_metrics);
+
+/* Leaves NULL; accepts NULL inside. */
+void request_metrics_destroy(struct request_metrics **request_metrics);
+
+/* One was answered. */
+void request_metrics_note(struct request_metrics *request_metrics,
+    const struct request_metrics_key *key, uint64_t duration_ns);
+
+/* Somebody asked with a certificate that is good for so long. */
+void request_metrics_note_certificate(struct request_metrics *request_metrics, uint64_t left_ms);
+
+/* Append it all. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err request_metrics_write(
+    const struct request_metrics *request_metrics, struct buffer *out);
+
+#endif

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Bytes packed by zstd, as one frame that says how many they were.
+ *
+ * Thread   any: pure functions.
+ * Format   https://www.rfc-editor.org/rfc/rfc8878
+ */
+#ifndef BASE_COMPRESSION_H
+#define BASE_COMPRESSION_H
+
+#include "base/buffer.h"
+
+/* Append `bytes`, packed. ERR_NO_MEMORY, also where `out` has no room; it is as before then. */
+MUST_USE enum err compression_pack(struct bytes bytes, struct buffer *out);
+
+/* Append what was packed, `size_max` bytes at most. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY;
+ * `out` is as before then. */
+MUST_USE enum err compression_unpack(struct bytes packed, size_t size_max, struct buffer *out);
+
+#endif

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The seal at the end of a backup's file, by which a changed bit is found
+ * (docs/formats/archive.md).
+ *
+ * Bytes are added in their order, in pieces of any size; hashed are whole blocks, each behind the
+ * hash of those before.
+ *
+ * Owner    init/deinit; the caller's storage.
+ * Thread   one.
+ */
+#ifndef CLI_BACKUP_CHECKSUM_H
+#define CLI_BACKUP_CHECKSUM_H
+
+#include "base/buffer.h"
+#include "base/sha256.h"
+
+#define BACKUP_CHECKSUM_SIZE 64 /* Bytes at the end of the file. */
+#define BACKUP_CHECKSUM_KEY_SIZE 8
+#define BACKUP_CHECKSUM_BLOCK (1u << 20) /* Bytes that are hashed at a time. */
+
+struct backup_checksum {
+    uint8_t hash[SHA256_SIZE]; /* Of all whole blocks so far. */
+    uint64_t size;
+    uint8_t key[BACKUP_CHECKSUM_KEY_SIZE]; /* Id of the key that Secrets in it need; zeros: none. */
+    struct buffer block;                   /* The one that is not whole yet. */
+};
+
+void backup_checksum_init(struct backup_checksum *seal);
+void backup_checksum_deinit(struct backup_checksum *seal);
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err backup_checksum_add(struct backup_checksum *seal, struct bytes bytes);
+
+/* Which key the seal says that Secrets need; NULL where it says of none. */
+const uint8_t *backup_checksum_key(const uint8_t seal[BACKUP_CHECKSUM_SIZE]);
+
+/* Write the seal of all that was added. */
+void backup_checksum_write(struct backup_checksum *seal, uint8_t out_seal[BACKUP_CHECKSUM_SIZE]);
+
+/* Whether a file of `size` bytes ends with a seal; those of earlier versions do not. ERR_CORRUPT:
+ * no backup has such a size. */
+MUST_USE enum err backup_checksum_expect(uint64_t size, bool *out_is_sealed);
+
+#endif

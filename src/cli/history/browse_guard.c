@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/browse_guard.h"
+
+#include <openssl/crypto.h>
+
+#include "api/route.h"
+#include "base/text.h"
+
+/* -- Where it comes from ----------------------------------------------------------------------- */
+
+/* "localhost:8001": any port, since the way here may lead through a tunnel. */
+static bool is_loopback(struct bytes host)
+{
+    struct bytes name = {0};
+    uint64_t port;
+
+    return text_next(&host, ':', &name) &&
+           (text_is(name, "127.0.0.1") || text_is(name, "localhost")) &&
+           (host.size == 0 || text_read_uint(host, &port));
+}
+
+/* Browsers say it of everything but the reading of what another page embeds; that they tell by
+ * Sec-Fetch-Site, where "same-site" is another port of this machine. */
+static bool is_from_page(const struct http_head *head)
+{
+    struct bytes origin = http_head_value(head, "origin");
+    struct bytes site = http_head_value(head, "sec-fetch-site");
+    struct bytes host = http_head_value(head, "host");
+
+    if (site.size > 0 && !text_is(site, "same-origin") && !text_is(site, "none")) {
+        return false;
+    }
+    return origin.size == 0 || (text_begins(origin, "http://") &&
+                                   bytes_are_equal(bytes_of(origin.base + strlen("http://"),
+                                                       origin.size - strlen("http://")),
+                                       host));
+}
+
+static bool has_token(const struct browse_guard *guard, const struct http_head *head)
+{
+    struct bytes token = http_head_value(head, "x-reckon-token");
+
+    return token.size == BROWSE_TOKEN_SIZE &&
+           CRYPTO_memcmp(token.base, guard->token, token.size) == 0;
+}
+
+/* -- What it asks for -------------------------------------------------------------------------- */
+
+static bool is_of_api(const struct url *url)
+{
+    static const char *const roots[] = {"api", "apis", "at", "record", "version"};
+
+    for (size_t i = 0; url->segments_count > 0 && i < sizeof roots / sizeof roots[0]; i++) {
+        if (text_is(url->segments[0], roots[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Objects, lists of them, and what the log says; nothing that leads into a container. */
+static bool is_needed(const struct http_head *head, const struct url *url)
+{
+    static const bool may_be_read[] = {[ROUTE_VERSION] = true,
+        [ROUTE_CORE_VERSIONS] = true,
+        [ROUTE_GROUPS] = true,
+        [ROUTE_RECORD] = true,
+        [ROUTE_OBJECTS] = true};
+    struct url present = *url;
+    struct route route;
+
+    if (url->segments_count > 2 && text_is(url->segments[0], "at")) {
+        present.segments_count -= 2;
+        memmove(present.segments, url->segments + 2,
+            present.segments_count * sizeof present.segments[0]);
+    }
+    route_find(&present, head->method, &route);
+    if (text_is(head->method, "POST")) {
+        return route.place == ROUTE_RECORD && text_is(route.document, "rollback");
+    }
+    return text_is(head->method, "GET") && may_be_read[route.place] && route.subresource == NULL &&
+           route.verb != ROUTE_WATCH;
+}
+
+static struct browse_ruling refuse(unsigned code, const char *reason)
+{
+    return (struct browse_ruling){.what = BROWSE_REFUSED, .code = code, .reason = reason};
+}
+
+struct browse_ruling browse_guard_judge(
+    const struct browse_guard *guard, const struct http_head *head, const struct url *url)
+{
+    if (!is_loopback(http_head_value(head, "host"))) {
+        return refuse(403, "This page is served to 127.0.0.1 and localhost alone.");
+    }
+    if (!is_of_api(url)) {
+        return text_is(head->method, "GET") ? (struct browse_ruling){.what = BROWSE_FILE}
+                                            : refuse(405, "A page can only be read.");
+    }
+    if (!is_from_page(head) ||
+        (text_is(head->method, "POST") && http_head_value(head, "origin").size == 0)) {
+        return refuse(403, "Another page asked for this.");
+    }
+    if (!has_token(guard, head)) {
+        return refuse(401, "Open the address that reckon browse has printed: it lets you in.");
+    }
+    return is_needed(head, url)
+               ? (struct browse_ruling){.what = BROWSE_API}
+               : refuse(403, "reckon browse passes on only what its page needs: use kubectl.");
+}

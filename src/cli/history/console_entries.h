@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The log of a live cluster for subcommands: reading its entries, and having bodies removed from
+ * it.
+ */
+#ifndef CLI_HISTORY_CONSOLE_ENTRIES_H
+#define CLI_HISTORY_CONSOLE_ENTRIES_H
+
+#include "cli/console.h"
+#include "log/archive.h"
+#include "log/purge.h"
+
+typedef enum err (*console_entries_fn)(
+    void *data, const struct archive_entry *entry, struct error *error);
+
+/* Call `on_entry` for committed entries with their bodies, from `from` on, `count` of them or (0)
+ * all; with `is_following` also for those that come. What it fails with ends the call. */
+MUST_USE enum err console_entries_read(struct console *console, uint64_t from, uint64_t count,
+    bool is_following, console_entries_fn on_entry, void *data, struct error *error);
+
+/* Whether all servers understand a purge that tells what it takes (purge.has_taken). */
+MUST_USE enum err console_entries_tells(
+    struct console *console, bool *out_tells, struct error *error);
+
+/* Have every server remove the bodies of these entries for good. Any outcome but ERR_OK is an
+ * error. */
+MUST_USE enum err console_entries_purge(struct console *console, const struct purge *purge,
+    struct console_outcome *out_outcome, struct error *error);
+
+#endif

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Whether the cluster that is asked is a fork, in words for people: nobody may take one for the
+ * other.
+ *
+ * Thread   that of the console.
+ */
+#ifndef CLI_HISTORY_CONSOLE_FORK_H
+#define CLI_HISTORY_CONSOLE_FORK_H
+
+#include "cli/console.h"
+#include "state/fork.h"
+
+#define CONSOLE_FORK_TEXT_MAX (FORK_CLUSTER_MAX + 100)
+
+/* Ask the server that is connected: "a fork of shop as of revision 4703, 2026-12-21T02:06:02Z", or
+ * "" of any other cluster. Needs no leader. Errors as console_ask(). */
+MUST_USE enum err console_fork_read(
+    struct console *console, char out_text[CONSOLE_FORK_TEXT_MAX], struct error *error);
+
+/* The same words of an origin that is known. */
+void console_fork_write(const struct fork_origin *origin, char out_text[CONSOLE_FORK_TEXT_MAX]);
+
+#endif

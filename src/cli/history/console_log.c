@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/console_log.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "log/log_cursor.h"
+
+enum {
+    ENTRIES_BODIES = 2,
+    BATCH = 256, /* Entries of one request. */
+    ARGUMENTS_MAX = 64
+};
+
+#define BATCH_SIZE_MAX ((size_t)BATCH * (ENTRY_BODY_MAX + 2 * ENTRY_HEADER_MAX))
+
+/* What stands behind the functions of log/archive.h that a replay needs. */
+struct archive {
+    struct console *console;
+    struct error *error;
+};
+
+static enum err collect(void *data, struct bytes payload, struct error *error)
+{
+    enum err err = buffer_append(data, payload.base, payload.size);
+
+    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+}
+
+/* Ask for `values`, and replace what is in `out` by the payloads. */
+static enum err ask(struct archive *archive, enum verb verb, const uint64_t *values, uint32_t count,
+    struct buffer *out)
+{
+    AUTO(buffer_deinit) struct buffer arguments = {.size_max = ARGUMENTS_MAX};
+    struct pack_writer writer;
+    enum err err;
+
+    buffer_clear(out);
+    pack_writer_init(&writer, &arguments);
+    pack_write_array(&writer, count);
+    for (uint32_t i = 0; i < count; i++) {
+        pack_write_uint(&writer, values[i]);
+    }
+    err = pack_writer_result(&writer);
+    *archive->error = (struct error){0};
+    return err == ERR_OK ? console_ask(archive->console, verb, buffer_bytes(&arguments), collect,
+                               out, archive->error)
+                         : err;
+}
+
+/* -- Entries ----------------------------------------------------------------------------------- */
+
+struct passing {
+    archive_entry_fn on_entry;
+    void *data;
+    uint64_t count;
+};
+
+static enum err pass_on(void *data, const struct archive_entry *entry)
+{
+    struct passing *passing = data;
+
+    passing->count++;
+    return passing->on_entry(passing->data, entry);
+}
+
+static enum err read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
+    archive_entry_fn on_entry, void *data)
+{
+    AUTO(buffer_deinit) struct buffer batch = {.size_max = BATCH_SIZE_MAX};
+    struct passing passing = {.on_entry = on_entry, .data = data, .count = BATCH};
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && passing.count > 0 && entries_max > 0) {
+        err = ask(archive, VERB_ENTRIES,
+            (uint64_t[]){index, entries_max < BATCH ? entries_max : BATCH, ENTRIES_BODIES}, 3,
+            &batch);
+        passing.count = 0;
+        if (err == ERR_OK) {
+            err = log_cursor_decode_all(buffer_bytes(&batch), pass_on, &passing);
+        }
+        index += passing.count;
+        entries_max -= passing.count;
+    }
+    return err;
+}
+
+static enum err get_floor(struct archive *archive, struct archive_floor *out_floor)
+{
+    struct status_record record;
+    enum err err = console_status(archive->console, &record, archive->error);
+
+    if (err == ERR_OK) {
+        *out_floor = (struct archive_floor){.index = record.index_first};
+    }
+    return err;
+}
+
+/* -- States ------------------------------------------------------------------------------------ */
+
+/* A part of what stands behind entry `index`, or, where `part` is 0, behind the first from it on
+ * that has any. Appends. */
+static enum err ask_shelf(struct archive *archive, uint64_t index, uint32_t part,
+    uint64_t *out_index, struct buffer *out_content)
+{
+    AUTO(buffer_deinit) struct buffer answer = {.size_max = REPLY_PAYLOAD_MAX};
+    struct pack_reader reader;
+    struct bytes content;
+    enum err err = ask(archive, VERB_SHELF, (uint64_t[]){index, part}, 2, &answer);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    pack_reader_init(&reader, buffer_bytes(&answer));
+    pack_read_array_of(&reader, 2);
+    *out_index = pack_read_uint(&reader, UINT64_MAX);
+    content = pack_read_bin(&reader, ARCHIVE_SHELF_PART);
+    err = pack_reader_end(&reader);
+    return err == ERR_OK ? buffer_append(out_content, content.base, content.size) : err;
+}
+
+static enum err shelf_next(struct archive *archive, uint64_t index, uint64_t *out_index)
+{
+    AUTO(buffer_deinit) struct buffer head = {.size_max = ARCHIVE_SHELF_PART};
+
+    return ask_shelf(archive, index, 0, out_index, &head);
+}
+
+static enum err shelf_get(
+    struct archive *archive, uint64_t index, uint32_t part, struct buffer *out_content)
+{
+    uint64_t found;
+
+    return ask_shelf(archive, index, part, &found, out_content);
+}
+
+/* Servers keep a chapter wherever entries before it are gone. */
+static enum err image_get(
+    struct archive *archive, struct archive_image *out_image, struct buffer *out_configuration)
+{
+    (void)archive;
+    (void)out_configuration;
+    *out_image = (struct archive_image){0};
+    return ERR_OK;
+}
+
+static const struct archive_ops ops = {.read = read_entries,
+    .get_floor = get_floor,
+    .shelf_next = shelf_next,
+    .shelf_get = shelf_get,
+    .image_get = image_get};
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+enum err console_log_open(struct console *console, struct console_log *out_log, struct error *error)
+{
+    struct status_record record;
+    enum err err = console_status(console, &record, error);
+
+    *out_log = (struct console_log){0};
+    if (err != ERR_OK) {
+        return err;
+    }
+    out_log->first = record.index_first;
+    out_log->log = (struct past_log){.ops = &ops,
+        .archive = calloc(1, sizeof *out_log->log.archive),
+        .last_index = record.replica.applied_index};
+    if (out_log->log.archive == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    *out_log->log.archive = (struct archive){.console = console, .error = error};
+    return ERR_OK;
+}
+
+void console_log_close(struct console_log *log)
+{
+    free(log->log.archive);
+    *log = (struct console_log){0};
+}

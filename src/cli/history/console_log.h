@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The log of a live cluster for who goes through the past (history/replay/past_log.h): the server
+ * that is connected is asked for entries, and for the states where a replay can begin.
+ *
+ * Owner    open/close; the console outlives it.
+ * Thread   one; blocking.
+ */
+#ifndef CLI_HISTORY_CONSOLE_LOG_H
+#define CLI_HISTORY_CONSOLE_LOG_H
+
+#include "cli/console.h"
+#include "history/replay/past_log.h"
+
+struct console_log {
+    struct past_log log; /* Up to what the server had applied when it was opened. */
+    uint64_t first;      /* Oldest entry that it had then. */
+};
+
+/* `error` also takes what later calls fail with. */
+MUST_USE enum err console_log_open(
+    struct console *console, struct console_log *out_log, struct error *error);
+
+/* Accepts a zeroed struct. */
+void console_log_close(struct console_log *log);
+
+#endif

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/fork_world.h"
+
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "cli/data_log.h"
+#include "history/replay/replay.h"
+#include "log/archive_lmdb.h"
+#include "log/entry.h"
+#include "server/data_dir.h"
+#include "state/fork.h"
+
+void fork_world_begin(struct env *env, uint64_t time_ms)
+{
+    env_posix_shift_clock(0);
+    env_posix_shift_clock((int64_t)(time_ms - env_wall_ms(env)));
+}
+
+static enum err note_time(void *data, const struct archive_entry *entry)
+{
+    uint64_t *last_ms = data;
+    struct entry_header header;
+
+    if (entry->entry.type == ENTRY_COMMAND &&
+        entry_header_decode(entry->entry.header, &header) == ERR_OK && header.time_ms > *last_ms) {
+        *last_ms = header.time_ms;
+    }
+    return ERR_OK;
+}
+
+/* The last entries tell: one may be without a time, and a clock may have been set back a little. */
+static enum err read_time(
+    const struct past_log *log, uint64_t first, uint64_t last, uint64_t *last_ms)
+{
+    enum { LOOK = 16 };
+
+    first = last > first + LOOK ? last - LOOK : first;
+    return first > last ? ERR_OK : past_log_read(log, first, note_time, last_ms);
+}
+
+static enum err read_time_of_dir(
+    struct env *env, const char *dir, uint64_t *last_ms, struct error *error)
+{
+    AUTO(data_log_close) struct data_log data_log = {0};
+    enum err err = data_log_open(env, dir, &data_log, error);
+    struct past_log log;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    log = data_log_read_past(&data_log);
+    err = read_time(&log, data_log.stat.index_first, data_log_last(&data_log), last_ms);
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", dir, err_text(err));
+}
+
+enum err fork_world_enter(struct env *env, const char *dir, bool *out_is_fork, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = DATA_FILE_SIZE_MAX};
+    struct fork_origin origin;
+    enum err err = data_dir_read(env, dir, DATA_FILE_FORK, &mark, error);
+
+    *out_is_fork = false;
+    if (err == ERR_NOT_FOUND) {
+        *error = (struct error){0};
+        return ERR_OK;
+    }
+    if (err == ERR_OK && fork_decode(buffer_bytes(&mark), &origin) != ERR_OK) {
+        err = error_set(
+            error, ERR_CORRUPT, "%s/fork: it does not say where the fork comes from", dir);
+    }
+    if (err == ERR_OK) {
+        env_posix_seclude();
+        err = read_time_of_dir(env, dir, &origin.time_ms, error);
+    }
+    if (err == ERR_OK) {
+        fork_world_begin(env, origin.time_ms);
+        *out_is_fork = true;
+    }
+    return err;
+}
+
+/* The last image will do: a state is that of a fork from its first moment on, or never. */
+static enum err read_view(const struct past_log *log, struct view **out_view)
+{
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    enum err err = replay_create(false, &replay);
+
+    if (err == ERR_OK) {
+        err = replay_load_image(replay, log);
+    }
+    if (err == ERR_OK) {
+        *out_view = replay_view(replay);
+    }
+    return err;
+}
+
+static enum err restore(
+    struct env *env, const char *dir, const struct past_log *log, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(view_release) struct view *view = NULL;
+    struct archive_stat stat;
+    struct fork_origin origin;
+    enum err err = read_view(log, &view);
+
+    if (err == ERR_NOT_FOUND || (err == ERR_OK && !view_is_fork(view, &origin))) {
+        return ERR_OK;
+    }
+    if (err == ERR_OK) {
+        err = fork_encode(&origin, &mark);
+    }
+    if (err == ERR_OK) {
+        err = data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&mark), error);
+    }
+    if (err == ERR_OK) {
+        err = log->ops->stat(log->archive, &stat);
+    }
+    if (err == ERR_OK) {
+        err = read_time(log, stat.index_first, stat.index_last, &origin.time_ms);
+    }
+    if (err == ERR_OK) {
+        fork_world_begin(env, origin.time_ms);
+    }
+    return err;
+}
+
+enum err fork_world_restore(struct env *env, const char *dir, struct error *error)
+{
+    struct past_log log = {.ops = &archive_lmdb_ops};
+    enum err err = log.ops->open(env, dir, true, &log.archive, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = restore(env, dir, &log, error);
+    log.ops->close(&log.archive);
+    return err == ERR_OK || error->code != ERR_OK
+               ? err
+               : error_set(error, err, "%s/archive: %s", dir, err_text(err));
+}

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon history: who changed what, the newest first.
+ */
+#include "cli/history/history_command.h"
+
+#include <stdio.h>
+
+#include "api/http/url.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "cli/history/kubectl_call.h"
+#include "cli/shown_print.h"
+
+enum { ARENA_MAX = 1 << 30, PATH_MAX_SIZE = 64 << 10, FIELDS_MAX = 8, LAST = 100 };
+
+/* -- The question ------------------------------------------------------------------------------ */
+
+/* Whether -o says so. */
+static bool is_form(const struct arguments *arguments, const char *form)
+{
+    return arguments->output != NULL && strcmp(arguments->output, form) == 0;
+}
+
+struct asking {
+    const struct arguments *arguments;
+    struct query_question question;
+    struct kubectl_call call;
+    struct arena arena;
+    struct error error;
+};
+
+/* "4703..4710", "-15m.." or "4703", which is up to now. */
+static void set_range(struct query_question *question, const char *range)
+{
+    const char *dots = strstr(range, "..");
+
+    question->from =
+        dots == NULL ? bytes_of_string(range) : bytes_of(range, (size_t)(dots - range));
+    question->to = dots == NULL ? bytes_of(NULL, 0) : bytes_of_string(dots + 2);
+}
+
+/* As kubectl: that of -n, all with -A, else the one of the context. */
+static enum err set_namespace(struct asking *asking)
+{
+    const struct arguments *arguments = asking->arguments;
+    struct query_question *question = &asking->question;
+
+    if (arguments->all_namespaces || (arguments->namespace == NULL && is_form(arguments, "plan"))) {
+        return ERR_OK;
+    }
+    if (arguments->namespace != NULL) {
+        question->namespace = bytes_of_string(arguments->namespace);
+        return ERR_OK;
+    }
+    if (arguments->data != NULL) {
+        question->namespace = bytes_of_string("default");
+        return ERR_OK;
+    }
+    return kubectl_call_namespace(
+        &asking->call, &asking->arena, &question->namespace, &asking->error);
+}
+
+static enum err make_question(struct asking *asking, const char *range, const char *object)
+{
+    const struct arguments *arguments = asking->arguments;
+    struct query_question *question = &asking->question;
+    uint64_t last = arguments->newest == 0 ? LAST : arguments->newest;
+
+    if (object != NULL) {
+        question->name = bytes_of_string(object);
+        (void)text_next(&question->name, '/', &question->type);
+    }
+
+    if (range != NULL) {
+        set_range(question, range);
+    }
+    if (arguments->moment != NULL) {
+        question->to = bytes_of_string(arguments->moment);
+    }
+    if (arguments->user != NULL) {
+        question->user = bytes_of_string(arguments->user);
+    }
+    if (arguments->session != NULL) {
+        question->session = bytes_of_string(arguments->session);
+    }
+    if (question->verb == QUERY_HISTORY) {
+        question->limit = text_format(&asking->arena, "%llu", (unsigned long long)last);
+    }
+    question->all = bytes_of_string(arguments->everything ? "true" : "");
+    question->patch = bytes_of_string(is_form(arguments, "json-patch") ? "true"
+                                      : is_form(arguments, "plan")     ? "plan"
+                                                                       : "");
+    question->secrets = bytes_of_string(arguments->show_secrets ? "true" : "");
+    return set_namespace(asking);
+}
+
+/* -- The answer -------------------------------------------------------------------------------- */
+
+static enum err append(struct buffer *out, const char *text)
+{
+    return buffer_append(out, text, strlen(text));
+}
+
+/* The path with all that the question says, ended by zero. */
+static enum err write_path(struct query_question *question, struct buffer *out)
+{
+    const struct query_question_field *field = query_question_fields;
+    const char *separator = "?";
+    enum err err = append(out, "/record/");
+
+    err = err == ERR_OK ? append(out, query_verb_name(question->verb)) : err;
+    for (; err == ERR_OK && field->name != NULL; field++) {
+        struct bytes text = *query_question_text(question, field);
+        if (text.size > 0) {
+            err = append(out, separator);
+            err = err == ERR_OK ? append(out, field->name) : err;
+            err = err == ERR_OK ? append(out, "=") : err;
+            err = err == ERR_OK ? url_escape(text, out) : err;
+            separator = "&";
+        }
+    }
+    return err == ERR_OK ? buffer_append(out, "", 1) : err;
+}
+
+static enum err ask_cluster(struct asking *asking, struct doc *out_answer)
+{
+    AUTO(buffer_deinit) struct buffer path = {.size_max = PATH_MAX_SIZE};
+    enum err err = write_path(&asking->question, &path);
+
+    return err == ERR_OK ? kubectl_call_raw(&asking->call, (const char *)path.base,
+                               bytes_of(NULL, 0), &asking->arena, out_answer, &asking->error)
+                         : error_set(&asking->error, err, "%s", err_text(err));
+}
+
+/* What a client would send to make one object what it is: of one, since a patch names none. */
+static enum err find_patch(
+    const struct doc *answer, const struct doc **out_patch, struct error *error)
+{
+    const struct doc *items = doc_get(answer, bytes_of_string("items"));
+
+    if (tree_count(items) != 1) {
+        return error_set(error, ERR_INVALID, "%u objects differ: a patch is for one, TYPE/NAME",
+            tree_count(items));
+    }
+    *out_patch = doc_get(&items->elements[0], bytes_of_string("patch"));
+    return *out_patch != NULL
+               ? ERR_OK
+               : error_set(error, ERR_INVALID, "the object came or went: no patch does that");
+}
+
+static enum err write_answer(struct asking *asking, const struct doc *answer,
+    history_write_fn on_answered, struct buffer *out)
+{
+    struct history_writing writing = {.arguments = asking->arguments};
+    enum err err = ERR_OK;
+
+    if (is_form(asking->arguments, "json-patch")) {
+        err = find_patch(answer, &answer, &asking->error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (is_form(asking->arguments, "yaml")) {
+        return doc_yaml_encode(answer, out);
+    }
+    if (asking->arguments->output != NULL) {
+        err = doc_json_encode(answer, DOC_JSON_PRETTY, out);
+        return err == ERR_OK ? append(out, "\n") : err;
+    }
+    tree_init(&writing.tree, &asking->arena);
+    text_table_init(&writing.table);
+    on_answered(&writing, answer);
+    err = writing.tree.err == ERR_OK ? text_table_write(&writing.table, out) : writing.tree.err;
+    text_table_deinit(&writing.table);
+    return err;
+}
+
+/* A plan is for clusters with the same past: those know this namespace by its uid. */
+static enum err name_cluster(struct asking *asking, struct doc *answer)
+{
+    struct tree tree;
+    struct doc namespace;
+    enum err err = kubectl_call_raw(&asking->call, "/api/v1/namespaces/kube-system",
+        bytes_of(NULL, 0), &asking->arena, &namespace, &asking->error);
+
+    tree_init(&tree, &asking->arena);
+    if (err == ERR_OK) {
+        tree_set(&tree, answer, "cluster",
+            doc_string(tree_text(tree_at(&namespace, "metadata"), "uid")));
+    }
+    return err == ERR_OK ? tree.err : err;
+}
+
+static enum err ask(struct asking *asking, history_write_fn on_answered, struct buffer *out)
+{
+    const char *dir = asking->arguments->data;
+    struct doc answer;
+    enum err err = dir == NULL ? ask_cluster(asking, &answer)
+                               : history_command_ask_offline(dir, &asking->question, &asking->arena,
+                                     &answer, &asking->error);
+
+    if (err == ERR_OK && dir == NULL && is_form(asking->arguments, "plan")) {
+        err = name_cluster(asking, &answer);
+    }
+    return err == ERR_OK ? write_answer(asking, &answer, on_answered, out) : err;
+}
+
+static bool is_of_diff(const struct arguments *arguments)
+{
+    return is_form(arguments, "json-patch") || is_form(arguments, "plan");
+}
+
+static bool is_known_form(const struct arguments *arguments)
+{
+    return arguments->output == NULL || is_form(arguments, "json") || is_form(arguments, "yaml") ||
+           is_of_diff(arguments);
+}
+
+enum exit_code history_command_run(const struct arguments *arguments, enum query_verb verb,
+    const char *range, const char *object, history_write_fn on_answered)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
+    struct asking asking = {.arguments = arguments,
+        .question = {.verb = verb},
+        .call = {.kubeconfig = arguments->login, .context = arguments->context}};
+    enum err err;
+
+    if (!is_known_form(arguments) || (is_of_diff(arguments) && verb != QUERY_DIFF)) {
+        fprintf(stderr, "reckon %s: -o knows json and yaml, and for diff json-patch and plan\n",
+            query_verb_name(verb));
+        return EXIT_CODE_USAGE;
+    }
+    arena_init(&asking.arena, ARENA_MAX);
+    err = make_question(&asking, range, object);
+    err = err == ERR_OK ? ask(&asking, on_answered, &text) : err;
+    if (err == ERR_OK) {
+        shown_text_print(stdout, buffer_bytes(&text), true);
+    } else if (err != ERR_REFUSED) { /* Which kubectl has told. */
+        fprintf(stderr, "reckon %s: ", query_verb_name(verb));
+        shown_text_print(stderr,
+            bytes_of_string(asking.error.code != ERR_OK ? asking.error.text : err_text(err)),
+            false);
+        fprintf(stderr, "\n");
+    }
+    arena_deinit(&asking.arena);
+    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+}
+
+/* -- Parts of answers -------------------------------------------------------------------------- */
+
+struct bytes history_command_name(struct history_writing *writing, const struct doc *object)
+{
+    struct bytes namespace = tree_text(object, "namespace");
+    bool has_namespace = writing->arguments->all_namespaces && namespace.size > 0;
+
+    return text_format(writing->tree.arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
+        TEXT_OF(tree_text(object, "name")), has_namespace ? " -n " : "",
+        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
+}
+
+void history_command_add_who(struct history_writing *writing, const struct doc *who)
+{
+    const struct doc *because = doc_get(who, bytes_of_string("because"));
+    struct bytes reactor = tree_text(who, "reactor");
+
+    text_table_add(&writing->table, reactor.size > 0 ? reactor : tree_text(who, "user"));
+    if (tree_int(because, "revision") != 0) {
+        text_table_format(
+            &writing->table, "because of %lld", (long long)tree_int(because, "revision"));
+    } else {
+        text_table_add(&writing->table, tree_text(who, "with"));
+    }
+}
+
+struct bytes history_command_fields(struct history_writing *writing, const struct doc *fields,
+    enum diff_form form, uint32_t count_max)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
+    struct tree *tree = &writing->tree;
+    struct diff diff;
+    struct doc copy;
+    enum err err;
+
+    diff_read(tree, fields, &diff);
+    err = diff_write(&diff, form, count_max, &text);
+    tree->err = tree->err == ERR_OK ? err : tree->err;
+    copy = tree_copy_text(tree, buffer_bytes(&text));
+    return copy.type == DOC_STRING ? doc_bytes(&copy) : bytes_of(NULL, 0);
+}
+
+/* -- History ----------------------------------------------------------------------------------- */
+
+/* "back to 4703: data.colour red → blue", "created". */
+static struct bytes what_of(struct history_writing *writing, const struct doc *item)
+{
+    const struct doc *fields = doc_get(item, bytes_of_string("fields"));
+    const struct doc *who = doc_get(item, bytes_of_string("who"));
+    struct arena *arena = writing->tree.arena;
+    struct bytes reason = tree_text(who, "reason");
+    struct bytes what = tree_count(fields) == 0
+                            ? tree_text(item, "change")
+                            : history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX);
+
+    if (tree_int(who, "back") != 0) {
+        what = text_format(
+            arena, "back to %lld: %.*s", (long long)tree_int(who, "back"), TEXT_OF(what));
+    }
+    return reason.size == 0 ? what
+                            : text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(what), TEXT_OF(reason));
+}
+
+/* Whether one object was asked for, not those of a namespace or type. */
+static bool is_about_one(const struct history_writing *writing)
+{
+    const char *object = writing->arguments->operands[0];
+
+    return object != NULL && strchr(object, '/') != NULL && strncmp(object, "ns/", 3) != 0 &&
+           strncmp(object, "namespace", strlen("namespace")) != 0;
+}
+
+static void write_history(struct history_writing *writing, const struct doc *answer)
+{
+    enum { OBJECT = 4 };
+    static const char *const heads[] = {
+        "REVISION", "TIME", "WHO", "WITH", [OBJECT] = "OBJECT", "WHAT"};
+    const struct doc *items = doc_get(answer, bytes_of_string("items"));
+    struct text_table *table = &writing->table;
+    bool is_one = is_about_one(writing);
+
+    for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
+        if (!is_one || i != OBJECT) {
+            text_table_add(table, bytes_of_string(heads[i]));
+        }
+    }
+    text_table_end_line(table);
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        const struct doc *item = &items->elements[i];
+        const struct doc *who = doc_get(item, bytes_of_string("who"));
+        text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
+        text_table_add(table, tree_text(who, "time"));
+        history_command_add_who(writing, who);
+        if (!is_one) {
+            text_table_add(
+                table, history_command_name(writing, doc_get(item, bytes_of_string("object"))));
+        }
+        text_table_add(table, what_of(writing, item));
+        text_table_end_line(table);
+    }
+    if (tree_is_true(answer, "more")) {
+        fprintf(stderr, "There are older changes: --last shows more than these.\n");
+    }
+}
+
+enum exit_code run_history(const struct arguments *arguments)
+{
+    return history_command_run(
+        arguments, QUERY_HISTORY, NULL, arguments->operands[0], write_history);
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon diff: what is different between two moments, and who made it so.
+ */
+#include "base/text.h"
+#include "cli/history/history_command.h"
+
+enum { FIELDS_MAX = 8 };
+
+static const char *sign_of(const struct doc *item)
+{
+    struct bytes change = tree_text(item, "change");
+
+    return text_is(change, "created") ? "+" : text_is(change, "deleted") ? "-" : "~";
+}
+
+static void add_who(struct history_writing *writing, const struct doc *who)
+{
+    if (who != NULL) {
+        text_table_format(&writing->table, "%lld", (long long)tree_int(who, "revision"));
+        history_command_add_who(writing, who);
+    }
+}
+
+/* The fields from `*at` on that the same change has set; `at` moves behind them. */
+static struct doc take_alike(
+    struct history_writing *writing, const struct doc *fields, uint32_t *at)
+{
+    const struct doc *who = doc_get(&fields->elements[*at], bytes_of_string("who"));
+    struct doc alike = doc_array();
+
+    do {
+        tree_append(&writing->tree, &alike, fields->elements[*at]);
+        (*at)++;
+    } while (*at < fields->count &&
+             tree_int(who, "revision") ==
+                 tree_int(doc_get(&fields->elements[*at], bytes_of_string("who")), "revision"));
+    return alike;
+}
+
+/* A line for each change that has a part in it. */
+static void write_changed(
+    struct history_writing *writing, const struct doc *fields, struct bytes name)
+{
+    for (uint32_t at = 0; at < fields->count;) {
+        const struct doc *who = doc_get(&fields->elements[at], bytes_of_string("who"));
+        bool is_first = at == 0;
+        struct doc alike = take_alike(writing, fields, &at);
+        text_table_format(&writing->table, "%s%.*s", is_first ? "~ " : "  ",
+            is_first ? (int)name.size : 0, (const char *)name.base);
+        text_table_add(
+            &writing->table, history_command_fields(writing, &alike, DIFF_LIST, FIELDS_MAX));
+        add_who(writing, who);
+        text_table_end_line(&writing->table);
+    }
+}
+
+static void write_diff(struct history_writing *writing, const struct doc *answer)
+{
+    const struct doc *items = doc_get(answer, bytes_of_string("items"));
+    struct text_table *table = &writing->table;
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        const struct doc *item = &items->elements[i];
+        const struct doc *fields = doc_get(item, bytes_of_string("fields"));
+        struct bytes name = history_command_name(writing, doc_get(item, bytes_of_string("object")));
+        if (text_is(tree_text(item, "change"), "changed") && fields != NULL) {
+            write_changed(writing, fields, name);
+            continue;
+        }
+        text_table_format(table, "%s %.*s", sign_of(item), TEXT_OF(name));
+        text_table_add(table, history_command_fields(writing, fields, DIFF_VALUES, FIELDS_MAX));
+        add_who(writing, doc_get(item, bytes_of_string("who")));
+        text_table_end_line(table);
+    }
+}
+
+enum exit_code run_diff(const struct arguments *arguments)
+{
+    return history_command_run(
+        arguments, QUERY_DIFF, arguments->operands[0], arguments->operands[1], write_diff);
+}

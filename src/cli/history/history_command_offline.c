@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/history_command.h"
+
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "cli/data_log.h"
+#include "server/history/secret_reader.h"
+#include "server/seal_file.h"
+
+enum err history_command_ask_offline(const char *dir, const struct query_question *question,
+    struct arena *arena, struct doc *out_answer, struct error *error)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(data_log_close) struct data_log data_log = {0};
+    struct past_log log;
+    AUTO(secret_reader_deinit) struct secret_reader reader = {0};
+    const struct history_query history_query = {
+        .log = &log, .flags = QUERY_ACTORS, .open = secret_reader_open, .data = &reader};
+    struct error ignored = {0};
+    enum err err = env_posix_create(&env);
+
+    err = err == ERR_OK ? data_log_open(env, dir, &data_log, error)
+                        : error_set(error, err, "%s", err_text(err));
+    if (err != ERR_OK) {
+        return err;
+    }
+    log = (struct past_log){.ops = data_log.ops,
+        .archive = data_log.archive,
+        .tail = data_log.tail,
+        .tail_count = data_log.tail_count};
+    secret_reader_init(&reader, &log, NULL);
+    (void)!seal_file_load(env, dir, &reader.keys, &ignored); /* Sizes need no key. */
+    return query_question_answer(
+        question, &history_query, env_wall_ms(env), arena, out_answer, error);
+}

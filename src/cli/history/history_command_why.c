@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon why: the entries that led to an object as it is.
+ */
+#include "base/text.h"
+#include "cli/history/history_command.h"
+
+enum { FIELDS_MAX = 4 };
+
+/* Why there is no older step. */
+static const struct {
+    const char *end, *words;
+} ends[] = {
+    {"request", "a request, the chain ends"},
+    {"report", "a node's own report, the chain ends"},
+    {"time", "its time had come, the chain ends"},
+    {"kept", "what led to it is no longer kept"},
+    {"hidden", "what led to it is not yours to see"},
+};
+
+static const char *words_of_end(const struct doc *step)
+{
+    struct bytes end = tree_text(step, "end");
+
+    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        if (text_is(end, ends[i].end)) {
+            return ends[i].words;
+        }
+    }
+    return NULL;
+}
+
+/* "it" is what was asked about. */
+static struct bytes object_of(struct history_writing *writing, const struct doc *step)
+{
+    struct bytes name = history_command_name(writing, doc_get(step, bytes_of_string("object")));
+    const char *asked = writing->arguments->operands[0];
+    const char *slash = strchr(asked, '/');
+
+    return slash != NULL &&
+                   text_is(
+                       tree_text(doc_get(step, bytes_of_string("object")), "name"), slash + 1) &&
+                   schema_kind_named(bytes_of(asked, (size_t)(slash - asked))) ==
+                       schema_kind_named(
+                           tree_text(doc_get(step, bytes_of_string("object")), "type"))
+               ? bytes_of_string("it")
+               : name;
+}
+
+/* The scheduler's decision has a name of its own. */
+static struct bytes node_of_binding(const struct doc *fields)
+{
+    const struct doc *first = tree_count(fields) == 1 ? &fields->elements[0] : NULL;
+
+    return text_is(tree_text(first, "path"), "spec.nodeName") ? tree_text(first, "after")
+                                                              : bytes_of(NULL, 0);
+}
+
+/* "created it", "bound it to node1", "changed deployment/web: spec.replicas 1 → 2". */
+static struct bytes what_of(struct history_writing *writing, const struct doc *step)
+{
+    const struct doc *fields = doc_get(step, bytes_of_string("fields"));
+    struct bytes object = object_of(writing, step), node = node_of_binding(fields);
+    struct arena *arena = writing->tree.arena;
+
+    if (node.size > 0) {
+        return text_format(arena, "bound %.*s to %.*s", TEXT_OF(object), TEXT_OF(node));
+    }
+    if (tree_count(fields) == 0) {
+        return text_format(arena, "%.*s %.*s", TEXT_OF(tree_text(step, "change")), TEXT_OF(object));
+    }
+    return text_format(arena, "changed %.*s: %.*s", TEXT_OF(object),
+        TEXT_OF(history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX)));
+}
+
+/* A person's command, reason and address stand with what was done. */
+static struct bytes all_of(struct history_writing *writing, const struct doc *step)
+{
+    const struct doc *who = doc_get(step, bytes_of_string("who"));
+    struct bytes what = what_of(writing, step), with = tree_text(who, "with");
+    struct bytes reason = tree_text(who, "reason");
+    struct arena *arena = writing->tree.arena;
+    const char *end = words_of_end(step);
+
+    if (tree_text(who, "reactor").size == 0 && with.size > 0) {
+        what = text_format(arena, "%.*s: %.*s", TEXT_OF(with), TEXT_OF(what));
+    }
+    if (reason.size > 0) {
+        what = text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(what), TEXT_OF(reason));
+    }
+    return end == NULL ? what : text_format(arena, "%.*s; %s", TEXT_OF(what), end);
+}
+
+static void write_why(struct history_writing *writing, const struct doc *answer)
+{
+    const struct doc *steps = doc_get(answer, bytes_of_string("steps"));
+    struct text_table *table = &writing->table;
+
+    for (uint32_t i = 0; i < tree_count(steps); i++) {
+        const struct doc *step = &steps->elements[i];
+        const struct doc *who = doc_get(step, bytes_of_string("who"));
+        struct bytes reactor = tree_text(who, "reactor"), address = tree_text(who, "address");
+        text_table_format(table, "entry %lld", (long long)tree_int(who, "entry"));
+        if (reactor.size > 0 || address.size == 0) {
+            text_table_add(table, reactor.size > 0 ? reactor : tree_text(who, "user"));
+        } else {
+            text_table_format(
+                table, "%.*s from %.*s", TEXT_OF(tree_text(who, "user")), TEXT_OF(address));
+        }
+        text_table_add(table, all_of(writing, step));
+        text_table_end_line(table);
+    }
+}
+
+enum exit_code run_why(const struct arguments *arguments)
+{
+    return history_command_run(arguments, QUERY_WHY, NULL, arguments->operands[0], write_why);
+}

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/kubectl_call.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "schema/tree.h"
+#include "server/data_dir.h"
+
+enum { ARGS_MAX = 16, PATH_SIZE = 128 };
+
+/* One run of kubectl. Request and answer are files: both may be long. */
+struct run {
+    struct env *env;
+    const char *args[ARGS_MAX];
+    int count;
+    char dir[PATH_SIZE], request[PATH_SIZE], answer[PATH_SIZE];
+    const char *output; /* Where the answer goes. */
+    int exit_code;      /* -1: it was killed. */
+};
+
+static void add(struct run *run, const char *flag, const char *value)
+{
+    if (value != NULL) {
+        run->args[run->count++] = flag;
+        run->args[run->count++] = value;
+    }
+}
+
+static enum err begin(struct run *run, const struct kubectl_call *call, struct error *error)
+{
+    uint8_t uuid[UUID_SIZE];
+    char name[UUID_TEXT_SIZE + 1];
+    enum err err = env_posix_create(&run->env);
+
+    if (err == ERR_OK) {
+        uuid_make(run->env, uuid);
+        uuid_write(uuid, name);
+        (void)snprintf(run->dir, sizeof run->dir, "/tmp/reckon-%s", name);
+        (void)snprintf(run->request, sizeof run->request, "/tmp/reckon-%s/request", name);
+        (void)snprintf(run->answer, sizeof run->answer, "/tmp/reckon-%s/answer", name);
+        err = env_dir_make(run->env, run->dir);
+    }
+    run->output = run->answer;
+    run->args[run->count++] = "kubectl";
+    add(run, "--kubeconfig", call->kubeconfig);
+    add(run, "--context", call->context);
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", run->dir, err_text(err));
+}
+
+static void end(struct run *run)
+{
+    if (run->env != NULL) {
+        (void)!data_dir_remove(run->env, run->dir, NULL);
+    }
+    env_posix_destroy(&run->env);
+}
+
+static void on_exited(void *data, int exit_code, int signal)
+{
+    struct run *run = data;
+
+    run->exit_code = signal == 0 ? exit_code : -1;
+    env_posix_stop(run->env);
+}
+
+/* Run it to its end. */
+static enum err execute(struct run *run, struct error *error)
+{
+    struct env_process_options options = {.path = "kubectl",
+        .args = run->args,
+        .stdio = {-1, -1, 2},
+        .files = {NULL, run->output, NULL}};
+    struct env_process *process = NULL;
+    enum err err = env_process_spawn(run->env, &options, on_exited, run, &process, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    env_posix_run(run->env);
+    env_process_destroy(&process);
+    return run->exit_code == 0 ? ERR_OK : error_set(error, ERR_REFUSED, "kubectl failed");
+}
+
+/* The same, and decode what it printed. */
+static enum err finish(
+    struct run *run, struct arena *arena, struct doc *out_answer, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_ANSWER_MAX};
+    struct bytes copy;
+    enum err err = execute(run, error);
+
+    if (err == ERR_OK) {
+        err = data_dir_read_path(run->env, run->answer, &text, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    copy = bytes_of(arena_copy(arena, buffer_bytes(&text)), text.size);
+    return copy.base == NULL ? error_set(error, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY))
+                             : doc_json_decode(copy, arena, out_answer, error);
+}
+
+enum err kubectl_call_raw(const struct kubectl_call *call, const char *path, struct bytes body,
+    struct arena *arena, struct doc *out_answer, struct error *error)
+{
+    AUTO(end) struct run run = {0};
+    enum err err = begin(&run, call, error);
+
+    if (err == ERR_OK && body.size > 0) {
+        err = data_dir_write_path(run.env, run.request, body, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    run.args[run.count++] = body.size > 0 ? "create" : "get";
+    add(&run, "--raw", path);
+    add(&run, "-f", body.size > 0 ? run.request : NULL);
+    return finish(&run, arena, out_answer, error);
+}
+
+enum err kubectl_call_fetch(
+    const struct kubectl_call *call, const char *path, const char *file, struct error *error)
+{
+    AUTO(end) struct run run = {0};
+    enum err err = begin(&run, call, error);
+
+    run.output = file;
+    run.args[run.count++] = "get";
+    add(&run, "--raw", path);
+    return err == ERR_OK ? execute(&run, error) : err;
+}
+
+static bool is_gone(const struct kubectl_call *call, const char *namespace, const char *object)
+{
+    AUTO(end) struct run run = {0};
+    AUTO(buffer_deinit) struct buffer name = {.size_max = KUBECTL_CALL_ANSWER_MAX};
+    struct error error = {0};
+    enum err err = begin(&run, call, &error);
+
+    run.args[run.count++] = "get";
+    run.args[run.count++] = "--ignore-not-found";
+    run.args[run.count++] = "--output=name";
+    run.args[run.count++] = object;
+    add(&run, "--namespace", namespace);
+    return err == ERR_OK && execute(&run, &error) == ERR_OK &&
+           data_dir_read_path(run.env, run.answer, &name, &error) == ERR_OK && name.size == 0;
+}
+
+static enum err wait_for_end(
+    const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
+{
+    AUTO(end) struct run run = {0};
+    enum err err = begin(&run, call, error);
+
+    run.args[run.count++] = "wait";
+    run.args[run.count++] = "--for=delete";
+    run.args[run.count++] = "--timeout=120s";
+    run.args[run.count++] = object;
+    add(&run, "--namespace", namespace);
+    return err == ERR_OK ? execute(&run, error) : err;
+}
+
+enum err kubectl_call_await_end(
+    const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
+{
+    /* kubectl 1.20 fails to wait for what is gone before it looks. */
+    enum err err =
+        is_gone(call, namespace, object) ? ERR_OK : wait_for_end(call, namespace, object, error);
+
+    return err == ERR_REFUSED && is_gone(call, namespace, object) ? ERR_OK : err;
+}
+
+/* What the kubeconfig says of the context and what it names, alone. */
+static enum err read_config(const struct kubectl_call *call, struct arena *arena,
+    struct doc *out_config, struct error *error)
+{
+    AUTO(end) struct run run = {0};
+    enum err err = begin(&run, call, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    run.args[run.count++] = "config";
+    run.args[run.count++] = "view";
+    run.args[run.count++] = "--minify";
+    add(&run, "-o", "json");
+    return finish(&run, arena, out_config, error);
+}
+
+enum err kubectl_call_namespace(const struct kubectl_call *call, struct arena *arena,
+    struct bytes *out_namespace, struct error *error)
+{
+    struct doc config;
+    enum err err = read_config(call, arena, &config, error);
+
+    if (err == ERR_OK) {
+        *out_namespace = tree_text(tree_at(&config, "contexts.0.context"), "namespace");
+        *out_namespace = out_namespace->size > 0 ? *out_namespace : bytes_of_string("default");
+    }
+    return err;
+}
+
+enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *arena,
+    struct bytes *out_cluster, struct error *error)
+{
+    struct doc config;
+    enum err err = read_config(call, arena, &config, error);
+
+    if (err == ERR_OK) {
+        *out_cluster = tree_text(tree_at(&config, "clusters.0"), "name");
+    }
+    return err;
+}

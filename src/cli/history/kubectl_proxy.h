@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The API by the user's own kubectl for as long as it is wanted: `kubectl proxy` on a socket in a
+ * folder that is only ours. Whatever way to log in the kubeconfig has, works.
+ *
+ * Owner    create/destroy; destroy ends kubectl and removes the folder. So does, but for the
+ * folder, our own end, also by SIGKILL. Thread   loop thread. Promise  each callback runs at most
+ * once, and not after kubectl_proxy_destroy(), which it may call.
+ */
+#ifndef CLI_HISTORY_KUBECTL_PROXY_H
+#define CLI_HISTORY_KUBECTL_PROXY_H
+
+#include "base/env.h"
+#include "cli/history/kubectl_call.h"
+
+struct kubectl_proxy;
+
+struct kubectl_proxy_options {
+    struct env *env;
+    struct kubectl_call call;
+    const char *server;           /* The API's address; NULL: that of the kubeconfig. */
+    void (*on_ready)(void *data); /* It takes connections. */
+    void (*on_ended)(
+        void *data); /* By itself: standard error says why, also where none is there. */
+    void *data;
+};
+
+/* Errors as env_process_spawn() and env_dir_make(). */
+MUST_USE enum err kubectl_proxy_create(const struct kubectl_proxy_options *options,
+    struct kubectl_proxy **out_proxy, struct error *error);
+
+/* A connection to it, for HTTP/1.1. ERR_REFUSED: it does not listen. ERR_TOO_MANY,
+ * ERR_NO_MEMORY. */
+MUST_USE enum err kubectl_proxy_connect(
+    struct kubectl_proxy *proxy, struct env_stream **out_stream);
+
+/* Leaves NULL; accepts NULL inside. */
+void kubectl_proxy_destroy(struct kubectl_proxy **proxy);
+
+#endif

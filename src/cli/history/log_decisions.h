@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon log verify --decisions: what reactors decided is decided again
+ * (history/verify/decision_check.h), and what came of it is said.
+ *
+ * Thread   one; blocking.
+ */
+#ifndef CLI_HISTORY_LOG_DECISIONS_H
+#define CLI_HISTORY_LOG_DECISIONS_H
+
+#include "cli/arguments.h"
+#include "history/verify/decision_check.h"
+
+/* Go through the log, of a cluster that is live or of a server that is stopped, as the flags say.
+ * EXIT_CODE_DAMAGED: a decision is another one. */
+enum exit_code log_decisions_verify(const struct arguments *arguments);
+
+/* Append what a retrial found, a line for each thing worth saying. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err log_decisions_tell(
+    const struct decision_check *decision_check, struct buffer *out);
+
+#endif

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The files of `reckon browse`'s page, which stand in src/cli/history/page and are built into the
+ * program.
+ */
+#ifndef CLI_HISTORY_PAGE_FILE_H
+#define CLI_HISTORY_PAGE_FILE_H
+
+#include "base/bytes.h"
+
+struct page_file {
+    const char *name; /* "app.js"; NULL ends the table. */
+    const char *type; /* Content-Type. */
+    struct bytes content;
+};
+
+extern const struct page_file page_files[];
+
+#endif

@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon log checkpoint, key, prove and check: what the log proves, also to who has no part in the
+ * cluster.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/pack.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "cli/console.h"
+#include "cli/data_log.h"
+#include "cli/history/since_file.h"
+#include "cli/number_text.h"
+#include "cli/shown_print.h"
+#include "server/authority.h"
+#include "server/data_dir.h"
+#include "server/proofs/inclusion_proof.h"
+#include "server/proofs/prover.h"
+
+enum { PATH_SIZE = 64, ARENA_MAX = 1 << 20 };
+
+/* -- Asking ------------------------------------------------------------------------------------ */
+
+static enum err on_reply(void *data, struct bytes payload, struct error *error)
+{
+    enum err err = buffer_append(data, payload.base, payload.size);
+
+    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+}
+
+static enum err ask_server(
+    struct console *console, const char *path, struct buffer *out_answer, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer arguments = {.size_max = 2 * PATH_SIZE};
+    struct pack_writer writer;
+
+    pack_writer_init(&writer, &arguments);
+    pack_write_array(&writer, 1);
+    pack_write_str(&writer, bytes_of_string(path));
+    return pack_writer_result(&writer) == ERR_OK
+               ? console_ask(
+                     console, VERB_PROVE, buffer_bytes(&arguments), on_reply, out_answer, error)
+               : error_set(error, ERR_NO_MEMORY, "out of memory");
+}
+
+/* Only what is archived is known to be committed. */
+static enum err ask_directory(
+    const char *dir, const char *path, struct buffer *out_answer, struct error *error)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(data_log_close) struct data_log data_log = {0};
+    AUTO(authority_deinit) struct authority authority = {0};
+    AUTO(note_key_destroy) struct note_key *key = NULL;
+    enum err err = env_posix_create(&env);
+
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    err = data_log_open(env, dir, &data_log, error);
+    if (err == ERR_OK) {
+        authority_init(&authority, data_log.identity.cluster_id);
+        err = authority_load(env, dir, &authority, error);
+    }
+    if (err == ERR_OK) {
+        err = prover_key(buffer_bytes(&authority.key), authority.cluster_name, &key, error);
+    }
+    if (err == ERR_OK) {
+        const struct past_log log = {
+            .ops = data_log.ops, .archive = data_log.archive, .last_index = data_log.mark.index};
+        err = prover_answer(&log, key, bytes_of_string(path), out_answer, error);
+    }
+    return err;
+}
+
+/* Ask for what stands at `path`, then have it looked at and printed. */
+static enum exit_code run_asking(const struct arguments *arguments, const char *words,
+    const char *path,
+    enum err (*finish)(struct buffer *answer, struct bytes since, struct error *error),
+    struct bytes since)
+{
+    AUTO(console_close) struct console console = {0};
+    AUTO(buffer_deinit) struct buffer answer = {.size_max = PROVER_ANSWER_MAX};
+    struct error error = {0};
+    enum err err;
+
+    if (arguments->offline && arguments->data == NULL) {
+        fprintf(stderr, "reckon %s: --offline needs --data\n", words);
+        return EXIT_CODE_USAGE;
+    }
+    if (arguments->offline) {
+        err = ask_directory(arguments->data, path, &answer, &error);
+    } else {
+        err = console_open(&console, arguments, &error);
+        err = err == ERR_OK ? ask_server(&console, path, &answer, &error) : err;
+    }
+    if (err == ERR_OK && finish != NULL) {
+        err = finish(&answer, since, &error);
+    }
+    if (err != ERR_OK) {
+        return console_fail(&console, words, &error);
+    }
+    shown_text_print(stdout, buffer_bytes(&answer), true);
+    return EXIT_CODE_OK;
+}
+
+enum exit_code run_log_checkpoint(const struct arguments *arguments)
+{
+    return run_asking(arguments, "log checkpoint", "checkpoint", NULL, bytes_of(NULL, 0));
+}
+
+enum exit_code run_log_key(const struct arguments *arguments)
+{
+    return run_asking(arguments, "log key", "key", NULL, bytes_of(NULL, 0));
+}
+
+/* -- Proving ----------------------------------------------------------------------------------- */
+
+static enum err read_file(const char *path, struct buffer *out, struct error *error)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    enum err err = env_posix_create(&env);
+
+    return err == ERR_OK ? data_dir_read_path(env, path, out, error)
+                         : error_set(error, err, "%s", err_text(err));
+}
+
+/* Put the earlier checkpoint into the proof, where it belongs: the server has only told of its
+ * size. What does not follow from the answer is not handed on. */
+static enum err finish_proof(struct buffer *answer, struct bytes since, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct inclusion_proof inclusion_proof;
+    struct checkpoint log, before;
+    enum err err = inclusion_proof_decode(buffer_bytes(answer), &arena, &inclusion_proof, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (since.size > 0) {
+        if (checkpoint_decode(since, &before) != ERR_OK ||
+            checkpoint_decode(inclusion_proof.checkpoint, &log) != ERR_OK) {
+            return error_set(error, ERR_MALFORMED, "there is no checkpoint");
+        }
+        if (!merkle_has_prefix(
+                &inclusion_proof.prefix, before.size, &before.root, log.size, &log.root)) {
+            return error_set(error, ERR_CORRUPT,
+                "this log of %" PRIu64 " entries does not begin with the %" PRIu64
+                " of that checkpoint: it is another one, or was changed",
+                log.size, before.size);
+        }
+    }
+    inclusion_proof.since = since;
+    buffer_clear(answer);
+    err = inclusion_proof_encode(&inclusion_proof, &arena, answer);
+    err = err == ERR_OK ? buffer_append(answer, "\n", 1) : err;
+    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+}
+
+enum exit_code run_log_prove(const struct arguments *arguments)
+{
+    AUTO(since_file_deinit) struct since_file since = {0};
+    struct checkpoint before = {0};
+    struct error error = {0};
+    char path[PATH_SIZE];
+    uint64_t index;
+    enum err err = number_text_parse(arguments->operands[0], &index);
+
+    if (err != ERR_OK) {
+        fprintf(stderr, "reckon log prove: \"%s\" is no entry's index\n", arguments->operands[0]);
+        return EXIT_CODE_USAGE;
+    }
+    if (arguments->since != NULL) {
+        err = since_file_read(arguments->since, &since, &error);
+        if (err == ERR_OK) {
+            err = checkpoint_decode(since.last, &before);
+        }
+    }
+    if (err != ERR_OK) {
+        fprintf(stderr, "reckon log prove: %s\n", error.text);
+        return EXIT_CODE_FAILED;
+    }
+    snprintf(path, sizeof path, before.size > 0 ? "proof/%" PRIu64 "/%" PRIu64 : "proof/%" PRIu64,
+        index, before.size);
+    return run_asking(arguments, "log prove", path, finish_proof, since.last);
+}
+
+/* -- Checking ---------------------------------------------------------------------------------- */
+
+struct checking {
+    struct buffer key;
+    struct buffer proof;
+    struct since_file since; /* Checkpoints of one's own; none: it was not asked for. */
+    struct note_key *opener;
+    struct arena arena;
+};
+
+static void checking_deinit(struct checking *checking)
+{
+    buffer_deinit(&checking->key);
+    buffer_deinit(&checking->proof);
+    since_file_deinit(&checking->since);
+    note_key_destroy(&checking->opener);
+    arena_deinit(&checking->arena);
+}
+
+/* "entry 12 (admin, 2026-12-21T02:06:26Z)" */
+static enum err print_entry(const struct inclusion_proof *inclusion_proof, struct buffer *out)
+{
+    struct entry_header header;
+    char time[TIMESTAMP_SIZE + 1];
+    char text[PATH_SIZE + TIMESTAMP_SIZE];
+    bool is_command = entry_header_decode(inclusion_proof->content, &header) == ERR_OK;
+    int size = snprintf(text, sizeof text, "entry %" PRIu64, inclusion_proof->entry);
+    enum err err = buffer_append(out, text, (size_t)size);
+
+    if (err != ERR_OK || !is_command) {
+        return err;
+    }
+    timestamp_write(header.time_ms, time);
+    err = buffer_append(out, " (", 2);
+    if (err == ERR_OK) {
+        err = buffer_append(out, header.actor.user.base, header.actor.user.size);
+    }
+    size = snprintf(text, sizeof text, ", %s)", time);
+    return err == ERR_OK ? buffer_append(out, text, (size_t)size) : err;
+}
+
+static bool has_checkpoint(const struct since_file *since, const struct checkpoint *wanted)
+{
+    for (size_t i = 0; i < since->count; i++) {
+        const struct checkpoint *one = &since->list[i];
+        if (one->size == wanted->size && memcmp(&one->root, &wanted->root, sizeof one->root) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What it proves, in a line. */
+static enum err check_proof(const struct arguments *arguments, struct checking *checking,
+    struct buffer *out, struct error *error)
+{
+    struct inclusion_proof inclusion_proof;
+    struct checkpoint log, before;
+    char text[2 * PATH_SIZE + NOTE_NAME_MAX];
+    int size;
+    enum err err = inclusion_proof_decode(
+        buffer_bytes(&checking->proof), &checking->arena, &inclusion_proof, error);
+
+    if (err == ERR_OK) {
+        err = inclusion_proof_check(&inclusion_proof, checking->opener, &log, &before, error);
+    }
+    if (err == ERR_OK && arguments->since != NULL && !has_checkpoint(&checking->since, &before)) {
+        err = error_set(error, ERR_CORRUPT,
+            "nothing in it is about %s: make one with reckon log prove --since", arguments->since);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = print_entry(&inclusion_proof, out);
+    size = snprintf(text, sizeof text, " is in the log of %" PRIu64 " entries of %s", log.size,
+        note_key_name(checking->opener));
+    if (err == ERR_OK) {
+        err = buffer_append(out, text, (size_t)size);
+    }
+    if (err != ERR_OK || before.size == 0) {
+        return err;
+    }
+    size = snprintf(text, sizeof text, ", which begins with the %" PRIu64 " of ", before.size);
+    err = buffer_append(out, text, (size_t)size);
+    if (err == ERR_OK) {
+        const char *name = arguments->since != NULL ? arguments->since : "an earlier checkpoint";
+        err = buffer_append(out, name, strlen(name));
+    }
+    return err;
+}
+
+static enum err check_checkpoint(const struct arguments *arguments, struct checking *checking,
+    struct buffer *out, struct error *error)
+{
+    struct checkpoint log;
+    char text[PATH_SIZE + NOTE_NAME_MAX];
+    enum err err = inclusion_proof_open(
+        checking->opener, buffer_bytes(&checking->proof), arguments->operands[0], &log, error);
+    int size = err == ERR_OK
+                   ? snprintf(text, sizeof text, "the log of %s had these %" PRIu64 " entries",
+                         note_key_name(checking->opener), log.size)
+                   : 0;
+
+    return err == ERR_OK ? buffer_append(out, text, (size_t)size) : err;
+}
+
+static enum err check(const struct arguments *arguments, struct checking *checking,
+    struct buffer *out, struct error *error)
+{
+    enum err err = read_file(arguments->public_key, &checking->key, error);
+
+    if (err == ERR_OK) {
+        err = note_key_read(buffer_bytes(&checking->key), &checking->opener, error);
+        error_prefix(error, "%s", arguments->public_key);
+    }
+    if (err == ERR_OK) {
+        err = read_file(arguments->operands[0], &checking->proof, error);
+    }
+    if (err == ERR_OK && arguments->since != NULL) {
+        err = since_file_read(arguments->since, &checking->since, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    return checking->proof.size > 0 && checking->proof.base[0] == '{'
+               ? check_proof(arguments, checking, out, error)
+               : check_checkpoint(arguments, checking, out, error);
+}
+
+enum exit_code run_log_check(const struct arguments *arguments)
+{
+    AUTO(checking_deinit)
+    struct checking checking = {.key.size_max = NOTE_SIZE_MAX,
+        .proof.size_max = INCLUSION_PROOF_SIZE_MAX,
+        .arena.size_max = ARENA_MAX};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = INCLUSION_PROOF_SIZE_MAX};
+    struct error error = {0};
+    enum err err;
+
+    if (arguments->public_key == NULL) {
+        fprintf(stderr, "reckon log check: --key is missing: the file that reckon log key wrote\n");
+        return EXIT_CODE_USAGE;
+    }
+    err = check(arguments, &checking, &text, &error);
+    if (err != ERR_OK) {
+        fprintf(stderr, "reckon log check: ");
+        shown_text_print(
+            stderr, bytes_of_string(error.code != ERR_OK ? error.text : err_text(err)), false);
+        fprintf(stderr, "\n");
+        return err == ERR_CORRUPT || err == ERR_MALFORMED ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+    }
+    shown_text_print(stdout, buffer_bytes(&text), false);
+    printf("\n");
+    return EXIT_CODE_OK;
+}

@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon redact: what an object once said is taken out of the log of every server.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "cli/console_query.h"
+#include "cli/history/console_entries.h"
+#include "cli/history/console_log.h"
+#include "cli/number_text.h"
+#include "history/query/query_question.h"
+#include "history/redact/redaction.h"
+#include "history/replay/marker.h"
+#include "history/replay/replay.h"
+#include "history/replay/snapshot_store.h"
+
+enum { TAKEN_MAX = ENTRY_BODY_MAX / 2 /* Operations told in one entry. */ };
+
+struct redacting {
+    struct console console;
+    struct query_subject subject;
+    uint64_t revision;          /* Of the object as it is now; 0: there is none. */
+    uint64_t last;              /* Revision of the cluster. */
+    struct buffer body;         /* Its own. */
+    struct redaction redaction; /* 160 KiB. */
+};
+
+static void release(struct redacting **redacting)
+{
+    if (*redacting != NULL) {
+        redaction_deinit(&(*redacting)->redaction);
+        buffer_deinit(&(*redacting)->body);
+        console_close(&(*redacting)->console);
+        free(*redacting);
+        *redacting = NULL;
+    }
+}
+
+/* -- What goes --------------------------------------------------------------------------------- */
+
+static enum err find_subject(
+    const struct arguments *arguments, struct query_subject *out_subject, struct error *error)
+{
+    struct query_question question = {.name = bytes_of_string(arguments->operands[0]),
+        .namespace =
+            bytes_of_string(arguments->namespace != NULL ? arguments->namespace : "default")};
+    enum err err;
+
+    (void)text_next(&question.name, '/', &question.type);
+    err = query_question_resolve(&question, out_subject, error);
+    return err == ERR_OK && (out_subject->kind == NULL || out_subject->name.size == 0)
+               ? error_set(error, ERR_INVALID, "name one object: TYPE/NAME")
+               : err;
+}
+
+static enum err on_object(void *data, const struct state_record *record, struct error *error)
+{
+    struct redacting *redacting = data;
+    enum err err;
+
+    redacting->revision = record->revision;
+    buffer_init(&redacting->body, OBJECT_BODY_MAX);
+    err = buffer_append(&redacting->body, record->body.base, record->body.size);
+    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+}
+
+static enum err on_entry(void *data, const struct archive_entry *entry, struct error *error)
+{
+    enum err err = redaction_see(data, entry);
+
+    return err == ERR_OK ? err
+                         : error_set(error, err,
+                               "there is more than can go at once: begin with a lower --to");
+}
+
+/* Where retention has taken the log's beginning, a version may be in no entry any more. */
+static enum err see_oldest(struct redacting *redacting, struct error *error)
+{
+    AUTO(console_log_close) struct console_log log = {0};
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    AUTO(view_release) struct view *view = NULL;
+    const struct object *object;
+    struct snapshot_head head;
+    enum err err = console_log_open(&redacting->console, &log, error);
+
+    err = err == ERR_OK ? snapshot_store_first(&log.log, &head) : err;
+    if (err == ERR_NOT_FOUND) {
+        *error = (struct error){0};
+        return ERR_OK;
+    }
+    err = err == ERR_OK ? replay_create(false, &replay) : err;
+    err = err == ERR_OK ? replay_load_snapshot(replay, &log.log, &head) : err;
+    if (err == ERR_OK) {
+        view = replay_view(replay);
+        object = object_map_get(view_map(view), object_key_bytes_of(&redacting->subject.key));
+        err = object == NULL ? ERR_OK : redaction_see_oldest(&redacting->redaction, object);
+    }
+    return err == ERR_OK || error->code != ERR_OK
+               ? err
+               : error_set(error, err, "the oldest state cannot be read: %s", err_text(err));
+}
+
+/* Who still has what is to be forgotten? */
+static enum err check_rest(const struct redacting *redacting, struct error *error)
+{
+    const struct redaction *redaction = &redacting->redaction;
+
+    if (redaction->count == 0 && redaction->oldest == 0) {
+        return error_set(error, ERR_NOT_FOUND, "no version of it up to there is in the log");
+    }
+    if (redacting->revision > 0 &&
+        redaction_is_present(redaction, buffer_bytes(&redacting->body), redacting->revision)) {
+        return error_set(error, ERR_INVALID,
+            "the object has the same data now, at revision %" PRIu64
+            " (kubectl apply repeats it in an annotation): change that first",
+            redacting->revision);
+    }
+    return redaction->later == 0
+               ? ERR_OK
+               : error_set(error, ERR_INVALID,
+                     "revision %" PRIu64 " has some of the same data: it must go, too, with --to",
+                     redaction->later);
+}
+
+static enum err find(struct redacting *redacting, uint64_t to, struct error *error)
+{
+    struct state_query query = {.kind = STATE_QUERY_GET};
+    struct status_record status;
+    enum err err = object_key_decode(object_key_bytes_of(&redacting->subject.key), &query.key);
+
+    if (err == ERR_OK) {
+        err = console_query_read(&redacting->console, &query, on_object, redacting, error);
+    }
+    if (err == ERR_OK) {
+        err = console_status(&redacting->console, &status, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (to == 0 && redacting->revision > 0) {
+        to = redacting->revision - 1;
+    }
+    redaction_init(&redacting->redaction, &redacting->subject.key, to);
+    redacting->last = status.replica.applied_revision;
+    err = status.index_first > 1 ? see_oldest(redacting, error) : ERR_OK;
+    if (err == ERR_OK) {
+        err = console_entries_read(&redacting->console, status.index_first, 0, false, on_entry,
+            &redacting->redaction, error);
+    }
+    return err == ERR_OK ? check_rest(redacting, error) : err;
+}
+
+/* -- Doing it ---------------------------------------------------------------------------------- */
+
+static void release_purge(struct purge **purge)
+{
+    free(*purge);
+}
+
+/* As many as one entry can tell of; `*inout_next` is the first that is left. */
+static enum err redact_some(struct redacting *redacting, uint32_t *inout_next, struct error *error)
+{
+    const struct redaction *redaction = &redacting->redaction;
+    AUTO(release_purge) struct purge *purge = calloc(1, sizeof *purge);
+    struct console_outcome outcome;
+    size_t size = 0;
+    enum err err;
+
+    if (purge == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    purge->has_taken = true;
+    while (*inout_next < redaction->count && purge->count < PURGE_MAX) {
+        const struct redaction_entry *entry = &redaction->entries[*inout_next];
+        if (purge->count > 0 && size + entry->taken.size > TAKEN_MAX) {
+            break;
+        }
+        size += entry->taken.size;
+        purge->indices[purge->count] = entry->index;
+        purge->taken[purge->count++] = entry->taken;
+        ++*inout_next;
+    }
+    err = console_entries_purge(&redacting->console, purge, &outcome, error);
+    if (err == ERR_OK) {
+        printf("entry %" PRIu64 " has it that every server forgets the data of %" PRIu32
+               " entries\n",
+            outcome.index, purge->count);
+    }
+    return err;
+}
+
+/* Each server has chapters of its own, and takes it out of them. */
+static enum err tombstone(struct redacting *redacting, struct error *error)
+{
+    const struct redaction *redaction = &redacting->redaction;
+    const struct origin origin = {
+        .tombstone = {.key = object_key_bytes_of(&redaction->key),
+            .to = redaction->to < redacting->last ? redaction->to : redacting->last}};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+    struct console_outcome outcome;
+    uint8_t salt[ENTRY_SALT_SIZE];
+    enum err err;
+
+    env_random(redacting->console.env, salt, sizeof salt);
+    err = buffer_append(&body, salt, sizeof salt);
+    err = err == ERR_OK ? marker_encode(&origin, &body) : err;
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    err =
+        console_propose(&redacting->console, COMMAND_ORIGIN, buffer_bytes(&body), &outcome, error);
+    if (err == ERR_UNSUPPORTED && redaction->oldest == 0) {
+        *error = (struct error){0};
+        return ERR_OK; /* A server of an earlier version: its chapters went with the entries. */
+    }
+    if (err == ERR_OK && redaction->oldest != 0) {
+        printf("entry %" PRIu64 " has it that every server takes it out of the oldest state\n",
+            outcome.index);
+    }
+    return err;
+}
+
+static enum err redact(struct redacting *redacting, struct error *error)
+{
+    bool tells = false;
+    uint32_t next = 0;
+    enum err err = console_entries_tells(&redacting->console, &tells, error);
+
+    if (err == ERR_OK && !tells) {
+        err = error_set(
+            error, ERR_VERSION, "not all servers can do that: see reckon version --cluster");
+    }
+    while (err == ERR_OK && next < redacting->redaction.count) {
+        err = redact_some(redacting, &next, error);
+    }
+    return err == ERR_OK ? tombstone(redacting, error) : err;
+}
+
+/* Whether the version of the oldest state is in none of the entries. */
+static bool is_older(const struct redaction *redaction)
+{
+    return redaction->oldest != 0 &&
+           (redaction->count == 0 || redaction->oldest < redaction->entries[0].revision);
+}
+
+static void print_plan(const struct redacting *redacting, const char *name)
+{
+    const struct redaction *redaction = &redacting->redaction;
+
+    if (is_older(redaction)) {
+        printf("revision %" PRIu64 ", from before the oldest entry\n", redaction->oldest);
+    }
+    for (uint32_t i = 0; i < redaction->count; i++) {
+        const struct redaction_entry *entry = &redaction->entries[i];
+        printf("revision %" PRIu64 ", entry %" PRIu64, entry->revision, entry->index);
+        if (entry->others > 0) {
+            printf(", with the data of %" PRIu32 " other objects of that moment", entry->others);
+        }
+        printf("\n");
+    }
+    printf("%" PRIu32
+           " versions of %s lose their data in the log; who changed it, and when, stays\n",
+        redaction->count + is_older(redaction), name);
+}
+
+enum exit_code run_redact(const struct arguments *arguments)
+{
+    AUTO(release) struct redacting *redacting = calloc(1, sizeof *redacting);
+    struct error error = {0};
+    uint64_t to = 0;
+    enum err err;
+
+    if (redacting == NULL) {
+        fprintf(stderr, "reckon redact: out of memory\n");
+        return EXIT_CODE_FAILED;
+    }
+    if (arguments->redacted_to != NULL &&
+        number_text_parse(arguments->redacted_to, &to) != ERR_OK) {
+        fprintf(stderr, "reckon redact: --to is a revision, as reckon history shows them\n");
+        return EXIT_CODE_USAGE;
+    }
+    err = find_subject(arguments, &redacting->subject, &error);
+    if (err != ERR_OK) {
+        fprintf(stderr, "reckon redact: %s\n", error.text);
+        return EXIT_CODE_USAGE;
+    }
+    err = console_open(&redacting->console, arguments, &error);
+    if (err == ERR_OK) {
+        err = find(redacting, to, &error);
+    }
+    if (err != ERR_OK) {
+        return console_fail(&redacting->console, "redact", &error);
+    }
+    print_plan(redacting, arguments->operands[0]);
+    if (!arguments->yes) {
+        printf("Nothing was done. It cannot be undone: to do it, add --yes\n");
+        return EXIT_CODE_OK;
+    }
+    err = redact(redacting, &error);
+    if (err != ERR_OK) {
+        return console_fail(&redacting->console, "redact", &error);
+    }
+    printf("Backups that were made before still have it, and journals until they wrap.\n");
+    return EXIT_CODE_OK;
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a log was once: a file with a checkpoint, or with many, as a witness has them. Signatures
+ * are not looked at here: the file is the reader's own.
+ *
+ * Owner    the caller's storage; read/deinit.
+ * Limit    SINCE_FILE_SIZE_MAX bytes.
+ */
+#ifndef CLI_HISTORY_SINCE_FILE_H
+#define CLI_HISTORY_SINCE_FILE_H
+
+#include "base/error.h"
+#include "log/checkpoint.h"
+
+#define SINCE_FILE_SIZE_MAX (256u << 20)
+
+struct since_file {
+    struct buffer text;
+    struct checkpoint *list; /* In the order of their sizes. */
+    size_t count;
+    struct bytes last; /* The note of the last one in the file. */
+};
+
+/* ERR_INVALID: there is no checkpoint in it; others as data_dir_read_path(). */
+MUST_USE enum err since_file_read(
+    const char *path, struct since_file *out_file, struct error *error);
+
+/* Accepts a zeroed one. */
+void since_file_deinit(struct since_file *file);
+
+#endif

@@ -1,0 +1,788 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The autoscaler: gives what a HorizontalPodAutoscaler names as many pods as its load needs.
+ *
+ * What pods use is heard and stands in no log: measure() writes down what it is of the pods that
+ * count, and the decision's entry has it (state/origin.h). What has to be remembered between two
+ * looks, the recommendations and changes of some minutes, stands in an annotation of the object.
+ */
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "controllers/autoscaler/autoscaler_metric.h"
+#include "controllers/autoscaler/autoscaler_rule.h"
+#include "controllers/lookup.h"
+#include "controllers/pod_facts.h"
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "schema/label_selector.h"
+#include "schema/measurement.h"
+#include "schema/pod_resources.h"
+#include "schema/quantity.h"
+#include "state/object_doc.h"
+#include "state/object_figures.h"
+#include "state/object_peek.h"
+
+#define MEMORY "reckon.dev/autoscaler"
+
+enum {
+    LOOK_MS = 5000,
+    PODS_MAX = 10000,
+    NEW_POD_S = 300,      /* So long a pod's processor time may be that of its start. */
+    FIRST_READY_S = 30,   /* Who was never ready for so long is not ready yet. */
+    TOLERANCE = 100000000 /* 0.1 */
+};
+
+/* One look at an autoscaler. */
+struct scaling {
+    const struct reactor_input *input;
+    struct reaction *reaction; /* NULL while measuring. */
+    struct tree tree;
+    struct doc doc;
+    struct bytes namespace;
+    const struct schema_kind *target_kind;
+    struct doc target;
+    int64_t current;
+    struct label_selector selector;
+    const struct object **pods;
+    uint32_t pods_count;
+    struct doc conditions, metrics; /* Of the new status. */
+    struct doc failure;             /* Of the first metric that failed; null: none did. */
+    const char *failure_reason;
+    struct bytes cause; /* The metric that wants most pods. */
+};
+
+/* -- What is worth looking at ------------------------------------------------------------------ */
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    (void)view;
+    if (kind->builtin == KIND_HORIZONTAL_POD_AUTOSCALER && change->after != NULL) {
+        reactor_touch(touch, change_key(change));
+    }
+}
+
+/* -- What is scaled ---------------------------------------------------------------------------- */
+
+static enum err find_target(struct scaling *scaling)
+{
+    const struct doc *reference = tree_at(&scaling->doc, "spec.scaleTargetRef");
+    const struct schema_kind *kind =
+        schema_kind_typed(tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
+    const struct object *object;
+    struct object_key key;
+    enum err err;
+
+    scaling->target = doc_null();
+    if (kind == NULL || schema_subresource_find(kind, bytes_of_string("scale")) == NULL) {
+        return ERR_OK;
+    }
+    key = (struct object_key){.group = bytes_of_string(kind->group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = scaling->namespace,
+        .name = tree_text(reference, "name")};
+    err = lookup_object(scaling->input, &key, &scaling->target, &object);
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    scaling->target_kind = kind;
+    scaling->current = tree_int(tree_at(&scaling->target, "spec"), "replicas");
+    return label_selector_read(
+        tree_at(&scaling->target, "spec.selector"), scaling->input->arena, &scaling->selector);
+}
+
+static bool counts(const struct scaling *scaling, const struct object *pod)
+{
+    struct pod_facts facts;
+
+    if (!bytes_are_equal(lookup_key(pod).namespace, scaling->namespace) ||
+        !label_selector_matches_packed(
+            &scaling->selector, object_peek_value(pod, "metadata", "labels"))) {
+        return false;
+    }
+    pod_facts_read(pod, &facts);
+    return pod_facts_is_active(&facts);
+}
+
+/* By one of the labels that are selected: all kinds with a scale have some. */
+static enum err find_pods(struct scaling *scaling)
+{
+    const struct doc *labels = tree_at(&scaling->target, "spec.selector.matchLabels");
+    uint8_t text[INDEX_LABEL_SIZE];
+    struct index_walk walk;
+    const struct object *pod;
+
+    scaling->pods = arena_alloc_array(scaling->input->arena, PODS_MAX, sizeof(struct object *));
+    if (scaling->pods == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (int i = 0; i < 2 && tree_count(labels) > 0; i++) {
+        view_find(&walk, scaling->input->view, INDEX_BY_LABEL,
+            i == 0 ? index_label(scaling->namespace, doc_key(&labels->members[0]),
+                         doc_bytes(&labels->members[0].value), text)
+                   : index_labels_all(scaling->namespace, text));
+        while ((pod = index_walk_next(&walk)) != NULL && scaling->pods_count < PODS_MAX) {
+            if (counts(scaling, pod)) {
+                scaling->pods[scaling->pods_count++] = pod;
+            }
+        }
+    }
+    return ERR_OK;
+}
+
+/* Read the autoscaler, what it scales and the pods of that. `scaling->doc` is null where it has
+ * gone, `scaling->target` where that is not there. */
+static enum err begin(struct scaling *scaling, const struct reactor_input *input)
+{
+    const struct object *object;
+    struct object_key key;
+    enum err err = object_key_decode(input->key, &key);
+
+    *scaling = (struct scaling){.input = input,
+        .namespace = key.namespace,
+        .conditions = doc_array(),
+        .metrics = doc_array()};
+    tree_init(&scaling->tree, input->arena);
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &scaling->doc, &object);
+    }
+    if (err == ERR_OK && object != NULL) {
+        err = find_target(scaling);
+    }
+    return err == ERR_OK && object != NULL && scaling->target.type == DOC_OBJECT
+               ? find_pods(scaling)
+               : err;
+}
+
+/* -- What was heard ---------------------------------------------------------------------------- */
+
+/* Append the measurement of one pod; nothing where there is none. */
+static enum err write_pod(
+    const struct view *view, const struct object *object, struct buffer *out_measured)
+{
+    AUTO(buffer_deinit) struct buffer figures = {.size_max = MEASUREMENT_SIZE_MAX};
+    const struct measurement_use nothing = {0};
+    struct measurement_container container;
+    struct measurement measurement;
+    struct measurement_pod pod;
+    struct pack_writer writer;
+    enum err err =
+        object_figures_read(view, object_peek_text(object, "spec", "nodeName"), &figures);
+
+    if (err == ERR_OK) {
+        err = measurement_read(buffer_bytes(&figures), &measurement);
+    }
+    if (err != ERR_OK || !measurement_find(buffer_bytes(&figures), object_uid(object), &pod)) {
+        return err == ERR_NO_MEMORY ? err : ERR_OK;
+    }
+    pack_writer_init(&writer, out_measured);
+    measurement_write(&writer, measurement.taken_ms, &nothing, 1);
+    measurement_write_pod(&writer, object_uid(object), pod.left);
+    while (measurement_next_container(&pod, &container)) {
+        measurement_write_container(&writer, &container);
+    }
+    return pack_writer_result(&writer);
+}
+
+static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
+{
+    struct scaling scaling;
+    enum err err = begin(&scaling, input);
+
+    for (uint32_t i = 0; err == ERR_OK && i < scaling.pods_count; i++) {
+        err = write_pod(input->view, scaling.pods[i], out_measured);
+    }
+    return err == ERR_OK
+               ? autoscaler_metric_hear(input->view, input->key, input->now_ms, out_measured)
+               : err;
+}
+
+/* The pod in what was measured; false where it is missing. */
+static bool find_measured(const struct scaling *scaling, const struct object *pod,
+    struct measurement *out_measurement, struct measurement_pod *out_pod)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, scaling->input->measured);
+    while (pack_reader_next(&reader) == PACK_ARRAY) {
+        struct bytes one = pack_read_value(&reader);
+
+        if (measurement_find(one, object_uid(pod), out_pod)) {
+            return measurement_read(one, out_measurement) == ERR_OK;
+        }
+    }
+    return false;
+}
+
+/* -- Metrics ----------------------------------------------------------------------------------- */
+
+/* A metric of a resource that pods use. */
+struct resource {
+    const struct doc *source;
+    struct bytes name, container; /* An empty container: all of them. */
+    bool is_cpu;
+    struct autoscaler_target target;
+};
+
+/* What the pod uses, in thousandths; false where one of its containers was not measured. */
+static bool read_use(const struct resource *resource, struct measurement_pod *pod,
+    int64_t *out_used, uint64_t *out_window_ms)
+{
+    struct measurement_container container;
+    bool is_found = false;
+
+    *out_used = 0;
+    *out_window_ms = 0;
+    while (measurement_next_container(pod, &container)) {
+        if (resource->container.size > 0 && !bytes_are_equal(resource->container, container.name)) {
+            continue;
+        }
+        if (container.use.window_ms == 0) {
+            return false;
+        }
+        is_found = true;
+        *out_used += resource->is_cpu ? (int64_t)(container.use.cpu / 1000000)
+                                      : (int64_t)container.use.memory * 1000;
+        *out_window_ms = container.use.window_ms;
+    }
+    return is_found;
+}
+
+/* Whether what a new pod uses may be that of its start, or was measured before it was ready. */
+static bool is_unready(const struct scaling *scaling, const struct resource *resource,
+    const struct object *pod, uint64_t taken_ms, uint64_t window_ms)
+{
+    int64_t now_s = (int64_t)(scaling->input->now_ms / 1000);
+    int64_t started_s = lookup_seconds(object_peek_text(pod, "status", "startTime"));
+    struct pod_facts facts;
+
+    pod_facts_read(pod, &facts);
+    if (facts.phase_rank == 0) {
+        return true;
+    }
+    if (!resource->is_cpu) {
+        return false;
+    }
+    if (started_s == 0 || facts.ready_since == 0) {
+        return true;
+    }
+    return started_s + NEW_POD_S > now_s
+               ? !facts.is_ready ||
+                     (int64_t)taken_ms < facts.ready_since * 1000 + (int64_t)window_ms
+               : !facts.is_ready && started_s + FIRST_READY_S > facts.ready_since;
+}
+
+/* What the pod requests, in thousandths. Returns the container that counts and requests nothing;
+ * empty: there is none. */
+static struct bytes read_request(
+    const struct resource *resource, const struct doc *pod, int64_t *out_requested)
+{
+    const struct doc *containers = tree_at(pod, "spec.containers");
+    char name[64];
+
+    *out_requested = 0;
+    (void)snprintf(name, sizeof name, "%.*s", TEXT_OF(resource->name));
+    for (uint32_t i = 0; i < tree_count(containers); i++) {
+        const struct doc *container = &containers->elements[i];
+        struct quantity amount;
+
+        if (resource->container.size > 0 &&
+            !bytes_are_equal(resource->container, tree_text(container, "name"))) {
+            continue;
+        }
+        if (!pod_resources_read(tree_at(container, "resources"), "requests", name, &amount)) {
+            return tree_text(container, "name");
+        }
+        *out_requested += quantity_millis(&amount);
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Remember why a metric gives no number; false. */
+static bool fail(struct scaling *scaling, const char *reason, struct doc message)
+{
+    if (scaling->failure.type != DOC_STRING) {
+        scaling->failure = message;
+        scaling->failure_reason = reason;
+    }
+    return false;
+}
+
+/* Sort the pods by what is known of them; false: one requests nothing. */
+static bool sort_pods(
+    struct scaling *scaling, const struct resource *resource, struct autoscaler_pod *pods)
+{
+    for (uint32_t i = 0; i < scaling->pods_count; i++) {
+        const struct object *object = scaling->pods[i];
+        struct measurement measurement = {0};
+        struct measurement_pod measured;
+        uint64_t window_ms = 0;
+        struct bytes silent;
+        bool is_known = find_measured(scaling, object, &measurement, &measured) &&
+                        read_use(resource, &measured, &pods[i].used, &window_ms);
+        struct doc pod;
+
+        pods[i].part = !is_known ? AUTOSCALER_MISSING
+                       : is_unready(scaling, resource, object, measurement.taken_ms, window_ms)
+                           ? AUTOSCALER_UNREADY
+                           : AUTOSCALER_COUNTS;
+        if (!resource->target.is_percent || object_doc_of(object, builtin_kind(KIND_POD), 0,
+                                                scaling->input->arena, &pod) != ERR_OK) {
+            continue;
+        }
+        silent = read_request(resource, &pod, &pods[i].requested);
+        if (silent.size > 0) {
+            return fail(scaling, "FailedGetResourceMetric",
+                tree_format(&scaling->tree,
+                    "failed to get %.*s utilization: missing request for %.*s in container %.*s of "
+                    "Pod %.*s",
+                    TEXT_OF(resource->name), TEXT_OF(resource->name), TEXT_OF(silent),
+                    TEXT_OF(lookup_key(object).name)));
+        }
+    }
+    return true;
+}
+
+/* Say in the status what was measured. */
+static void add_status(struct scaling *scaling, const struct doc *metric,
+    const struct resource *resource, const struct autoscaler_outcome *outcome)
+{
+    struct tree *tree = &scaling->tree;
+    struct quantity average = {.nanos = (__int128)outcome->average * 1000000,
+        .form = resource->is_cpu ? QUANTITY_DECIMAL : QUANTITY_BINARY};
+    struct doc status = doc_object(), source = doc_object(), current = doc_object();
+    char text[QUANTITY_TEXT_MAX];
+
+    if (outcome->percent >= 0) {
+        tree_set(tree, &current, "averageUtilization", doc_int(outcome->percent));
+    }
+    tree_set(tree, &current, "averageValue",
+        tree_copy_text(tree, bytes_of(text, quantity_write(&average, text))));
+    tree_set(tree, &source, "name", doc_string(resource->name));
+    tree_set(tree, &source, "current", current);
+    tree_set_some(tree, &source, "container", resource->container);
+    tree_set(tree, &status, "type", doc_string(tree_text(metric, "type")));
+    tree_set(
+        tree, &status, resource->container.size > 0 ? "containerResource" : "resource", source);
+    tree_append(tree, &scaling->metrics, status);
+}
+
+static int64_t tolerance_of(const struct scaling *scaling, const char *path)
+{
+    const struct doc *value = tree_at(&scaling->doc, path);
+    struct quantity quantity;
+
+    return value != NULL && quantity_parse(doc_bytes(value), &quantity) == ERR_OK &&
+                   quantity.nanos <= AUTOSCALER_NANOS
+               ? (int64_t)quantity.nanos
+               : TOLERANCE;
+}
+
+static struct resource read_resource(const struct scaling *scaling, const struct doc *metric)
+{
+    const struct doc *one = tree_at(metric, "containerResource");
+    const struct doc *source = one != NULL ? one : tree_at(metric, "resource");
+    const struct doc *percent = tree_at(source, "target.averageUtilization");
+    struct resource resource = {.source = source,
+        .name = tree_text(source, "name"),
+        .container = tree_text(source, "container"),
+        .target = {.is_percent = percent != NULL,
+            .more = tolerance_of(scaling, "spec.behavior.scaleUp.tolerance"),
+            .less = tolerance_of(scaling, "spec.behavior.scaleDown.tolerance")}};
+    struct quantity value = {0};
+
+    resource.is_cpu = text_is(resource.name, "cpu");
+    (void)!quantity_parse(tree_text(tree_at(source, "target"), "averageValue"), &value);
+    resource.target.value = percent != NULL ? percent->integer : quantity_millis(&value);
+    return resource;
+}
+
+/* How many pods the metric wants; false where it cannot be told. */
+static bool count_for_resource(
+    struct scaling *scaling, const struct doc *metric, struct autoscaler_outcome *out_outcome)
+{
+    struct resource resource = read_resource(scaling, metric);
+    struct autoscaler_pod *pods =
+        arena_alloc_array(scaling->input->arena, scaling->pods_count + 1, sizeof *pods);
+    enum err err;
+
+    if (pods == NULL || resource.target.value <= 0) {
+        return fail(scaling, "FailedGetResourceMetric", doc_text("the metric cannot be read"));
+    }
+    memset(pods, 0, (scaling->pods_count + 1) * sizeof *pods);
+    if (!sort_pods(scaling, &resource, pods)) {
+        return false;
+    }
+    err = autoscaler_rule_count(
+        pods, scaling->pods_count, &resource.target, scaling->current, out_outcome);
+    if (err != ERR_OK) {
+        return fail(scaling, "FailedGetResourceMetric",
+            tree_format(&scaling->tree,
+                "failed to get %.*s %s: did not receive metrics for targeted pods (pods might be "
+                "unready)",
+                TEXT_OF(resource.name), resource.target.is_percent ? "utilization" : "usage"));
+    }
+    add_status(scaling, metric, &resource, out_outcome);
+    return true;
+}
+
+/* The same of a metric that others serve. */
+static bool count_for_foreign(struct scaling *scaling, const struct doc *metrics, uint32_t place,
+    int64_t *out_replicas, struct doc *out_cause)
+{
+    struct arena *arena = scaling->input->arena;
+    struct bytes *names = arena_alloc_array(arena, scaling->pods_count + 1, sizeof *names);
+    struct autoscaler_metric metric = {.metric = &metrics->elements[place],
+        .values = autoscaler_metric_heard(scaling->input->measured),
+        .place = place,
+        .pods = arena_alloc_array(arena, scaling->pods_count + 1, sizeof *metric.pods),
+        .names = names,
+        .pods_count = scaling->pods_count,
+        .current = scaling->current,
+        .more = tolerance_of(scaling, "spec.behavior.scaleUp.tolerance"),
+        .less = tolerance_of(scaling, "spec.behavior.scaleDown.tolerance")};
+    struct doc status;
+
+    if (names == NULL || metric.pods == NULL) {
+        return fail(scaling, autoscaler_metric_failure(metric.metric), doc_text("out of memory"));
+    }
+    for (uint32_t i = 0; i < scaling->pods_count; i++) {
+        struct pod_facts facts;
+
+        pod_facts_read(scaling->pods[i], &facts);
+        names[i] = lookup_key(scaling->pods[i]).name;
+        metric.pods[i] = (struct autoscaler_pod){
+            .part = facts.phase_rank == 0 ? AUTOSCALER_UNREADY : AUTOSCALER_MISSING};
+        metric.ready += facts.is_ready;
+    }
+    if (autoscaler_metric_count(&metric, &scaling->tree, out_replicas, &status, out_cause) !=
+        ERR_OK) {
+        return fail(scaling, autoscaler_metric_failure(metric.metric), *out_cause);
+    }
+    tree_append(&scaling->tree, &scaling->metrics, status);
+    return true;
+}
+
+/* The same of what the pods use. */
+static bool count_for_use(
+    struct scaling *scaling, const struct doc *metric, int64_t *out_replicas, struct doc *out_cause)
+{
+    struct autoscaler_outcome outcome = {0};
+
+    if (!count_for_resource(scaling, metric, &outcome)) {
+        return false;
+    }
+    *out_replicas = outcome.replicas;
+    *out_cause = tree_format(&scaling->tree, "%.*s %sresource%s",
+        TEXT_OF(read_resource(scaling, metric).name),
+        tree_at(metric, "containerResource") != NULL ? "container " : "",
+        outcome.percent >= 0 ? " utilization (percentage of request)" : "");
+    return true;
+}
+
+/* The most that any metric wants; -1 where that cannot be told: one that failed may want more. */
+static int64_t count_wanted(struct scaling *scaling)
+{
+    const struct doc *metrics = tree_at(&scaling->doc, "spec.metrics");
+    int64_t wanted = -1;
+
+    for (uint32_t i = 0; i < tree_count(metrics); i++) {
+        const struct doc *metric = &metrics->elements[i];
+        int64_t replicas = -1;
+        struct doc cause = doc_null();
+
+        if ((autoscaler_metric_is_foreign(metric)
+                    ? count_for_foreign(scaling, metrics, i, &replicas, &cause)
+                    : count_for_use(scaling, metric, &replicas, &cause)) &&
+            replicas > wanted) {
+            wanted = replicas;
+            scaling->cause = doc_bytes(&cause);
+        }
+    }
+    return scaling->failure.type == DOC_STRING && wanted < scaling->current ? -1 : wanted;
+}
+
+/* -- The status -------------------------------------------------------------------------------- */
+
+static void add_condition(
+    struct scaling *scaling, const char *type, bool is_true, const char *reason, struct doc message)
+{
+    const struct doc *before = tree_at(&scaling->doc, "status.conditions");
+    const char *status = is_true ? "True" : "False";
+    struct tree *tree = &scaling->tree;
+    struct doc since = lookup_now(scaling->input, tree), condition = doc_object();
+
+    for (uint32_t i = 0; i < tree_count(before); i++) {
+        const struct doc *old = &before->elements[i];
+
+        if (text_is(tree_text(old, "type"), type) && text_is(tree_text(old, "status"), status)) {
+            since = doc_string(tree_text(old, "lastTransitionTime"));
+        }
+    }
+    tree_set(tree, &condition, "type", doc_text(type));
+    tree_set(tree, &condition, "status", doc_text(status));
+    tree_set(tree, &condition, "lastTransitionTime", since);
+    tree_set(tree, &condition, "reason", doc_text(reason));
+    tree_set(tree, &condition, "message", message);
+    tree_append(tree, &scaling->conditions, condition);
+}
+
+/* What an element of status.currentMetrics says: the one value that it has. */
+static struct quantity read_current(const struct doc *status)
+{
+    static const char *const paths[] = {"resource.current.averageValue",
+        "containerResource.current.averageValue", "pods.current.averageValue",
+        "object.current.value", "object.current.averageValue", "external.current.value",
+        "external.current.averageValue"};
+    struct quantity value = {0};
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        const struct doc *found = tree_at(status, paths[i]);
+        if (found != NULL && quantity_parse(doc_bytes(found), &value) == ERR_OK) {
+            break;
+        }
+    }
+    return value;
+}
+
+/* Whether figures have moved by a tenth: then they are worth an entry. */
+static bool is_worth_telling(const struct scaling *scaling)
+{
+    const struct doc *before = tree_at(&scaling->doc, "status.currentMetrics");
+
+    if (tree_count(before) != scaling->metrics.count) {
+        return true;
+    }
+    for (uint32_t i = 0; i < scaling->metrics.count; i++) {
+        struct quantity old = read_current(&before->elements[i]);
+        struct quantity new = read_current(&scaling->metrics.elements[i]);
+        __int128 moved = new.nanos > old.nanos ? new.nanos - old.nanos : old.nanos - new.nanos;
+
+        if (moved * 10 > old.nanos) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Write the object where something of it is new; what is measured alone is, where it has moved by a
+ * tenth. */
+static enum err write_status(
+    struct scaling *scaling, const struct autoscaler_memory *memory, int64_t desired)
+{
+    struct tree *tree = &scaling->tree;
+    const struct doc *old = tree_at(&scaling->doc, "status");
+    const struct doc *measured = tree_at(old, "currentMetrics");
+    struct doc status = old == NULL ? doc_object() : tree_shallow(tree, old);
+    struct doc after = tree_shallow(tree, &scaling->doc);
+    int64_t replicas = tree_int(tree_at(&scaling->target, "status"), "replicas");
+
+    (void)doc_object_remove(&status, bytes_of_string("currentReplicas"));
+    if (replicas > 0) {
+        tree_set(tree, &status, "currentReplicas", doc_int(replicas));
+    }
+    tree_set(tree, &status, "desiredReplicas", doc_int(desired));
+    tree_set(tree, &status, "conditions", scaling->conditions);
+    tree_set(tree, &status, "currentMetrics",
+        measured != NULL && !is_worth_telling(scaling) ? *measured : scaling->metrics);
+    if (desired != scaling->current && scaling->target.type == DOC_OBJECT) {
+        tree_set(tree, &status, "lastScaleTime", lookup_now(scaling->input, tree));
+    }
+    tree_set(tree, &after, "status", status);
+    if (memory->recommended >= 0) {
+        struct doc copy = tree_shallow(tree, tree_at(&scaling->doc, "metadata"));
+        const struct doc *marks = tree_at(&copy, "annotations");
+        struct doc marked = marks == NULL ? doc_object() : tree_shallow(tree, marks);
+
+        tree_set(tree, &marked, MEMORY, autoscaler_memory_write(tree, memory));
+        tree_set(tree, &copy, "annotations", marked);
+        tree_set(tree, &after, "metadata", copy);
+    }
+    return tree->err != ERR_OK ? tree->err
+                               : reaction_decide(scaling->reaction, DECISION_UPDATE,
+                                     builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), after);
+}
+
+/* -- Scaling ----------------------------------------------------------------------------------- */
+
+static enum err scale(struct scaling *scaling, int64_t replicas)
+{
+    struct tree *tree = &scaling->tree;
+    struct doc after = tree_shallow(tree, &scaling->target);
+    struct doc spec = tree_shallow(tree, tree_at(&scaling->target, "spec"));
+
+    tree_set(tree, &spec, "replicas", doc_int(replicas));
+    tree_set(tree, &after, "spec", spec);
+    return tree->err != ERR_OK
+               ? tree->err
+               : reaction_decide(scaling->reaction, DECISION_UPDATE, scaling->target_kind, after);
+}
+
+static void tell(struct scaling *scaling, bool is_warning, const char *reason, struct bytes message)
+{
+    const struct reactor_event event = {.schema = builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER),
+        .about = scaling->doc,
+        .reason = reason};
+
+    reaction_note(
+        scaling->reaction, scaling->input->arena, &event, is_warning, "%.*s", TEXT_OF(message));
+}
+
+static void say_limits(struct scaling *scaling, const char *reason)
+{
+    static const char *const texts[][2] = {
+        {"TooManyReplicas", "the desired replica count is more than the maximum replica count"},
+        {"TooFewReplicas", "the desired replica count is less than the minimum replica count"},
+        {"ScaleUpLimit",
+            "the desired replica count is increasing faster than the maximum scale rate"},
+        {"ScaleDownLimit",
+            "the desired replica count is decreasing faster than the maximum scale rate"}};
+
+    for (size_t i = 0; reason != NULL && i < sizeof texts / sizeof texts[0]; i++) {
+        if (strcmp(reason, texts[i][0]) == 0) {
+            add_condition(scaling, "ScalingLimited", true, reason, doc_text(texts[i][1]));
+        }
+    }
+    if (reason == NULL) {
+        add_condition(scaling, "ScalingLimited", false, "DesiredWithinRange",
+            doc_text("the desired count is within the acceptable range"));
+    }
+}
+
+/* The target has `current` pods and is to have as many as the decision says. */
+static enum err carry_out(struct scaling *scaling, struct autoscaler_memory *memory,
+    const struct autoscaler_decision *decision, const char *why)
+{
+    int64_t now_s = (int64_t)(scaling->input->now_ms / 1000);
+    int64_t change = decision->replicas - scaling->current;
+    struct tree *tree = &scaling->tree;
+    struct doc message;
+
+    if (change != 0) {
+        enum err err = scale(scaling, decision->replicas);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        autoscaler_memory_note(memory, change, now_s);
+        add_condition(scaling, "AbleToScale", true, "SucceededRescale",
+            tree_format(tree, "the HPA controller was able to update the target scale to %lld",
+                (long long)decision->replicas));
+        message = why != NULL ? tree_format(tree, "New size: %lld; reason: %s",
+                                    (long long)decision->replicas, why)
+                  : change > 0
+                      ? tree_format(tree, "New size: %lld; reason: %.*s above target",
+                            (long long)decision->replicas, TEXT_OF(scaling->cause))
+                      : tree_format(tree, "New size: %lld; reason: All metrics below target",
+                            (long long)decision->replicas);
+        tell(scaling, false, "SuccessfulRescale", doc_bytes(&message));
+    } else if (decision->stabilized != NULL) {
+        add_condition(scaling, "AbleToScale", true, decision->stabilized,
+            doc_text(strcmp(decision->stabilized, "ScaleUpStabilized") == 0
+                         ? "recent recommendations were lower than current one, applying the "
+                           "lowest recent recommendation"
+                         : "recent recommendations were higher than current one, applying the "
+                           "highest recent recommendation"));
+    } else {
+        add_condition(scaling, "AbleToScale", true, "ReadyForNewScale",
+            doc_text("recommended size matches current size"));
+    }
+    return ERR_OK;
+}
+
+/* By what is measured. */
+static enum err follow_metrics(
+    struct scaling *scaling, struct autoscaler_memory *memory, int64_t *out_desired)
+{
+    const struct autoscaler_limits limits = {
+        .least = tree_int(tree_at(&scaling->doc, "spec"), "minReplicas"),
+        .most = tree_int(tree_at(&scaling->doc, "spec"), "maxReplicas"),
+        .behavior = tree_at(&scaling->doc, "spec.behavior"),
+        .now_s = (int64_t)(scaling->input->now_ms / 1000)};
+    int64_t wanted = count_wanted(scaling);
+    struct autoscaler_decision decision;
+    enum err err;
+
+    if (wanted < 0) {
+        add_condition(scaling, "AbleToScale", true, "SucceededGetScale",
+            doc_text("the HPA controller was able to get the target's current scale"));
+        add_condition(scaling, "ScalingActive", false, scaling->failure_reason,
+            tree_format(&scaling->tree, "the HPA was unable to compute the replica count: %.*s",
+                TEXT_OF(doc_bytes(&scaling->failure))));
+        tell(scaling, true, scaling->failure_reason, doc_bytes(&scaling->failure));
+        return ERR_OK;
+    }
+    decision = autoscaler_rule_decide(memory, &limits, scaling->current, wanted);
+    *out_desired = decision.replicas;
+    err = carry_out(scaling, memory, &decision, NULL);
+    add_condition(scaling, "ScalingActive", true, "ValidMetricFound",
+        tree_format(&scaling->tree,
+            "the HPA was able to successfully calculate a replica count from %.*s",
+            TEXT_OF(scaling->cause)));
+    say_limits(scaling, decision.limited);
+    return err;
+}
+
+static enum err fail_target(struct scaling *scaling)
+{
+    const struct doc *reference = tree_at(&scaling->doc, "spec.scaleTargetRef");
+    struct doc text = tree_format(&scaling->tree, "%.*s \"%.*s\" not found, or it has no scale",
+        TEXT_OF(tree_text(reference, "kind")), TEXT_OF(tree_text(reference, "name")));
+    const struct autoscaler_memory nothing = {.recommended = -1};
+
+    add_condition(scaling, "AbleToScale", false, "FailedGetScale",
+        tree_format(&scaling->tree,
+            "the HPA controller was unable to get the target's current scale: %.*s",
+            TEXT_OF(doc_bytes(&text))));
+    tell(scaling, true, "FailedGetScale", doc_bytes(&text));
+    return write_status(scaling, &nothing, 0);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct autoscaler_memory memory;
+    struct scaling scaling;
+    int64_t least, most, desired;
+    enum err err = begin(&scaling, input);
+
+    if (err != ERR_OK || scaling.doc.type != DOC_OBJECT) {
+        return err;
+    }
+    scaling.reaction = out_reaction;
+    out_reaction->again_ms = input->now_ms + LOOK_MS;
+    if (scaling.target.type != DOC_OBJECT) {
+        return fail_target(&scaling);
+    }
+    autoscaler_memory_read(
+        tree_text(tree_at(&scaling.doc, "metadata.annotations"), MEMORY), &memory);
+    least = tree_int(tree_at(&scaling.doc, "spec"), "minReplicas");
+    most = tree_int(tree_at(&scaling.doc, "spec"), "maxReplicas");
+    desired = scaling.current;
+    if (scaling.current == 0 && least != 0) {
+        add_condition(&scaling, "AbleToScale", true, "SucceededGetScale",
+            doc_text("the HPA controller was able to get the target's current scale"));
+        add_condition(&scaling, "ScalingActive", false, "ScalingDisabled",
+            doc_text("scaling is disabled since the replica count of the target is zero"));
+    } else if (scaling.current > most || scaling.current < least) {
+        struct autoscaler_decision decision = {.replicas = scaling.current > most ? most : least};
+
+        desired = decision.replicas;
+        err = carry_out(&scaling, &memory, &decision,
+            scaling.current > most ? "Current number of replicas above Spec.MaxReplicas"
+                                   : "Current number of replicas below Spec.MinReplicas");
+    } else if (autoscaler_metric_is_awaited(
+                   &scaling.doc, input->measured, (int64_t)(input->now_ms / 1000))) {
+        return ERR_OK;
+    } else {
+        err = follow_metrics(&scaling, &memory, &desired);
+    }
+    return err == ERR_OK ? write_status(&scaling, &memory, desired) : err;
+}
+
+const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
+    .version = 2,
+    .on_change = on_change,
+    .measure = measure,
+    .react = react};

@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/autoscaler/autoscaler_rule.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+
+enum { PERCENT = 100, KEPT_S = 3600, UP_FACTOR = 2, UP_LEAST = 4, UP_PERIOD_S = 15 };
+
+/* -- How many ---------------------------------------------------------------------------------- */
+
+/* A ratio of whole numbers: what is, and what is to be. */
+struct ratio {
+    __int128 now, wanted;
+    int64_t average, percent;
+};
+
+/* Over all pods whose part is at most `last`. */
+static enum err measure(const struct autoscaler_pod *pods, uint32_t count,
+    enum autoscaler_part last, const struct autoscaler_target *target, struct ratio *out_ratio)
+{
+    __int128 used = 0, requested = 0;
+    uint32_t counted = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (pods[i].part <= last) {
+            used += pods[i].used;
+            requested += pods[i].requested;
+            counted++;
+        }
+    }
+    if (counted == 0) {
+        return ERR_NOT_FOUND;
+    }
+    if (target->is_percent && requested == 0) {
+        return ERR_INVALID;
+    }
+    *out_ratio = (struct ratio){.average = (int64_t)(used / counted), .wanted = target->value};
+    out_ratio->percent = target->is_percent ? (int64_t)(used * PERCENT / requested) : -1;
+    out_ratio->now = target->is_percent ? out_ratio->percent : out_ratio->average;
+    return ERR_OK;
+}
+
+static bool is_near(const struct ratio *ratio, const struct autoscaler_target *target)
+{
+    __int128 now = ratio->now * AUTOSCALER_NANOS;
+
+    return now >= ratio->wanted * (AUTOSCALER_NANOS - target->less) &&
+           now <= ratio->wanted * (AUTOSCALER_NANOS + target->more);
+}
+
+static int64_t pods_for(const struct ratio *ratio, uint32_t pods)
+{
+    return (int64_t)((ratio->now * pods + ratio->wanted - 1) / ratio->wanted);
+}
+
+/* Nobody knows what the others use: they are taken to want no change, and a little against it. */
+static void assume(struct autoscaler_pod *pods, uint32_t count,
+    const struct autoscaler_target *target, bool is_growing)
+{
+    int64_t percent = target->value > PERCENT ? target->value : PERCENT;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (pods[i].part == AUTOSCALER_COUNTS) {
+            continue;
+        }
+        pods[i].used = is_growing           ? 0
+                       : target->is_percent ? pods[i].requested * percent / PERCENT
+                                            : target->value;
+    }
+}
+
+enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t count,
+    const struct autoscaler_target *target, int64_t current, struct autoscaler_outcome *out_outcome)
+{
+    uint32_t parts[AUTOSCALER_LEFT_OUT + 1] = {0};
+    struct ratio ratio, whole;
+    enum err err = measure(pods, count, AUTOSCALER_COUNTS, target, &ratio);
+    bool is_growing, has_unready;
+    int64_t replicas;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        parts[pods[i].part]++;
+    }
+    *out_outcome = (struct autoscaler_outcome){
+        .replicas = current, .percent = ratio.percent, .average = ratio.average};
+    is_growing = ratio.now > ratio.wanted;
+    has_unready = parts[AUTOSCALER_UNREADY] > 0 && is_growing;
+    if (!has_unready && parts[AUTOSCALER_MISSING] == 0) {
+        if (!is_near(&ratio, target)) {
+            out_outcome->replicas = pods_for(&ratio, parts[AUTOSCALER_COUNTS]);
+        }
+        return ERR_OK;
+    }
+    assume(pods, count, target, is_growing);
+    for (uint32_t i = 0; i < count; i++) { /* Those that are not ready count only against growth. */
+        pods[i].part = pods[i].part == AUTOSCALER_UNREADY && !has_unready ? AUTOSCALER_LEFT_OUT
+                                                                          : AUTOSCALER_COUNTS;
+    }
+    err = measure(pods, count, AUTOSCALER_COUNTS, target, &whole);
+    if (err != ERR_OK) {
+        return err;
+    }
+    replicas = pods_for(&whole, count - (has_unready ? 0 : parts[AUTOSCALER_UNREADY]));
+    if (!is_near(&whole, target) && is_growing == (whole.now > whole.wanted) &&
+        (is_growing ? replicas > current : replicas < current)) {
+        out_outcome->replicas = replicas;
+    }
+    return ERR_OK;
+}
+
+/* -- What is remembered ------------------------------------------------------------------------ */
+
+static void remember(struct autoscaler_memory *memory, struct autoscaler_past past)
+{
+    if (memory->past_count == AUTOSCALER_PAST_MAX) { /* The oldest goes. */
+        memory->past_count--;
+        memmove(&memory->past[0], &memory->past[1], memory->past_count * sizeof memory->past[0]);
+    }
+    memory->past[memory->past_count++] = past;
+}
+
+void autoscaler_memory_read(struct bytes text, struct autoscaler_memory *out_memory)
+{
+    struct bytes word;
+
+    *out_memory = (struct autoscaler_memory){.recommended = -1};
+    while (text_next(&text, ' ', &word)) {
+        bool is_change = word.size > 0 && (word.base[0] == '+' || word.base[0] == '-');
+        bool is_less = is_change && word.base[0] == '-';
+        bool is_last = word.size > 0 && word.base[0] == '=';
+        uint64_t replicas, at_s = 0;
+        struct bytes number;
+
+        if (is_change || is_last) {
+            word = bytes_of(word.base + 1, word.size - 1);
+        }
+        if (!text_next(&word, is_change ? '@' : '<', &number) ||
+            !text_read_uint(number, &replicas) || replicas > INT32_MAX ||
+            (!is_last && (!text_read_uint(word, &at_s) || at_s > INT64_MAX))) {
+            continue;
+        }
+        if (is_last) {
+            out_memory->recommended = (int64_t)replicas;
+        } else {
+            remember(out_memory, (struct autoscaler_past){.is_change = is_change,
+                                     .replicas = is_less ? -(int64_t)replicas : (int64_t)replicas,
+                                     .at_s = (int64_t)at_s});
+        }
+    }
+}
+
+struct doc autoscaler_memory_write(struct tree *tree, const struct autoscaler_memory *memory)
+{
+    struct doc text = tree_format(tree, "=%lld", (long long)memory->recommended);
+
+    for (uint32_t i = 0; i < memory->past_count; i++) {
+        const struct autoscaler_past *past = &memory->past[i];
+
+        text = tree_format(tree, past->is_change ? "%.*s %+lld@%lld" : "%.*s %lld<%lld",
+            TEXT_OF(doc_bytes(&text)), (long long)past->replicas, (long long)past->at_s);
+    }
+    return text;
+}
+
+static void forget(struct autoscaler_memory *memory, int64_t before_s)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < memory->past_count; i++) {
+        if (memory->past[i].at_s > before_s) {
+            memory->past[kept++] = memory->past[i];
+        }
+    }
+    memory->past_count = kept;
+}
+
+void autoscaler_memory_note(struct autoscaler_memory *memory, int64_t change, int64_t now_s)
+{
+    remember(
+        memory, (struct autoscaler_past){.is_change = true, .replicas = change, .at_s = now_s});
+}
+
+/* -- How fast ---------------------------------------------------------------------------------- */
+
+static int64_t window_of(const struct doc *rules, int64_t otherwise)
+{
+    const struct doc *window = tree_at(rules, "stabilizationWindowSeconds");
+
+    return window == NULL ? otherwise : window->integer;
+}
+
+/* The most careful of the recommendations of each direction's window; `current` where it lies
+ * between them. */
+static int64_t stabilize(const struct autoscaler_memory *memory,
+    const struct autoscaler_limits *limits, int64_t current, int64_t wanted)
+{
+    int64_t up_s = limits->now_s - window_of(tree_at(limits->behavior, "scaleUp"), 0);
+    int64_t down_s =
+        limits->now_s - window_of(tree_at(limits->behavior, "scaleDown"), AUTOSCALER_WINDOW_S);
+    int64_t up = wanted, down = wanted;
+
+    for (uint32_t i = 0; i < memory->past_count; i++) {
+        const struct autoscaler_past *past = &memory->past[i];
+
+        if (past->is_change) {
+            continue;
+        }
+        up = past->at_s > up_s && past->replicas < up ? past->replicas : up;
+        down = past->at_s > down_s && past->replicas > down ? past->replicas : down;
+    }
+    return current < up ? up : current > down ? down : current;
+}
+
+/* How many there were before the changes of the last `period_s`. */
+static int64_t count_before(const struct autoscaler_memory *memory,
+    const struct autoscaler_limits *limits, int64_t current, int64_t period_s)
+{
+    for (uint32_t i = 0; i < memory->past_count; i++) {
+        const struct autoscaler_past *past = &memory->past[i];
+
+        if (past->is_change && past->at_s > limits->now_s - period_s) {
+            current -= past->replicas;
+        }
+    }
+    return current;
+}
+
+/* How far the policies let it go in one direction. */
+static int64_t find_limit(const struct autoscaler_memory *memory,
+    const struct autoscaler_limits *limits, int64_t current, bool is_up)
+{
+    const struct doc *rules = tree_at(limits->behavior, is_up ? "scaleUp" : "scaleDown");
+    const struct doc *policies = tree_at(rules, "policies");
+    bool is_careful = tree_is_word(tree_text(rules, "selectPolicy"), "Min");
+    int64_t limit = current;
+
+    if (rules == NULL && is_up) {
+        limit = UP_FACTOR * count_before(memory, limits, current, UP_PERIOD_S);
+        limit = limit > UP_LEAST ? limit : UP_LEAST;
+        return limit > current ? limit : current;
+    }
+    if (rules == NULL) {
+        return 0;
+    }
+    if (tree_is_word(tree_text(rules, "selectPolicy"), "Disabled")) {
+        return current;
+    }
+    for (uint32_t i = 0; i < tree_count(policies); i++) {
+        const struct doc *policy = &policies->elements[i];
+        int64_t value = tree_int(policy, "value");
+        int64_t before = count_before(memory, limits, current, tree_int(policy, "periodSeconds"));
+        int64_t change = tree_is_word(tree_text(policy, "type"), "Percent")
+                             ? (before * value + PERCENT - 1) / PERCENT
+                             : value;
+        int64_t one = is_up ? before + change : before - change;
+
+        limit = i == 0 || (is_up != is_careful ? one > limit : one < limit) ? one : limit;
+    }
+    /* What was done already is not taken back. */
+    return is_up ? (limit < current ? current : limit) : (limit > current ? current : limit);
+}
+
+struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memory,
+    const struct autoscaler_limits *limits, int64_t current, int64_t wanted)
+{
+    struct autoscaler_decision decision;
+    /* In the beginning what is there stands for a recommendation: nobody loses pods at once. */
+    int64_t before = memory->recommended >= 0 ? memory->recommended : current;
+    int64_t limit;
+
+    if (before != wanted) {
+        remember(memory, (struct autoscaler_past){.replicas = before, .at_s = limits->now_s});
+    }
+    memory->recommended = wanted;
+    forget(memory, limits->now_s - KEPT_S);
+    decision = (struct autoscaler_decision){.replicas = stabilize(memory, limits, current, wanted)};
+    decision.stabilized = decision.replicas > wanted   ? "ScaleDownStabilized"
+                          : decision.replicas < wanted ? "ScaleUpStabilized"
+                                                       : NULL;
+    limit = find_limit(memory, limits, current, decision.replicas > current);
+    if (decision.replicas > current && decision.replicas > limit) {
+        decision.replicas = limit;
+        decision.limited = "ScaleUpLimit";
+    } else if (decision.replicas < current && decision.replicas < limit) {
+        decision.replicas = limit;
+        decision.limited = "ScaleDownLimit";
+    }
+    if (decision.replicas > limits->most) {
+        decision.replicas = limits->most;
+        decision.limited = "TooManyReplicas";
+    } else if (decision.replicas < limits->least) {
+        decision.replicas = limits->least;
+        decision.limited = "TooFewReplicas";
+    }
+    return decision;
+}

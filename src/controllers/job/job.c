@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/job/job_impl.h"
+
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/owned_pods.h"
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+#define OWN_NAME "kubernetes.io/job-controller"
+
+enum { MS_PER_S = 1000 };
+
+/* -- What is worth looking at ------------------------------------------------------------------ */
+
+static bool is_job(const struct object_owner *owner)
+{
+    return text_is(owner->kind, "Job") && text_begins(owner->version, "batch/");
+}
+
+static struct object_key key_of_job(const struct object *pod, const struct object_owner *owner)
+{
+    struct object_key key = lookup_key(pod);
+
+    key.group = bytes_of_string("batch");
+    key.resource = bytes_of_string("jobs");
+    key.name = owner->name;
+    return key;
+}
+
+/* The Job that manages the pod; NULL where there is none, or none any more. */
+static const struct object *find_job(const struct object *pod, const struct view *view)
+{
+    const struct object *job;
+    struct object_owner owner;
+    struct object_key key;
+
+    if (!object_peek_controller(pod, &owner) || !is_job(&owner)) {
+        return NULL;
+    }
+    key = key_of_job(pod, &owner);
+    job = view_get(view, &key);
+    return job != NULL && memcmp(object_uid(job), owner.uid, OBJECT_UID_SIZE) == 0 ? job : NULL;
+}
+
+/* Pods that a Job leaves behind are held by its finalizer, with nobody to count them. */
+static void touch_left(
+    const struct object *job, const struct view *view, struct reactor_touch *touch)
+{
+    struct index_walk walk;
+    const struct object *object;
+
+    view_find(&walk, view, INDEX_BY_OWNER, lookup_uid(job));
+    while ((object = index_walk_next(&walk)) != NULL) {
+        if (text_is(lookup_key(object).resource, "pods")) {
+            reactor_touch(touch, object_key_encoded(object));
+        }
+    }
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    if (kind->builtin == KIND_JOB) {
+        reactor_touch(touch, change_key(change));
+        if (change->after == NULL) {
+            touch_left(change->before, view, touch);
+        }
+    } else if (kind->builtin == KIND_POD) {
+        claims_touch(change, builtin_kind(KIND_JOB), view, touch);
+        if (change->after != NULL && object_peek_has(change->after, "metadata", "finalizers") &&
+            find_job(change->after, view) == NULL) {
+            reactor_touch(touch, change_key(change));
+        }
+    }
+}
+
+/* -- Pods without a Job ------------------------------------------------------------------------ */
+
+static enum err release_left(struct job_pass *pass, const struct object *object)
+{
+    struct job_pod pod = {.object = object};
+    const struct doc *finalizers;
+    enum err err;
+
+    if (object == NULL || find_job(object, pass->input->view) != NULL) {
+        return ERR_OK;
+    }
+    err = job_count_load(pass, &pod);
+    finalizers = err == ERR_OK ? tree_at(&pod.doc, "metadata.finalizers") : NULL;
+    for (uint32_t i = 0; finalizers != NULL && i < finalizers->count; i++) {
+        if (text_is(doc_bytes(&finalizers->elements[i]), JOB_FINALIZER)) {
+            return job_count_release(pass, &pod, false);
+        }
+    }
+    return err;
+}
+
+static enum err release_all(struct job_pass *pass)
+{
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+        if (pass->pods[i].is_tracked && pass->reaction->decisions_count < JOB_COUNT_MAX) {
+            err = job_count_release(pass, &pass->pods[i], false);
+        }
+    }
+    return err;
+}
+
+/* -- Jobs that have ended ---------------------------------------------------------------------- */
+
+static int64_t end_of(const struct job_pass *pass)
+{
+    for (uint32_t i = 0; i < pass->conditions.count; i++) {
+        const struct doc *condition = &pass->conditions.elements[i];
+        struct bytes type = tree_text(condition, "type");
+
+        if ((text_is(type, "Complete") || text_is(type, "Failed")) &&
+            text_is(tree_text(condition, "status"), "True")) {
+            return lookup_seconds(tree_text(condition, "lastTransitionTime"));
+        }
+    }
+    return 0;
+}
+
+/* Delete it with its pods when its time is over. */
+static enum err expire(struct job_pass *pass)
+{
+    const struct doc *left = tree_at(pass->spec, "ttlSecondsAfterFinished");
+    int64_t end = left == NULL ? 0 : end_of(pass) + left->integer;
+    enum err err = release_all(pass);
+
+    if (err != ERR_OK || left == NULL || pass->reaction->decisions_count > 0) {
+        return err;
+    }
+    if (end > pass->now) {
+        pass->reaction->again_ms = (uint64_t)end * MS_PER_S;
+        return ERR_OK;
+    }
+    err = reaction_decide(pass->reaction, DECISION_DELETE, pass->kind, pass->job);
+    if (err == ERR_OK) {
+        pass->reaction->decisions[0].is_foreground = true;
+    }
+    return err;
+}
+
+/* -- One look ---------------------------------------------------------------------------------- */
+
+static enum err read_indexes(struct job_pass *pass, const char *name, struct index_set *out_set)
+{
+    struct bytes text = tree_text(tree_at(&pass->job, "status"), name);
+    enum err err = index_set_read(text, INT32_MAX, pass->input->arena, out_set, NULL);
+
+    if (err == ERR_OK) {
+        index_set_cut(out_set, (uint32_t)pass->completions);
+    }
+    return err == ERR_MALFORMED ? ERR_CORRUPT : err;
+}
+
+static enum err begin(struct job_pass *pass)
+{
+    const struct doc *status = tree_at(&pass->job, "status");
+    const struct doc *conditions = tree_at(status, "conditions");
+    const struct doc *completions;
+    enum err err = ERR_OK;
+
+    pass->spec = doc_get(&pass->job, bytes_of_string("spec"));
+    completions = tree_at(pass->spec, "completions");
+    pass->conditions = conditions == NULL ? doc_array() : *conditions;
+    pass->started =
+        tree_text(status, "startTime").size > 0 ? *tree_at(status, "startTime") : doc_null();
+    pass->completed = doc_null();
+    pass->is_indexed = text_is(tree_text(pass->spec, "completionMode"), "Indexed");
+    pass->has_index_limit = pass->is_indexed && tree_at(pass->spec, "backoffLimitPerIndex") != NULL;
+    pass->is_patient = text_is(tree_text(pass->spec, "podReplacementPolicy"), "Failed");
+    pass->completions = completions == NULL ? -1 : completions->integer;
+    pass->parallelism = tree_int(pass->spec, "parallelism");
+    pass->succeeded = tree_int(status, "succeeded");
+    pass->failed = tree_int(status, "failed");
+    if (pass->is_indexed) {
+        err = read_indexes(pass, "completedIndexes", &pass->done);
+        pass->succeeded = (int64_t)pass->done.total;
+    }
+    return err == ERR_OK && pass->has_index_limit ? read_indexes(pass, "failedIndexes", &pass->lost)
+                                                  : err;
+}
+
+/* End what runs; when nothing does any more, and all is counted, the Job has ended. */
+static enum err end(struct job_pass *pass)
+{
+    bool is_failing = job_status_is(pass, "FailureTarget");
+    enum err err = job_count_finished(pass, true);
+
+    if (err == ERR_OK) {
+        err = job_pods_end(pass, is_failing);
+    }
+    if (err == ERR_OK && pass->active == 0 && pass->terminating == 0 && !pass->is_more) {
+        job_status_finish(pass);
+    }
+    return err;
+}
+
+static enum err manage(struct job_pass *pass)
+{
+    enum err err = job_count_finished(pass, false);
+
+    if (err == ERR_OK) {
+        job_status_suspend(pass);
+        if (job_status_judge(pass)) {
+            err = end(pass);
+        } else if (tree_is_true(pass->spec, "suspend")) {
+            err = job_pods_end(pass, false);
+        } else if (!pass->is_more) {
+            err = job_pods_manage(pass);
+        }
+    }
+    if (err == ERR_OK) {
+        err = job_status_write(pass);
+    }
+    pass->reaction->again_ms = pass->again_ms;
+    return err;
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct job_pass pass = {.input = input,
+        .reaction = out_reaction,
+        .kind = builtin_kind(KIND_JOB),
+        .pod_kind = builtin_kind(KIND_POD),
+        .now = (int64_t)(input->now_ms / MS_PER_S)};
+    struct bytes manager;
+    const struct object *object;
+    struct object_key key;
+    enum err err = object_key_decode(input->key, &key);
+
+    tree_init(&pass.tree, input->arena);
+    object = err == ERR_OK ? view_get(input->view, &key) : NULL;
+    if (err != ERR_OK || text_is(key.resource, "pods")) {
+        return err != ERR_OK ? err : release_left(&pass, object);
+    }
+    if (object == NULL) {
+        return ERR_OK;
+    }
+    pass.name = key.name;
+    pass.namespace = key.namespace;
+    err = object_doc_of(object, pass.kind, 0, input->arena, &pass.job);
+    manager =
+        err == ERR_OK ? tree_text(tree_at(&pass.job, "spec"), "managedBy") : bytes_of(NULL, 0);
+    if (err != ERR_OK || (manager.size > 0 && !text_is(manager, OWN_NAME))) {
+        return err;
+    }
+    err = begin(&pass);
+    if (err == ERR_OK) {
+        err = job_count_read(&pass, object);
+    }
+    /* Those that were adopted or released change first; that is a reason to look again. */
+    if (err != ERR_OK || out_reaction->decisions_count > 0) {
+        return err;
+    }
+    if (tree_at(&pass.job, "metadata.deletionTimestamp") != NULL) {
+        return release_all(&pass);
+    }
+    return job_status_is(&pass, "Complete") || job_status_is(&pass, "Failed") ? expire(&pass)
+                                                                              : manage(&pass);
+}
+
+const struct reactor job_reactor = {
+    .name = "job-controller", .version = 1, .on_change = on_change, .react = react};

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/job/job_impl.h"
+
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/owned_pods.h"
+#include "controllers/reaction.h"
+#include "schema/removal.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+static int64_t read_number(const struct doc *annotations, const char *name)
+{
+    uint64_t number;
+
+    return text_read_uint(tree_text(annotations, name), &number) && number < INT32_MAX
+               ? (int64_t)number
+               : 0;
+}
+
+enum err job_count_load(struct job_pass *pass, struct job_pod *pod)
+{
+    return pod->doc.type != DOC_NULL
+               ? ERR_OK
+               : object_doc_of(pod->object, pass->pod_kind, 0, pass->input->arena, &pod->doc);
+}
+
+struct doc job_count_part(
+    struct job_pass *pass, const struct job_pod *pod, const char *first, const char *second)
+{
+    struct bytes packed = object_peek_value(pod->object, first, second);
+    struct doc part = doc_null();
+    enum err err =
+        packed.size == 0 ? ERR_OK : doc_msgpack_decode(packed, pass->input->arena, &part, NULL);
+
+    if (pass->tree.err == ERR_OK) {
+        pass->tree.err = err;
+    }
+    return err == ERR_OK ? part : doc_null();
+}
+
+/* When the last container ended; else when the pod was last heard of. */
+static int64_t end_of(struct job_pass *pass, const struct job_pod *pod)
+{
+    const struct pod_facts *facts = &pod->facts;
+    struct doc containers = job_count_part(pass, pod, "status", "containerStatuses");
+    int64_t last = 0;
+
+    for (uint32_t i = 0; i < tree_count(&containers); i++) {
+        int64_t end = lookup_seconds(
+            tree_text(tree_at(&containers.elements[i], "state.terminated"), "finishedAt"));
+        last = end > last ? end : last;
+    }
+    return last > 0 ? last : facts->ready_since > 0 ? facts->ready_since : facts->created;
+}
+
+static bool has_finalizer(const struct doc *finalizers)
+{
+    for (uint32_t i = 0; i < tree_count(finalizers); i++) {
+        if (text_is(doc_bytes(&finalizers->elements[i]), JOB_FINALIZER)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void read_pod(struct job_pass *pass, struct job_pod *pod)
+{
+    struct doc finalizers = job_count_part(pass, pod, "metadata", "finalizers");
+    struct doc grace = job_count_part(pass, pod, "metadata", "deletionGracePeriodSeconds");
+    struct doc annotations =
+        pass->is_indexed ? job_count_part(pass, pod, "metadata", "annotations") : doc_null();
+    struct bytes phase = object_peek_text(pod->object, "status", "phase");
+    uint64_t index = JOB_NO_INDEX;
+
+    pod->is_tracked = has_finalizer(&finalizers);
+    pod->is_deleted = object_peek_text(pod->object, "metadata", "deletionTimestamp").size > 0;
+    /* Without time left nobody runs it any more, whatever its phase says. */
+    pod->is_ending =
+        pod->is_deleted && !pod->facts.is_finished && grace.type == DOC_INT && grace.integer > 0;
+    pod->is_succeeded = text_is(phase, "Succeeded");
+    pod->is_failed = text_is(phase, "Failed") || (pod->is_deleted && !pod->is_succeeded &&
+                                                     (!pass->is_patient || !pod->is_ending));
+    pod->failures = read_number(&annotations, JOB_INDEX_FAILURES);
+    pod->ignored = read_number(&annotations, JOB_INDEX_IGNORED);
+    pod->index = JOB_NO_INDEX;
+    if (pass->is_indexed && text_read_uint(tree_text(&annotations, JOB_INDEX), &index) &&
+        index < (uint64_t)pass->completions) {
+        pod->index = (uint32_t)index;
+    }
+    if (pod->is_failed || pod->is_succeeded) {
+        pod->ended = end_of(pass, pod);
+    } else if (!pod->is_deleted) {
+        pass->active++;
+        pass->ready += pod->facts.is_ready;
+    }
+    pass->terminating += pod->is_ending;
+}
+
+enum err job_count_read(struct job_pass *pass, const struct object *job)
+{
+    struct arena *arena = pass->input->arena;
+    struct label_selector selector;
+    struct owned_pods_query query = {.input = pass->input,
+        .kind = pass->kind,
+        .object = job,
+        .owner = &pass->job,
+        .selector = &selector,
+        .finalizer = JOB_FINALIZER};
+    struct owned_pods owned = {0};
+    enum err err = label_selector_read(tree_at(pass->spec, "selector"), arena, &selector);
+
+    if (err == ERR_OK) {
+        err = owned_pods_find(&owned, &query, &pass->tree, pass->reaction);
+    }
+    pass->pods = arena_alloc_array(arena, owned.count, sizeof *pass->pods);
+    if (err == ERR_OK && pass->pods == NULL && owned.count > 0) {
+        return ERR_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < owned.count && err == ERR_OK; i++) {
+        pass->pods[i] =
+            (struct job_pod){.object = owned.items[i].object, .facts = owned.items[i].facts};
+        read_pod(pass, &pass->pods[i]);
+        err = pass->tree.err;
+    }
+    pass->count = err == ERR_OK ? owned.count : 0;
+    return err;
+}
+
+/* -- Counting ---------------------------------------------------------------------------------- */
+
+enum err job_count_release(struct job_pass *pass, struct job_pod *pod, bool is_deleted)
+{
+    const struct removal_options now = {
+        .grace_seconds = REMOVAL_GRACE_DEFAULT, .propagation = REMOVAL_AS_SET, .now = pass->now};
+    struct tree *tree = &pass->tree;
+    const struct doc *there, *finalizers;
+    struct doc doc, metadata, left = doc_array();
+    enum err err = job_count_load(pass, pod);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    there = doc_get(&pod->doc, bytes_of_string("metadata"));
+    finalizers = tree_at(there, "finalizers");
+    doc = tree_shallow(tree, &pod->doc);
+    metadata = tree_shallow(tree, there);
+    for (uint32_t i = 0; i < tree_count(finalizers); i++) {
+        if (!text_is(doc_bytes(&finalizers->elements[i]), JOB_FINALIZER)) {
+            tree_append(tree, &left, finalizers->elements[i]);
+        }
+    }
+    (void)doc_object_remove(&metadata, bytes_of_string("finalizers"));
+    if (left.count > 0) {
+        tree_set(tree, &metadata, "finalizers", left);
+    }
+    tree_set(tree, &doc, "metadata", metadata);
+    if (is_deleted) {
+        (void)removal_begin(tree, pass->pod_kind, &now, &doc);
+    }
+    pod->is_tracked = false;
+    return tree->err != ERR_OK
+               ? tree->err
+               : reaction_decide(pass->reaction, DECISION_UPDATE, pass->pod_kind, doc);
+}
+
+static enum err count_success(struct job_pass *pass, struct job_pod *pod)
+{
+    enum err err = ERR_OK;
+
+    if (!pass->is_indexed) {
+        pass->succeeded++;
+    } else if (pod->index != JOB_NO_INDEX && !index_set_has(&pass->lost, pod->index)) {
+        err = index_set_add(&pass->done, pod->index, pass->input->arena);
+        pass->succeeded = (int64_t)pass->done.total;
+    }
+    return err == ERR_OK ? job_count_release(pass, pod, false) : err;
+}
+
+/* Whether the index may have another pod; else it is lost now. */
+static enum err judge_index(struct job_pass *pass, const struct job_pod *pod, bool *out_may_retry)
+{
+    int64_t limit = tree_int(pass->spec, "backoffLimitPerIndex");
+    bool is_lost = pod->action == JOB_ACTION_FAIL_INDEX ||
+                   (pod->action != JOB_ACTION_IGNORE && pod->failures >= limit);
+
+    *out_may_retry = false;
+    if (pod->index == JOB_NO_INDEX || index_set_has(&pass->done, pod->index) ||
+        index_set_has(&pass->lost, pod->index)) {
+        return ERR_OK;
+    }
+    *out_may_retry = !is_lost;
+    return is_lost ? index_set_add(&pass->lost, pod->index, pass->input->arena) : ERR_OK;
+}
+
+static enum err count_failure(struct job_pass *pass, struct job_pod *pod, bool is_ending)
+{
+    bool is_counted = pod->action != JOB_ACTION_IGNORE &&
+                      (!pass->is_indexed || pod->index != JOB_NO_INDEX) &&
+                      !job_status_is(pass, "SuccessCriteriaMet");
+    bool may_retry = false;
+    enum err err = ERR_OK;
+
+    if (pass->has_index_limit && !is_ending) {
+        err = judge_index(pass, pod, &may_retry);
+    }
+    if (err == ERR_OK && may_retry) {
+        pass->waiting += is_counted;
+        return ERR_OK;
+    }
+    pass->failed += is_counted;
+    return err == ERR_OK ? job_count_release(pass, pod, false) : err;
+}
+
+enum err job_count_finished(struct job_pass *pass, bool is_ending)
+{
+    const struct doc *policy = tree_at(pass->spec, "podFailurePolicy");
+    uint32_t counted = 0;
+    enum err err = ERR_OK;
+
+    /* Successes first: an index that has one needs no other pod. */
+    for (int pass_number = 0; pass_number < 2; pass_number++) {
+        for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+            struct job_pod *pod = &pass->pods[i];
+
+            if (!pod->is_tracked || (pass_number == 0 ? !pod->is_succeeded : !pod->is_failed)) {
+                continue;
+            }
+            if (counted++ == JOB_COUNT_MAX) {
+                pass->is_more = true;
+                return ERR_OK;
+            }
+            err = job_count_load(pass, pod);
+            if (err == ERR_OK && pod->is_failed) {
+                pod->action = job_failure_judge(&pass->tree, policy, &pod->doc, &pass->verdict);
+            }
+            if (err == ERR_OK) {
+                err = pod->is_succeeded ? count_success(pass, pod)
+                                        : count_failure(pass, pod, is_ending);
+            }
+        }
+    }
+    return err;
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * One look at a Job: what its parts (job.c, job_count.c, job_pods.c, job_status.c) share.
+ *
+ * Each pod of a Job has a finalizer until it is counted. Counting it, taking the finalizer off and
+ * making its replacement are one command: whatever dies, a pod is counted once.
+ *
+ * Owner    react()'s stack; documents belong to the arena of the input.
+ */
+#ifndef CONTROLLERS_JOB_JOB_IMPL_H
+#define CONTROLLERS_JOB_JOB_IMPL_H
+
+#include "controllers/job/job.h"
+#include "controllers/job/job_failure.h"
+#include "controllers/pod_facts.h"
+#include "schema/index_set.h"
+#include "schema/tree.h"
+
+#define JOB_FINALIZER "batch.kubernetes.io/job-tracking"
+#define JOB_INDEX "batch.kubernetes.io/job-completion-index"
+#define JOB_INDEX_FAILURES "batch.kubernetes.io/job-index-failure-count"
+#define JOB_INDEX_IGNORED "batch.kubernetes.io/job-index-ignored-failure-count"
+#define JOB_NO_INDEX UINT32_MAX
+
+enum {
+    JOB_CREATE_MAX = 200, /* Pods of one command, which counts up to so many as well. */
+    JOB_COUNT_MAX = 400,
+    JOB_DELETE_MAX = 200,
+    JOB_BACK_OFF_S = 10, /* After the first failure; doubled with each further one. */
+    JOB_BACK_OFF_MAX_S = 600
+};
+
+struct job_pod {
+    const struct object *object;
+    struct doc doc; /* Null until job_count_load(). */
+    struct pod_facts facts;
+    enum job_action action; /* Of a failed one. */
+    uint32_t index;         /* JOB_NO_INDEX: it has none that counts. */
+    int64_t failures;       /* Of its index before it, which count and which do not. */
+    int64_t ignored;
+    int64_t ended;     /* Seconds since 1970, of a finished one. */
+    bool is_tracked;   /* It is not counted yet. */
+    bool is_deleted;   /* It has a deletionTimestamp. */
+    bool is_ending;    /* The same, and its containers may still run. */
+    bool is_failed;    /* It counts as such. */
+    bool is_succeeded; /* The same. */
+};
+
+struct job_pass {
+    const struct reactor_input *input;
+    struct reaction *reaction;
+    const struct schema_kind *kind;     /* Job. */
+    const struct schema_kind *pod_kind; /* Pod. */
+    struct tree tree;
+    struct doc job;
+    const struct doc *spec;
+    struct doc conditions; /* As they shall be. */
+    struct doc started;    /* status.startTime as it shall be; null for none. */
+    struct doc completed;  /* The same of completionTime. */
+    struct bytes name, namespace;
+    int64_t now; /* Seconds. */
+    struct job_pod *pods;
+    uint32_t count;
+
+    bool is_indexed;
+    bool has_index_limit;
+    bool is_patient;     /* Pods are replaced when they have ended, not while they end. */
+    int64_t completions; /* -1: none are set. */
+    int64_t parallelism;
+
+    int64_t active, ready, terminating;
+    int64_t succeeded, failed;   /* Counted, with this command. */
+    int64_t waiting;             /* Failed, and counted with their replacements. */
+    struct index_set done, lost; /* Indexes that succeeded, and that failed for good. */
+    struct bytes verdict;        /* Why the Job fails by its failure policy; empty: it does not. */
+    uint64_t again_ms;           /* The earliest time to look again; 0: none. */
+    bool is_more;                /* Not all finished pods are counted yet. */
+};
+
+/* -- job_count.c ------------------------------------------------------------------------------- */
+
+/* Read the pods of the Job. */
+MUST_USE enum err job_count_read(struct job_pass *pass, const struct object *object);
+
+/* Decode the whole pod, for those that change or need a closer look. */
+MUST_USE enum err job_count_load(struct job_pass *pass, struct job_pod *pod);
+
+/* What stands at `first`.`second` of the pod; null where there is nothing. Failures stick in the
+ * pass' tree. */
+struct doc job_count_part(
+    struct job_pass *pass, const struct job_pod *pod, const char *first, const char *second);
+
+/* Count those that have finished. Those of an index that may fail again wait for their replacement
+ * unless `is_ending`. */
+MUST_USE enum err job_count_finished(struct job_pass *pass, bool is_ending);
+
+/* Take the finalizer off `pod`, which is counted with that; `is_deleted`: and have it deleted. */
+MUST_USE enum err job_count_release(struct job_pass *pass, struct job_pod *pod, bool is_deleted);
+
+/* -- job_pods.c -------------------------------------------------------------------------------- */
+
+/* Make and delete pods until as many run as should. */
+MUST_USE enum err job_pods_manage(struct job_pass *pass);
+
+/* Delete what runs: `is_counted`: as failures. */
+MUST_USE enum err job_pods_end(struct job_pass *pass, bool is_counted);
+
+/* Look again at `at`, in seconds. */
+void job_pods_again(struct job_pass *pass, int64_t at);
+
+/* -- job_status.c ------------------------------------------------------------------------------ */
+
+/* Whether a condition of the Job is True. */
+bool job_status_is(const struct job_pass *pass, const char *type);
+
+/* Begin, stop or go on as spec.suspend says. */
+void job_status_suspend(struct job_pass *pass);
+
+/* Whether the Job is to end, now that pods are counted: conditions say how. */
+bool job_status_judge(struct job_pass *pass);
+
+/* Nothing runs any more: the Job has ended. */
+void job_status_finish(struct job_pass *pass);
+
+/* Decide to write the status. */
+MUST_USE enum err job_status_write(struct job_pass *pass);
+
+#endif

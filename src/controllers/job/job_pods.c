@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/job/job_impl.h"
+
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "controllers/pod_template.h"
+#include "controllers/reaction.h"
+
+void job_pods_again(struct job_pass *pass, int64_t at)
+{
+    uint64_t at_ms = at <= 0 ? 1 : (uint64_t)at * 1000;
+
+    if (pass->again_ms == 0 || at_ms < pass->again_ms) {
+        pass->again_ms = at_ms;
+    }
+}
+
+static void note(struct job_pass *pass, const char *reason, const char *what, struct bytes name)
+{
+    struct reactor_event event = {.schema = pass->kind, .about = pass->job, .reason = reason};
+
+    reaction_note(
+        pass->reaction, pass->input->arena, &event, false, "%s pod: %.*s", what, TEXT_OF(name));
+}
+
+/* -- Deleting ---------------------------------------------------------------------------------- */
+
+static bool is_active(const struct job_pod *pod)
+{
+    return !pod->is_failed && !pod->is_succeeded && !pod->is_deleted;
+}
+
+static enum err delete_pod(struct job_pass *pass, struct job_pod *pod, bool is_counted)
+{
+    enum err err = job_count_load(pass, pod);
+
+    if (err == ERR_OK) {
+        err = is_counted || !pod->is_tracked
+                  ? reaction_decide(pass->reaction, DECISION_DELETE, pass->pod_kind, pod->doc)
+                  : job_count_release(pass, pod, true);
+    }
+    if (err == ERR_OK) {
+        note(pass, "SuccessfulDelete", "Deleted", pod->facts.name);
+        pod->is_deleted = true;
+        pod->is_ending = pod->facts.node.size > 0;
+        pass->active--;
+        pass->ready -= pod->facts.is_ready;
+        pass->terminating += pod->is_ending;
+    }
+    return err;
+}
+
+enum err job_pods_end(struct job_pass *pass, bool is_counted)
+{
+    uint32_t deleted = 0;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+        if (is_active(&pass->pods[i])) {
+            if (deleted++ == JOB_DELETE_MAX) {
+                pass->is_more = true;
+                break;
+            }
+            err = delete_pod(pass, &pass->pods[i], is_counted);
+        }
+    }
+    return err;
+}
+
+/* Sorts pods; qsort_r() carries the time. Those without an index that counts go first. */
+static int compare_pods(const void *left, const void *right, void *now)
+{
+    const struct job_pod *a = left, *b = right;
+
+    if ((a->index == JOB_NO_INDEX) != (b->index == JOB_NO_INDEX)) {
+        return a->index == JOB_NO_INDEX ? -1 : 1;
+    }
+    return pod_facts_compare(&a->facts, &b->facts, *(const int64_t *)now);
+}
+
+static enum err delete_surplus(struct job_pass *pass, int64_t surplus)
+{
+    enum err err = ERR_OK;
+
+    qsort_r(pass->pods, pass->count, sizeof *pass->pods, compare_pods, &pass->now);
+    surplus = surplus < JOB_DELETE_MAX ? surplus : JOB_DELETE_MAX;
+    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+        struct job_pod *pod = &pass->pods[i];
+        bool is_useless = pass->is_indexed && pod->index == JOB_NO_INDEX;
+
+        if (is_active(pod) && (is_useless || surplus > 0)) {
+            surplus--;
+            err = delete_pod(pass, pod, false);
+        }
+    }
+    return err;
+}
+
+/* -- Making ------------------------------------------------------------------------------------ */
+
+/* The program learns its index from its environment, unless the template has that name already. */
+static void add_index_variable(struct tree *tree, struct doc *spec, const char *list_name)
+{
+    static const char name[] = "JOB_COMPLETION_INDEX";
+    const struct doc *list = tree_at(spec, list_name);
+    struct doc made = doc_array(), variable = doc_object(), source = doc_object();
+    struct doc field = doc_object();
+
+    tree_set(tree, &field, "fieldPath", doc_text("metadata.annotations['" JOB_INDEX "']"));
+    tree_set(tree, &source, "fieldRef", field);
+    tree_set(tree, &variable, "name", doc_text(name));
+    tree_set(tree, &variable, "valueFrom", source);
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        struct doc container = tree_shallow(tree, &list->elements[i]);
+        const struct doc *there = tree_at(&container, "env");
+        struct doc env = there == NULL ? doc_array() : tree_shallow(tree, there);
+        bool has_name = false;
+
+        for (uint32_t j = 0; j < tree_count(there); j++) {
+            has_name = has_name || text_is(tree_text(&there->elements[j], "name"), name);
+        }
+        if (!has_name) {
+            tree_append(tree, &env, variable);
+            tree_set(tree, &container, "env", env);
+        }
+        tree_append(tree, &made, container);
+    }
+    if (list != NULL) {
+        tree_set(tree, spec, list_name, made);
+    }
+}
+
+static void set_text(
+    struct tree *tree, struct doc *metadata, const char *map, const char *key, long long number)
+{
+    const struct doc *there = tree_at(metadata, map);
+    struct doc made = there == NULL ? doc_object() : tree_shallow(tree, there);
+
+    tree_set(tree, &made, key, tree_format(tree, "%lld", number));
+    tree_set(tree, metadata, map, made);
+}
+
+/* The pod of an index; `before` failed there, or is NULL. */
+static void set_index(
+    struct job_pass *pass, struct doc *pod, uint32_t index, const struct job_pod *before)
+{
+    struct tree *tree = &pass->tree;
+    struct doc metadata = tree_shallow(tree, tree_at(pod, "metadata"));
+    struct doc spec = tree_shallow(tree, tree_at(pod, "spec"));
+    bool is_ignored = before != NULL && before->action == JOB_ACTION_IGNORE;
+
+    set_text(tree, &metadata, "labels", JOB_INDEX, index);
+    set_text(tree, &metadata, "annotations", JOB_INDEX, index);
+    if (pass->has_index_limit) {
+        set_text(tree, &metadata, "annotations", JOB_INDEX_FAILURES,
+            before == NULL ? 0 : before->failures + !is_ignored);
+        if (is_ignored || (before != NULL && before->ignored > 0)) {
+            set_text(
+                tree, &metadata, "annotations", JOB_INDEX_IGNORED, before->ignored + is_ignored);
+        }
+    }
+    add_index_variable(tree, &spec, "initContainers");
+    add_index_variable(tree, &spec, "containers");
+    if (tree_at(&spec, "hostname") == NULL) {
+        tree_set(tree, &spec, "hostname", tree_format(tree, "%.*s-%u", TEXT_OF(pass->name), index));
+    }
+    tree_set(tree, pod, "metadata", metadata);
+    tree_set(tree, pod, "spec", spec);
+}
+
+static struct doc make_pod(struct job_pass *pass, uint32_t index, const struct job_pod *before,
+    struct bytes prefix, struct bytes name)
+{
+    struct tree *tree = &pass->tree;
+    struct doc pod = pod_template_make(
+        tree, pass->kind, &pass->job, tree_at(pass->spec, "template"), prefix, name);
+    const struct doc *there = tree_at(&pod, "metadata.finalizers");
+    struct doc finalizers = there == NULL ? doc_array() : tree_shallow(tree, there);
+    struct doc metadata = tree_shallow(tree, tree_at(&pod, "metadata"));
+
+    tree_append(tree, &finalizers, doc_text(JOB_FINALIZER));
+    tree_set(tree, &metadata, "finalizers", finalizers);
+    tree_set(tree, &pod, "metadata", metadata);
+    if (index != JOB_NO_INDEX) {
+        set_index(pass, &pod, index, before);
+    }
+    return pod;
+}
+
+static enum err create_pod(
+    struct job_pass *pass, struct name_suffix *suffix, uint32_t index, const struct job_pod *before)
+{
+    struct arena *arena = pass->input->arena;
+    struct bytes prefix = index == JOB_NO_INDEX
+                              ? text_format(arena, "%.*s-", TEXT_OF(pass->name))
+                              : text_format(arena, "%.*s-%u-", TEXT_OF(pass->name), index);
+    struct bytes name = pod_template_name(pass->input, suffix, pass->namespace, prefix);
+    struct doc pod;
+    enum err err;
+
+    if (name.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    pod = make_pod(pass, index, before, prefix, name);
+    err = pass->tree.err != ERR_OK
+              ? pass->tree.err
+              : reaction_decide(pass->reaction, DECISION_CREATE, pass->pod_kind, pod);
+    if (err == ERR_OK) {
+        note(pass, "SuccessfulCreate", "Created", name);
+        pass->active++;
+    }
+    return err;
+}
+
+/* -- Waiting after failures -------------------------------------------------------------------- */
+
+static int64_t back_off(int64_t failures)
+{
+    int64_t seconds = JOB_BACK_OFF_S;
+
+    for (; failures > 1 && seconds < JOB_BACK_OFF_MAX_S; failures--) {
+        seconds *= 2;
+    }
+    return seconds < JOB_BACK_OFF_MAX_S ? seconds : JOB_BACK_OFF_MAX_S;
+}
+
+/* Whether pods may be made although others failed; else a later look is arranged. */
+static bool is_time(struct job_pass *pass, int64_t failures, int64_t last)
+{
+    int64_t from = failures == 0 ? 0 : last + back_off(failures);
+
+    if (from > pass->now) {
+        job_pods_again(pass, from);
+    }
+    return from <= pass->now;
+}
+
+/* The same for a Job whose failures are not counted by index: since the last success. */
+static bool is_time_for_any(struct job_pass *pass)
+{
+    int64_t success = 0, last = 0, failures = 0;
+
+    for (uint32_t i = 0; i < pass->count; i++) {
+        if (pass->pods[i].is_succeeded && pass->pods[i].ended > success) {
+            success = pass->pods[i].ended;
+        }
+    }
+    for (uint32_t i = 0; i < pass->count; i++) {
+        const struct job_pod *pod = &pass->pods[i];
+
+        if (pod->is_failed && !pod->is_deleted && pod->ended >= success) {
+            failures++;
+            last = pod->ended > last ? pod->ended : last;
+        }
+    }
+    return is_time(pass, failures, last);
+}
+
+/* -- Indexes ----------------------------------------------------------------------------------- */
+
+/* Which indexes have no room for another pod. */
+static enum err find_taken(const struct job_pass *pass, struct index_set *out_taken)
+{
+    enum err err = ERR_OK;
+
+    *out_taken = (struct index_set){0};
+    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+        const struct job_pod *pod = &pass->pods[i];
+        bool is_there = is_active(pod) || (pass->is_patient && pod->is_ending);
+
+        if (pod->index != JOB_NO_INDEX && is_there) {
+            err = index_set_add(out_taken, pod->index, pass->input->arena);
+        }
+    }
+    return err;
+}
+
+/* The newest pod that failed at the index and waits for its replacement; NULL where there is none.
+ * Pods are sorted by compare_waiting(). */
+static struct job_pod *find_failed(struct job_pod *waiting, uint32_t count, uint32_t index)
+{
+    uint32_t low = 0, high = count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (waiting[middle].index < index) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low < count && waiting[low].index == index ? &waiting[low] : NULL;
+}
+
+static bool is_waiting(const struct job_pod *pod)
+{
+    return pod->is_failed && pod->is_tracked;
+}
+
+/* By index, waiting ones first, of these the one with most failures. */
+static int compare_waiting(const void *left, const void *right)
+{
+    const struct job_pod *a = left, *b = right;
+    int64_t failures = b->failures + b->ignored - a->failures - a->ignored;
+
+    if (a->index != b->index) {
+        return a->index < b->index ? -1 : 1;
+    }
+    if (is_waiting(a) != is_waiting(b)) {
+        return is_waiting(a) ? -1 : 1;
+    }
+    return failures < 0 ? -1 : failures > 0;
+}
+
+/* A pod for the index, which takes the place of those that failed there. */
+static enum err fill_index(
+    struct job_pass *pass, struct name_suffix *suffix, uint32_t index, int64_t *missing)
+{
+    struct job_pod *before =
+        pass->has_index_limit ? find_failed(pass->pods, pass->count, index) : NULL;
+    struct job_pod *end = pass->pods + pass->count;
+    enum err err;
+
+    if (before != NULL && !is_waiting(before)) {
+        before = NULL;
+    }
+    if (before != NULL && !is_time(pass, before->failures + before->ignored + 1, before->ended)) {
+        return ERR_OK;
+    }
+    err = create_pod(pass, suffix, index, before);
+    (*missing)--;
+    for (; err == ERR_OK && before != NULL && before < end && before->index == index; before++) {
+        if (is_waiting(before)) {
+            int is_counted = before->action != JOB_ACTION_IGNORE;
+
+            pass->failed += is_counted;
+            pass->waiting -= is_counted;
+            err = job_count_release(pass, before, false);
+        }
+    }
+    return err;
+}
+
+static enum err create_indexed(struct job_pass *pass, struct name_suffix *suffix, int64_t missing)
+{
+    struct index_set taken;
+    enum err err = find_taken(pass, &taken);
+
+    if (pass->count > 1) {
+        qsort(pass->pods, pass->count, sizeof *pass->pods, compare_waiting);
+    }
+    for (uint32_t i = 0; i < pass->completions && missing > 0 && err == ERR_OK; i++) {
+        if (!index_set_has(&pass->done, i) && !index_set_has(&pass->lost, i) &&
+            !index_set_has(&taken, i)) {
+            err = fill_index(pass, suffix, i, &missing);
+        }
+    }
+    return err;
+}
+
+/* -- How many ---------------------------------------------------------------------------------- */
+
+static int64_t count_wanted(const struct job_pass *pass)
+{
+    int64_t left = pass->completions - pass->succeeded - (int64_t)pass->lost.total;
+
+    if (pass->completions < 0) {
+        return pass->succeeded > 0 ? pass->active : pass->parallelism;
+    }
+    left = left < 0 ? 0 : left;
+    return left < pass->parallelism ? left : pass->parallelism;
+}
+
+enum err job_pods_manage(struct job_pass *pass)
+{
+    int64_t wanted = count_wanted(pass);
+    int64_t missing = wanted - pass->active - (pass->is_patient ? pass->terminating : 0);
+    uint32_t count = JOB_CREATE_MAX;
+    struct name_suffix suffix;
+    struct doc sample;
+    enum err err = delete_surplus(pass, pass->active - wanted);
+
+    if (err != ERR_OK || missing <= 0 || (!pass->has_index_limit && !is_time_for_any(pass))) {
+        return err;
+    }
+    if (pass->input->refusal.size > 0) {
+        pod_template_note_refusal(pass->input, pass->kind, &pass->job, pass->reaction);
+        missing = pod_template_admitted(pass->input, missing);
+    }
+    if (missing == 0) {
+        return ERR_OK;
+    }
+    sample = make_pod(
+        pass, pass->is_indexed ? 0 : JOB_NO_INDEX, NULL, pass->name, bytes_of_string("sample"));
+    err = pass->tree.err != ERR_OK ? pass->tree.err
+                                   : pod_template_bound(pass->input, &sample, &count);
+    if (missing > count) {
+        missing = count;
+        pass->is_more = true;
+    }
+    name_suffix_init(&suffix, pass->input->chance);
+    if (err == ERR_OK && pass->is_indexed) {
+        return create_indexed(pass, &suffix, missing);
+    }
+    for (; missing > 0 && err == ERR_OK; missing--) {
+        err = create_pod(pass, &suffix, JOB_NO_INDEX, NULL);
+    }
+    return err;
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A trial: one look of a reactor, from its input to the bodies of the commands that carry out what
+ * it decides.
+ *
+ * The crew (crew.h) has it on the leader, and proposes what comes out. Whoever has the same input
+ * from the log (history/verify/decision_check.h) has it again.
+ *
+ * Owner    the caller's storage.
+ * Thread   any: a pure function of its input.
+ */
+#ifndef CONTROLLERS_RECONCILE_H
+#define CONTROLLERS_RECONCILE_H
+
+#include "controllers/decision.h"
+#include "controllers/reactor.h"
+#include "controllers/seeded_random.h"
+
+/* The reactor has decided: what it decided before, in the same trial, does not count any more. */
+typedef void (*reconcile_decided_fn)(void *data, const struct reaction *reaction);
+
+/* What carries out all decisions (`place` 0), or those up to number `place`, counted from 1, since
+ * the last command. Where `result` is not ERR_OK that cannot be done. An empty `body` changes
+ * nothing; else it is a salt, yet to be filled in, and operations, and the caller may change it.
+ * Returns `result`, or why the command cannot be proposed. */
+typedef enum err (*reconcile_command_fn)(
+    void *data, uint32_t place, enum err result, struct buffer *body);
+
+struct reconcile {
+    const struct reactor *reactor;
+    struct reactor_input input; /* Chance and refusals are filled in. */
+    const uint8_t *seed;        /* SEEDED_RANDOM_SEED_SIZE bytes, from which all chance comes. */
+    struct reaction *reaction;  /* Zeroed before, and behind. */
+    reconcile_decided_fn on_decided; /* NULL: that does not matter. */
+    reconcile_command_fn on_command;
+    void *data;
+    /* What came out. */
+    uint32_t decisions_count;
+    bool is_refused; /* Something is refused, and the reactor knows. */
+    /* Its own. */
+    struct seeded_random seeded_random;
+    struct decision_refusal refusal;
+};
+
+/* The first error of the reactor or a command. */
+MUST_USE enum err reconcile_run(struct reconcile *reconcile);
+
+#endif

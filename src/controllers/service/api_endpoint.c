@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reactor that leads default/kubernetes to the servers of the API: an EndpointSlice for each
+ * port on which they serve it, and Endpoints for old clients.
+ *
+ * Where servers are stands in objects that are none of the API's (reckon.dev/apiservers; the leader
+ * notes there who is away), so it is looked at again and again.
+ */
+#include <stdio.h>
+
+#include "base/doc_msgpack.h"
+#include "base/ip.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "controllers/service/slice_labels.h"
+#include "schema/builtin.h"
+
+#define NAME "kubernetes"
+#define SKIP_MIRROR "endpointslice.kubernetes.io/skip-mirror"
+
+enum { SERVERS_MAX = 16, LOOK_MS = 1000 };
+
+/* A server that is there. */
+struct server {
+    struct bytes address;
+    bool is_v6;
+    int64_t port;
+};
+
+struct servers {
+    struct server items[SERVERS_MAX];
+    uint32_t count;
+};
+
+static bool is_ours(const struct object *object)
+{
+    struct object_key key = lookup_key(object);
+
+    return text_is(key.namespace, "default") && text_begins(key.name, NAME);
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    (void)view;
+    if ((kind->builtin == KIND_SERVICE || kind->builtin == KIND_ENDPOINTS ||
+            kind->builtin == KIND_ENDPOINT_SLICE) &&
+        is_ours(change->after != NULL ? change->after : change->before)) {
+        reactor_touch(touch, bytes_of_string(NAME));
+    }
+}
+
+/* -- Servers ----------------------------------------------------------------------------------- */
+
+/* "10.0.0.1:6443", "[fd00::1]:6443"; names and loopback addresses lead nowhere in a pod. */
+static void add_server(struct servers *servers, struct bytes text)
+{
+    const uint8_t *colon = text.size == 0 ? NULL : memrchr(text.base, ':', text.size);
+    struct bytes host = bytes_of(text.base, colon == NULL ? 0 : (size_t)(colon - text.base));
+    uint64_t port;
+    struct ip ip;
+
+    if (host.size > 2 && host.base[0] == '[') {
+        host = bytes_of(host.base + 1, host.size - 2);
+    }
+    if (servers->count < SERVERS_MAX && ip_read(host, &ip) && ip_special(&ip) == NULL &&
+        text_read_uint(bytes_of(colon + 1, text.size - (size_t)(colon + 1 - text.base)), &port)) {
+        servers->items[servers->count++] =
+            (struct server){.address = host, .is_v6 = ip.size == IP_V6_SIZE, .port = (int64_t)port};
+    }
+}
+
+/* What the record of a server says of it, as somebody who is still there. */
+static enum err read_record(
+    const struct reactor_input *input, const struct object *object, struct servers *servers)
+{
+    struct doc body;
+    enum err err = doc_msgpack_decode(object_body(object), input->arena, &body, NULL);
+
+    if (err == ERR_OK && !tree_is_true(&body, "removed")) {
+        add_server(servers, tree_text(&body, "address"));
+    }
+    return err;
+}
+
+/* Whether the server with the record's number was not taken out of the cluster. */
+static bool is_member(const struct reactor_input *input, const struct object *record)
+{
+    struct object_key key = lookup_key(record);
+    const struct object *object;
+    struct doc body;
+
+    key.resource = bytes_of_string("servers");
+    object = view_get(input->view, &key);
+    return object == NULL ||
+           doc_msgpack_decode(object_body(object), input->arena, &body, NULL) != ERR_OK ||
+           !tree_is_true(&body, "removed");
+}
+
+static enum err read_servers(const struct reactor_input *input, struct servers *servers)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    enum err err = object_key_range_of(
+        bytes_of_string("reckon.dev"), bytes_of_string("apiservers"), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, input->view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        err = is_member(input, object) ? read_record(input, object, servers) : ERR_OK;
+    }
+    return err;
+}
+
+/* Whether an earlier server has the same port and family. */
+static bool is_listed(const struct servers *servers, uint32_t place)
+{
+    for (uint32_t i = 0; i < place; i++) {
+        if (servers->items[i].port == servers->items[place].port &&
+            servers->items[i].is_v6 == servers->items[place].is_v6) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- What says it ------------------------------------------------------------------------------ */
+
+static struct doc make_ports(struct tree *tree, int64_t number)
+{
+    struct doc ports = doc_array(), port = doc_object();
+
+    tree_set(tree, &port, "name", doc_text("https"));
+    tree_set(tree, &port, "protocol", doc_text("TCP"));
+    tree_set(tree, &port, "port", doc_int(number));
+    tree_append(tree, &ports, port);
+    return ports;
+}
+
+/* Those that serve like number `first`, as a slice or as Endpoints have them. */
+static struct doc make_addresses(
+    struct tree *tree, const struct servers *servers, uint32_t first, bool is_slice)
+{
+    struct doc list = doc_array();
+
+    for (uint32_t i = first; i < servers->count; i++) {
+        struct doc one = doc_object(), addresses = doc_array(), conditions = doc_object();
+
+        if (servers->items[i].port != servers->items[first].port ||
+            servers->items[i].is_v6 != servers->items[first].is_v6) {
+            continue;
+        }
+        if (is_slice) {
+            tree_append(tree, &addresses, doc_string(servers->items[i].address));
+            tree_set(tree, &conditions, "ready", doc_bool(true));
+            tree_set(tree, &one, "addresses", addresses);
+            tree_set(tree, &one, "conditions", conditions);
+        } else {
+            tree_set(tree, &one, "ip", doc_string(servers->items[i].address));
+        }
+        tree_append(tree, &list, one);
+    }
+    return list;
+}
+
+/* Write `made`, with the label, where the object of that name lacks it. */
+static enum err put(const struct reactor_input *input, struct tree *tree, enum builtin builtin,
+    struct bytes name, const char *label, const char *value, const struct doc *made,
+    struct reaction *reaction)
+{
+    const struct schema_kind *kind = builtin_kind(builtin);
+    struct object_key key = {.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = bytes_of_string("default"),
+        .name = name};
+    struct doc old, doc, metadata = doc_object(), labels = doc_object();
+    const struct object *object;
+    enum err err = lookup_object(input, &key, &old, &object);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    doc = object == NULL ? doc_object() : tree_shallow(tree, &old);
+    if (object != NULL) {
+        metadata = tree_shallow(tree, tree_at(&old, "metadata"));
+    }
+    tree_set(tree, &labels, label, doc_text(value));
+    tree_set(tree, &metadata, "name", doc_string(name));
+    tree_set(tree, &metadata, "namespace", doc_text("default"));
+    tree_set(tree, &metadata, "labels", labels);
+    tree_set(tree, &doc, "metadata", metadata);
+    for (uint32_t i = 0; i < made->count; i++) {
+        tree_set_bytes(tree, &doc, doc_key(&made->members[i]), made->members[i].value);
+    }
+    if (tree->err != ERR_OK || (object != NULL && doc_is_equal(&old, &doc))) {
+        return tree->err;
+    }
+    return reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE, kind, doc);
+}
+
+/* The first has the Service's own name, as clients expect it. */
+static struct bytes slice_name(
+    const struct reactor_input *input, const struct servers *servers, uint32_t place)
+{
+    return place == 0 ? bytes_of_string(NAME)
+                      : text_format(input->arena, NAME "-%s-%lld",
+                            servers->items[place].is_v6 ? "v6" : "v4",
+                            (long long)servers->items[place].port);
+}
+
+/* Whether a server serves as the slice of that name says. */
+static bool is_used(
+    const struct reactor_input *input, const struct servers *servers, struct bytes name)
+{
+    for (uint32_t i = 0; i < servers->count; i++) {
+        if (!is_listed(servers, i) && bytes_are_equal(name, slice_name(input, servers, i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Slices that nobody serves like any more: their names all begin alike. */
+static enum err forget_others(
+    const struct reactor_input *input, const struct servers *servers, struct reaction *reaction)
+{
+    struct object_key key =
+        object_key_of("discovery.k8s.io", "endpointslices", "default", NAME "-v");
+    struct object_key_bytes begin;
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    enum err err = object_key_encode(&key, &begin);
+
+    if (err == ERR_OK) {
+        err = object_key_range_of(key.group, key.resource, key.namespace, &range);
+    }
+    if (err == ERR_OK) {
+        err = view_list_init(&list, input->view, &range, object_key_bytes_of(&begin), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL &&
+           text_begins((key = lookup_key(object)).name, NAME "-v")) {
+        struct doc doc;
+
+        if ((text_begins(key.name, NAME "-v4-") || text_begins(key.name, NAME "-v6-")) &&
+            !is_used(input, servers, key.name)) {
+            err = lookup_object(input, &key, &doc, &object);
+            err = err == ERR_OK ? reaction_decide(reaction, DECISION_DELETE,
+                                      builtin_kind(KIND_ENDPOINT_SLICE), doc)
+                                : err;
+        }
+    }
+    return err;
+}
+
+static enum err put_slice(const struct reactor_input *input, struct tree *tree,
+    const struct servers *servers, uint32_t place, struct reaction *reaction)
+{
+    struct doc made = doc_object();
+
+    tree_set(tree, &made, "addressType", doc_text(servers->items[place].is_v6 ? "IPv6" : "IPv4"));
+    tree_set(tree, &made, "endpoints", make_addresses(tree, servers, place, true));
+    tree_set(tree, &made, "ports", make_ports(tree, servers->items[place].port));
+    return put(input, tree, KIND_ENDPOINT_SLICE, slice_name(input, servers, place),
+        SLICE_LABELS_SERVICE, NAME, &made, reaction);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct servers servers = {.count = 0};
+    struct doc subsets = doc_array(), made = doc_object();
+    struct tree tree;
+    enum err err = read_servers(input, &servers);
+
+    tree_init(&tree, input->arena);
+    out_reaction->again_ms = input->now_ms + LOOK_MS;
+    out_reaction->is_separate = true;
+    if (err != ERR_OK || servers.count == 0) {
+        return err; /* Somebody must be there: it is only not known yet where. */
+    }
+    for (uint32_t i = 0; i < servers.count && err == ERR_OK; i++) {
+        struct doc subset = doc_object();
+
+        if (is_listed(&servers, i)) {
+            continue;
+        }
+        err = put_slice(input, &tree, &servers, i, out_reaction);
+        tree_set(&tree, &subset, "addresses", make_addresses(&tree, &servers, i, false));
+        tree_set(&tree, &subset, "ports", make_ports(&tree, servers.items[i].port));
+        tree_append(&tree, &subsets, subset);
+    }
+    tree_set(&tree, &made, "subsets", subsets);
+    if (err == ERR_OK) {
+        err = put(input, &tree, KIND_ENDPOINTS, bytes_of_string(NAME), SKIP_MIRROR, "true", &made,
+            out_reaction);
+    }
+    return err == ERR_OK ? forget_others(input, &servers, out_reaction) : err;
+}
+
+const struct reactor api_endpoint_reactor = {
+    .name = "kubernetes-service-controller", .version = 1, .on_change = on_change, .react = react};

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reactor that says where Services lead that select pods: in EndpointSlices, and in Endpoints
+ * for old clients. Its key is that of the Service, so what happens to many pods at once is written
+ * once.
+ */
+#include "controllers/service/endpoint.h"
+
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "controllers/service/service_pods.h"
+#include "controllers/service/slice_labels.h"
+#include "schema/builtin.h"
+#include "state/object_peek.h"
+
+/* -- Whose matter a change is ------------------------------------------------------------------ */
+
+static void touch_services_of_pod(
+    const struct change *change, const struct view *view, struct reactor_touch *touch)
+{
+    if (change->before != NULL && change->after != NULL &&
+        endpoint_pod_is_alike(change->before, change->after)) {
+        return;
+    }
+    if (change->before != NULL) {
+        service_pods_touch(view, change->before, touch);
+    }
+    if (change->after != NULL) {
+        service_pods_touch(view, change->after, touch);
+    }
+}
+
+/* A node in another zone changes all endpoints on it. */
+static void touch_services_of_node(
+    const struct change *change, const struct view *view, struct reactor_touch *touch)
+{
+    struct bytes key = bytes_of_string(ENDPOINT_SET_ZONE);
+    struct bytes before = bytes_of(NULL, 0), after = bytes_of(NULL, 0);
+    struct index_walk walk;
+    const struct object *pod;
+
+    if (change->before == NULL || change->after == NULL) {
+        return;
+    }
+    (void)object_peek_label(change->before, key, &before);
+    (void)object_peek_label(change->after, key, &after);
+    if (bytes_are_equal(before, after)) {
+        return;
+    }
+    view_find(&walk, view, INDEX_BY_NODE, lookup_key(change->after).name);
+    while ((pod = index_walk_next(&walk)) != NULL) {
+        service_pods_touch(view, pod, touch);
+    }
+}
+
+static bool is_same(const struct change *change, const char *first, const char *second)
+{
+    return change->before != NULL && change->after != NULL &&
+           bytes_are_equal(object_peek_value(change->before, first, second),
+               object_peek_value(change->after, first, second));
+}
+
+/* Zones share endpoints by what their nodes have. */
+static void touch_shared_services(
+    const struct change *change, const struct view *view, struct reactor_touch *touch)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *service;
+
+    if ((is_same(change, "metadata", "labels") && is_same(change, "spec", "taints") &&
+            is_same(change, "status", "allocatable")) ||
+        object_key_range_of(
+            bytes_of(NULL, 0), bytes_of_string("services"), bytes_of(NULL, 0), &range) != ERR_OK ||
+        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return;
+    }
+    while ((service = view_list_next(&list)) != NULL) {
+        if (endpoint_topology_is_wanted(service)) {
+            reactor_touch(touch, object_key_encoded(service));
+        }
+    }
+}
+
+/* A slice that somebody else took away is made again. */
+static void touch_service_of_slice(const struct change *change, struct reactor_touch *touch)
+{
+    struct object_key key = lookup_key(change->after != NULL ? change->after : change->before);
+
+    if (change->after == NULL &&
+        object_peek_label(change->before, bytes_of_string(SLICE_LABELS_SERVICE), &key.name)) {
+        key.group = bytes_of(NULL, 0);
+        key.resource = bytes_of_string("services");
+        lookup_touch(touch, &key);
+    }
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    switch (kind->builtin) {
+    case KIND_SERVICE:
+        reactor_touch(touch, change_key(change));
+        break;
+    case KIND_POD:
+        touch_services_of_pod(change, view, touch);
+        break;
+    case KIND_NODE:
+        touch_services_of_node(change, view, touch);
+        touch_shared_services(change, view, touch);
+        break;
+    case KIND_ENDPOINT_SLICE:
+        touch_service_of_slice(change, touch);
+        break;
+    default:
+        break;
+    }
+}
+
+/* -- What it lacks ----------------------------------------------------------------------------- */
+
+/* Endpoints go with their Service; slices have it as their owner. */
+static enum err forget(
+    const struct reactor_input *input, struct object_key key, struct reaction *reaction)
+{
+    const struct object *object;
+    struct bytes manager;
+    struct doc doc;
+    enum err err;
+
+    key.resource = bytes_of_string("endpoints");
+    err = lookup_object(input, &key, &doc, &object);
+    if (err != ERR_OK || object == NULL ||
+        !object_peek_label(object, bytes_of_string(ENDPOINT_SET_MANAGED_BY), &manager) ||
+        !text_is(manager, ENDPOINT_SET_MANAGER)) {
+        return err;
+    }
+    return reaction_decide(reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINTS), doc);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct endpoint_set set;
+    struct object_key key;
+    const struct object *service;
+    struct tree tree;
+    enum err err = object_key_decode(input->key, &key);
+
+    tree_init(&tree, input->arena);
+    service = err == ERR_OK ? view_get(input->view, &key) : NULL;
+    if (err == ERR_OK && service == NULL) {
+        return forget(input, key, out_reaction);
+    }
+    if (err != ERR_OK || object_peek_has(service, "metadata", "deletionTimestamp") ||
+        !object_peek_has(service, "spec", "selector") ||
+        text_is(object_peek_text(service, "spec", "type"), "ExternalName")) {
+        return err;
+    }
+    out_reaction->is_separate = true;
+    err = endpoint_set_read(input, &tree, service, &set);
+    if (err == ERR_OK) {
+        err = endpoint_slices_decide(&set, out_reaction);
+    }
+    return err == ERR_OK ? endpoint_object_decide(&set, out_reaction) : err;
+}
+
+const struct reactor endpoint_reactor = {
+    .name = "endpointslice-controller", .version = 2, .on_change = on_change, .react = react};

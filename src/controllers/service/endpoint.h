@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Inside the reactor of endpoints: all places that a Service leads to, as its pods are now, which
+ * is what EndpointSlices and Endpoints say.
+ *
+ *   pods ──▶ endpoints, in groups with the same ports ──▶ endpoint_slices.c ──▶ EndpointSlices
+ *                                                    └──▶ endpoint_object.c ──▶ Endpoints
+ *
+ * Owner    documents belong to the arena of the input.
+ * Thread   any: pure functions.
+ */
+#ifndef CONTROLLERS_SERVICE_ENDPOINT_H
+#define CONTROLLERS_SERVICE_ENDPOINT_H
+
+#include "controllers/reactor.h"
+#include "controllers/service/endpoint_pod.h"
+#include "schema/tree.h"
+
+#define ENDPOINT_SET_ZONE "topology.kubernetes.io/zone"
+#define ENDPOINT_SET_MANAGED_BY "endpoints.kubernetes.io/managed-by" /* Of Endpoints. */
+#define ENDPOINT_SET_MANAGER "endpoint-controller"
+
+/* A pod that can be reached. */
+struct endpoint {
+    struct endpoint_pod pod;
+    struct bytes zone; /* Of its node; empty: none is known. */
+    uint32_t group;    /* Place of its ports. */
+    bool is_ready;     /* It takes requests, or the Service does not ask for that. */
+};
+
+struct endpoint_set {
+    const struct reactor_input *input;
+    struct tree *tree;
+    const struct object *object; /* The Service. */
+    struct doc service;
+    struct endpoint *items; /* In the order in which the pods were made. */
+    uint32_t count, capacity;
+    struct doc *groups; /* Arrays of ports, as EndpointSlices have them. */
+    uint32_t groups_count, groups_capacity;
+};
+
+/* Read the pods of the Service `object`. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err endpoint_set_read(const struct reactor_input *input, struct tree *tree,
+    const struct object *object, struct endpoint_set *out_set);
+
+/* A reference to the pod of an endpoint. */
+struct doc endpoint_set_target(struct tree *tree, const struct endpoint *endpoint);
+
+/* Whether DNS knows the pod by a name of its own below that of the Service. */
+bool endpoint_set_has_name(const struct endpoint_set *set, const struct endpoint *endpoint);
+
+/* endpoint_slices.c: decide what the EndpointSlices of the Service lack. */
+MUST_USE enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction);
+
+/* endpoint_topology.c: whether the Service wants its endpoints to be shared among zones, and for
+ * the clients of which zone each of them is then, in the order of the set. NULL: each is for all.
+ */
+bool endpoint_topology_is_wanted(const struct object *service);
+MUST_USE enum err endpoint_topology_share(
+    const struct endpoint_set *set, int family, struct bytes **out_shares);
+
+/* endpoint_object.c: the same for its Endpoints. */
+MUST_USE enum err endpoint_object_decide(struct endpoint_set *set, struct reaction *reaction);
+
+#endif

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reactor that repeats Endpoints, which somebody keeps for a Service without a selector, as
+ * EndpointSlices: whoever leads somewhere reads those alone.
+ */
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/name_suffix.h"
+#include "controllers/ownership.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "controllers/service/endpoint.h"
+#include "controllers/service/slice_labels.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+enum { SLICE_MAX = 100 };
+
+/* Slices in the making. */
+struct mirror {
+    const struct reactor_input *input;
+    struct reaction *reaction;
+    struct tree tree;
+    const struct object *object; /* The Endpoints. */
+    struct doc endpoints;
+    struct doc labels;
+    struct index_walk there; /* Slices that may be used again. */
+    struct name_suffix suffix;
+};
+
+/* Its key is that of the Endpoints, which have the name of the Service. */
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    struct object_key key;
+
+    (void)view;
+    if (kind->builtin == KIND_ENDPOINTS || kind->builtin == KIND_SERVICE) {
+        key = lookup_key(change->after != NULL ? change->after : change->before);
+        key.resource = bytes_of_string("endpoints");
+        lookup_touch(touch, &key);
+    }
+}
+
+/* -- Slices ------------------------------------------------------------------------------------ */
+
+/* The next slice that an earlier look has made; null where there is none left. */
+static enum err next_there(struct mirror *mirror, struct doc *out_slice)
+{
+    const struct object *object;
+
+    *out_slice = doc_null();
+    while ((object = index_walk_next(&mirror->there)) != NULL) {
+        if (text_is(lookup_key(object).resource, "endpointslices")) {
+            return object_doc_of(
+                object, builtin_kind(KIND_ENDPOINT_SLICE), 0, mirror->input->arena, out_slice);
+        }
+    }
+    return ERR_OK;
+}
+
+static struct doc new_slice(struct mirror *mirror)
+{
+    struct tree *tree = &mirror->tree;
+    struct object_key key = lookup_key(mirror->object);
+    struct doc slice = doc_object(), metadata = doc_object();
+    struct bytes prefix = text_format(tree->arena, "%.*s-", TEXT_OF(key.name));
+    struct bytes name;
+
+    key.group = bytes_of_string("discovery.k8s.io");
+    key.resource = bytes_of_string("endpointslices");
+    do {
+        key.name = name = name_suffix_next(&mirror->suffix, prefix, tree->arena);
+    } while (name.size > 0 && view_get(mirror->input->view, &key) != NULL);
+    tree_set(tree, &metadata, "name", doc_string(name));
+    tree_set(tree, &metadata, "generateName", doc_string(prefix));
+    tree_set(tree, &metadata, "namespace", doc_string(key.namespace));
+    tree_set(tree, &slice, "metadata", metadata);
+    ownership_add_controller(tree, &slice, builtin_kind(KIND_ENDPOINTS), &mirror->endpoints);
+    return slice;
+}
+
+static enum err put_slice(
+    struct mirror *mirror, int family, const struct doc *endpoints, const struct doc *ports)
+{
+    struct tree *tree = &mirror->tree;
+    struct doc old, slice, metadata;
+    bool is_new, is_other;
+    enum err err = next_there(mirror, &old);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    is_other = old.type != DOC_NULL &&
+               !text_is(tree_text(&old, "addressType"), family == 0 ? "IPv4" : "IPv6");
+    if (is_other) { /* Its family cannot be changed. */
+        err = reaction_decide(
+            mirror->reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), old);
+    }
+    is_new = is_other || old.type == DOC_NULL;
+    slice = is_new ? new_slice(mirror) : tree_shallow(tree, &old);
+    metadata = tree_shallow(tree, tree_at(&slice, "metadata"));
+    tree_set(tree, &metadata, "labels", mirror->labels);
+    tree_set(tree, &slice, "metadata", metadata);
+    tree_set(tree, &slice, "addressType", doc_text(family == 0 ? "IPv4" : "IPv6"));
+    tree_set(tree, &slice, "endpoints", *endpoints);
+    tree_set(tree, &slice, "ports", *ports);
+    if (err != ERR_OK || tree->err != ERR_OK || (!is_new && doc_is_equal(&old, &slice))) {
+        return err != ERR_OK ? err : tree->err;
+    }
+    return reaction_decide(mirror->reaction, is_new ? DECISION_CREATE : DECISION_UPDATE,
+        builtin_kind(KIND_ENDPOINT_SLICE), slice);
+}
+
+/* -- What they say ----------------------------------------------------------------------------- */
+
+static struct doc make_endpoint(struct tree *tree, const struct doc *address, bool is_ready)
+{
+    static const char *const same[] = {"hostname", "nodeName", "targetRef"};
+    struct doc one = doc_object(), addresses = doc_array(), conditions = doc_object();
+
+    tree_append(tree, &addresses, doc_string(tree_text(address, "ip")));
+    tree_set(tree, &conditions, "ready", doc_bool(is_ready));
+    tree_set(tree, &one, "addresses", addresses);
+    tree_set(tree, &one, "conditions", conditions);
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
+        const struct doc *value = tree_at(address, same[i]);
+
+        if (value != NULL && !(value->type == DOC_STRING && value->count == 0)) {
+            tree_set(tree, &one, same[i], *value);
+        }
+    }
+    return one;
+}
+
+static struct doc make_ports(struct tree *tree, const struct doc *given)
+{
+    struct doc ports = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(given); i++) {
+        struct doc port = tree_shallow(tree, &given->elements[i]);
+
+        tree_set(tree, &port, "name", doc_string(tree_text(&given->elements[i], "name")));
+        tree_append(tree, &ports, port);
+    }
+    return ports;
+}
+
+/* The addresses of one family, in slices of their own. */
+static enum err mirror_family(struct mirror *mirror, const struct doc *subset, int family)
+{
+    static const char *const lists[] = {"addresses", "notReadyAddresses"};
+    struct doc ports = make_ports(&mirror->tree, tree_at(subset, "ports"));
+    struct doc endpoints = doc_array();
+    enum err err = ERR_OK;
+
+    for (int k = 0; k < 2; k++) {
+        const struct doc *list = tree_at(subset, lists[k]);
+
+        for (uint32_t i = 0; err == ERR_OK && i < tree_count(list); i++) {
+            struct bytes ip = tree_text(&list->elements[i], "ip");
+
+            if ((ip.size > 0 && memchr(ip.base, ':', ip.size) != NULL) != (family == 1)) {
+                continue;
+            }
+            tree_append(&mirror->tree, &endpoints,
+                make_endpoint(&mirror->tree, &list->elements[i], k == 0));
+            if (endpoints.count == SLICE_MAX) {
+                err = put_slice(mirror, family, &endpoints, &ports);
+                endpoints = doc_array();
+            }
+        }
+    }
+    return err == ERR_OK && endpoints.count > 0 ? put_slice(mirror, family, &endpoints, &ports)
+                                                : err;
+}
+
+/* Whether somebody keeps them for a Service: neither we nor an election of leaders. */
+static bool is_wanted(const struct mirror *mirror)
+{
+    struct object_key key = lookup_key(mirror->object);
+    const struct doc *notes = tree_at(&mirror->endpoints, "metadata.annotations");
+    const struct object *service;
+    struct bytes value;
+
+    key.resource = bytes_of_string("services");
+    service = view_get(mirror->input->view, &key);
+    return service != NULL && !object_peek_has(service, "spec", "selector") &&
+           !(object_peek_label(mirror->object,
+                 bytes_of_string("endpointslice.kubernetes.io/skip-mirror"), &value) &&
+               text_is(value, "true")) &&
+           (notes == NULL ||
+               doc_get(notes, bytes_of_string("control-plane.alpha.kubernetes.io/leader")) == NULL);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct mirror mirror = {.input = input, .reaction = out_reaction};
+    const struct doc *subsets;
+    struct object_key key;
+    struct doc rest;
+    uint64_t seed;
+    enum err err = object_key_decode(input->key, &key);
+
+    tree_init(&mirror.tree, input->arena);
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &mirror.endpoints, &mirror.object);
+    }
+    if (err != ERR_OK || mirror.object == NULL) {
+        return err; /* What repeated them goes with them. */
+    }
+    memcpy(&seed, object_uid(mirror.object), sizeof seed);
+    name_suffix_init(&mirror.suffix, seed);
+    view_find(&mirror.there, input->view, INDEX_BY_OWNER, lookup_uid(mirror.object));
+    mirror.labels = slice_labels_make(&mirror.tree, &mirror.endpoints, SLICE_LABELS_MIRROR);
+    out_reaction->is_separate = true;
+    subsets = is_wanted(&mirror) ? tree_at(&mirror.endpoints, "subsets") : NULL;
+    for (uint32_t i = 0; err == ERR_OK && i < 2 * tree_count(subsets); i++) {
+        err = mirror_family(&mirror, &subsets->elements[i / 2], (int)(i % 2));
+    }
+    do {
+        err = err == ERR_OK ? next_there(&mirror, &rest) : err;
+        if (err == ERR_OK && rest.type != DOC_NULL) {
+            err = reaction_decide(
+                out_reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), rest);
+        }
+    } while (err == ERR_OK && rest.type != DOC_NULL);
+    return err;
+}
+
+const struct reactor endpoint_mirror_reactor = {.name = "endpointslicemirroring-controller",
+    .version = 1,
+    .on_change = on_change,
+    .react = react};

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Endpoints of a Service that selects pods: what old clients read in place of EndpointSlices.
+ */
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/service/endpoint.h"
+#include "schema/builtin.h"
+
+#define OVER_CAPACITY "endpoints.kubernetes.io/over-capacity"
+
+enum { ADDRESSES_MAX = 1000 }; /* More than these are not told. */
+
+/* The Endpoints in the making. */
+struct making {
+    struct endpoint_set *set;
+    int family;
+    uint32_t left; /* Addresses that there is room for. */
+    bool is_cut;
+};
+
+static struct doc make_address(struct making *making, const struct endpoint *endpoint)
+{
+    struct tree *tree = making->set->tree;
+    struct doc address = doc_object();
+
+    tree_set(tree, &address, "ip", doc_string(endpoint->pod.addresses[making->family]));
+    if (endpoint_set_has_name(making->set, endpoint)) {
+        tree_set(tree, &address, "hostname", doc_string(endpoint->pod.hostname));
+    }
+    if (endpoint->pod.node.size > 0) {
+        tree_set(tree, &address, "nodeName", doc_string(endpoint->pod.node));
+    }
+    tree_set(tree, &address, "targetRef", endpoint_set_target(tree, endpoint));
+    return address;
+}
+
+/* Those of the group that are ready, or those that are not. */
+static struct doc make_addresses(struct making *making, uint32_t group, bool is_ready)
+{
+    const struct endpoint_set *set = making->set;
+    struct doc list = doc_array();
+
+    for (uint32_t i = 0; i < set->count && set->tree->err == ERR_OK; i++) {
+        const struct endpoint *endpoint = &set->items[i];
+
+        if (endpoint->group != group || endpoint->is_ready != is_ready ||
+            endpoint->pod.addresses[making->family].size == 0 ||
+            (endpoint->pod.is_terminating && !is_ready)) {
+            continue;
+        }
+        if (making->left == 0) {
+            making->is_cut = true;
+            return list;
+        }
+        making->left--;
+        tree_append(set->tree, &list, make_address(making, endpoint));
+    }
+    return list;
+}
+
+/* As EndpointSlices have them, but that a name may be missing. */
+static struct doc make_ports(struct tree *tree, const struct doc *ports)
+{
+    struct doc list = doc_array();
+
+    for (uint32_t i = 0; i < ports->count; i++) {
+        struct doc port = tree_shallow(tree, &ports->elements[i]);
+
+        if (tree_text(&port, "name").size == 0) {
+            (void)doc_object_remove(&port, bytes_of_string("name"));
+        }
+        tree_append(tree, &list, port);
+    }
+    return list;
+}
+
+static struct doc make_subsets(struct making *making)
+{
+    const struct endpoint_set *set = making->set;
+    struct doc subsets = doc_array();
+
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        struct doc subset = doc_object();
+        struct doc ready = make_addresses(making, i, true);
+        struct doc others = make_addresses(making, i, false);
+
+        if (ready.count + others.count == 0) {
+            continue;
+        }
+        if (ready.count > 0) {
+            tree_set(set->tree, &subset, "addresses", ready);
+        }
+        if (others.count > 0) {
+            tree_set(set->tree, &subset, "notReadyAddresses", others);
+        }
+        if (set->groups[i].count > 0) {
+            tree_set(set->tree, &subset, "ports", make_ports(set->tree, &set->groups[i]));
+        }
+        tree_append(set->tree, &subsets, subset);
+    }
+    return subsets;
+}
+
+static struct doc make_metadata(struct making *making, const struct doc *old)
+{
+    struct tree *tree = making->set->tree;
+    const struct doc *from = tree_at(&making->set->service, "metadata");
+    const struct doc *given = tree_at(from, "labels"), *before = tree_at(old, "metadata");
+    struct doc metadata = before == NULL ? doc_object() : tree_shallow(tree, before);
+    struct doc labels = given == NULL ? doc_object() : tree_shallow(tree, given);
+    const struct doc *notes = tree_at(&metadata, "annotations");
+    struct doc annotations = notes == NULL ? doc_object() : tree_shallow(tree, notes);
+
+    tree_set(tree, &labels, ENDPOINT_SET_MANAGED_BY, doc_text(ENDPOINT_SET_MANAGER));
+    if (tree_is_word(tree_text(tree_at(&making->set->service, "spec"), "clusterIP"), "None")) {
+        tree_set(tree, &labels, "service.kubernetes.io/headless", doc_text(""));
+    }
+    tree_set(tree, &metadata, "name", doc_string(tree_text(from, "name")));
+    tree_set(tree, &metadata, "namespace", doc_string(tree_text(from, "namespace")));
+    tree_set(tree, &metadata, "labels", labels);
+    if (making->is_cut) {
+        tree_set(tree, &annotations, OVER_CAPACITY, doc_text("truncated"));
+    } else {
+        (void)doc_object_remove(&annotations, bytes_of_string(OVER_CAPACITY));
+    }
+    if (annotations.count > 0) {
+        tree_set(tree, &metadata, "annotations", annotations);
+    } else {
+        (void)doc_object_remove(&metadata, bytes_of_string("annotations"));
+    }
+    return metadata;
+}
+
+enum err endpoint_object_decide(struct endpoint_set *set, struct reaction *reaction)
+{
+    const struct doc *families = tree_at(&set->service, "spec.ipFamilies");
+    struct making making = {.set = set,
+        .family =
+            tree_count(families) > 0 && tree_is_word(doc_bytes(&families->elements[0]), "IPv6") ? 1
+                                                                                                : 0,
+        .left = ADDRESSES_MAX};
+    struct object_key key = lookup_key(set->object);
+    const struct object *object;
+    struct doc old, made, subsets;
+    enum err err;
+
+    key.resource = bytes_of_string("endpoints");
+    err = lookup_object(set->input, &key, &old, &object);
+    if (err != ERR_OK) {
+        return err;
+    }
+    subsets = make_subsets(&making);
+    made = object == NULL ? doc_object() : tree_shallow(set->tree, &old);
+    tree_set(set->tree, &made, "metadata", make_metadata(&making, object == NULL ? NULL : &old));
+    if (subsets.count > 0) {
+        tree_set(set->tree, &made, "subsets", subsets);
+    } else {
+        (void)doc_object_remove(&made, bytes_of_string("subsets"));
+    }
+    if (set->tree->err != ERR_OK || (object != NULL && doc_is_equal(&old, &made))) {
+        return set->tree->err;
+    }
+    return reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
+        builtin_kind(KIND_ENDPOINTS), made);
+}

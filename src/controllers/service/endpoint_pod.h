@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What of a pod matters to those who want to reach it, read from the stored object in place.
+ *
+ * Owner    what is read points into the object.
+ * Thread   any: pure functions.
+ */
+#ifndef CONTROLLERS_SERVICE_ENDPOINT_POD_H
+#define CONTROLLERS_SERVICE_ENDPOINT_POD_H
+
+#include "base/arena.h"
+#include "base/doc.h"
+#include "state/object.h"
+#include "state/object_key.h"
+
+struct endpoint_pod {
+    const struct object *object;
+    struct object_key key;
+    struct bytes node, hostname, subdomain;
+    struct bytes addresses[2]; /* Its first of IPv4 and of IPv6; empty: none. */
+    bool is_ready;
+    bool is_terminating;
+    bool is_finished;
+};
+
+void endpoint_pod_read(const struct object *object, struct endpoint_pod *out_pod);
+
+/* Whether two versions of a pod are reached alike, by the same Services. */
+bool endpoint_pod_is_alike(const struct object *before, const struct object *after);
+
+/* The number of the container port that a Service's port of `protocol` calls `name`; 0: there is
+ * none. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err endpoint_pod_port(const struct object *pod, struct bytes name,
+    struct bytes protocol, struct arena *arena, int64_t *out_number);
+
+#endif

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/text.h"
+#include "base/uuid.h"
+#include "controllers/lookup.h"
+#include "controllers/service/endpoint.h"
+#include "controllers/service/service_pods.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+enum { FIRST_CAPACITY = 16 };
+
+/* -- Nodes ------------------------------------------------------------------------------------- */
+
+/* The zone that the labels of the node say. */
+static struct bytes zone_of(const struct endpoint_set *set, struct bytes node)
+{
+    struct object_key key = {.resource = bytes_of_string("nodes"), .name = node};
+    const struct object *object = node.size == 0 ? NULL : view_get(set->input->view, &key);
+    struct bytes zone = bytes_of(NULL, 0);
+
+    return object != NULL && object_peek_label(object, bytes_of_string(ENDPOINT_SET_ZONE), &zone)
+               ? zone
+               : bytes_of(NULL, 0);
+}
+
+/* -- Ports ------------------------------------------------------------------------------------- */
+
+/* What the port of the Service is in this pod; null: the pod has none of that name. */
+static enum err resolve_port(struct endpoint_set *set, const struct doc *port,
+    const struct object *pod, struct doc *out_port)
+{
+    const struct doc *target = tree_at(port, "targetPort");
+    const struct doc *spoken = tree_at(port, "appProtocol");
+    int64_t number = target != NULL && target->type == DOC_INT ? target->integer : 0;
+    struct doc made = doc_object();
+    enum err err = ERR_OK;
+
+    *out_port = doc_null();
+    if (target != NULL && target->type == DOC_STRING) {
+        err = endpoint_pod_port(
+            pod, doc_bytes(target), tree_text(port, "protocol"), set->input->arena, &number);
+    }
+    if (err != ERR_OK || number == 0) {
+        return err;
+    }
+    tree_set(set->tree, &made, "name", doc_string(tree_text(port, "name")));
+    tree_set(set->tree, &made, "protocol", doc_string(tree_text(port, "protocol")));
+    tree_set(set->tree, &made, "port", doc_int(number));
+    if (spoken != NULL) {
+        tree_set(set->tree, &made, "appProtocol", *spoken);
+    }
+    *out_port = made;
+    return set->tree->err;
+}
+
+static bool has_named_target(const struct doc *ports)
+{
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        const struct doc *target = tree_at(&ports->elements[i], "targetPort");
+
+        if (target != NULL && target->type == DOC_STRING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The place of these ports among the groups, which are few. */
+static enum err find_group(struct endpoint_set *set, struct doc ports, uint32_t *out_group)
+{
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        if (doc_is_equal(&set->groups[i], &ports)) {
+            *out_group = i;
+            return ERR_OK;
+        }
+    }
+    if (set->groups_count == set->groups_capacity) {
+        uint32_t capacity = set->groups_capacity == 0 ? FIRST_CAPACITY : 2 * set->groups_capacity;
+        struct doc *groups = arena_alloc_array(set->input->arena, capacity, sizeof *groups);
+
+        if (groups == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        for (uint32_t i = 0; i < set->groups_count; i++) {
+            groups[i] = set->groups[i];
+        }
+        set->groups = groups;
+        set->groups_capacity = capacity;
+    }
+    *out_group = set->groups_count;
+    set->groups[set->groups_count++] = ports;
+    return ERR_OK;
+}
+
+static enum err choose_group(
+    struct endpoint_set *set, const struct object *pod, uint32_t *out_group)
+{
+    const struct doc *ports = tree_at(&set->service, "spec.ports");
+    struct doc made = doc_array();
+    enum err err = ERR_OK;
+
+    if (set->groups_count > 0 && !has_named_target(ports)) {
+        *out_group = 0; /* Numbers are the same in all pods. */
+        return ERR_OK;
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(ports); i++) {
+        struct doc port;
+
+        err = resolve_port(set, &ports->elements[i], pod, &port);
+        if (err == ERR_OK && port.type == DOC_OBJECT) {
+            tree_append(set->tree, &made, port);
+        }
+    }
+    if (err != ERR_OK || set->tree->err != ERR_OK) {
+        return err != ERR_OK ? err : set->tree->err;
+    }
+    return find_group(set, made, out_group);
+}
+
+/* -- Pods -------------------------------------------------------------------------------------- */
+
+static struct endpoint *add(struct endpoint_set *set)
+{
+    if (set->count == set->capacity) {
+        uint32_t capacity = set->capacity == 0 ? FIRST_CAPACITY : 2 * set->capacity;
+        struct endpoint *items = arena_alloc_array(set->input->arena, capacity, sizeof *items);
+
+        if (items == NULL) {
+            return NULL;
+        }
+        if (set->count > 0) {
+            memcpy(items, set->items, set->count * sizeof *items);
+        }
+        set->items = items;
+        set->capacity = capacity;
+    }
+    return &set->items[set->count++];
+}
+
+static enum err consider(struct endpoint_set *set, const struct object *object)
+{
+    bool is_lax = tree_is_true(tree_at(&set->service, "spec"), "publishNotReadyAddresses");
+    struct endpoint_pod pod;
+    struct endpoint *endpoint;
+    uint32_t group;
+    enum err err;
+
+    endpoint_pod_read(object, &pod);
+    if (pod.is_finished || pod.addresses[0].size + pod.addresses[1].size == 0) {
+        return ERR_OK;
+    }
+    err = choose_group(set, object, &group);
+    endpoint = err == ERR_OK ? add(set) : NULL;
+    if (endpoint == NULL) {
+        return err == ERR_OK ? ERR_NO_MEMORY : err;
+    }
+    *endpoint = (struct endpoint){.pod = pod,
+        .zone = zone_of(set, pod.node),
+        .group = group,
+        .is_ready = is_lax || (pod.is_ready && !pod.is_terminating)};
+    return ERR_OK;
+}
+
+enum err endpoint_set_read(const struct reactor_input *input, struct tree *tree,
+    const struct object *object, struct endpoint_set *out_set)
+{
+    struct service_pods pods;
+    const struct object *pod, *last = NULL;
+    enum err err;
+
+    *out_set = (struct endpoint_set){.input = input, .tree = tree, .object = object};
+    err = object_doc_of(object, builtin_kind(KIND_SERVICE), 0, input->arena, &out_set->service);
+    if (err == ERR_OK) {
+        err = service_pods_init(&pods, input->view, object);
+    }
+    while (err == ERR_OK && (pod = service_pods_next(&pods)) != NULL) {
+        if (pod != last) {
+            err = consider(out_set, pod);
+        }
+        last = pod;
+    }
+    return err;
+}
+
+struct doc endpoint_set_target(struct tree *tree, const struct endpoint *endpoint)
+{
+    char uid[UUID_TEXT_SIZE + 1];
+    struct doc target = doc_object();
+
+    uuid_write(object_uid(endpoint->pod.object), uid);
+    tree_set(tree, &target, "kind", doc_text("Pod"));
+    tree_set(tree, &target, "namespace", doc_string(endpoint->pod.key.namespace));
+    tree_set(tree, &target, "name", doc_string(endpoint->pod.key.name));
+    tree_set(tree, &target, "uid", tree_copy_text(tree, bytes_of_string(uid)));
+    return target;
+}
+
+bool endpoint_set_has_name(const struct endpoint_set *set, const struct endpoint *endpoint)
+{
+    return endpoint->pod.hostname.size > 0 &&
+           bytes_are_equal(endpoint->pod.subdomain, lookup_key(set->object).name);
+}

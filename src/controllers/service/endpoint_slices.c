@@ -1,0 +1,439 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * EndpointSlices of a Service that selects pods.
+ *
+ * What a slice has stays in it, so that a change of one pod writes one slice. New endpoints fill
+ * those that are written anyway, then the fullest with room for all of them, then new ones.
+ */
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/name_suffix.h"
+#include "controllers/ownership.h"
+#include "controllers/reaction.h"
+#include "controllers/service/endpoint.h"
+#include "controllers/service/slice_labels.h"
+#include "schema/builtin.h"
+#include "schema/places.h"
+#include "state/object_doc.h"
+
+enum { SLICE_MAX = 100 }; /* Endpoints in one slice. */
+
+static const char *const families[] = {"IPv4", "IPv6"};
+
+/* A slice as it is, or shall be. */
+struct slice {
+    struct doc doc;       /* null: it is new. */
+    struct doc endpoints; /* It will have. */
+    uint32_t group;       /* Of its ports; UINT32_MAX: of none that is there now. */
+    bool is_changed;
+    bool is_gone; /* It became another one. */
+};
+
+/* The slices of one family of addresses. */
+struct slices {
+    struct endpoint_set *set;
+    struct reaction *reaction;
+    int family;
+    struct slice *items;
+    uint32_t count, capacity;
+    bool *is_placed;      /* Of each endpoint of the set. */
+    struct doc *docs;     /* The same: as slices have it. */
+    bool is_shared;       /* Zones share the endpoints, */
+    struct bytes *shares; /* where they can: endpoint_topology_share(). */
+    struct places names;
+    struct name_suffix suffix;
+};
+
+/* -- Endpoints --------------------------------------------------------------------------------- */
+
+static void add_zone(struct tree *tree, struct doc *hints, struct bytes zone)
+{
+    struct doc list = doc_array(), one = doc_object();
+
+    if (zone.size > 0) {
+        tree_set(tree, &one, "name", doc_string(zone));
+        tree_append(tree, &list, one);
+        tree_set(tree, hints, "forZones", list);
+    }
+}
+
+/* Clients near a pod are to use it where the Service says so; who is near may be shared out. */
+static void add_hints(struct slices *slices, uint32_t at, struct doc *doc)
+{
+    const struct endpoint *endpoint = &slices->set->items[at];
+    struct bytes wish = tree_text(tree_at(&slices->set->service, "spec"), "trafficDistribution");
+    bool is_near = text_is(wish, "PreferSameNode");
+    struct tree *tree = slices->set->tree;
+    struct doc hints = doc_object(), list = doc_array(), other = doc_object();
+
+    if (slices->is_shared) {
+        add_zone(tree, &hints, slices->shares == NULL ? bytes_of(NULL, 0) : slices->shares[at]);
+    } else if (wish.size > 0 && endpoint->is_ready) {
+        add_zone(tree, &hints, endpoint->zone);
+    }
+    if (!slices->is_shared && is_near && endpoint->is_ready && endpoint->pod.node.size > 0) {
+        tree_set(tree, &other, "name", doc_string(endpoint->pod.node));
+        tree_append(tree, &list, other);
+        tree_set(tree, &hints, "forNodes", list);
+    }
+    if (hints.count > 0) {
+        tree_set(tree, doc, "hints", hints);
+    }
+}
+
+static struct doc make_endpoint(struct slices *slices, uint32_t at)
+{
+    const struct endpoint *endpoint = &slices->set->items[at];
+    struct tree *tree = slices->set->tree;
+    struct doc doc = doc_object(), addresses = doc_array(), conditions = doc_object();
+
+    tree_append(tree, &addresses, doc_string(endpoint->pod.addresses[slices->family]));
+    tree_set(tree, &conditions, "ready", doc_bool(endpoint->is_ready));
+    tree_set(tree, &conditions, "serving", doc_bool(endpoint->pod.is_ready));
+    tree_set(tree, &conditions, "terminating", doc_bool(endpoint->pod.is_terminating));
+    tree_set(tree, &doc, "addresses", addresses);
+    tree_set(tree, &doc, "conditions", conditions);
+    if (endpoint_set_has_name(slices->set, endpoint)) {
+        tree_set(tree, &doc, "hostname", doc_string(endpoint->pod.hostname));
+    }
+    tree_set(tree, &doc, "targetRef", endpoint_set_target(tree, endpoint));
+    if (endpoint->pod.node.size > 0) {
+        tree_set(tree, &doc, "nodeName", doc_string(endpoint->pod.node));
+    }
+    if (endpoint->zone.size > 0) {
+        tree_set(tree, &doc, "zone", doc_string(endpoint->zone));
+    }
+    add_hints(slices, at, &doc);
+    return doc;
+}
+
+/* -- Slices that are there --------------------------------------------------------------------- */
+
+static struct slice *add_slice(struct slices *slices)
+{
+    if (slices->count == slices->capacity) {
+        uint32_t capacity = slices->capacity == 0 ? 8 : 2 * slices->capacity;
+        struct slice *items = arena_alloc_array(slices->set->input->arena, capacity, sizeof *items);
+
+        if (items == NULL) {
+            return NULL;
+        }
+        if (slices->count > 0) {
+            memcpy(items, slices->items, slices->count * sizeof *items);
+        }
+        slices->items = items;
+        slices->capacity = capacity;
+    }
+    slices->items[slices->count] = (struct slice){.endpoints = doc_array(), .group = UINT32_MAX};
+    return &slices->items[slices->count++];
+}
+
+static uint32_t group_of(const struct endpoint_set *set, const struct doc *ports)
+{
+    struct doc none = doc_array();
+
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        if (doc_is_equal(&set->groups[i], ports == NULL ? &none : ports)) {
+            return i;
+        }
+    }
+    return UINT32_MAX;
+}
+
+/* Leave in the slice what is still right, as it is now. */
+static void keep_endpoints(struct slices *slices, struct slice *slice)
+{
+    const struct doc *endpoints = tree_at(&slice->doc, "endpoints");
+
+    for (uint32_t i = 0; i < tree_count(endpoints); i++) {
+        const struct doc *one = &endpoints->elements[i];
+        uint32_t at = places_first(&slices->names, tree_text(tree_at(one, "targetRef"), "name"));
+
+        if (at == PLACES_NONE || slices->is_placed[at] ||
+            slices->set->items[at].group != slice->group) {
+            slice->is_changed = true;
+            continue;
+        }
+        slices->is_placed[at] = true;
+        slice->is_changed = slice->is_changed || !doc_is_equal(one, &slices->docs[at]);
+        tree_append(slices->set->tree, &slice->endpoints, slices->docs[at]);
+    }
+}
+
+static enum err read_slices(struct slices *slices)
+{
+    const struct endpoint_set *set = slices->set;
+    const struct object *object;
+    struct index_walk walk;
+    enum err err = ERR_OK;
+
+    view_find(&walk, set->input->view, INDEX_BY_OWNER, lookup_uid(set->object));
+    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
+        struct object_key key = lookup_key(object);
+        struct slice *slice;
+        struct doc doc;
+
+        if (!text_is(key.resource, "endpointslices")) {
+            continue;
+        }
+        err = object_doc_of(object, builtin_kind(KIND_ENDPOINT_SLICE), 0, set->input->arena, &doc);
+        if (err != ERR_OK || !text_is(tree_text(&doc, "addressType"), families[slices->family]) ||
+            !slice_labels_is_managed_by(&doc, SLICE_LABELS_CONTROLLER)) {
+            continue;
+        }
+        slice = add_slice(slices);
+        if (slice == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        slice->doc = doc;
+        slice->group = group_of(set, tree_at(&doc, "ports"));
+        keep_endpoints(slices, slice);
+    }
+    return err;
+}
+
+/* -- What is not in one yet -------------------------------------------------------------------- */
+
+static uint32_t next_missing(const struct slices *slices, uint32_t group, uint32_t from)
+{
+    while (from < slices->set->count &&
+           (slices->is_placed[from] || slices->set->items[from].group != group ||
+               slices->set->items[from].pod.addresses[slices->family].size == 0)) {
+        from++;
+    }
+    return from;
+}
+
+static uint32_t count_missing(const struct slices *slices, uint32_t group)
+{
+    uint32_t count = 0;
+
+    for (uint32_t at = next_missing(slices, group, 0); at < slices->set->count;
+         at = next_missing(slices, group, at + 1)) {
+        count++;
+    }
+    return count;
+}
+
+/* Put into the slice what it has room for. */
+static void fill(struct slices *slices, struct slice *slice)
+{
+    uint32_t at = next_missing(slices, slice->group, 0);
+
+    while (at < slices->set->count && slice->endpoints.count < SLICE_MAX &&
+           slices->set->tree->err == ERR_OK) {
+        slices->is_placed[at] = true;
+        slice->is_changed = true;
+        tree_append(slices->set->tree, &slice->endpoints, slices->docs[at]);
+        at = next_missing(slices, slice->group, at + 1);
+    }
+}
+
+/* The fullest slice that has room for so many. */
+static struct slice *find_room(struct slices *slices, uint32_t group, uint32_t wanted)
+{
+    struct slice *best = NULL;
+
+    for (uint32_t i = 0; i < slices->count; i++) {
+        struct slice *slice = &slices->items[i];
+
+        if (slice->group == group && slice->endpoints.count + wanted <= SLICE_MAX &&
+            (best == NULL || slice->endpoints.count > best->endpoints.count)) {
+            best = slice;
+        }
+    }
+    return best;
+}
+
+static enum err place_group(struct slices *slices, uint32_t group)
+{
+    uint32_t missing;
+
+    for (uint32_t i = 0; i < slices->count; i++) {
+        if (slices->items[i].group == group && slices->items[i].is_changed) {
+            fill(slices, &slices->items[i]);
+        }
+    }
+    while ((missing = count_missing(slices, group)) > 0 && slices->set->tree->err == ERR_OK) {
+        struct slice *slice = missing < SLICE_MAX ? find_room(slices, group, missing) : NULL;
+
+        slice = slice == NULL ? add_slice(slices) : slice;
+        if (slice == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        slice->group = group;
+        fill(slices, slice);
+    }
+    return slices->set->tree->err;
+}
+
+/* -- Decisions --------------------------------------------------------------------------------- */
+
+/* A slice that nothing is left in becomes the next new one. */
+static void reuse(struct slices *slices)
+{
+    uint32_t old = 0;
+
+    for (uint32_t i = 0; i < slices->count; i++) {
+        struct slice *slice = &slices->items[i];
+
+        if (slice->doc.type != DOC_NULL || slice->is_gone) {
+            continue;
+        }
+        while (old < slices->count && (slices->items[old].doc.type == DOC_NULL ||
+                                          slices->items[old].endpoints.count > 0)) {
+            old++;
+        }
+        if (old == slices->count) {
+            return;
+        }
+        slice->doc = slices->items[old].doc;
+        slices->items[old].doc = doc_null();
+        slices->items[old].is_gone = true;
+    }
+}
+
+/* Names follow from the Service: of two leaders who make the same slice one fails. */
+static struct bytes choose_name(struct slices *slices, struct bytes prefix)
+{
+    struct object_key key = {.group = bytes_of_string("discovery.k8s.io"),
+        .resource = bytes_of_string("endpointslices"),
+        .namespace = lookup_key(slices->set->object).namespace};
+
+    do {
+        key.name = name_suffix_next(&slices->suffix, prefix, slices->set->input->arena);
+    } while (key.name.size > 0 && view_get(slices->set->input->view, &key) != NULL);
+    return key.name;
+}
+
+static struct doc make_slice(
+    struct slices *slices, const struct slice *slice, const struct doc *labels)
+{
+    struct endpoint_set *set = slices->set;
+    struct tree *tree = set->tree;
+    struct object_key key = lookup_key(set->object);
+    struct doc doc = slice->doc.type == DOC_NULL ? doc_object() : tree_shallow(tree, &slice->doc);
+    struct doc *metadata = tree_object_in(tree, &doc, "metadata");
+    struct bytes prefix = text_format(set->input->arena, "%.*s-", TEXT_OF(key.name));
+
+    if (metadata == NULL) {
+        return doc;
+    }
+    *metadata = tree_shallow(tree, metadata);
+    if (slice->doc.type == DOC_NULL) {
+        tree_set(tree, metadata, "name", doc_string(choose_name(slices, prefix)));
+        tree_set(tree, metadata, "generateName", doc_string(prefix));
+        tree_set(tree, metadata, "namespace", doc_string(key.namespace));
+        tree_set(tree, &doc, "addressType", doc_text(families[slices->family]));
+        ownership_add_controller(tree, &doc, builtin_kind(KIND_SERVICE), &set->service);
+        metadata = tree_member(&doc, "metadata");
+    }
+    tree_set(tree, metadata, "labels", *labels);
+    tree_set(tree, &doc, "endpoints", slice->endpoints);
+    tree_set(tree, &doc, "ports",
+        slice->group < set->groups_count ? set->groups[slice->group] : doc_array());
+    return doc;
+}
+
+/* Whether the slice needs no look at all that it has: what was kept of it is the same. */
+static bool is_right(
+    const struct slices *slices, const struct slice *slice, const struct doc *labels)
+{
+    const struct doc *given = tree_at(&slice->doc, "metadata.labels");
+
+    return slice->doc.type != DOC_NULL && !slice->is_changed && slice->endpoints.count > 0 &&
+           slice->group < slices->set->groups_count && given != NULL && doc_is_equal(given, labels);
+}
+
+static enum err decide(struct slices *slices)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_ENDPOINT_SLICE);
+    struct endpoint_set *set = slices->set;
+    struct doc labels = slice_labels_make(set->tree, &set->service, SLICE_LABELS_CONTROLLER);
+    uint32_t kept = 0;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < slices->count; i++) {
+        kept += slices->items[i].endpoints.count > 0;
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < slices->count &&
+                         slices->reaction->decisions_count < REACTOR_DECISIONS_MAX - 1;
+         i++) {
+        struct slice *slice = &slices->items[i];
+        bool is_empty = slice->endpoints.count == 0;
+
+        if (slice->is_gone || is_right(slices, slice, &labels)) {
+            continue;
+        }
+        /* One that is empty stays where there is no other: the Service was looked at. */
+        if (is_empty && kept > 0) {
+            err = reaction_decide(slices->reaction, DECISION_DELETE, kind, slice->doc);
+            continue;
+        }
+        kept += is_empty;
+        err = reaction_decide(slices->reaction,
+            slice->doc.type == DOC_NULL ? DECISION_CREATE : DECISION_UPDATE, kind,
+            make_slice(slices, slice, &labels));
+    }
+    return err != ERR_OK ? err : set->tree->err;
+}
+
+static enum err decide_family(struct endpoint_set *set, struct reaction *reaction, int family)
+{
+    struct arena *arena = set->input->arena;
+    struct slices slices = {.set = set,
+        .reaction = reaction,
+        .family = family,
+        .is_placed = arena_alloc_array(arena, (size_t)set->count + 1, sizeof(bool)),
+        .docs = arena_alloc_array(arena, (size_t)set->count + 1, sizeof(struct doc)),
+        .names = places_make(set->tree, set->count)};
+    uint64_t seed;
+    enum err err = ERR_OK;
+
+    if (slices.is_placed == NULL || slices.docs == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    slices.is_shared = endpoint_topology_is_wanted(set->object);
+    if (slices.is_shared) {
+        err = endpoint_topology_share(set, family, &slices.shares);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    memcpy(&seed, object_uid(set->object), sizeof seed);
+    name_suffix_init(&slices.suffix, seed + (uint64_t)family);
+    for (uint32_t i = 0; i < set->count; i++) {
+        slices.is_placed[i] = false;
+        slices.docs[i] = make_endpoint(&slices, i);
+        if (set->items[i].pod.addresses[family].size > 0) {
+            places_add(&slices.names, set->items[i].pod.key.name, i);
+        }
+    }
+    err = read_slices(&slices);
+    for (uint32_t i = 0; err == ERR_OK && i < set->groups_count; i++) {
+        err = place_group(&slices, i);
+    }
+    if (err == ERR_OK && slices.count == 0 && add_slice(&slices) == NULL) {
+        err = ERR_NO_MEMORY;
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    reuse(&slices);
+    return decide(&slices);
+}
+
+enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction)
+{
+    const struct doc *given = tree_at(&set->service, "spec.ipFamilies");
+    enum err err = ERR_OK;
+
+    for (int family = 0; family < 2 && err == ERR_OK; family++) {
+        struct doc name = doc_text(families[family]);
+
+        if (given == NULL ? family == 0 : tree_has(given, &name)) {
+            err = decide_family(set, reaction, family);
+        }
+    }
+    return err;
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Zones that share the endpoints of a Service, where its annotation
+ * service.kubernetes.io/topology-mode asks for that (Kubernetes, "Topology Aware Routing").
+ *
+ * Clients of a zone use the endpoints in it. A zone that has too few for the processors of its
+ * nodes, by more than a fifth, gets some of others. Where that cannot be, as with fewer endpoints
+ * than zones, everybody uses all.
+ */
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/service/endpoint.h"
+#include "schema/quantity.h"
+#include "state/object_peek.h"
+
+enum { ZONES_MAX = 64, VALUE_MAX = 1 << 20 };
+
+struct zone {
+    struct bytes name;
+    int64_t millis;  /* Of its nodes' processors. */
+    int64_t least;   /* Endpoints that it needs. */
+    int64_t present; /* That it has. */
+};
+
+struct zones {
+    struct zone items[ZONES_MAX];
+    uint32_t count;
+    int64_t millis;
+};
+
+/* object[first][second], in the arena; null where there is none, or it is too large. */
+static struct doc read_value(
+    const struct object *object, const char *first, const char *second, struct arena *arena)
+{
+    struct bytes packed = object_peek_value(object, first, second);
+    struct doc value = doc_null();
+
+    if (packed.size == 0 || doc_msgpack_decode(packed, arena, &value, NULL) != ERR_OK) {
+        value = doc_null();
+    }
+    return value;
+}
+
+bool endpoint_topology_is_wanted(const struct object *service)
+{
+    static const char *const names[] = {"service.kubernetes.io/topology-mode",
+        "service.kubernetes.io/topology-aware-hints"}; /* As it was called first. */
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct bytes value = bytes_of(NULL, 0);
+    struct doc notes;
+
+    if (!object_peek_has(service, "metadata", "annotations")) {
+        return false;
+    }
+    arena_init(&arena, VALUE_MAX);
+    notes = read_value(service, "metadata", "annotations", &arena);
+    for (unsigned i = 0; i < 2 && value.size == 0; i++) {
+        value = tree_text(&notes, names[i]);
+    }
+    return text_is(value, "Auto") || text_is(value, "auto");
+}
+
+/* -- What zones are for ------------------------------------------------------------------------ */
+
+/* A node that takes pods of users and is ready. */
+static bool is_counted(const struct object *node, struct arena *arena)
+{
+    static const char *const left_out[] = {
+        "node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"};
+    struct doc taints = read_value(node, "spec", "taints", arena);
+    struct bytes value;
+
+    for (uint32_t i = 0; i < tree_count(&taints); i++) {
+        struct bytes key = tree_text(&taints.elements[i], "key");
+
+        if (text_is(key, "node.kubernetes.io/not-ready") ||
+            text_is(key, "node.kubernetes.io/unreachable")) {
+            return false;
+        }
+    }
+    return !object_peek_label(node, bytes_of_string(left_out[0]), &value) &&
+           !object_peek_label(node, bytes_of_string(left_out[1]), &value);
+}
+
+/* False where the node does not say what is needed, or there are too many zones. */
+static bool add_node(struct zones *zones, const struct object *node, struct arena *arena)
+{
+    struct doc amounts = read_value(node, "status", "allocatable", arena);
+    struct zone zone = {0};
+    struct quantity processors;
+    uint32_t at = 0;
+
+    if (!object_peek_label(node, bytes_of_string(ENDPOINT_SET_ZONE), &zone.name) ||
+        zone.name.size == 0 || quantity_parse(tree_text(&amounts, "cpu"), &processors) != ERR_OK ||
+        processors.nanos <= 0) {
+        return false;
+    }
+    while (at < zones->count && !bytes_are_equal(zones->items[at].name, zone.name)) {
+        at++;
+    }
+    if (at == ZONES_MAX) {
+        return false;
+    }
+    if (at == zones->count) {
+        zones->items[zones->count++] = zone;
+    }
+    zones->items[at].millis += quantity_millis(&processors);
+    zones->millis += quantity_millis(&processors);
+    return true;
+}
+
+static bool read_zones(const struct endpoint_set *set, struct zones *zones)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *node;
+    bool is_known = true;
+
+    if (object_key_range_of(
+            bytes_of_string(""), bytes_of_string("nodes"), bytes_of(NULL, 0), &range) != ERR_OK ||
+        view_list_init(&list, set->input->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return false;
+    }
+    while (is_known && (node = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(set->input->arena);
+
+        is_known = !is_counted(node, set->input->arena) || add_node(zones, node, set->input->arena);
+        arena_release(set->input->arena, mark);
+    }
+    return is_known && zones->count > 1;
+}
+
+/* -- Who gets which ---------------------------------------------------------------------------- */
+
+static bool is_shared(const struct endpoint *endpoint, int family)
+{
+    return endpoint->is_ready && endpoint->pod.addresses[family].size > 0;
+}
+
+/* The zone that has most beyond what it needs, relative to its processors; NULL: none has any. */
+static struct zone *find_richest(struct zones *zones)
+{
+    struct zone *richest = NULL;
+
+    for (uint32_t i = 0; i < zones->count; i++) {
+        struct zone *zone = &zones->items[i];
+
+        if (zone->present > zone->least &&
+            (richest == NULL ||
+                zone->present * richest->millis > richest->present * zone->millis)) {
+            richest = zone;
+        }
+    }
+    return richest;
+}
+
+/* The last one that is for `from`, so that the first stay where they are. */
+static void pass_on(const struct endpoint_set *set, int family, struct bytes *shares,
+    const struct zone *from, const struct zone *to)
+{
+    uint32_t at = set->count;
+
+    while (at > 0 && !(is_shared(&set->items[at - 1], family) &&
+                         bytes_are_equal(shares[at - 1], from->name))) {
+        at--;
+    }
+    if (at > 0) {
+        shares[at - 1] = to->name;
+    }
+}
+
+/* Begin with the endpoints' own zones; returns how many there are, -1 where one is in none that has
+ * nodes. */
+static int64_t begin(
+    const struct endpoint_set *set, int family, struct zones *zones, struct bytes *shares)
+{
+    int64_t count = 0;
+
+    for (uint32_t i = 0; i < set->count; i++) {
+        uint32_t at = 0;
+
+        shares[i] = bytes_of(NULL, 0);
+        if (!is_shared(&set->items[i], family)) {
+            continue;
+        }
+        while (at < zones->count && !bytes_are_equal(zones->items[at].name, set->items[i].zone)) {
+            at++;
+        }
+        if (at == zones->count) {
+            return -1;
+        }
+        zones->items[at].present++;
+        shares[i] = zones->items[at].name;
+        count++;
+    }
+    return count;
+}
+
+enum err endpoint_topology_share(
+    const struct endpoint_set *set, int family, struct bytes **out_shares)
+{
+    struct arena *arena = set->input->arena;
+    struct bytes *shares = arena_alloc_array(arena, (size_t)set->count + 1, sizeof *shares);
+    struct zones *zones = arena_alloc(arena, sizeof *zones);
+    int64_t count, needed = 0;
+
+    *out_shares = NULL;
+    if (shares == NULL || zones == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *zones = (struct zones){0};
+    count = read_zones(set, zones) ? begin(set, family, zones, shares) : -1;
+    for (uint32_t i = 0; i < zones->count && count > 0; i++) {
+        struct zone *zone = &zones->items[i];
+        __int128 wanted = (__int128)zone->millis * count * 5, all = (__int128)zones->millis * 6;
+
+        zone->least = (int64_t)((wanted + all - 1) / all);
+        needed += zone->least;
+    }
+    if (count < (int64_t)zones->count || needed > count) {
+        return ERR_OK;
+    }
+    for (uint32_t i = 0; i < zones->count; i++) {
+        struct zone *poor = &zones->items[i];
+
+        while (poor->present < poor->least) {
+            struct zone *rich = find_richest(zones);
+
+            pass_on(set, family, shares, rich, poor);
+            rich->present--;
+            poor->present++;
+        }
+    }
+    *out_shares = shares;
+    return ERR_OK;
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Two reactors for the addresses of Services: one takes back those whose Service is gone, the other
+ * keeps ranges until nothing is left in them.
+ */
+#include "base/ip.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "writer/admission/service_alloc.h"
+
+#define GROUP "networking.k8s.io"
+#define FINALIZER "networking.k8s.io/service-cidr-finalizer"
+
+enum { LOOK_AGAIN_MS = 10000 };
+
+/* -- Addresses --------------------------------------------------------------------------------- */
+
+/* A Service that went, or changed, may have left the address that it had. */
+static void on_service_changed(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    struct object_key key = object_key_of(GROUP, "ipaddresses", "", "");
+
+    (void)view;
+    if (kind->builtin == KIND_IP_ADDRESS && change->after != NULL) {
+        reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_SERVICE && change->before != NULL) {
+        key.name = object_peek_text(change->before, "spec", "clusterIP");
+        if (key.name.size > 0 && !text_is(key.name, "None")) {
+            lookup_touch(touch, &key);
+        }
+    }
+}
+
+static enum err take_back(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct object_key key;
+    const struct object *object;
+    struct doc doc;
+    bool is_stale = false;
+    enum err err = object_key_decode(input->key, &key);
+
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &doc, &object);
+    }
+    if (err == ERR_OK && object != NULL) {
+        err = service_alloc_is_stale(input->view, object, input->arena, &is_stale);
+    }
+    return err == ERR_OK && is_stale
+               ? reaction_decide(out_reaction, DECISION_DELETE, builtin_kind(KIND_IP_ADDRESS), doc)
+               : err;
+}
+
+const struct reactor service_ip_gc_reactor = {.name = "service-ip-repair-controller",
+    .version = 1,
+    .on_change = on_service_changed,
+    .react = take_back};
+
+/* -- Ranges ------------------------------------------------------------------------------------ */
+
+static void on_range_changed(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    (void)view;
+    if (kind->builtin == KIND_SERVICE_CIDR && change->after != NULL) {
+        reactor_touch(touch, change_key(change));
+    }
+}
+
+static bool has_address(const struct doc *range, const struct ip *ip)
+{
+    const struct doc *networks = tree_at(range, "spec.cidrs");
+
+    for (uint32_t i = 0; i < tree_count(networks); i++) {
+        struct ip_network network;
+
+        if (ip_network_read(doc_bytes(&networks->elements[i]), &network) &&
+            ip_network_contains(&network, ip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Walk all objects of a resource of the group. */
+static enum err begin_walk(
+    const struct reactor_input *input, const char *resource, struct view_list *list)
+{
+    struct object_key_range range;
+    enum err err = object_key_range_of(
+        bytes_of_string(GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+
+    return err == ERR_OK ? view_list_init(list, input->view, &range, bytes_of(NULL, 0), 0) : err;
+}
+
+/* Whether another range that stays has the address as well. */
+static enum err is_elsewhere(const struct reactor_input *input, struct bytes own,
+    const struct ip *ip, bool *out_is_elsewhere)
+{
+    struct view_list list;
+    const struct object *object;
+    enum err err = begin_walk(input, "servicecidrs", &list);
+
+    *out_is_elsewhere = false;
+    while (err == ERR_OK && !*out_is_elsewhere && (object = view_list_next(&list)) != NULL) {
+        struct doc other;
+
+        if (bytes_are_equal(object_key_encoded(object), own) ||
+            object_peek_has(object, "metadata", "deletionTimestamp")) {
+            continue;
+        }
+        err = object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, input->arena, &other);
+        *out_is_elsewhere = err == ERR_OK && has_address(&other, ip);
+    }
+    return err;
+}
+
+/* Whether an address was given out that no other range has. */
+static enum err is_in_use(
+    const struct reactor_input *input, const struct doc *range, bool *out_is_in_use)
+{
+    struct view_list list;
+    const struct object *object;
+    enum err err = begin_walk(input, "ipaddresses", &list);
+
+    *out_is_in_use = false;
+    while (err == ERR_OK && !*out_is_in_use && (object = view_list_next(&list)) != NULL) {
+        bool is_safe = false;
+        struct ip ip;
+
+        if (ip_read(lookup_key(object).name, &ip) && has_address(range, &ip)) {
+            err = is_elsewhere(input, input->key, &ip, &is_safe);
+            *out_is_in_use = !is_safe;
+        }
+    }
+    return err;
+}
+
+static struct doc make_status(
+    const struct reactor_input *input, struct tree *tree, const struct doc *range, bool is_going)
+{
+    const struct doc *before = tree_at(range, "status.conditions");
+    const struct doc *last = tree_count(before) > 0 ? &before->elements[0] : NULL;
+    struct bytes word = bytes_of_string(is_going ? "False" : "True");
+    bool is_same = last != NULL && bytes_are_equal(tree_text(last, "status"), word);
+    struct doc status = doc_object(), conditions = doc_array(), ready = doc_object();
+
+    tree_set(tree, &ready, "type", doc_text("Ready"));
+    tree_set(tree, &ready, "status", doc_string(word));
+    tree_set(tree, &ready, "lastTransitionTime",
+        is_same ? doc_string(tree_text(last, "lastTransitionTime")) : lookup_now(input, tree));
+    tree_set(tree, &ready, "reason", doc_text(is_going ? "Terminating" : ""));
+    tree_set(tree, &ready, "message",
+        doc_text(is_going
+                     ? "There are still IPAddresses referencing the ServiceCIDR, please remove "
+                       "them or create a new ServiceCIDR"
+                     : "Kubernetes Service CIDR is ready"));
+    tree_append(tree, &conditions, ready);
+    tree_set(tree, &status, "conditions", conditions);
+    return status;
+}
+
+static enum err keep_range(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct doc finalizer = doc_text(FINALIZER), finalizers = doc_array();
+    struct object_key key;
+    const struct object *object;
+    const struct doc *given;
+    struct doc range, made, metadata;
+    struct tree tree;
+    bool is_going, is_held = true;
+    enum err err = object_key_decode(input->key, &key);
+
+    tree_init(&tree, input->arena);
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &range, &object);
+    }
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    is_going = tree_at(&range, "metadata.deletionTimestamp") != NULL;
+    if (is_going) {
+        err = is_in_use(input, &range, &is_held);
+        out_reaction->again_ms = is_held ? input->now_ms + LOOK_AGAIN_MS : 0;
+    }
+    given = tree_at(&range, "metadata.finalizers");
+    for (uint32_t i = 0; i < tree_count(given); i++) {
+        if (!doc_is_equal(&given->elements[i], &finalizer)) {
+            tree_append(&tree, &finalizers, given->elements[i]);
+        }
+    }
+    if (is_held) {
+        tree_append(&tree, &finalizers, finalizer);
+    }
+    metadata = tree_shallow(&tree, tree_at(&range, "metadata"));
+    tree_set(&tree, &metadata, "finalizers", finalizers);
+    made = tree_shallow(&tree, &range);
+    tree_set(&tree, &made, "metadata", metadata);
+    tree_set(&tree, &made, "status", make_status(input, &tree, &range, is_going));
+    if (err != ERR_OK || tree.err != ERR_OK || doc_is_equal(&range, &made)) {
+        return err != ERR_OK ? err : tree.err;
+    }
+    return reaction_decide(out_reaction, DECISION_UPDATE, builtin_kind(KIND_SERVICE_CIDR), made);
+}
+
+const struct reactor service_range_reactor = {.name = "service-cidr-controller",
+    .version = 1,
+    .on_change = on_range_changed,
+    .react = keep_range};

@@ -1,0 +1,527 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reactor that gives a Service of type LoadBalancer the addresses of the ready nodes, where
+ * nobody else serves it: it names no class, and no other program has given it an address. With
+ * `externalTrafficPolicy: Local` these are the nodes that have a ready endpoint of it.
+ *
+ * Every node balances these addresses itself. A port has one Service: the oldest that asks for it;
+ * those at which machines are looked after, and their servers serve the API, have none. What we
+ * have given is known by an annotation.
+ */
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "controllers/service/slice_labels.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+#define KEY "node balancers"
+#define MARK "reckon.dev/balanced-by"
+#define LEFT_OUT "node.kubernetes.io/exclude-from-external-load-balancers"
+#define SLICE_MAX (64u << 20) /* Of a slice's document. */
+
+enum { ADDRESSES_MAX = 1000, PORTS_MAX = 10000 };
+
+/* Of addresses, as Services name them; a set of them is a number below SETS. */
+enum { FAMILIES = 2, SETS = 1 << FAMILIES };
+static const char *const families[FAMILIES] = {"IPv4", "IPv6"};
+
+/* Of nodes, of servers among themselves, and of ssh: who lost one would not get back in. */
+static const uint16_t own_ports[] = {10250, 7420, 22};
+
+struct taken {
+    struct bytes protocol;
+    int64_t port;
+};
+
+struct node {
+    struct bytes name;
+    struct doc ingress[FAMILIES]; /* Its addresses, as a Service's status has them; null: none. */
+    bool is_home; /* Of the Service that is being looked at: it has a ready endpoint. */
+};
+
+struct slice {
+    struct bytes namespace, service;
+    const struct object *object;
+};
+
+struct pass {
+    const struct reactor_input *input;
+    struct tree tree;
+    struct node *nodes; /* Those that are ready, by name. */
+    uint32_t nodes_count;
+    struct doc everywhere[SETS]; /* All their addresses of these families. */
+    struct slice *slices;        /* By Service; none where no Service asks for them. */
+    uint32_t slices_count;
+    struct taken *taken;
+    uint32_t taken_count;
+};
+
+static bool is_balanced(const struct object *service)
+{
+    return service != NULL && text_is(object_peek_text(service, "spec", "type"), "LoadBalancer");
+}
+
+static bool is_local(const struct object *service)
+{
+    return text_is(object_peek_text(service, "spec", "externalTrafficPolicy"), "Local");
+}
+
+/* Whether the slice, which may be NULL, says which nodes a Service gets. */
+static bool is_asked_for(const struct view *view, const struct object *slice)
+{
+    struct object_key key = {.resource = bytes_of_string("services")};
+    const struct object *service;
+
+    if (slice == NULL ||
+        !object_peek_label(slice, bytes_of_string(SLICE_LABELS_SERVICE), &key.name)) {
+        return false;
+    }
+    key.namespace = lookup_key(slice).namespace;
+    service = view_get(view, &key);
+    return is_balanced(service) && is_local(service);
+}
+
+/* Where the API is served. */
+static bool is_api(const struct object *endpoints)
+{
+    struct object_key key = lookup_key(endpoints);
+
+    return text_is(key.namespace, "default") && text_is(key.name, "kubernetes");
+}
+
+static bool is_alike(const struct change *change, const char *first, const char *second)
+{
+    return change->before != NULL && change->after != NULL &&
+           bytes_are_equal(object_peek_value(change->before, first, second),
+               object_peek_value(change->after, first, second));
+}
+
+/* Heartbeats change conditions often, and nothing for us: only a node's taints tell that it is not
+ * ready. */
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    if ((kind->builtin == KIND_SERVICE &&
+            (is_balanced(change->before) || is_balanced(change->after))) ||
+        (kind->builtin == KIND_ENDPOINT_SLICE &&
+            (is_asked_for(view, change->before) || is_asked_for(view, change->after))) ||
+        (kind->builtin == KIND_ENDPOINTS &&
+            is_api(change->after != NULL ? change->after : change->before)) ||
+        (kind->builtin == KIND_NODE &&
+            (!is_alike(change, "status", "addresses") || !is_alike(change, "spec", "taints") ||
+                !is_alike(change, "metadata", "labels")))) {
+        reactor_touch(touch, bytes_of_string(KEY));
+    }
+}
+
+/* -- Nodes ------------------------------------------------------------------------------------- */
+
+static struct doc read_list(
+    struct pass *pass, const struct object *object, const char *first, const char *second)
+{
+    struct bytes packed = object_peek_value(object, first, second);
+    struct doc list = doc_null();
+
+    if (packed.size > 0 && pass->tree.err == ERR_OK) {
+        pass->tree.err = doc_msgpack_decode(packed, pass->input->arena, &list, NULL);
+    }
+    return list;
+}
+
+static bool is_ready(struct pass *pass, const struct object *node)
+{
+    struct doc taints = read_list(pass, node, "spec", "taints");
+    struct bytes value;
+
+    for (uint32_t i = 0; i < tree_count(&taints); i++) {
+        struct bytes key = tree_text(&taints.elements[i], "key");
+        if (text_is(key, "node.kubernetes.io/not-ready") ||
+            text_is(key, "node.kubernetes.io/unreachable")) {
+            return false;
+        }
+    }
+    return !object_peek_label(node, bytes_of_string(LEFT_OUT), &value);
+}
+
+/* The first InternalIP of each family. */
+static void add_node(struct pass *pass, const struct object *object)
+{
+    struct doc list = read_list(pass, object, "status", "addresses");
+    struct node node = {.name = lookup_key(object).name};
+    bool has_any = false;
+
+    for (uint32_t i = 0; i < tree_count(&list); i++) {
+        struct bytes address = tree_text(&list.elements[i], "address");
+        struct doc *ingress =
+            &node.ingress[address.size > 0 && memchr(address.base, ':', address.size) != NULL];
+        if (text_is(tree_text(&list.elements[i], "type"), "InternalIP") &&
+            ingress->type == DOC_NULL) {
+            *ingress = doc_object();
+            tree_set(&pass->tree, ingress, "ip", doc_string(address));
+            tree_set(&pass->tree, ingress, "ipMode", doc_text("VIP"));
+            has_any = true;
+        }
+    }
+    if (has_any) {
+        pass->nodes[pass->nodes_count++] = node;
+    }
+}
+
+static enum err list_init(const struct reactor_input *input, const char *group,
+    const char *resource, struct view_list *list)
+{
+    struct object_key_range range;
+    enum err err = object_key_range_of(
+        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+
+    return err == ERR_OK ? view_list_init(list, input->view, &range, bytes_of(NULL, 0), 0) : err;
+}
+
+static int compare_nodes(const void *a, const void *b)
+{
+    return bytes_compare(((const struct node *)a)->name, ((const struct node *)b)->name);
+}
+
+static enum err find_nodes(struct pass *pass)
+{
+    struct view_list list;
+    const struct object *object;
+    enum err err = list_init(pass->input, "", "nodes", &list);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    pass->nodes = arena_alloc_array(pass->input->arena, list.left + 1, sizeof *pass->nodes);
+    if (pass->nodes == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (pass->tree.err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        if (is_ready(pass, object)) {
+            add_node(pass, object);
+        }
+    }
+    qsort(pass->nodes, pass->nodes_count, sizeof *pass->nodes, compare_nodes);
+    return pass->tree.err;
+}
+
+/* -- Where a Service has endpoints ------------------------------------------------------------- */
+
+static int compare_slices(const void *a, const void *b)
+{
+    const struct slice *one = a;
+    const struct slice *other = b;
+    int order = bytes_compare(one->namespace, other->namespace);
+
+    return order != 0 ? order : bytes_compare(one->service, other->service);
+}
+
+static enum err find_slices(struct pass *pass)
+{
+    struct view_list list;
+    const struct object *object;
+    enum err err = list_init(pass->input, "discovery.k8s.io", "endpointslices", &list);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    pass->slices = arena_alloc_array(pass->input->arena, list.left + 1, sizeof *pass->slices);
+    if (pass->slices == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        struct slice slice = {.namespace = lookup_key(object).namespace, .object = object};
+        if (object_peek_label(object, bytes_of_string(SLICE_LABELS_SERVICE), &slice.service)) {
+            pass->slices[pass->slices_count++] = slice;
+        }
+    }
+    qsort(pass->slices, pass->slices_count, sizeof *pass->slices, compare_slices);
+    return ERR_OK;
+}
+
+static enum err mark_homes(struct pass *pass, const struct object *slice)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    const struct doc *list;
+    struct doc doc;
+    enum err err;
+
+    arena_init(&arena, SLICE_MAX);
+    err = object_doc_of(slice, builtin_kind(KIND_ENDPOINT_SLICE), 0, &arena, &doc);
+    if (err != ERR_OK || text_is(tree_text(&doc, "addressType"), "FQDN")) {
+        return err;
+    }
+    list = tree_at(&doc, "endpoints");
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        const struct doc *ready = tree_at(&list->elements[i], "conditions.ready");
+        struct node wanted = {.name = tree_text(&list->elements[i], "nodeName")};
+        struct node *node =
+            bsearch(&wanted, pass->nodes, pass->nodes_count, sizeof wanted, compare_nodes);
+        if (node != NULL && (ready == NULL || ready->type != DOC_BOOL || ready->boolean)) {
+            node->is_home = true;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err find_homes(struct pass *pass, const struct object *service)
+{
+    struct object_key key = lookup_key(service);
+    struct slice wanted = {.namespace = key.namespace, .service = key.name};
+    const struct slice *end = &pass->slices[pass->slices_count];
+    const struct slice *slice =
+        bsearch(&wanted, pass->slices, pass->slices_count, sizeof wanted, compare_slices);
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < pass->nodes_count; i++) {
+        pass->nodes[i].is_home = false;
+    }
+    while (slice != NULL && slice > pass->slices && compare_slices(slice - 1, &wanted) == 0) {
+        slice--;
+    }
+    while (slice != NULL && slice < end && compare_slices(slice, &wanted) == 0 && err == ERR_OK) {
+        err = mark_homes(pass, slice++->object);
+    }
+    return err;
+}
+
+/* Of all nodes, or of those that are homes. */
+static struct doc list_addresses(struct pass *pass, unsigned set, bool is_of_homes)
+{
+    struct doc ingress = doc_array();
+
+    for (uint32_t i = 0; i < pass->nodes_count * FAMILIES && ingress.count < ADDRESSES_MAX; i++) {
+        const struct node *node = &pass->nodes[i / FAMILIES];
+        const struct doc *address = &node->ingress[i % FAMILIES];
+        if ((set >> i % FAMILIES & 1) != 0 && address->type != DOC_NULL &&
+            (!is_of_homes || node->is_home)) {
+            tree_append(&pass->tree, &ingress, *address);
+        }
+    }
+    return ingress;
+}
+
+/* The families in which a Service is reached. */
+static unsigned read_set(const struct doc *service)
+{
+    const struct doc *given = tree_at(service, "spec.ipFamilies");
+    unsigned set = 0;
+
+    for (unsigned i = 0; i < FAMILIES; i++) {
+        struct doc name = doc_text(families[i]);
+        set |= (unsigned)tree_has(given, &name) << i;
+    }
+    return set == 0 ? 1 : set;
+}
+
+/* -- Services ---------------------------------------------------------------------------------- */
+
+static void keep_port(struct pass *pass, int64_t port)
+{
+    if (pass->taken_count < PORTS_MAX) {
+        pass->taken[pass->taken_count++] =
+            (struct taken){.protocol = bytes_of_string("TCP"), .port = port};
+    }
+}
+
+/* Take those that no Service gets. */
+static enum err keep_own_ports(struct pass *pass)
+{
+    struct object_key key = object_key_of("", "endpoints", "default", "kubernetes");
+    const struct object *object;
+    const struct doc *subsets;
+    struct doc endpoints;
+    enum err err = lookup_object(pass->input, &key, &endpoints, &object);
+
+    for (size_t i = 0; i < sizeof own_ports / sizeof own_ports[0]; i++) {
+        keep_port(pass, own_ports[i]);
+    }
+    subsets = err != ERR_OK || object == NULL ? NULL : tree_at(&endpoints, "subsets");
+    for (uint32_t i = 0; i < tree_count(subsets); i++) {
+        const struct doc *ports = tree_at(&subsets->elements[i], "ports");
+
+        for (uint32_t k = 0; k < tree_count(ports); k++) {
+            keep_port(pass, tree_int(&ports->elements[k], "port"));
+        }
+    }
+    return err;
+}
+
+/* Take the ports, where all are free. */
+static bool take_ports(struct pass *pass, const struct doc *ports)
+{
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        int64_t port = tree_int(&ports->elements[i], "port");
+        struct bytes protocol = tree_text(&ports->elements[i], "protocol");
+        bool is_free = pass->taken_count + tree_count(ports) < PORTS_MAX;
+
+        for (uint32_t k = 0; k < pass->taken_count && is_free; k++) {
+            is_free =
+                pass->taken[k].port != port || !bytes_are_equal(pass->taken[k].protocol, protocol);
+        }
+        if (!is_free) {
+            return false;
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        pass->taken[pass->taken_count++] =
+            (struct taken){.protocol = tree_text(&ports->elements[i], "protocol"),
+                .port = tree_int(&ports->elements[i], "port")};
+    }
+    return true;
+}
+
+/* Give the Service these addresses; NULL: take ours back. */
+static enum err give(struct pass *pass, struct doc *service, const struct doc *ingress)
+{
+    struct tree *tree = &pass->tree;
+    struct doc *metadata = tree_object_in(tree, service, "metadata");
+    struct doc *notes = metadata == NULL ? NULL : tree_object_in(tree, metadata, "annotations");
+    struct doc *status;
+    struct doc balancer = doc_object();
+
+    if (notes == NULL) {
+        return tree->err;
+    }
+    if (ingress != NULL) {
+        tree_set(tree, notes, MARK, doc_text("nodes"));
+    } else {
+        (void)doc_object_remove(notes, bytes_of_string(MARK));
+    }
+    status = tree_object_in(tree, service, "status");
+    if (status == NULL) {
+        return tree->err;
+    }
+    if (ingress != NULL && ingress->count > 0) {
+        tree_set(tree, &balancer, "ingress", *ingress);
+    }
+    tree_set(tree, status, "loadBalancer", balancer);
+    return tree->err;
+}
+
+struct candidates {
+    const struct object **items;
+    uint32_t count;
+};
+
+static int compare_ages(const void *a, const void *b)
+{
+    uint64_t one = object_created_revision(*(const struct object *const *)a);
+    uint64_t other = object_created_revision(*(const struct object *const *)b);
+
+    return (one > other) - (one < other);
+}
+
+static enum err find_services(struct pass *pass, struct candidates *found)
+{
+    struct view_list list;
+    const struct object *object;
+    enum err err = list_init(pass->input, "", "services", &list);
+
+    found->items = arena_alloc_array(pass->input->arena, PORTS_MAX, sizeof *found->items);
+    if (found->items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (err == ERR_OK && found->count < PORTS_MAX && (object = view_list_next(&list)) != NULL) {
+        if (is_balanced(object) && !object_peek_has(object, "spec", "loadBalancerClass")) {
+            found->items[found->count++] = object;
+        }
+    }
+    if (err == ERR_OK && found->count > 0) {
+        qsort(found->items, found->count, sizeof *found->items, compare_ages);
+    }
+    return err;
+}
+
+static bool has_ingress(const struct doc *service, const struct doc *ingress)
+{
+    const struct doc *list = tree_at(service, "status.loadBalancer.ingress");
+
+    return tree_count(list) == ingress->count &&
+           (ingress->count == 0 || doc_is_equal(list, ingress));
+}
+
+static enum err look(struct pass *pass, const struct object *object, struct reaction *reaction)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
+    struct reactor_event event = {.schema = kind, .reason = "PortNotAvailable"};
+    struct doc service, ingress;
+    unsigned set;
+    bool was_ours, is_ours;
+    enum err err = object_doc_of(object, kind, 0, pass->input->arena, &service);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    set = read_set(&service);
+    ingress = pass->everywhere[set];
+    was_ours = doc_get(tree_at(&service, "metadata.annotations"), bytes_of_string(MARK)) != NULL;
+    if (!was_ours && tree_count(tree_at(&service, "status.loadBalancer.ingress")) > 0) {
+        return ERR_OK; /* Another program's. */
+    }
+    is_ours = take_ports(pass, tree_at(&service, "spec.ports"));
+    if (!is_ours) {
+        event.about = service;
+        reaction_note(reaction, pass->input->arena, &event, true,
+            "a port of the nodes that it asks for belongs to another Service, or to the node");
+    }
+    if (!is_ours && !was_ours) {
+        return ERR_OK;
+    }
+    if (is_ours && is_local(object)) {
+        err = find_homes(pass, object);
+        ingress = list_addresses(pass, set, true);
+    }
+    if (is_ours && was_ours && has_ingress(&service, &ingress)) {
+        return err;
+    }
+    if (err == ERR_OK) {
+        err = give(pass, &service, is_ours ? &ingress : NULL);
+    }
+    return err == ERR_OK ? reaction_decide(reaction, DECISION_UPDATE, kind, service) : err;
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct pass pass = {.input = input};
+    struct candidates found = {0};
+    bool does_ask = false;
+    enum err err;
+
+    tree_init(&pass.tree, input->arena);
+    out_reaction->is_separate = true;
+    pass.taken = arena_alloc_array(input->arena, PORTS_MAX, sizeof *pass.taken);
+    err = pass.taken == NULL ? ERR_NO_MEMORY : find_services(&pass, &found);
+    if (err != ERR_OK || found.count == 0) {
+        return err;
+    }
+    err = find_nodes(&pass);
+    if (err == ERR_OK) {
+        for (unsigned set = 0; set < SETS; set++) {
+            pass.everywhere[set] = list_addresses(&pass, set, false);
+        }
+        err = keep_own_ports(&pass);
+    }
+    for (uint32_t i = 0; i < found.count && !does_ask; i++) {
+        does_ask = is_local(found.items[i]);
+    }
+    if (err == ERR_OK && does_ask) {
+        err = find_slices(&pass);
+    }
+    /* What is decided brings the next look, for those that are left. */
+    for (uint32_t i = 0;
+         i < found.count && err == ERR_OK && out_reaction->decisions_count < REACTOR_DECISIONS_MAX;
+         i++) {
+        err = look(&pass, found.items[i], out_reaction);
+    }
+    return err;
+}
+
+const struct reactor service_lb_reactor = {
+    .name = "service-lb-controller", .version = 4, .on_change = on_change, .react = react};

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/service/service_pods.h"
+
+#include "base/pack.h"
+#include "controllers/lookup.h"
+#include "state/object_peek.h"
+
+/* Whether the pod has all labels of the packed selector, which has some. */
+static bool is_selected(const struct object *pod, struct bytes selector)
+{
+    struct pack_reader reader;
+    uint32_t count;
+
+    if (selector.size == 0) {
+        return false;
+    }
+    pack_reader_init(&reader, selector);
+    count = pack_read_map(&reader, UINT32_MAX);
+    for (uint32_t i = 0; i < count && reader.err == ERR_OK; i++) {
+        struct bytes key = pack_read_str(&reader, SIZE_MAX);
+        struct bytes value = pack_read_str(&reader, SIZE_MAX);
+        struct bytes found;
+
+        if (!object_peek_label(pod, key, &found) || !bytes_are_equal(found, value)) {
+            return false;
+        }
+    }
+    return count > 0 && reader.err == ERR_OK;
+}
+
+enum err service_pods_init(
+    struct service_pods *pods, const struct view *view, const struct object *service)
+{
+    uint8_t text[INDEX_LABEL_SIZE];
+    bool finds_pods;
+    struct bytes label = index_selector(service, text, &finds_pods);
+    struct object_key_range range;
+    enum err err;
+
+    *pods = (struct service_pods){.view = view,
+        .service = lookup_key(service),
+        .selector = object_peek_value(service, "spec", "selector"),
+        .has_rest = finds_pods,
+        .is_all = !finds_pods};
+    view_find(&pods->found, view, INDEX_BY_LABEL, label);
+    err = object_key_range_of(
+        bytes_of(NULL, 0), bytes_of_string("pods"), pods->service.namespace, &range);
+    return err == ERR_OK ? view_list_init(&pods->all, view, &range, bytes_of(NULL, 0), 0) : err;
+}
+
+static const struct object *next(struct service_pods *pods)
+{
+    const struct object *pod =
+        pods->is_all ? view_list_next(&pods->all) : index_walk_next(&pods->found);
+    uint8_t text[INDEX_LABEL_SIZE];
+
+    if (pod == NULL && pods->has_rest) {
+        pods->has_rest = false;
+        view_find(&pods->found, pods->view, INDEX_BY_LABEL,
+            index_labels_all(pods->service.namespace, text));
+        pod = index_walk_next(&pods->found);
+    }
+    return pod;
+}
+
+const struct object *service_pods_next(struct service_pods *pods)
+{
+    const struct object *pod;
+
+    do {
+        pod = pods->selector.size == 0 ? NULL : next(pods);
+    } while (pod != NULL && !(bytes_are_equal(lookup_key(pod).namespace, pods->service.namespace) &&
+                                is_selected(pod, pods->selector)));
+    return pod;
+}
+
+/* -- The other way ----------------------------------------------------------------------------- */
+
+static void touch_found(const struct view *view, const struct object *pod, struct bytes label,
+    struct reactor_touch *touch)
+{
+    struct object_key key = lookup_key(pod);
+    const struct object *service;
+    struct index_walk walk;
+
+    view_find(&walk, view, INDEX_BY_SELECTOR, label);
+    while ((service = index_walk_next(&walk)) != NULL) {
+        if (bytes_are_equal(lookup_key(service).namespace, key.namespace) &&
+            is_selected(pod, object_peek_value(service, "spec", "selector"))) {
+            reactor_touch(touch, object_key_encoded(service));
+        }
+    }
+}
+
+void service_pods_touch(
+    const struct view *view, const struct object *pod, struct reactor_touch *touch)
+{
+    struct bytes labels = object_peek_value(pod, "metadata", "labels");
+    struct object_key key = lookup_key(pod);
+    struct pack_reader reader;
+    uint32_t count;
+
+    if (labels.size == 0) {
+        return;
+    }
+    pack_reader_init(&reader, labels);
+    count = pack_read_map(&reader, UINT32_MAX);
+    for (uint32_t i = 0; i < count && reader.err == ERR_OK; i++) {
+        struct bytes name = pack_read_str(&reader, SIZE_MAX);
+        struct bytes value = pack_read_str(&reader, SIZE_MAX);
+        uint8_t text[INDEX_LABEL_SIZE];
+
+        touch_found(view, pod, index_label(key.namespace, name, value, text), touch);
+    }
+}

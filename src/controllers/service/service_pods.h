@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which pods a Service selects, and which Services a pod.
+ *
+ * Owner    the caller's storage; objects belong to the view.
+ * Thread   any: pure functions.
+ * Promise  what is read does not grow with the cluster (state/index.h), but for Services that
+ *          select by the revision of a workload alone: they look through their namespace.
+ */
+#ifndef CONTROLLERS_SERVICE_SERVICE_PODS_H
+#define CONTROLLERS_SERVICE_SERVICE_PODS_H
+
+#include "controllers/reactor.h"
+
+/* A walk over the pods of a Service; valid as long as the view. */
+struct service_pods {
+    const struct view *view;
+    struct object_key service;
+    struct bytes selector;   /* Packed. */
+    struct index_walk found; /* Of the index. */
+    struct view_list all;    /* Of the namespace. */
+    bool is_all;
+    bool has_rest; /* Those with very many labels come next. */
+};
+
+/* `service` is a stored one; one without a selector selects nothing. ERR_INVALID. */
+MUST_USE enum err service_pods_init(
+    struct service_pods *pods, const struct view *view, const struct object *service);
+
+/* NULL at the end. Pods with very many labels may come twice. */
+const struct object *service_pods_next(struct service_pods *pods);
+
+/* Touch the keys of the Services that select `pod`. */
+void service_pods_touch(
+    const struct view *view, const struct object *pod, struct reactor_touch *touch);
+
+#endif

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/statefulset/statefulset_pvc.h"
+
+#include "base/text.h"
+#include "base/uuid.h"
+#include "controllers/lookup.h"
+#include "controllers/ownership.h"
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "state/object_peek.h"
+
+static const struct doc *templates_of(const struct statefulset_pvc *claims)
+{
+    return tree_at(claims->set, "spec.volumeClaimTemplates");
+}
+
+static struct bytes template_name(const struct doc *template)
+{
+    return tree_text(tree_at(template, "metadata"), "name");
+}
+
+/* The key of the claim, whose name belongs to the arena. */
+static struct object_key key_of(const struct statefulset_pvc *claims, const struct doc *template)
+{
+    struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
+
+    key.namespace = tree_text(tree_at(claims->set, "metadata"), "namespace");
+    key.name = text_format(
+        claims->tree->arena, "%.*s-%.*s", TEXT_OF(template_name(template)), TEXT_OF(claims->pod));
+    return key;
+}
+
+static bool is_deleted(const struct statefulset_pvc *claims, const char *when)
+{
+    return text_is(
+        tree_text(tree_at(claims->set, "spec.persistentVolumeClaimRetentionPolicy"), when),
+        "Delete");
+}
+
+/* -- New pods ---------------------------------------------------------------------------------- */
+
+static enum err make_claim(
+    const struct statefulset_pvc *claims, const struct doc *template, struct bytes name)
+{
+    struct tree *tree = claims->tree;
+    const struct doc *selected = tree_at(claims->set, "spec.selector.matchLabels");
+    const struct doc *given = tree_at(template, "metadata.labels");
+    struct doc claim = doc_object(), metadata = tree_shallow(tree, tree_at(template, "metadata"));
+    struct doc labels = given == NULL ? doc_object() : tree_shallow(tree, given);
+
+    for (uint32_t i = 0; i < tree_count(selected); i++) {
+        tree_set_bytes(tree, &labels, doc_key(&selected->members[i]), selected->members[i].value);
+    }
+    tree_set(tree, &metadata, "name", doc_string(name));
+    tree_set(tree, &metadata, "namespace",
+        doc_string(tree_text(tree_at(claims->set, "metadata"), "namespace")));
+    tree_set(tree, &metadata, "labels", labels);
+    tree_set(tree, &claim, "metadata", metadata);
+    tree_set(tree, &claim, "spec", *tree_at(template, "spec"));
+    if (is_deleted(claims, "whenDeleted")) {
+        ownership_add_controller(tree, &claim, builtin_kind(KIND_STATEFUL_SET), claims->set);
+    }
+    return tree->err != ERR_OK ? tree->err
+                               : reaction_decide(claims->reaction, DECISION_CREATE,
+                                     builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), claim);
+}
+
+static void tell_made(const struct statefulset_pvc *claims, struct bytes name)
+{
+    struct reactor_event event = {.schema = builtin_kind(KIND_STATEFUL_SET),
+        .about = *claims->set,
+        .reason = "SuccessfulCreate"};
+
+    reaction_note(claims->reaction, claims->tree->arena, &event, false,
+        "create Claim %.*s Pod %.*s in StatefulSet %.*s success", TEXT_OF(name),
+        TEXT_OF(claims->pod), TEXT_OF(tree_text(tree_at(claims->set, "metadata"), "name")));
+}
+
+/* The pod's volumes, in which those of the claims take the place of others with their names. */
+static void set_volumes(const struct statefulset_pvc *claims, struct doc *pod)
+{
+    struct tree *tree = claims->tree;
+    const struct doc *templates = templates_of(claims);
+    struct doc spec = tree_shallow(tree, tree_at(pod, "spec")), volumes = doc_array();
+    const struct doc *others = tree_at(&spec, "volumes");
+
+    for (uint32_t i = 0; i < tree_count(templates); i++) {
+        struct doc volume = doc_object(), source = doc_object();
+
+        tree_set(
+            tree, &source, "claimName", doc_string(key_of(claims, &templates->elements[i]).name));
+        tree_set(tree, &volume, "name", doc_string(template_name(&templates->elements[i])));
+        tree_set(tree, &volume, "persistentVolumeClaim", source);
+        tree_append(tree, &volumes, volume);
+    }
+    for (uint32_t i = 0; i < tree_count(others); i++) {
+        struct bytes name = tree_text(&others->elements[i], "name");
+        bool is_replaced = false;
+
+        for (uint32_t j = 0; j < tree_count(templates); j++) {
+            is_replaced =
+                is_replaced || bytes_are_equal(name, template_name(&templates->elements[j]));
+        }
+        if (!is_replaced) {
+            tree_append(tree, &volumes, others->elements[i]);
+        }
+    }
+    tree_set(tree, &spec, "volumes", volumes);
+    tree_set(tree, pod, "spec", spec);
+}
+
+enum err statefulset_pvc_complete(const struct statefulset_pvc *claims, bool *out_is_held)
+{
+    const struct doc *templates = templates_of(claims);
+    enum err err = ERR_OK;
+
+    *out_is_held = false;
+    for (uint32_t i = 0; i < tree_count(templates); i++) {
+        struct object_key key = key_of(claims, &templates->elements[i]);
+        const struct object *claim = view_get(claims->input->view, &key);
+
+        *out_is_held = *out_is_held ||
+                       (claim != NULL && object_peek_has(claim, "metadata", "deletionTimestamp"));
+    }
+    for (uint32_t i = 0; i < tree_count(templates) && err == ERR_OK && !*out_is_held; i++) {
+        struct object_key key = key_of(claims, &templates->elements[i]);
+
+        if (view_get(claims->input->view, &key) == NULL) {
+            err = make_claim(claims, &templates->elements[i], key.name);
+            tell_made(claims, key.name);
+        }
+    }
+    return err != ERR_OK ? err : claims->tree->err;
+}
+
+enum err statefulset_pvc_make(
+    const struct statefulset_pvc *claims, struct doc *pod, bool *out_is_held)
+{
+    enum err err = statefulset_pvc_complete(claims, out_is_held);
+
+    if (err == ERR_OK && tree_count(templates_of(claims)) > 0) {
+        set_volumes(claims, pod);
+    }
+    return err != ERR_OK ? err : claims->tree->err;
+}
+
+/* -- Pods that are there ----------------------------------------------------------------------- */
+
+static bool has_owner(const struct object *claim, const struct doc *owner)
+{
+    struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
+    uint32_t count = object_peek_owners(claim, owners);
+    struct bytes uid = tree_text(tree_at(owner, "metadata"), "uid");
+
+    for (uint32_t i = 0; i < count; i++) {
+        char text[UUID_TEXT_SIZE + 1];
+
+        uuid_write(owners[i].uid, text);
+        if (text_is(uid, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Have the claim owned by the set, by the pod, or by neither. */
+static enum err give(const struct statefulset_pvc *claims, const struct object_key *key,
+    const struct doc *condemned, bool is_of_set, bool is_of_pod)
+{
+    struct tree *tree = claims->tree;
+    const struct object *claim;
+    struct doc doc;
+    enum err err = lookup_object(claims->input, key, &doc, &claim);
+
+    if (err != ERR_OK || claim == NULL ||
+        (has_owner(claim, claims->set) == is_of_set &&
+            (condemned == NULL || has_owner(claim, condemned) == is_of_pod))) {
+        return err;
+    }
+    doc = tree_shallow(tree, &doc);
+    tree_set(tree, &doc, "metadata", tree_shallow(tree, tree_at(&doc, "metadata")));
+    ownership_remove(tree, &doc, tree_text(tree_at(claims->set, "metadata"), "uid"));
+    if (is_of_set) {
+        ownership_add_controller(tree, &doc, builtin_kind(KIND_STATEFUL_SET), claims->set);
+    } else if (is_of_pod) {
+        ownership_add_controller(tree, &doc, builtin_kind(KIND_POD), condemned);
+    }
+    return tree->err != ERR_OK ? tree->err
+                               : reaction_decide(claims->reaction, DECISION_UPDATE,
+                                     builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), doc);
+}
+
+enum err statefulset_pvc_keep(const struct statefulset_pvc *claims, const struct doc *condemned)
+{
+    const struct doc *templates = templates_of(claims);
+    bool is_of_pod = condemned != NULL && is_deleted(claims, "whenScaled");
+    bool is_of_set = !is_of_pod && is_deleted(claims, "whenDeleted");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < tree_count(templates) && err == ERR_OK; i++) {
+        struct object_key key = key_of(claims, &templates->elements[i]);
+
+        err = key.name.size == 0 ? ERR_NO_MEMORY
+                                 : give(claims, &key, condemned, is_of_set, is_of_pod);
+    }
+    return err;
+}

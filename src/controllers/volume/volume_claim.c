@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/volume/volume_claim.h"
+
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "schema/builtin.h"
+#include "schema/tree.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+static enum err read_object(const struct view *view, enum builtin builtin,
+    const struct object_key *key, struct arena *arena, struct doc *out_doc)
+{
+    struct object *object = view_get(view, key);
+
+    *out_doc = doc_null();
+    return object == NULL ? ERR_OK
+                          : object_doc_of(object, builtin_kind(builtin), 0, arena, out_doc);
+}
+
+static struct quantity size_of(const struct doc *amounts)
+{
+    struct quantity size;
+
+    return quantity_parse(tree_text(amounts, "storage"), &size) == ERR_OK
+               ? size
+               : (struct quantity){.nanos = 0};
+}
+
+static enum volume_claim_phase phase_of(const struct doc *doc, struct bytes volume)
+{
+    struct bytes phase = tree_text(tree_at(doc, "status"), "phase");
+
+    return text_is(phase, "Lost")                       ? VOLUME_CLAIM_LOST
+           : volume.size > 0 && text_is(phase, "Bound") ? VOLUME_CLAIM_BOUND
+                                                        : VOLUME_CLAIM_OPEN;
+}
+
+enum err volume_claim_read(const struct view *view, struct bytes namespace, struct bytes name,
+    struct arena *arena, struct volume_claim *out_claim)
+{
+    struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
+    struct object_key at_class = object_key_of("storage.k8s.io", "storageclasses", "", "");
+    const struct doc *selector, *class;
+    enum err err;
+
+    *out_claim = (struct volume_claim){.namespace = namespace, .name = name};
+    key.namespace = namespace;
+    key.name = name;
+    err = read_object(view, KIND_PERSISTENT_VOLUME_CLAIM, &key, arena, &out_claim->doc);
+    if (err != ERR_OK || out_claim->doc.type == DOC_NULL) {
+        return err;
+    }
+    out_claim->spec = tree_at(&out_claim->doc, "spec");
+    out_claim->uid = tree_text(tree_at(&out_claim->doc, "metadata"), "uid");
+    out_claim->volume = tree_text(out_claim->spec, "volumeName");
+    out_claim->phase = phase_of(&out_claim->doc, out_claim->volume);
+    out_claim->size = size_of(tree_at(out_claim->spec, "resources.requests"));
+    out_claim->is_going = tree_at(&out_claim->doc, "metadata.deletionTimestamp") != NULL;
+    class = tree_at(out_claim->spec, "storageClassName");
+    out_claim->has_class = class != NULL;
+    out_claim->class = class == NULL ? bytes_of(NULL, 0) : doc_bytes(class);
+    out_claim->of_class = doc_null();
+    if (out_claim->class.size > 0) {
+        at_class.name = out_claim->class;
+        err = read_object(view, KIND_STORAGE_CLASS, &at_class, arena, &out_claim->of_class);
+    }
+    out_claim->is_late =
+        text_is(tree_text(&out_claim->of_class, "volumeBindingMode"), "WaitForFirstConsumer");
+    selector = tree_at(out_claim->spec, "selector");
+    return err != ERR_OK || selector == NULL
+               ? err
+               : label_selector_read(selector, arena, &out_claim->asked);
+}
+
+bool volume_claim_is_local(const struct volume_claim *claim)
+{
+    return text_is(tree_text(&claim->of_class, "provisioner"), VOLUME_CLAIM_LOCAL);
+}
+
+const char *volume_claim_refusal(const struct volume_claim *claim)
+{
+    return text_is(tree_text(claim->spec, "volumeMode"), "Block")
+               ? "nodes make folders, and no block devices"
+           : tree_at(claim->spec, "selector") != NULL
+               ? "a claim with a selector gets a volume that is there, and none that is made"
+           : tree_at(claim->spec, "dataSource") != NULL ||
+                   tree_at(claim->spec, "dataSourceRef") != NULL
+               ? "folders of nodes begin empty: no dataSource can fill them"
+           : tree_count(tree_at(&claim->of_class, "parameters")) > 0
+               ? "folders of nodes know no parameters, and the class has some"
+           : tree_count(tree_at(&claim->of_class, "mountOptions")) > 0
+               ? "folders of nodes know no mountOptions, and the class has some"
+               : NULL;
+}
+
+bool volume_claim_is_of_one_pod(const struct volume_claim *claim)
+{
+    struct doc mode = doc_text("ReadWriteOncePod");
+
+    return tree_has(tree_at(claim->spec, "accessModes"), &mode);
+}
+
+enum err volume_claim_volume(
+    const struct view *view, struct bytes name, struct arena *arena, struct doc *out_volume)
+{
+    struct object_key key = object_key_of("", "persistentvolumes", "", "");
+
+    key.name = name;
+    return read_object(view, KIND_PERSISTENT_VOLUME, &key, arena, out_volume);
+}
+
+/* -- What does --------------------------------------------------------------------------------- */
+
+static bool has_all(const struct doc *modes, const struct doc *wanted)
+{
+    for (uint32_t i = 0; i < tree_count(wanted); i++) {
+        if (!tree_has(modes, &wanted->elements[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_same_text(const struct doc *a, const struct doc *b, const char *name)
+{
+    return bytes_are_equal(tree_text(a, name), tree_text(b, name));
+}
+
+const char *volume_claim_mismatch(const struct volume_claim *claim, const struct doc *volume)
+{
+    const struct doc *spec = tree_at(volume, "spec");
+    struct quantity size = size_of(tree_at(spec, "capacity"));
+
+    if (quantity_compare(&size, &claim->size) < 0) {
+        return "requested PV is too small";
+    }
+    if (!bytes_are_equal(tree_text(spec, "storageClassName"), claim->class)) {
+        return "storageClassName does not match";
+    }
+    if (!is_same_text(spec, claim->spec, "volumeMode")) {
+        return "incompatible volumeMode";
+    }
+    if (!has_all(tree_at(spec, "accessModes"), tree_at(claim->spec, "accessModes"))) {
+        return "incompatible accessMode";
+    }
+    return is_same_text(spec, claim->spec, "volumeAttributesClassName")
+               ? NULL
+               : "volumeAttributesClassName does not match";
+}
+
+bool volume_claim_is_meant(const struct volume_claim *claim, const struct doc *holder)
+{
+    struct bytes uid = tree_text(holder, "uid");
+
+    return bytes_are_equal(tree_text(holder, "namespace"), claim->namespace) &&
+           bytes_are_equal(tree_text(holder, "name"), claim->name) &&
+           (uid.size == 0 || bytes_are_equal(uid, claim->uid));
+}
+
+/* A volume's terms are read as those of a pod. */
+enum err volume_claim_reach(
+    const struct doc *volume, struct arena *arena, struct node_match *out_reach)
+{
+    const struct doc *required = tree_at(volume, "spec.nodeAffinity.required");
+    struct doc spec = doc_object(), affinity = doc_object(), of_node = doc_object();
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    if (required != NULL) {
+        tree_set(&tree, &of_node, "requiredDuringSchedulingIgnoredDuringExecution", *required);
+        tree_set(&tree, &affinity, "nodeAffinity", of_node);
+        tree_set(&tree, &spec, "affinity", affinity);
+    }
+    return tree.err == ERR_OK ? node_match_read(out_reach, &spec, arena) : tree.err;
+}
+
+bool volume_claim_allows(const struct volume_claim *claim, const struct doc *labels)
+{
+    const struct doc *terms = tree_at(&claim->of_class, "allowedTopologies");
+
+    for (uint32_t i = 0; i < tree_count(terms); i++) {
+        const struct doc *all = tree_at(&terms->elements[i], "matchLabelExpressions");
+        uint32_t met = 0;
+
+        for (uint32_t j = 0; j < tree_count(all); j++) {
+            const struct doc *value =
+                labels == NULL ? NULL : doc_get(labels, tree_text(&all->elements[j], "key"));
+
+            met += value != NULL && tree_has(tree_at(&all->elements[j], "values"), value);
+        }
+        if (met == tree_count(all)) {
+            return true;
+        }
+    }
+    return tree_count(terms) == 0;
+}
+
+/* -- What there is ----------------------------------------------------------------------------- */
+
+/* Without making a document of it. */
+static bool is_worth_it(const struct object *object, const struct volume_claim *claim)
+{
+    return bytes_are_equal(object_peek_text(object, "spec", "storageClassName"), claim->class) &&
+           !text_is(object_peek_text(object, "status", "phase"), "Bound") &&
+           !object_peek_has(object, "metadata", "deletionTimestamp") &&
+           (claim->volume.size == 0 || bytes_are_equal(lookup_key(object).name, claim->volume));
+}
+
+static int by_merit(const void *left, const void *right)
+{
+    const struct volume_claim_offer *a = left, *b = right;
+    int order = quantity_compare(&a->size, &b->size);
+
+    return a->is_meant != b->is_meant ? (a->is_meant ? -1 : 1)
+           : order != 0               ? order
+                        : bytes_compare(tree_text(tree_at(&a->volume, "metadata"), "name"),
+                              tree_text(tree_at(&b->volume, "metadata"), "name"));
+}
+
+static enum err add_offer(const struct object *object, const struct volume_claim *claim,
+    struct arena *arena, struct volume_claim_offer *offers, uint32_t *count)
+{
+    struct volume_claim_offer *offer = &offers[*count];
+    const struct doc *holder;
+    enum err err =
+        object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &offer->volume);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    holder = tree_at(&offer->volume, "spec.claimRef");
+    offer->is_meant = holder != NULL && volume_claim_is_meant(claim, holder);
+    if ((holder != NULL && !offer->is_meant) ||
+        volume_claim_mismatch(claim, &offer->volume) != NULL ||
+        !label_selector_matches(&claim->asked, tree_at(&offer->volume, "metadata.labels"))) {
+        return ERR_OK;
+    }
+    offer->size = size_of(tree_at(&offer->volume, "spec.capacity"));
+    err = volume_claim_reach(&offer->volume, arena, &offer->reach);
+    *count += err == ERR_OK;
+    return err == ERR_INVALID ? ERR_OK : err;
+}
+
+enum err volume_claim_offers(const struct view *view, const struct volume_claim *claim,
+    struct arena *arena, struct volume_claim_offer **out_offers, uint32_t *out_count)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    uint32_t most = 0, count = 0;
+    enum err err = object_key_range_of(
+        bytes_of(NULL, 0), bytes_of_string("persistentvolumes"), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        most += is_worth_it(object, claim);
+    }
+    *out_count = 0;
+    *out_offers = arena_alloc_array(arena, most + 1, sizeof **out_offers);
+    if (err != ERR_OK || *out_offers == NULL) {
+        return err != ERR_OK ? err : arena_refusal(arena, (most + 1) * sizeof **out_offers);
+    }
+    err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        err = is_worth_it(object, claim) ? add_offer(object, claim, arena, *out_offers, &count)
+                                         : ERR_OK;
+    }
+    if (count > 1) {
+        qsort(*out_offers, count, sizeof **out_offers, by_merit);
+    }
+    *out_count = count;
+    return err;
+}

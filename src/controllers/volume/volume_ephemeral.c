@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reactor of generic ephemeral volumes: each has a claim of its own, POD-VOLUME, which goes
+ * with its pod.
+ */
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/ownership.h"
+#include "controllers/reaction.h"
+#include "controllers/volume/volume_needs.h"
+#include "schema/builtin.h"
+#include "state/object_peek.h"
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    struct object_key key = object_key_of("", "pods", "", "");
+    struct object_owner owner;
+
+    (void)view;
+    if (kind->builtin == KIND_POD && change->before == NULL &&
+        volume_needs_has_ephemeral(change->after)) {
+        reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && change->after == NULL &&
+               object_peek_controller(change->before, &owner) && text_is(owner.kind, "Pod")) {
+        key.namespace = lookup_key(change->before).namespace;
+        key.name = owner.name;
+        lookup_touch(touch, &key);
+    }
+}
+
+static enum err make_claim(const struct reactor_input *input, struct reaction *reaction,
+    const struct doc *pod, const struct doc *template, struct bytes name)
+{
+    const struct doc *given = tree_at(template, "metadata");
+    struct doc claim = doc_object(), metadata;
+    struct tree tree;
+
+    tree_init(&tree, input->arena);
+    metadata = given == NULL ? doc_object() : tree_shallow(&tree, given);
+    tree_set(&tree, &metadata, "name", doc_string(name));
+    tree_set(&tree, &metadata, "namespace",
+        doc_string(tree_text(tree_at(pod, "metadata"), "namespace")));
+    tree_set(&tree, &claim, "metadata", metadata);
+    tree_set(&tree, &claim, "spec", *tree_at(template, "spec"));
+    ownership_add_controller(&tree, &claim, builtin_kind(KIND_POD), pod);
+    return tree.err != ERR_OK ? tree.err
+                              : reaction_decide(reaction, DECISION_CREATE,
+                                    builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), claim);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct reactor_event event = {.schema = builtin_kind(KIND_POD), .reason = "FailedBinding"};
+    struct object_key key, at_claim = object_key_of("", "persistentvolumeclaims", "", "");
+    const struct object *object;
+    const struct doc *volumes;
+    struct doc pod;
+    enum err err = object_key_decode(input->key, &key);
+
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &pod, &object);
+    }
+    if (err != ERR_OK || object == NULL || tree_at(&pod, "metadata.deletionTimestamp") != NULL) {
+        return err;
+    }
+    event.about = pod;
+    volumes = tree_at(&pod, "spec.volumes");
+    at_claim.namespace = key.namespace;
+    for (uint32_t i = 0; i < tree_count(volumes) && err == ERR_OK; i++) {
+        const struct doc *template =
+            tree_at(&volumes->elements[i], "ephemeral.volumeClaimTemplate");
+        struct object_owner owner;
+        const struct object *claim;
+
+        if (template == NULL) {
+            continue;
+        }
+        at_claim.name = text_format(input->arena, "%.*s-%.*s", TEXT_OF(key.name),
+            TEXT_OF(tree_text(&volumes->elements[i], "name")));
+        claim = view_get(input->view, &at_claim);
+        if (claim == NULL) {
+            err = make_claim(input, out_reaction, &pod, template, at_claim.name);
+        } else if (!object_peek_controller(claim, &owner) ||
+                   memcmp(owner.uid, object_uid(object), OBJECT_UID_SIZE) != 0) {
+            reaction_note(out_reaction, input->arena, &event, true,
+                "PVC %.*s/%.*s was not created for pod %.*s/%.*s (pod is not owner)",
+                TEXT_OF(key.namespace), TEXT_OF(at_claim.name), TEXT_OF(key.namespace),
+                TEXT_OF(key.name));
+        }
+    }
+    return err;
+}
+
+const struct reactor volume_ephemeral_reactor = {
+    .name = "ephemeral-volume-controller", .version = 1, .on_change = on_change, .react = react};

@@ -1,0 +1,497 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/volume/volume_needs.h"
+
+#include <string.h>
+
+#include "base/pick.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/volume/volume_binding.h"
+#include "schema/builtin.h"
+#include "schema/tree.h"
+#include "state/object_peek.h"
+
+#define NO_VOLUME "node(s) didn't find available persistent volumes to bind"
+
+bool volume_needs_any(const struct doc *spec)
+{
+    const struct doc *volumes = tree_at(spec, "volumes");
+
+    for (uint32_t i = 0; i < tree_count(volumes); i++) {
+        if (tree_at(&volumes->elements[i], "persistentVolumeClaim") != NULL ||
+            tree_at(&volumes->elements[i], "ephemeral") != NULL ||
+            tree_at(&volumes->elements[i], "csi") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool volume_needs_has_ephemeral(const struct object *pod)
+{
+    static const char word[] = "volumeClaimTemplate";
+    struct bytes volumes = object_peek_value(pod, "spec", "volumes");
+
+    return volumes.size > 0 && memmem(volumes.base, volumes.size, word, sizeof word - 1) != NULL;
+}
+
+bool volume_needs_depend_on(const struct schema_kind *kind)
+{
+    return kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM ||
+           kind->builtin == KIND_PERSISTENT_VOLUME || kind->builtin == KIND_STORAGE_CLASS ||
+           kind->builtin == KIND_CSI_NODE || kind->builtin == KIND_CSI_DRIVER ||
+           kind->builtin == KIND_CSI_STORAGE_CAPACITY || kind->builtin == KIND_VOLUME_ATTACHMENT;
+}
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+static enum err refuse(struct volume_needs *needs, struct bytes refusal)
+{
+    if (needs->refusal.size == 0) {
+        needs->refusal = refusal;
+    }
+    return needs->refusal.size == 0 ? ERR_NO_MEMORY : ERR_OK;
+}
+
+/* `persistentvolumeclaim "x" not found` */
+static enum err refuse_claim(
+    struct volume_needs *needs, struct arena *arena, struct bytes name, const char *why)
+{
+    return refuse(
+        needs, text_format(arena, "persistentvolumeclaim \"%.*s\" %s", TEXT_OF(name), why));
+}
+
+/* Whether the driver of the claim's class says how much room it has. */
+static enum err find_teller(
+    const struct view *view, struct bytes driver, struct arena *arena, bool *out_tells)
+{
+    static const struct pick spec[] = {{"storageCapacity", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"spec", spec}, {NULL, NULL}};
+    struct object_key key = object_key_of("storage.k8s.io", "csidrivers", "", "");
+    const struct object *object;
+    struct doc doc = doc_null();
+    enum err err;
+
+    key.name = driver;
+    object = driver.size == 0 ? NULL : view_get(view, &key);
+    err = object == NULL ? ERR_OK : pick_read(object_body(object), wanted, arena, &doc);
+    *out_tells = tree_is_true(tree_at(&doc, "spec"), "storageCapacity");
+    return err;
+}
+
+/* The largest volume that there is room for. */
+static bool has_size(const struct doc *room, const struct quantity *size)
+{
+    const struct doc *most = tree_at(room, "maximumVolumeSize");
+    struct quantity there;
+
+    most = most == NULL ? tree_at(room, "capacity") : most;
+    return most != NULL && quantity_parse(doc_bytes(most), &there) == ERR_OK &&
+           quantity_compare(&there, size) >= 0;
+}
+
+/* Where there is room for the claim (Kubernetes, "Storage Capacity"). */
+static enum err read_rooms(const struct view *view, struct arena *arena, struct volume_need *need)
+{
+    static const struct pick wanted[] = {{"storageClassName", NULL}, {"nodeTopology", NULL},
+        {"capacity", NULL}, {"maximumVolumeSize", NULL}, {NULL, NULL}};
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    uint32_t capacity = 0;
+    enum err err =
+        find_teller(view, tree_text(&need->claim.of_class, "provisioner"), arena, &need->has_rooms);
+
+    if (err != ERR_OK || !need->has_rooms) {
+        return err;
+    }
+    err = object_key_range_of(bytes_of_string("storage.k8s.io"),
+        bytes_of_string("csistoragecapacities"), bytes_of(NULL, 0), &range);
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct doc room;
+
+        err = pick_read(object_body(object), wanted, arena, &room);
+        if (err != ERR_OK ||
+            !bytes_are_equal(tree_text(&room, "storageClassName"), need->claim.class) ||
+            !has_size(&room, &need->claim.size)) {
+            continue;
+        }
+        if (need->rooms_count == capacity) {
+            struct label_selector *grown =
+                arena_alloc_array(arena, 2 * capacity + 8, sizeof *grown);
+
+            if (grown == NULL) {
+                return arena_refusal(arena, (2 * capacity + 8) * sizeof *grown);
+            }
+            if (capacity > 0) {
+                memcpy(grown, need->rooms, capacity * sizeof *grown);
+            }
+            need->rooms = grown;
+            capacity = 2 * capacity + 8;
+        }
+        err = label_selector_read(
+            tree_at(&room, "nodeTopology"), arena, &need->rooms[need->rooms_count]);
+        need->rooms_count += err == ERR_OK;
+    }
+    return err;
+}
+
+static bool has_room(const struct volume_need *need, const struct placement_node *node)
+{
+    for (uint32_t i = 0; i < need->rooms_count; i++) {
+        if (label_selector_matches(&need->rooms[i], node->labels)) {
+            return true;
+        }
+    }
+    return !need->has_rooms;
+}
+
+static enum err read_open(const struct view *view, struct arena *arena, struct volume_need *need,
+    struct volume_needs *needs)
+{
+    const struct doc *notes = tree_at(&need->claim.doc, "metadata.annotations");
+    enum err err;
+
+    if (!need->claim.is_late) {
+        return refuse(needs, bytes_of_string("pod has unbound immediate PersistentVolumeClaims"));
+    }
+    need->selected = tree_text(notes, VOLUME_CLAIM_NODE_NOTE);
+    err = read_rooms(view, arena, need);
+    return err == ERR_OK
+               ? volume_claim_offers(view, &need->claim, arena, &need->offers, &need->offers_count)
+               : err;
+}
+
+static enum err read_bound(const struct view *view, struct arena *arena, struct volume_need *need,
+    struct volume_needs *needs)
+{
+    struct doc volume;
+    enum err err = volume_claim_volume(view, need->claim.volume, arena, &volume);
+
+    if (err == ERR_OK && volume.type == DOC_NULL) {
+        return refuse(needs,
+            bytes_of_string(
+                "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"));
+    }
+    return err == ERR_OK ? volume_claim_reach(&volume, arena, &need->reach) : err;
+}
+
+/* One that only one pod may use has a pod with a node, which has not ended. */
+static enum err read_user(const struct view *view, struct arena *arena, struct volume_needs *needs,
+    const struct volume_claim *claim)
+{
+    const struct object *user = NULL;
+    enum err err =
+        volume_claim_is_of_one_pod(claim)
+            ? volume_needs_find_user(view, claim->namespace, claim->name, true, arena, &user)
+            : ERR_OK;
+
+    return err != ERR_OK || user == NULL
+               ? err
+               : refuse(needs,
+                     bytes_of_string("node has pod using PersistentVolumeClaim with the same name "
+                                     "and ReadWriteOncePod access mode"));
+}
+
+static enum err read_claim(const struct view *view, struct bytes namespace, struct bytes name,
+    struct arena *arena, struct volume_needs *needs)
+{
+    struct volume_need *need = &needs->items[needs->count++];
+    enum err err;
+
+    *need = (struct volume_need){0};
+    err = volume_claim_read(view, namespace, name, arena, &need->claim);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = read_user(view, arena, needs, &need->claim);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (need->claim.is_going) {
+        return refuse_claim(needs, arena, name, "is being deleted");
+    }
+    switch (need->claim.phase) {
+    case VOLUME_CLAIM_MISSING:
+        return refuse_claim(needs, arena, name, "not found");
+    case VOLUME_CLAIM_LOST:
+        return refuse_claim(needs, arena, name, "bound to non-existent persistentvolume");
+    case VOLUME_CLAIM_OPEN:
+        return read_open(view, arena, need, needs);
+    case VOLUME_CLAIM_BOUND:
+        return read_bound(view, arena, need, needs);
+    }
+    return ERR_OK;
+}
+
+/* The claim of a volume: that which it names, or that which is made for the pod. */
+static struct bytes claim_of(const struct doc *volume, struct bytes pod, struct arena *arena)
+{
+    return tree_at(volume, "ephemeral") != NULL
+               ? text_format(arena, "%.*s-%.*s", TEXT_OF(pod), TEXT_OF(tree_text(volume, "name")))
+               : tree_text(tree_at(volume, "persistentVolumeClaim"), "claimName");
+}
+
+static bool is_named(const struct volume_needs_names *names, struct bytes name)
+{
+    for (uint32_t i = 0; i < names->count; i++) {
+        if (bytes_are_equal(names->items[i], name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err volume_needs_names(
+    const struct object *pod, struct arena *arena, struct volume_needs_names *out_names)
+{
+    static const struct pick volume[] = {
+        {"name", NULL}, {"persistentVolumeClaim", NULL}, {"ephemeral", NULL}, {NULL, NULL}};
+    static const struct pick spec[] = {{"volumes", volume}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"spec", spec}, {NULL, NULL}};
+    const struct doc *volumes;
+    struct doc doc;
+    enum err err = pick_read(object_body(pod), wanted, arena, &doc);
+
+    *out_names = (struct volume_needs_names){0};
+    if (err != ERR_OK || !volume_needs_any(tree_at(&doc, "spec"))) {
+        return err;
+    }
+    volumes = tree_at(&doc, "spec.volumes");
+    out_names->items = arena_alloc_array(arena, volumes->count, sizeof *out_names->items);
+    if (out_names->items == NULL) {
+        return arena_refusal(arena, volumes->count * sizeof *out_names->items);
+    }
+    for (uint32_t i = 0; i < volumes->count; i++) {
+        struct bytes name = claim_of(&volumes->elements[i], lookup_key(pod).name, arena);
+
+        if (name.size > 0 && !is_named(out_names, name)) {
+            out_names->items[out_names->count++] = name;
+        }
+    }
+    return out_names->count > VOLUME_NEEDS_MAX ? ERR_TOO_MANY : ERR_OK;
+}
+
+enum err volume_needs_find_user(const struct view *view, struct bytes namespace, struct bytes claim,
+    bool is_active, struct arena *arena, const struct object **out_pod)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *pod;
+    enum err err =
+        object_key_range_of(bytes_of(NULL, 0), bytes_of_string("pods"), namespace, &range);
+
+    *out_pod = NULL;
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && *out_pod == NULL && (pod = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(arena);
+        struct volume_needs_names names = {0};
+        struct bytes phase = object_peek_text(pod, "status", "phase");
+
+        if (object_peek_text(pod, "spec", "nodeName").size == 0 ||
+            (is_active && (text_is(phase, "Succeeded") || text_is(phase, "Failed")))) {
+            continue;
+        }
+        err = volume_needs_names(pod, arena, &names);
+        *out_pod = err == ERR_OK && is_named(&names, claim) ? pod : NULL;
+        arena_release(arena, mark);
+    }
+    return err;
+}
+
+enum err volume_needs_read(const struct view *view, const struct object *pod, struct arena *arena,
+    struct volume_needs *out_needs)
+{
+    struct object_key key = lookup_key(pod);
+    struct volume_needs_names names;
+    enum err err = volume_needs_names(pod, arena, &names);
+
+    *out_needs = (struct volume_needs){0};
+    if (err != ERR_OK) {
+        return err;
+    }
+    out_needs->items = arena_alloc_array(arena, names.count, sizeof *out_needs->items);
+    if (out_needs->items == NULL) {
+        return arena_refusal(arena, names.count * sizeof *out_needs->items);
+    }
+    for (uint32_t i = 0; i < names.count && err == ERR_OK; i++) {
+        err = read_claim(view, key.namespace, names.items[i], arena, out_needs);
+    }
+    return err;
+}
+
+/* -- A node ------------------------------------------------------------------------------------ */
+
+/* What each claim gets on a node; NULL: a new volume, or the one it has. */
+struct share {
+    const struct volume_claim_offer *of[VOLUME_NEEDS_MAX];
+    const struct reaction *reaction; /* What others get in the same pass; NULL: nothing is known. */
+};
+
+/* Whether this pass has decided on the object already. */
+static bool is_decided(const struct reaction *reaction, enum builtin kind, const struct doc *doc)
+{
+    struct bytes uid = tree_text(tree_at(doc, "metadata"), "uid");
+
+    for (uint32_t i = 0; reaction != NULL && i < reaction->decisions_count; i++) {
+        const struct decision *decision = &reaction->decisions[i];
+
+        if (decision->schema->builtin == kind &&
+            bytes_are_equal(uid, tree_text(tree_at(&decision->doc, "metadata"), "uid"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_taken(
+    const struct share *share, uint32_t count, const struct volume_claim_offer *offer)
+{
+    struct bytes name = tree_text(tree_at(&offer->volume, "metadata"), "name");
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (share->of[i] != NULL &&
+            bytes_are_equal(name, tree_text(tree_at(&share->of[i]->volume, "metadata"), "name"))) {
+            return true;
+        }
+    }
+    return is_decided(share->reaction, KIND_PERSISTENT_VOLUME, &offer->volume);
+}
+
+/* Whether somebody makes volumes for the claim that the node can reach. */
+static bool can_be_made(const struct volume_claim *claim, const struct placement_node *node)
+{
+    struct bytes maker = tree_text(&claim->of_class, "provisioner");
+
+    return claim->volume.size == 0 && claim->asked.count == 0 && maker.size > 0 &&
+           !text_is(maker, "kubernetes.io/no-provisioner") &&
+           (!volume_claim_is_local(claim) || volume_claim_refusal(claim) == NULL) &&
+           volume_claim_allows(claim, node->labels);
+}
+
+static const char *serve(const struct volume_needs *needs, uint32_t place,
+    const struct placement_node *node, struct share *share)
+{
+    const struct volume_need *need = &needs->items[place];
+
+    share->of[place] = NULL;
+    if (need->claim.phase == VOLUME_CLAIM_BOUND) {
+        return node_match_allows(&need->reach, node)
+                   ? NULL
+                   : "node(s) didn't match PersistentVolume's node affinity";
+    }
+    for (uint32_t i = 0; i < need->offers_count; i++) {
+        const struct volume_claim_offer *offer = &need->offers[i];
+
+        if (node_match_allows(&offer->reach, node) && !is_taken(share, place, offer)) {
+            share->of[place] = offer;
+            return NULL;
+        }
+    }
+    if (!has_room(need, node)) {
+        return "node(s) did not have enough free storage";
+    }
+    /* Whoever was asked for one makes it for that node. */
+    return can_be_made(&need->claim, node) &&
+                   (need->selected.size == 0 || bytes_are_equal(need->selected, node->name))
+               ? NULL
+               : NO_VOLUME;
+}
+
+static const char *divide(
+    const struct volume_needs *needs, const struct placement_node *node, struct share *share)
+{
+    const char *refusal = NULL;
+
+    for (uint32_t i = 0; i < needs->count && refusal == NULL; i++) {
+        refusal = serve(needs, i, node, share);
+    }
+    return refusal;
+}
+
+const char *volume_needs_judge(const struct volume_needs *needs, const struct placement_node *node)
+{
+    struct share share = {.reaction = NULL};
+
+    return divide(needs, node, &share);
+}
+
+/* -- The node it gets -------------------------------------------------------------------------- */
+
+static bool is_asked_outside(const struct volume_need *need, const struct volume_claim_offer *offer)
+{
+    return need->claim.phase == VOLUME_CLAIM_OPEN && offer == NULL &&
+           !volume_claim_is_local(&need->claim);
+}
+
+static enum err settle_one(const struct reactor_input *input, struct reaction *reaction,
+    const struct volume_need *need, const struct volume_claim_offer *offer, struct bytes node)
+{
+    enum err err;
+
+    if (need->claim.phase == VOLUME_CLAIM_BOUND) {
+        return ERR_OK;
+    }
+    err = offer != NULL ? volume_binding_take(input, reaction, &need->claim, &offer->volume)
+                        : volume_binding_make(input, reaction, &need->claim, node);
+    if (err == ERR_OK) {
+        reaction->decisions[reaction->decisions_count - 1].is_joined = true;
+    }
+    return err;
+}
+
+/* Another pod of this pass has one of the claims, or the last volume. */
+static bool is_too_late(
+    const struct volume_needs *needs, const struct placement_node *node, struct share *share)
+{
+    for (uint32_t i = 0; i < needs->count; i++) {
+        if (is_decided(share->reaction, KIND_PERSISTENT_VOLUME_CLAIM, &needs->items[i].claim.doc)) {
+            return true;
+        }
+    }
+    return divide(needs, node, share) != NULL;
+}
+
+static enum err settle_all(const struct reactor_input *input, struct reaction *reaction,
+    const struct volume_needs *needs, const struct share *share, struct bytes node, bool is_waiting)
+{
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < needs->count && err == ERR_OK; i++) {
+        const struct volume_need *need = &needs->items[i];
+
+        if (!is_waiting) {
+            err = settle_one(input, reaction, need, share->of[i], node);
+        } else if (is_asked_outside(need, share->of[i])) {
+            err = volume_binding_ask(input, reaction, &need->claim, node);
+        }
+    }
+    return err;
+}
+
+enum err volume_needs_settle(const struct reactor_input *input, struct reaction *reaction,
+    const struct object *pod, const struct placement_node *node, bool *out_is_waiting)
+{
+    struct volume_needs needs;
+    struct share share = {.reaction = reaction};
+    uint32_t before = reaction->decisions_count;
+    enum err err = volume_needs_read(input->view, pod, input->arena, &needs);
+
+    *out_is_waiting = err != ERR_OK || is_too_late(&needs, node, &share);
+    if (*out_is_waiting) {
+        return err; /* What was decided touches the next pass. */
+    }
+    for (uint32_t i = 0; i < needs.count; i++) {
+        *out_is_waiting = *out_is_waiting || is_asked_outside(&needs.items[i], share.of[i]);
+    }
+    err = settle_all(input, reaction, &needs, &share, node->name, *out_is_waiting);
+    if (err != ERR_OK) {
+        reaction->decisions_count = before;
+    }
+    return err;
+}

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reactor of PersistentVolumes: in which phase each is, and what becomes of one whose claim is
+ * gone.
+ *
+ * The folder of a node is removed by the node, which says so in the volume's status; then the
+ * volume goes. Where the node itself is gone there is nothing to wait for.
+ */
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/volume/volume_binding.h"
+#include "schema/builtin.h"
+#include "state/object_peek.h"
+#include "writer/admission/admission_volume.h"
+
+enum { LOOK_AGAIN_MS = 10000 };
+
+struct look {
+    const struct reactor_input *input;
+    struct reaction *reaction;
+    struct tree tree;
+    struct doc volume;
+};
+
+/* -- What is worth looking at ------------------------------------------------------------------ */
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    const struct object *object = change->after != NULL ? change->after : change->before;
+    struct object_key key = object_key_of("", "persistentvolumes", "", "");
+    struct object_key_range range;
+    struct view_list list;
+
+    if (kind->builtin == KIND_PERSISTENT_VOLUME || kind->builtin == KIND_VOLUME_ATTRIBUTES_CLASS) {
+        reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+        key.name = object_peek_text(object, "spec", "volumeName");
+        if (key.name.size > 0) {
+            lookup_touch(touch, &key);
+        }
+    } else if (kind->builtin == KIND_NODE && change->after == NULL &&
+               object_key_range_of(key.group, key.resource, key.namespace, &range) == ERR_OK &&
+               view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+        while ((object = view_list_next(&list)) != NULL) {
+            reactor_touch(touch, object_key_encoded(object));
+        }
+    }
+}
+
+/* -- Its claim --------------------------------------------------------------------------------- */
+
+/* "Available": nobody has it, "Bound", "Released": who had it is gone. */
+static enum err find_phase(struct look *look, const char **out_phase)
+{
+    const struct doc *holder = tree_at(&look->volume, "spec.claimRef");
+    struct volume_claim claim;
+    enum err err;
+
+    *out_phase = "Available";
+    if (tree_text(holder, "uid").size == 0) {
+        return ERR_OK; /* Kept for one, at most. */
+    }
+    err = volume_claim_read(look->input->view, tree_text(holder, "namespace"),
+        tree_text(holder, "name"), look->input->arena, &claim);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (claim.phase == VOLUME_CLAIM_MISSING ||
+        !bytes_are_equal(claim.uid, tree_text(holder, "uid"))) {
+        *out_phase = "Released";
+    } else if (claim.phase == VOLUME_CLAIM_BOUND) {
+        *out_phase = "Bound";
+    }
+    return ERR_OK;
+}
+
+/* -- Its end ----------------------------------------------------------------------------------- */
+
+/* The node that made its folder; empty: none did. */
+static struct bytes maker_of(const struct doc *volume)
+{
+    const struct doc *terms = tree_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
+    const struct doc *rules =
+        tree_count(terms) == 0 ? NULL : tree_at(&terms->elements[0], "matchExpressions");
+    const struct doc *names =
+        tree_count(rules) == 0 ? NULL : tree_at(&rules->elements[0], "values");
+
+    return tree_count(names) == 0 || !text_begins(tree_text(tree_at(volume, "spec.local"), "path"),
+                                         VOLUME_BINDING_FOLDER "/")
+               ? bytes_of(NULL, 0)
+               : doc_bytes(&names->elements[0]);
+}
+
+/* Whether nothing is left of a folder that nobody wants any more. */
+static bool is_removed(const struct look *look)
+{
+    struct object_key key = object_key_of("", "nodes", "", "");
+
+    key.name = maker_of(&look->volume);
+    return key.name.size > 0 &&
+           text_is(tree_text(tree_at(&look->volume, "spec"), "persistentVolumeReclaimPolicy"),
+               "Delete") &&
+           (text_is(
+                tree_text(tree_at(&look->volume, "status"), "reason"), VOLUME_BINDING_REMOVED) ||
+               view_get(look->input->view, &key) == NULL);
+}
+
+/* Nobody has it: let it go where it is to. */
+static void release(struct look *look, struct doc *doc, const char *keeper)
+{
+    struct tree *tree = &look->tree;
+    const struct doc *before = tree_at(&look->volume, "metadata.finalizers");
+    struct doc metadata = tree_shallow(tree, tree_at(&look->volume, "metadata"));
+    struct doc finalizers = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(before); i++) {
+        if (!text_is(doc_bytes(&before->elements[i]), keeper)) {
+            tree_append(tree, &finalizers, before->elements[i]);
+        }
+    }
+    tree_set(tree, &metadata, "finalizers", finalizers);
+    tree_set(tree, doc, "metadata", metadata);
+}
+
+/* Whether a volume or a claim names the VolumeAttributesClass. */
+static bool is_class_used(const struct view *view, struct bytes class)
+{
+    static const char *const resources[] = {"persistentvolumes", "persistentvolumeclaims"};
+
+    for (size_t i = 0; i < sizeof resources / sizeof resources[0]; i++) {
+        struct object_key_range range;
+        struct view_list list;
+        const struct object *object;
+
+        if (object_key_range_of(bytes_of(NULL, 0), bytes_of_string(resources[i]), bytes_of(NULL, 0),
+                &range) != ERR_OK ||
+            view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+            return true;
+        }
+        while ((object = view_list_next(&list)) != NULL) {
+            if (bytes_are_equal(
+                    object_peek_text(object, "spec", "volumeAttributesClassName"), class)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A class that is being deleted goes when nothing names it any more. */
+static enum err keep_class(struct look *look, struct bytes name)
+{
+    struct doc doc = tree_shallow(&look->tree, &look->volume);
+
+    if (tree_at(&doc, "metadata.deletionTimestamp") == NULL) {
+        return ERR_OK;
+    }
+    if (is_class_used(look->input->view, name)) {
+        look->reaction->again_ms = look->input->now_ms + LOOK_AGAIN_MS;
+        return ERR_OK;
+    }
+    release(look, &doc, ADMISSION_VOLUME_CLASS_KEEPER);
+    return look->tree.err != ERR_OK ? look->tree.err
+                                    : reaction_decide(look->reaction, DECISION_UPDATE,
+                                          builtin_kind(KIND_VOLUME_ATTRIBUTES_CLASS), doc);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct look look = {.input = input, .reaction = out_reaction};
+    const struct schema_kind *kind = builtin_kind(KIND_PERSISTENT_VOLUME);
+    struct object_key key;
+    const struct object *object;
+    const char *phase = NULL;
+    struct doc doc, status;
+    enum err err = object_key_decode(input->key, &key);
+
+    tree_init(&look.tree, input->arena);
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &look.volume, &object);
+    }
+    if (err == ERR_OK && object != NULL && text_is(key.resource, "volumeattributesclasses")) {
+        return keep_class(&look, key.name);
+    }
+    if (err == ERR_OK && object != NULL) {
+        err = find_phase(&look, &phase);
+    }
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    if (text_is(bytes_of_string(phase), "Released") && is_removed(&look) &&
+        tree_at(&look.volume, "metadata.deletionTimestamp") == NULL) {
+        return reaction_decide(out_reaction, DECISION_DELETE, kind, look.volume);
+    }
+    if (text_is(bytes_of_string(phase), "Released") &&
+        text_is(
+            tree_text(tree_at(&look.volume, "spec"), "persistentVolumeReclaimPolicy"), "Recycle")) {
+        phase = "Failed"; /* Nobody empties volumes: that has long been given up in Kubernetes. */
+    }
+    doc = tree_shallow(&look.tree, &look.volume);
+    status = tree_shallow(&look.tree, tree_at(&look.volume, "status"));
+    tree_set(&look.tree, &status, "phase", doc_text(phase));
+    tree_set(&look.tree, &doc, "status", status);
+    if (tree_at(&look.volume, "metadata.deletionTimestamp") != NULL &&
+        !text_is(bytes_of_string(phase), "Bound")) {
+        release(&look, &doc, ADMISSION_VOLUME_KEEPER);
+    }
+    return look.tree.err != ERR_OK || doc_is_equal(&doc, &look.volume)
+               ? look.tree.err
+               : reaction_decide(out_reaction, DECISION_UPDATE, kind, doc);
+}
+
+const struct reactor volume_phase_reactor = {
+    .name = "persistent-volume-controller", .version = 1, .on_change = on_change, .react = react};

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What makes one version of an object of another, as a JSON patch (RFC 6902).
+ *
+ * Owner    the patch belongs to the tree's arena, its values to the documents.
+ * Thread   any: pure functions.
+ */
+#ifndef HISTORY_DIFF_DIFF_PATCH_H
+#define HISTORY_DIFF_DIFF_PATCH_H
+
+#include "schema/schema.h"
+#include "schema/tree.h"
+
+enum diff_patch_part {
+    DIFF_PATCH_ALL,     /* The patch makes exactly `after`. */
+    DIFF_PATCH_WRITABLE /* Only what a client may write: for kubectl patch --type json. */
+};
+
+/* An array of operations; an empty one where nothing differs. Where an element of a list is
+ * changed, its keys are tested first: the patch never meets another one. Failures of memory stick
+ * in the tree. */
+struct doc diff_patch(struct tree *tree, const struct schema_kind *kind, const struct doc *before,
+    const struct doc *after, enum diff_patch_part part);
+
+#endif

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How the values of an object are taken apart to be compared, and how their parts are told apart.
+ *
+ * As schema/field_set.h, but down to single values: who manages a field is asked of an atomic
+ * structure as a whole, what somebody changed in it is not.
+ *
+ * Owner    texts and arrays belong to the tree's arena.
+ * Thread   any: pure functions.
+ */
+#ifndef HISTORY_DIFF_DIFF_SHAPE_H
+#define HISTORY_DIFF_DIFF_SHAPE_H
+
+#include "schema/field_set.h"
+
+/* Of an object of `kind`; NULL: nothing is known of its fields. */
+struct field_shape diff_shape_of_kind(const struct schema_kind *kind);
+
+/* Of the member `key` of a FIELD_STRUCT or FIELD_MAP. */
+struct field_shape diff_shape_below(const struct field_shape *shape, struct bytes key);
+
+/* Of the elements of a FIELD_KEYED or FIELD_SET. */
+struct field_shape diff_shape_of_element(const struct field_shape *shape);
+
+/* Whether `value` has parts of its own; NULL has none. */
+bool diff_shape_opens(const struct field_shape *shape, const struct doc *value);
+
+/* An element of a FIELD_KEYED or FIELD_SET list. */
+struct diff_element {
+    struct bytes name; /* "httpd", "80,TCP": its keys, or itself. */
+    uint32_t turn;     /* How many before it have the same name. */
+    uint32_t place;    /* In its list. */
+    uint32_t same;     /* The place of its like in the other list; PLACES_NONE: there is none. */
+};
+
+/* The elements of a list in their order; NULL where there are none, or after a failure. */
+struct diff_element *diff_shape_elements(
+    struct tree *tree, const struct field_shape *shape, const struct doc *list);
+
+/* Find for the elements of each of two lists those of the other with the same name and turn. */
+void diff_shape_match(struct tree *tree, struct diff_element *left, uint32_t left_count,
+    struct diff_element *right, uint32_t right_count);
+
+/* Which members of an element name it, ended by NULL; NULL: it names itself. */
+const char *const *diff_shape_keys(const struct field_shape *shape);
+
+#endif

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/utf8.h"
+#include "base/yaml_scalar.h"
+#include "history/diff/diff.h"
+
+/* Of a value that is shown. */
+enum { VALUE_MAX = 160, AROUND = 24 };
+
+#define CUT "…"
+
+static enum err append(struct buffer *out, const char *text)
+{
+    return buffer_append(out, text, strlen(text));
+}
+
+/* -- Values ------------------------------------------------------------------------------------ */
+
+/* Whether `at` lies within a character. */
+static bool is_within(struct bytes text, size_t at)
+{
+    return at > 0 && at < text.size && (text.base[at] & 0xc0) == 0x80;
+}
+
+/* A long text is cut to what lies between `begin` and `end`, and a little around it. */
+static enum err write_piece(struct bytes text, size_t begin, size_t end, struct buffer *out)
+{
+    enum err err = ERR_OK;
+
+    if (text.size <= VALUE_MAX) {
+        return buffer_append(out, text.base, text.size);
+    }
+    begin = begin > AROUND ? begin - AROUND : 0;
+    end = end + AROUND < text.size ? end + AROUND : text.size;
+    end = end - begin > VALUE_MAX ? begin + VALUE_MAX : end;
+    while (is_within(text, begin)) {
+        begin--;
+    }
+    while (is_within(text, end)) {
+        end--;
+    }
+    if (begin > 0) {
+        err = append(out, CUT);
+    }
+    err = err == ERR_OK ? buffer_append(out, text.base + begin, end - begin) : err;
+    return err == ERR_OK && end < text.size ? append(out, CUT) : err;
+}
+
+/* Whether it can stand without quotes. */
+static bool is_plain(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.base[i] < ' ') {
+            return false;
+        }
+    }
+    return yaml_scalar_is_plain_string(text);
+}
+
+/* The value as it is, in one line. */
+static enum err write_whole(
+    const struct diff_field *field, const struct doc *value, struct buffer *out)
+{
+    char size[32];
+
+    if (field->is_hidden) {
+        snprintf(size, sizeof size, "%lld byte%s", (long long)value->integer,
+            value->integer == 1 ? "" : "s");
+        return append(out, size);
+    }
+    if (value->type == DOC_STRING && is_plain(doc_bytes(value))) {
+        return buffer_append(out, value->text, value->count);
+    }
+    return doc_json_encode(value, DOC_JSON_COMPACT, out);
+}
+
+enum err diff_write_value(
+    const struct diff_field *field, const struct doc *value, struct buffer *out)
+{
+    AUTO(buffer_deinit) struct buffer whole = {0};
+    enum err err;
+
+    buffer_init(&whole, DOC_SIZE_MAX);
+    err = write_whole(field, value, &whole);
+    return err == ERR_OK ? write_piece(buffer_bytes(&whole), 0, VALUE_MAX - 2 * AROUND, out) : err;
+}
+
+/* -- Fields ------------------------------------------------------------------------------------ */
+
+struct words {
+    const char *path_end; /* Behind the path. */
+    const char *added, *after_added;
+    const char *removed; /* NULL: the value that it had is shown. */
+    const char *between; /* Two fields. */
+};
+
+static const struct words forms[] = {
+    [DIFF_LIST] = {": ", "+ ", "", ": -", "; "},
+    [DIFF_VALUES] = {": ", "", "", NULL, "; "},
+    [DIFF_SENTENCE] = {" ", "", " added", " removed", ", "},
+};
+
+/* Both values; of long ones what differs. */
+static enum err write_both(const struct diff_field *field, struct buffer *out)
+{
+    AUTO(buffer_deinit) struct buffer before = {0};
+    AUTO(buffer_deinit) struct buffer after = {0};
+    size_t head = 0, tail = 0, shorter;
+    enum err err;
+
+    buffer_init(&before, DOC_SIZE_MAX);
+    buffer_init(&after, DOC_SIZE_MAX);
+    err = write_whole(field, field->before, &before);
+    err = err == ERR_OK ? write_whole(field, field->after, &after) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    shorter = before.size < after.size ? before.size : after.size;
+    while (head < shorter && before.base[head] == after.base[head]) {
+        head++;
+    }
+    while (tail < shorter - head &&
+           before.base[before.size - 1 - tail] == after.base[after.size - 1 - tail]) {
+        tail++;
+    }
+    err = write_piece(buffer_bytes(&before), head, before.size - tail, out);
+    err = err == ERR_OK ? append(out, " → ") : err;
+    return err == ERR_OK ? write_piece(buffer_bytes(&after), head, after.size - tail, out) : err;
+}
+
+static enum err write_field(
+    const struct diff_field *field, const struct words *words, struct buffer *out)
+{
+    enum err err = buffer_append(out, field->path.base, field->path.size);
+
+    if (err != ERR_OK || (field->after == NULL && words->removed != NULL)) {
+        return err == ERR_OK ? append(out, words->removed) : err;
+    }
+    err = append(out, words->path_end);
+    if (err == ERR_OK && field->is_order) {
+        err = append(out, "order ");
+    }
+    if (err == ERR_OK && field->before != NULL && field->after != NULL) {
+        return write_both(field, out);
+    }
+    err = err == ERR_OK ? append(out, words->added) : err;
+    err = err == ERR_OK
+              ? diff_write_value(field, field->after != NULL ? field->after : field->before, out)
+              : err;
+    return err == ERR_OK ? append(out, words->after_added) : err;
+}
+
+enum err diff_write(
+    const struct diff *diff, enum diff_form form, uint32_t count_max, struct buffer *out)
+{
+    const struct words *words = &forms[form];
+    char rest[32];
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < diff->count; i++) {
+        err = i > 0 ? append(out, words->between) : ERR_OK;
+        if (err == ERR_OK && i == count_max) {
+            snprintf(rest, sizeof rest, "%u more", diff->count - i);
+            return append(out, rest);
+        }
+        err = err == ERR_OK ? write_field(&diff->fields[i], words, out) : err;
+    }
+    return err;
+}
+
+/* -- Documents --------------------------------------------------------------------------------- */
+
+static struct doc value_doc(
+    struct tree *tree, const struct diff_field *field, const struct doc *value)
+{
+    struct doc hidden = doc_object();
+
+    if (!field->is_hidden) {
+        return *value;
+    }
+    tree_set(tree, &hidden, "bytes", *value);
+    return hidden;
+}
+
+struct doc diff_doc(struct tree *tree, const struct diff *diff)
+{
+    struct doc fields = doc_array();
+
+    for (uint32_t i = 0; i < diff->count; i++) {
+        const struct diff_field *field = &diff->fields[i];
+        struct doc made = doc_object();
+        tree_set(tree, &made, "path", doc_string(field->path));
+        if (field->before != NULL) {
+            tree_set(tree, &made, "before", value_doc(tree, field, field->before));
+        }
+        if (field->after != NULL) {
+            tree_set(tree, &made, "after", value_doc(tree, field, field->after));
+        }
+        if (field->is_order || field->is_hidden) {
+            tree_set(tree, &made, field->is_order ? "order" : "secret", doc_bool(true));
+        }
+        tree_append(tree, &fields, made);
+    }
+    return fields;
+}
+
+/* Of a hidden value its size. */
+static const struct doc *read_value(
+    const struct doc *field, const char *name, const struct diff_field *made)
+{
+    const struct doc *value = doc_get(field, bytes_of_string(name));
+    const struct doc *size = doc_get(value, bytes_of_string("bytes"));
+
+    return !made->is_hidden ? value : size != NULL && size->type == DOC_INT ? size : NULL;
+}
+
+void diff_read(struct tree *tree, const struct doc *fields, struct diff *diff)
+{
+    uint32_t count = tree_count(fields);
+
+    *diff = (struct diff){.capacity = count};
+    diff->fields = arena_alloc_array(tree->arena, count, sizeof *diff->fields);
+    if (diff->fields == NULL) {
+        tree->err = tree->err == ERR_OK ? ERR_NO_MEMORY : tree->err;
+        return;
+    }
+    for (uint32_t i = 0; i < count && fields->type == DOC_ARRAY; i++) {
+        struct diff_field field = {.path = tree_text(&fields->elements[i], "path"),
+            .is_hidden = tree_is_true(&fields->elements[i], "secret"),
+            .is_order = tree_is_true(&fields->elements[i], "order")};
+        field.before = read_value(&fields->elements[i], "before", &field);
+        field.after = read_value(&fields->elements[i], "after", &field);
+        if (field.path.size > 0 && (field.before != NULL || field.after != NULL)) {
+            diff->fields[diff->count++] = field;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/fork/fork_stream.h"
+
+#define MAGIC "reckonFK"
+
+enum {
+    FORMAT = 1,
+    FORMAT_AT = 8,
+    MARK_SIZE_AT = 12,
+    KEYS_SIZE_AT = 16,
+    HEAD_SIZE = 20,
+};
+
+enum err fork_stream_begin(const struct fork_stream *stream, struct buffer *out)
+{
+    uint8_t head[HEAD_SIZE];
+    enum err err;
+
+    if (stream->mark.size + stream->keys.size > FORK_STREAM_HEAD_MAX - HEAD_SIZE) {
+        return ERR_TOO_BIG;
+    }
+    memcpy(head, MAGIC, FORMAT_AT);
+    bytes_put_u32(head + FORMAT_AT, FORMAT);
+    bytes_put_u32(head + MARK_SIZE_AT, (uint32_t)stream->mark.size);
+    bytes_put_u32(head + KEYS_SIZE_AT, (uint32_t)stream->keys.size);
+    err = buffer_append(out, head, sizeof head);
+    if (err == ERR_OK) {
+        err = buffer_append(out, stream->mark.base, stream->mark.size);
+    }
+    return err == ERR_OK ? buffer_append(out, stream->keys.base, stream->keys.size) : err;
+}
+
+enum err fork_stream_read(struct bytes bytes, struct fork_stream *out_stream, size_t *out_size)
+{
+    struct fork_stream stream;
+    uint64_t mark_size, keys_size;
+    enum err err;
+
+    if (bytes.size < HEAD_SIZE || memcmp(bytes.base, MAGIC, FORMAT_AT) != 0) {
+        return ERR_MALFORMED;
+    }
+    if (bytes_get_u32(bytes.base + FORMAT_AT) != FORMAT) {
+        return ERR_VERSION;
+    }
+    mark_size = bytes_get_u32(bytes.base + MARK_SIZE_AT);
+    keys_size = bytes_get_u32(bytes.base + KEYS_SIZE_AT);
+    if (mark_size + keys_size > bytes.size - HEAD_SIZE) {
+        return ERR_MALFORMED;
+    }
+    stream.mark = bytes_of(bytes.base + HEAD_SIZE, (size_t)mark_size);
+    stream.keys = bytes_of(stream.mark.base + mark_size, (size_t)keys_size);
+    err = fork_decode(stream.mark, &stream.origin);
+    if (err == ERR_OK) {
+        *out_stream = stream;
+        *out_size = HEAD_SIZE + (size_t)(mark_size + keys_size);
+    }
+    return err;
+}

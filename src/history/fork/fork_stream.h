@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a cluster hands out for a fork: where it comes from, the keys of its Secrets, and then an
+ * image of the state (state/image.h). The bytes are in docs/formats/fork.md.
+ *
+ * Owner    decoded structs point into the bytes they were decoded from.
+ * Thread   any: pure functions.
+ * Limit    FORK_STREAM_HEAD_MAX bytes before the image.
+ */
+#ifndef HISTORY_FORK_FORK_STREAM_H
+#define HISTORY_FORK_FORK_STREAM_H
+
+#include "state/fork.h"
+
+#define FORK_STREAM_HEAD_MAX (64u << 10)
+
+struct fork_stream {
+    struct bytes mark;         /* As fork_encode() wrote it, */
+    struct fork_origin origin; /* and what it says. */
+    struct bytes keys;         /* Of sealed values: id and secret of each, back to back. */
+};
+
+/* Append what stands before the image: `mark` and `keys` of `stream`. ERR_TOO_BIG, ERR_NO_MEMORY.
+ */
+MUST_USE enum err fork_stream_begin(const struct fork_stream *stream, struct buffer *out);
+
+/* Read that from the first FORK_STREAM_HEAD_MAX bytes, or all that there are; `out_size` is where
+ * the image begins. ERR_VERSION: a newer format; ERR_MALFORMED. */
+MUST_USE enum err fork_stream_read(
+    struct bytes bytes, struct fork_stream *out_stream, size_t *out_size);
+
+#endif

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/fork/fork_view.h"
+
+#include "base/auto.h"
+#include "base/sha256.h"
+#include "schema/builtin.h"
+#include "state/level.h"
+#include "state/object_doc.h"
+#include "writer/secret.h"
+
+enum { ARENA_MAX = 64 << 20, BODY_MAX = 1024 };
+
+struct making {
+    const struct view *from;
+    struct object_map map;
+    struct view_stat stat;
+};
+
+static void drop(struct making *making, struct bytes key)
+{
+    struct object *before = object_map_delete(&making->map, key);
+
+    if (before != NULL) {
+        digest_remove(&making->stat.digest, before);
+        object_unref(before);
+    }
+}
+
+static void put(struct making *making, const struct object_parts *parts)
+{
+    struct object *object = object_create(parts);
+    struct object *before;
+
+    digest_add(&making->stat.digest, object);
+    before = object_map_put(&making->map, object);
+    if (before != NULL) {
+        digest_remove(&making->stat.digest, before);
+        object_unref(before);
+    }
+}
+
+/* -- What is not the fork's -------------------------------------------------------------------- */
+
+static enum err drop_all(struct making *making, const char *resource)
+{
+    struct object_key_range range;
+    struct view_list list;
+    struct object *object;
+    enum err err = object_key_range_of(
+        bytes_of_string(FORK_GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, making->from, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        drop(making, object_key_encoded(object));
+    }
+    return err;
+}
+
+/* What names the other cluster's servers, and what only its authority's keys open or sign. */
+static enum err drop_foreign(struct making *making, bool has_secrets)
+{
+    static const char *const resources[] = {"apiservers", "authorities", "jointokens", "levels",
+        "nodetokens", "revocations", "servers", "sealkeys"};
+    size_t count = sizeof resources / sizeof resources[0] - (has_secrets ? 1 : 0);
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < count && err == ERR_OK; i++) {
+        err = drop_all(making, resources[i]);
+    }
+    return err;
+}
+
+/* -- Secrets ----------------------------------------------------------------------------------- */
+
+static enum err blank(struct making *making, const struct object *object, struct arena *arena)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct doc doc;
+    enum err err = object_doc_of(object, builtin_kind(KIND_SECRET), 0, arena, &doc);
+
+    if (err == ERR_OK) {
+        err = secret_blank(&doc, arena, &doc);
+    }
+    if (err == ERR_OK) {
+        err = object_doc_pack(&doc, arena, &body);
+    }
+    if (err == ERR_OK) {
+        put(making, &(struct object_parts){.key = object_key_encoded(object),
+                        .uid = object_uid(object),
+                        .created_revision = object_created_revision(object),
+                        .revision = object_revision(object),
+                        .body = buffer_bytes(&body)});
+    }
+    return err;
+}
+
+static enum err blank_secrets(struct making *making)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    enum err err = object_key_range_of(
+        bytes_of(NULL, 0), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
+
+    arena_init(&arena, ARENA_MAX);
+    if (err == ERR_OK) {
+        err = view_list_init(&list, making->from, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        arena_reset(&arena);
+        err = blank(making, object, &arena);
+    }
+    return err;
+}
+
+/* -- What only forks have ---------------------------------------------------------------------- */
+
+/* There is no chance here: the uid follows from the body. */
+static enum err put_own(
+    struct making *making, const char *resource, const char *name, struct bytes body)
+{
+    const struct object_key key = object_key_of(FORK_GROUP, resource, "", name);
+    struct object_key_bytes encoded;
+    uint8_t hash[SHA256_SIZE];
+    enum err err = object_key_encode(&key, &encoded);
+
+    sha256_of(body, hash);
+    if (err == ERR_OK) {
+        put(making, &(struct object_parts){.key = object_key_bytes_of(&encoded),
+                        .uid = hash,
+                        .created_revision = making->stat.revision,
+                        .revision = making->stat.revision,
+                        .body = body});
+    }
+    return err;
+}
+
+/* Programs that know nothing of forks would start containers, and call others: the level keeps them
+ * out. */
+static enum err put_marks(struct making *making, const struct fork_origin *origin)
+{
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = BODY_MAX};
+    AUTO(buffer_deinit) struct buffer level = {.size_max = BODY_MAX};
+    const struct level_record record = {
+        .version = bytes_of_string(level_version(LEVEL_NEWEST)), .level = LEVEL_NEWEST};
+    enum err err = fork_encode(origin, &mark);
+
+    if (err == ERR_OK) {
+        err = put_own(making, FORK_RESOURCE, FORK_NAME, buffer_bytes(&mark));
+    }
+    if (err == ERR_OK) {
+        err = level_encode(&record, &level);
+    }
+    making->stat.level = LEVEL_NEWEST;
+    return err == ERR_OK ? put_own(making, LEVEL_RESOURCE, LEVEL_CLUSTER, buffer_bytes(&level))
+                         : err;
+}
+
+enum err fork_view_make(struct view *view, const struct fork_choice *choice, struct view **out_view)
+{
+    struct making making = {.from = view, .stat = *view_stat(view)};
+    enum err err;
+
+    object_map_ref(view_map(view), &making.map);
+    err = drop_foreign(&making, choice->has_secrets);
+    if (err == ERR_OK && !choice->has_secrets) {
+        err = blank_secrets(&making);
+    }
+    if (err == ERR_OK) {
+        err = put_marks(&making, &choice->origin);
+    }
+    if (err == ERR_OK) {
+        making.stat.count = making.map.count;
+        *out_view = view_create(&making.map, NULL, NULL, &making.stat);
+    }
+    object_map_deinit(&making.map);
+    return err;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * When an object that is gone was there for the last time.
+ *
+ * Thread   as past.h.
+ */
+#ifndef HISTORY_QUERY_LAST_SEEN_H
+#define HISTORY_QUERY_LAST_SEEN_H
+
+#include "history/replay/past.h"
+
+/* The moment before the object with the encoded `key` began to go: was deleted, or was marked for
+ * it. ERR_NOT_FOUND: it is there, or there is no trace of it in what is kept. Errors as
+ * past_changes(). */
+MUST_USE enum err last_seen_find(
+    const struct past_log *log, struct bytes key, struct when *out_when);
+
+#endif

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/query/query.h"
+
+#include "base/check.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "history/diff/diff_patch.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+/* -- Who --------------------------------------------------------------------------------------- */
+
+/* What kubectl says that it does, or the name of another program. */
+static struct bytes program_of(const struct actor *actor)
+{
+    struct bytes rest = actor->agent;
+    struct bytes name = {0};
+
+    if (actor->command.size > 0) {
+        return actor->command;
+    }
+    (void)text_next(&rest, '/', &name);
+    return name;
+}
+
+struct cause {
+    uint64_t index;
+    uint64_t revision;
+};
+
+static enum err on_cause(void *data, const struct archive_entry *entry)
+{
+    struct cause *cause = data;
+
+    cause->revision = entry->index == cause->index ? entry->revision : 0;
+    return ERR_CANCELED;
+}
+
+/* The newest entry that led to it, and its first revision where it is still kept. */
+static void set_cause(const struct history_query *history_query, struct tree *tree,
+    const struct causes *causes, struct doc *who)
+{
+    struct cause cause = {.index = causes->count == 0 ? 0 : causes->indices[causes->count - 1]};
+    struct doc because = doc_object();
+
+    if (cause.index == 0) {
+        return;
+    }
+    if (past_log_read(history_query->log, cause.index, on_cause, &cause) != ERR_CANCELED) {
+        cause.revision = 0;
+    }
+    tree_set(tree, &because, "entry", doc_int((int64_t)cause.index));
+    if (cause.revision > 0) {
+        tree_set(tree, &because, "revision", doc_int((int64_t)cause.revision));
+    }
+    tree_set(tree, who, "because", because);
+}
+
+static void set_text(struct tree *tree, struct doc *who, const char *key, struct bytes text)
+{
+    if (text.size > 0) {
+        tree_set(tree, who, key, tree_copy_text(tree, text));
+    }
+}
+
+struct doc query_who(
+    const struct history_query *history_query, struct tree *tree, const struct past_change *change)
+{
+    const struct actor *actor = &change->header->actor;
+    const struct causes *causes = &change->header->causes;
+    uint64_t time_ms = change->header->time_ms;
+    char time[TIMESTAMP_SIZE + 1];
+    struct doc who = doc_object();
+
+    timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, time);
+    tree_set(tree, &who, "revision", doc_int((int64_t)change->revision));
+    tree_set(tree, &who, "entry", doc_int((int64_t)change->index));
+    set_text(tree, &who, "time", bytes_of_string(time));
+    set_text(tree, &who, "user", actor->user);
+    set_text(tree, &who, "with", program_of(actor));
+    set_text(tree, &who, "reactor", causes->reactor);
+    set_cause(history_query, tree, causes, &who);
+    if (change->origin != NULL && change->origin->has_request) {
+        set_text(tree, &who, "verb", change->origin->request.verb);
+        set_text(tree, &who, "subresource", change->origin->request.subresource);
+        set_text(tree, &who, "session", change->origin->request.session);
+        set_text(tree, &who, "reason", change->origin->request.reason);
+    }
+    if (change->origin != NULL && change->origin->back != 0) {
+        tree_set(tree, &who, "back", doc_int((int64_t)change->origin->back));
+    }
+    if (history_query->flags & QUERY_ACTORS) {
+        set_text(tree, &who, "address", actor->source);
+        set_text(tree, &who, "credential", actor->credential);
+        set_text(tree, &who, "agent", actor->agent);
+    }
+    return who;
+}
+
+/* -- Objects ----------------------------------------------------------------------------------- */
+
+struct doc query_object(struct tree *tree, struct bytes key)
+{
+    const struct schema_kind *kind;
+    struct object_key parts;
+    struct doc object = doc_object();
+
+    if (object_key_decode(key, &parts) != ERR_OK) {
+        return object;
+    }
+    kind = object_doc_kind(&parts);
+    set_text(
+        tree, &object, "type", kind == NULL ? parts.resource : bytes_of_string(kind->singular));
+    set_text(tree, &object, "group", parts.group);
+    set_text(tree, &object, "resource", parts.resource);
+    set_text(tree, &object, "namespace", parts.namespace);
+    set_text(tree, &object, "name", parts.name);
+    return object;
+}
+
+bool query_is_shown(const struct history_query *history_query, const struct past_change *change)
+{
+    struct object_key key;
+
+    if (object_key_decode(change->key, &key) != ERR_OK || object_doc_kind(&key) == NULL ||
+        (!(history_query->flags & QUERY_ALL) && past_scope_is_noise(&key))) {
+        return false;
+    }
+    return history_query->is_allowed == NULL ||
+           history_query->is_allowed(history_query->data, change);
+}
+
+static enum err open_object(const struct history_query *history_query,
+    const struct schema_kind *kind, const struct object *object, struct arena *arena,
+    struct doc *out_doc)
+{
+    return history_query->open == NULL
+               ? object_doc_of(object, kind, 0, arena, out_doc)
+               : history_query->open(history_query->data, kind, object, arena, out_doc);
+}
+
+/* Two versions of an object; the documents are null where there is none. */
+struct pair {
+    const struct schema_kind *kind;
+    struct doc old, new;
+};
+
+static enum err open_pair(const struct history_query *history_query, const struct object *before,
+    const struct object *after, struct arena *arena, struct pair *out_pair)
+{
+    struct object_key key;
+    enum err err = object_key_decode(object_key_encoded(after == NULL ? before : after), &key);
+
+    *out_pair = (struct pair){.old = doc_null(), .new = doc_null()};
+    if (err != ERR_OK) {
+        return err;
+    }
+    out_pair->kind = object_doc_kind(&key);
+    CHECK(out_pair->kind != NULL); /* Others are not told of. */
+    if (before != NULL) {
+        err = open_object(history_query, out_pair->kind, before, arena, &out_pair->old);
+    }
+    return err == ERR_OK && after != NULL
+               ? open_object(history_query, out_pair->kind, after, arena, &out_pair->new)
+               : err;
+}
+
+enum err query_compare(const struct history_query *history_query, struct tree *tree,
+    const struct object *before, const struct object *after, unsigned flags, struct diff *out_diff)
+{
+    struct pair pair;
+    enum err err = open_pair(history_query, before, after, tree->arena, &pair);
+
+    *out_diff = (struct diff){0};
+    if (err == ERR_OK) {
+        flags |= history_query->flags & QUERY_SECRETS ? DIFF_SECRETS : 0;
+        diff_find(tree, pair.kind, &pair.old, &pair.new, flags, out_diff);
+    }
+    return err;
+}
+
+enum err query_patch(const struct history_query *history_query, struct tree *tree,
+    const struct object *before, const struct object *after, struct doc *out_patch)
+{
+    struct pair pair;
+    enum err err = open_pair(history_query, before, after, tree->arena, &pair);
+
+    if (err == ERR_OK && pair.kind->builtin == KIND_SECRET &&
+        !(history_query->flags & QUERY_SECRETS)) {
+        return ERR_FORBIDDEN;
+    }
+    if (err == ERR_OK) {
+        *out_patch = diff_patch(tree, pair.kind, &pair.old, &pair.new, DIFF_PATCH_WRITABLE);
+    }
+    return err;
+}
+
+enum err query_document(const struct history_query *history_query, struct tree *tree,
+    const struct object *object, struct doc *out_doc)
+{
+    struct pair pair;
+    enum err err = open_pair(history_query, NULL, object, tree->arena, &pair);
+
+    if (err == ERR_OK && pair.kind->builtin == KIND_SECRET &&
+        !(history_query->flags & QUERY_SECRETS)) {
+        return ERR_FORBIDDEN;
+    }
+    *out_doc = tree_shallow(tree, &pair.new);
+    return err;
+}
+
+enum err query_describe(const struct history_query *history_query, struct tree *tree,
+    struct arena *scratch, const struct past_change *change, struct doc *out_told)
+{
+    bool is_change = change->before != NULL && change->after != NULL;
+    bool is_all = history_query->flags & QUERY_ALL;
+    struct diff diff = {0};
+    struct doc told = doc_object(), fields;
+    struct tree work;
+    enum err err = ERR_OK;
+
+    *out_told = doc_null();
+    arena_reset(scratch);
+    tree_init(&work, scratch);
+    if (is_change) {
+        err = query_compare(
+            history_query, &work, change->before, change->after, is_all ? DIFF_STATUS : 0, &diff);
+    }
+    if (err != ERR_OK || work.err != ERR_OK || (is_change && !is_all && diff.count == 0)) {
+        return err != ERR_OK ? err : work.err;
+    }
+    tree_set(tree, &told, "object", query_object(tree, change->key));
+    tree_set(tree, &told, "change",
+        doc_text(is_change                ? "changed"
+                 : change->before == NULL ? "created"
+                                          : "deleted"));
+    if (is_change) {
+        fields = diff_doc(&work, &diff);
+        err = work.err == ERR_OK ? doc_copy(&fields, tree->arena, &fields) : work.err;
+        tree_set(tree, &told, "fields", fields);
+    }
+    tree_set(tree, &told, "who", query_who(history_query, tree, change));
+    *out_told = told;
+    return err != ERR_OK ? err : tree->err;
+}

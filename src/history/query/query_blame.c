@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/query/query_blame.h"
+
+#include "base/auto.h"
+#include "schema/field_merge.h"
+#include "schema/places.h"
+#include "state/object_doc.h"
+
+enum { SCRATCH_MAX = 256 << 20, FLAGS = DIFF_LEAVES | DIFF_STATUS };
+
+struct blaming {
+    const struct history_query *history_query;
+    struct tree *tree;
+    struct arena scratch;  /* For one change. */
+    struct object *object; /* As it is told; NULL until that is known. */
+    struct diff fields;
+    struct places places; /* Of the fields, by path. */
+    struct doc *who;      /* For each field; null while it is open. */
+    uint32_t open;        /* Fields whose version was not found yet. */
+    struct doc deleted;   /* Who did it; null. */
+};
+
+static struct diff_field *field_at(struct blaming *blaming, struct bytes path)
+{
+    uint32_t at = places_first(&blaming->places, path);
+
+    return at == PLACES_NONE || blaming->who[at].type != DOC_NULL ? NULL
+                                                                  : &blaming->fields.fields[at];
+}
+
+static void take(struct blaming *blaming, const struct diff_field *field, struct doc who)
+{
+    blaming->who[field - blaming->fields.fields] = who;
+    blaming->open--;
+}
+
+/* What is to be explained. */
+static enum err open_fields(struct blaming *blaming, struct object *object)
+{
+    struct tree *tree = blaming->tree;
+    struct diff *fields = &blaming->fields;
+    enum err err = query_compare(blaming->history_query, tree, NULL, object, FLAGS, fields);
+
+    if (err != ERR_OK || tree->err != ERR_OK) {
+        return err != ERR_OK ? err : tree->err;
+    }
+    blaming->object = object_ref(object);
+    blaming->who = arena_alloc_array(tree->arena, fields->count, sizeof *blaming->who);
+    blaming->places = places_make(tree, fields->count);
+    if (blaming->who == NULL || tree->err != ERR_OK) {
+        return ERR_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < fields->count; i++) {
+        blaming->who[i] = doc_null();
+        places_add(&blaming->places, fields->fields[i].path, i);
+    }
+    blaming->open = fields->count;
+    return ERR_OK;
+}
+
+/* Of the fields that differ, this version has set those that are still open. */
+static enum err take_changed(struct blaming *blaming, const struct past_change *change)
+{
+    struct doc who = doc_null();
+    struct diff diff;
+    struct tree scratch;
+    enum err err;
+
+    arena_reset(&blaming->scratch);
+    tree_init(&scratch, &blaming->scratch);
+    err = query_compare(
+        blaming->history_query, &scratch, change->before, change->after, FLAGS, &diff);
+    if (err != ERR_OK || scratch.err != ERR_OK) {
+        return err != ERR_OK ? err : scratch.err;
+    }
+    for (uint32_t i = 0; i < diff.count; i++) {
+        const struct diff_field *field = field_at(blaming, diff.fields[i].path);
+        if (field != NULL && diff.fields[i].after != NULL) {
+            who = who.type == DOC_NULL ? query_who(blaming->history_query, blaming->tree, change)
+                                       : who;
+            take(blaming, field, who);
+        }
+    }
+    return blaming->open == 0 ? ERR_CANCELED : blaming->tree->err;
+}
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    struct blaming *blaming = data;
+    enum err err = ERR_OK;
+
+    if (!query_is_shown(blaming->history_query, change)) {
+        return ERR_OK;
+    }
+    if (blaming->object == NULL && change->after == NULL) {
+        blaming->deleted = query_who(blaming->history_query, blaming->tree, change);
+        return open_fields(blaming, change->before);
+    }
+    if (blaming->object == NULL) {
+        err = open_fields(blaming, change->after);
+    }
+    return err == ERR_OK && change->after != NULL ? take_changed(blaming, change) : err;
+}
+
+/* -- Older than what is kept ------------------------------------------------------------------- */
+
+/* The fields that are no more without what `manager` has set. */
+static void take_managed(struct blaming *blaming, const struct schema_kind *kind,
+    const struct doc *object, const struct doc *manager, struct doc who)
+{
+    const struct doc *set = doc_get(manager, bytes_of_string("fieldsV1"));
+    struct diff managed = {0};
+    struct doc rest;
+
+    if (!field_set_is_valid(set)) {
+        return;
+    }
+    rest = field_remove(blaming->tree, kind->object, object, set);
+    diff_find(blaming->tree, kind, object, &rest, FLAGS, &managed);
+    for (uint32_t i = 0; i < managed.count; i++) {
+        const struct diff_field *field = field_at(blaming, managed.fields[i].path);
+        if (field != NULL && managed.fields[i].after == NULL) {
+            take(blaming, field, who);
+        }
+    }
+}
+
+static struct doc older(struct blaming *blaming, uint64_t before, const struct doc *manager)
+{
+    struct doc who = doc_object();
+
+    tree_set(blaming->tree, &who, "before", doc_int((int64_t)before));
+    tree_set_some(blaming->tree, &who, "user", tree_text(manager, "manager"));
+    tree_set_some(blaming->tree, &who, "time", tree_text(manager, "time"));
+    return who;
+}
+
+/* Who manages what nobody kept has set. */
+static enum err ask_managers(struct blaming *blaming)
+{
+    struct tree *tree = blaming->tree;
+    struct past_point oldest = {0};
+    const struct schema_kind *kind;
+    const struct doc *managers;
+    struct object_key key;
+    struct doc object;
+    enum err err = past_oldest(blaming->history_query->log, &oldest);
+
+    err = err == ERR_OK ? object_key_decode(object_key_encoded(blaming->object), &key) : err;
+    kind = err == ERR_OK ? object_doc_kind(&key) : NULL;
+    err = err == ERR_OK ? object_doc_of(blaming->object, kind, 0, tree->arena, &object) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    managers = doc_lookup(&object, "metadata.managedFields");
+    for (uint32_t i = tree_count(managers); i > 0 && blaming->open > 0; i--) {
+        const struct doc *manager = &managers->elements[i - 1];
+        take_managed(blaming, kind, &object, manager, older(blaming, oldest.revision, manager));
+    }
+    for (uint32_t i = 0; i < blaming->fields.count; i++) {
+        if (blaming->who[i].type == DOC_NULL) {
+            take(blaming, &blaming->fields.fields[i], older(blaming, oldest.revision, NULL));
+        }
+    }
+    return tree->err;
+}
+
+/* -- The answer -------------------------------------------------------------------------------- */
+
+/* The object where no kept entry has changed it. */
+static enum err find_unchanged(struct blaming *blaming, const struct past_scope *scope, uint64_t to)
+{
+    AUTO(view_release) struct view *view = NULL;
+    const struct when when = {.revision = to, .time_ms = UINT64_MAX};
+    struct past_point point;
+    struct object_key key;
+    struct object *object;
+    enum err err = object_key_decode(scope->key, &key);
+
+    err = err == ERR_OK ? past_view(blaming->history_query->log, &when, scope, &view, &point) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    object = object_doc_kind(&key) == NULL ? NULL : view_get(view, &key);
+    return object == NULL ? ERR_NOT_FOUND : open_fields(blaming, object);
+}
+
+static struct doc item_of(struct blaming *blaming, uint32_t at)
+{
+    const struct diff field = {.fields = &blaming->fields.fields[at], .count = 1};
+    struct doc fields = diff_doc(blaming->tree, &field);
+    struct doc item = doc_object();
+    const struct doc *shown = fields.count == 0 ? NULL : &fields.elements[0];
+
+    if (shown != NULL) {
+        tree_set(blaming->tree, &item, "path", doc_string(field.fields->path));
+        tree_set(blaming->tree, &item, "value", *doc_get(shown, bytes_of_string("after")));
+        if (field.fields->is_hidden) {
+            tree_set(blaming->tree, &item, "secret", doc_bool(true));
+        }
+    }
+    tree_set(blaming->tree, &item, "who", blaming->who[at]);
+    return item;
+}
+
+static enum err make_answer(struct blaming *blaming, struct bytes key, struct doc *out_answer)
+{
+    struct doc items = doc_array(), answer = doc_object();
+
+    for (uint32_t i = 0; i < blaming->fields.count; i++) {
+        tree_append(blaming->tree, &items, item_of(blaming, i));
+    }
+    tree_set(blaming->tree, &answer, "object", query_object(blaming->tree, key));
+    if (blaming->deleted.type != DOC_NULL) {
+        tree_set(blaming->tree, &answer, "deleted", blaming->deleted);
+    }
+    tree_set(blaming->tree, &answer, "items", items);
+    *out_answer = answer;
+    return blaming->tree->err;
+}
+
+enum err query_blame_make(const struct history_query *history_query, struct bytes key, uint64_t to,
+    struct arena *arena, struct doc *out_answer)
+{
+    struct tree tree;
+    struct blaming blaming = {.history_query = history_query, .tree = &tree, .deleted = doc_null()};
+    const struct past_walk walk = {.scope = {.key = key},
+        .to = to,
+        .is_newest_first = true,
+        .on_change = on_change,
+        .data = &blaming};
+    enum err err;
+
+    tree_init(&tree, arena);
+    arena_init(&blaming.scratch, SCRATCH_MAX);
+    err = past_changes(history_query->log, &walk);
+    err = err == ERR_CANCELED && blaming.open == 0 ? ERR_OK : err;
+    if (err == ERR_OK && blaming.object == NULL) {
+        err = find_unchanged(&blaming, &walk.scope, to);
+    }
+    if (err == ERR_OK && blaming.open > 0) {
+        err = ask_managers(&blaming);
+    }
+    err = err == ERR_OK ? make_answer(&blaming, key, out_answer) : err;
+    object_unref(blaming.object);
+    arena_deinit(&blaming.scratch);
+    return err;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Who set each field of an object: the newest version that gave it the value which it has.
+ *
+ *   {"object": {...}, "items": [{"path": "spec.replicas", "value": 2, "who": {...}}]}
+ *
+ * Of what was set before the oldest kept entry "who" has "before", that entry's revision, and
+ * "user" and "time" as managedFields say them. An object that is gone is told as it was, with who
+ * deleted it as "deleted".
+ */
+#ifndef HISTORY_QUERY_QUERY_BLAME_H
+#define HISTORY_QUERY_QUERY_BLAME_H
+
+#include "history/query/query.h"
+
+/* Of the object with this encoded key as of revision `to` (0: now). ERR_NOT_FOUND: nothing kept
+ * says anything of it. Other errors as past_changes(), query_compare(), ERR_TOO_BIG and
+ * ERR_NO_MEMORY. */
+MUST_USE enum err query_blame_make(const struct history_query *history_query, struct bytes key,
+    uint64_t to, struct arena *arena, struct doc *out_answer);
+
+#endif

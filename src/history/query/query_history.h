@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What happened to an object, or to those of a namespace: who changed what, the newest first.
+ *
+ *   {"items": [{"object": {...}, "change": "created" | "changed" | "deleted", "fields": [...],
+ *     "who": {...}}], "more": true}
+ *
+ * The parts are those of query.h and diff_doc(). "more" says that there are older ones.
+ */
+#ifndef HISTORY_QUERY_QUERY_HISTORY_H
+#define HISTORY_QUERY_QUERY_HISTORY_H
+
+#include "history/query/query.h"
+
+#define QUERY_HISTORY_MAX 10000
+
+struct query_history {
+    struct past_scope scope;
+    uint64_t after, to;   /* As those of past_walk. */
+    struct bytes user;    /* Only what this one did; empty: all. */
+    struct bytes session; /* Only what one kubectl command did. */
+    uint32_t count_max;   /* From 1 to QUERY_HISTORY_MAX. */
+};
+
+/* Errors as past_changes(), query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY. */
+MUST_USE enum err query_history_make(const struct history_query *history_query,
+    const struct query_history *history, struct arena *arena, struct doc *out_answer);
+
+#endif

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/query/query_question.h"
+
+#include <stddef.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "history/query/query_blame.h"
+#include "history/query/query_diff.h"
+#include "history/query/query_history.h"
+#include "history/query/query_why.h"
+#include "schema/builtin.h"
+#include "state/when.h"
+
+#define FIELD(name)                                                                                \
+    {                                                                                              \
+#name, offsetof(struct query_question, name)                                               \
+    }
+
+const struct query_question_field query_question_fields[] = {FIELD(type), FIELD(name),
+    FIELD(namespace), FIELD(from), FIELD(to), FIELD(user), FIELD(session), FIELD(limit), FIELD(all),
+    FIELD(secrets), FIELD(patch), {NULL, 0}};
+
+struct bytes *query_question_text(
+    struct query_question *question, const struct query_question_field *field)
+{
+    return (struct bytes *)(void *)((char *)question + field->offset);
+}
+
+static const char *const verbs[] = {[QUERY_HISTORY] = "history",
+    [QUERY_DIFF] = "diff",
+    [QUERY_BLAME] = "blame",
+    [QUERY_WHY] = "why"};
+
+const char *query_verb_name(enum query_verb verb)
+{
+    return verbs[verb];
+}
+
+enum query_verb query_verb_find(struct bytes word)
+{
+    enum query_verb verb = QUERY_HISTORY;
+
+    while (verb < QUERY_VERBS && !text_is(word, verbs[verb])) {
+        verb++;
+    }
+    return verb;
+}
+
+/* -- What is asked for ------------------------------------------------------------------------- */
+
+static bool is_about_one(const struct query_question *question)
+{
+    return question->verb == QUERY_BLAME || question->verb == QUERY_WHY;
+}
+
+static enum err set_key(struct query_subject *subject, struct error *error)
+{
+    const struct schema_kind *kind = subject->kind;
+    const struct object_key key = {.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = subject->namespace,
+        .name = subject->name};
+
+    if (object_key_encode(&key, &subject->key) != ERR_OK) {
+        return error_set(
+            error, ERR_INVALID, "\"%.*s\" cannot be the name of an object", TEXT_OF(subject->name));
+    }
+    subject->scope.key = object_key_bytes_of(&subject->key);
+    return ERR_OK;
+}
+
+static enum err set_range(struct query_subject *subject, struct error *error)
+{
+    const struct schema_kind *kind = subject->kind;
+
+    if (object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
+            subject->namespace, &subject->range) != ERR_OK) {
+        return error_set(
+            error, ERR_INVALID, "\"%.*s\" is no namespace", TEXT_OF(subject->namespace));
+    }
+    subject->scope.range = &subject->range;
+    return ERR_OK;
+}
+
+enum err query_question_resolve(
+    const struct query_question *question, struct query_subject *out_subject, struct error *error)
+{
+    struct query_subject *subject = out_subject;
+
+    *subject = (struct query_subject){.namespace = question->namespace, .name = question->name};
+    if (question->type.size > 0) {
+        subject->kind = schema_kind_named(question->type);
+        if (subject->kind == NULL || subject->kind->plural[0] == '\0') {
+            return error_set(
+                error, ERR_INVALID, "there is no resource type \"%.*s\"", TEXT_OF(question->type));
+        }
+    }
+    if (is_about_one(question) && (subject->kind == NULL || subject->name.size == 0)) {
+        return error_set(error, ERR_INVALID, "the %s of what? TYPE/NAME is missing",
+            query_verb_name(question->verb));
+    }
+    if (subject->kind == NULL) {
+        subject->name = bytes_of(NULL, 0);
+        subject->scope.namespace = subject->namespace;
+        return ERR_OK;
+    }
+    if (!is_about_one(question) && subject->kind->builtin == KIND_NAMESPACE &&
+        subject->name.size > 0) {
+        subject->kind = NULL;
+        subject->namespace = subject->name;
+        subject->name = bytes_of(NULL, 0);
+        subject->scope.namespace = subject->namespace;
+        return ERR_OK;
+    }
+    if (!subject->kind->is_namespaced) {
+        subject->namespace = bytes_of(NULL, 0);
+    } else if (subject->name.size > 0 && subject->namespace.size == 0) {
+        return error_set(error, ERR_INVALID, "in which namespace is %s/%.*s?",
+            subject->kind->singular, TEXT_OF(subject->name));
+    }
+    return subject->name.size > 0 ? set_key(subject, error) : set_range(subject, error);
+}
+
+/* -- Answers ----------------------------------------------------------------------------------- */
+
+/* The revision of the moment that `text` names; 0 where it is empty. */
+static enum err find_moment(const struct history_query *history_query, struct bytes text,
+    uint64_t now_ms, uint64_t *out_revision, struct error *error)
+{
+    struct past_point point = {0};
+    struct when when;
+    enum err err;
+
+    if (text.size == 0) {
+        *out_revision = 0;
+        return ERR_OK;
+    }
+    if (when_parse(text, now_ms, &when) != ERR_OK) {
+        return error_set(error, ERR_INVALID,
+            "\"%.*s\": a revision is expected, a time such as 2026-01-02T03:04:05Z, or how long "
+            "ago, such as -15m",
+            TEXT_OF(text));
+    }
+    err = past_find(history_query->log, &when, &point);
+    *out_revision = point.revision;
+    return err == ERR_NOT_FOUND
+               ? error_set(error, err, "there is no revision %.*s yet", TEXT_OF(text))
+               : err;
+}
+
+static enum err answer_history(const struct query_question *question,
+    const struct history_query *history_query, struct query_history *history, struct arena *arena,
+    struct doc *out_answer, struct error *error)
+{
+    uint64_t limit = QUERY_HISTORY_MAX;
+
+    if (question->limit.size > 0 && (!text_read_uint(question->limit, &limit) || limit == 0)) {
+        return error_set(
+            error, ERR_INVALID, "limit: \"%.*s\" is no number above 0", TEXT_OF(question->limit));
+    }
+    history->user = question->user;
+    history->session = question->session;
+    history->count_max = limit < QUERY_HISTORY_MAX ? (uint32_t)limit : QUERY_HISTORY_MAX;
+    return query_history_make(history_query, history, arena, out_answer);
+}
+
+static enum err explain(enum err err, const struct history_query *history_query,
+    const struct query_question *question, struct error *error)
+{
+    struct past_point oldest;
+
+    if (err == ERR_OK || error->code != ERR_OK) {
+        return err;
+    }
+    if (err == ERR_GONE && past_oldest(history_query->log, &oldest) == ERR_OK) {
+        return error_set(error, err, "that is older than what is kept: the oldest is revision %llu",
+            (unsigned long long)oldest.revision);
+    }
+    if (err == ERR_NOT_FOUND) {
+        return error_set(error, err, "nothing that is kept says anything of %.*s/%.*s",
+            TEXT_OF(question->type), TEXT_OF(question->name));
+    }
+    return err == ERR_FORBIDDEN ? error_set(error, err,
+                                      "it has values of Secrets: they have to be asked for "
+                                      "(--show-secrets)")
+                                : error_set(error, err, "%s", err_text(err));
+}
+
+enum err query_question_answer(const struct query_question *question,
+    const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
+    struct doc *out_answer, struct error *error)
+{
+    AUTO(past_cache_deinit) struct past_cache cache = {0};
+    const struct past_log log = past_log_with(history_query->log, &cache);
+    struct history_query asked = *history_query;
+    struct query_subject subject;
+    uint64_t from = 0, to = 0;
+    enum err err = query_question_resolve(question, &subject, error);
+
+    asked.log = &log;
+    asked.flags |= text_is(question->all, "true") ? QUERY_ALL : 0;
+    asked.flags |= text_is(question->secrets, "true") ? QUERY_SECRETS : 0;
+    err = err == ERR_OK ? find_moment(&asked, question->from, now_ms, &from, error) : err;
+    err = err == ERR_OK ? find_moment(&asked, question->to, now_ms, &to, error) : err;
+    if (err == ERR_OK && to != 0 && to < from) {
+        err = error_set(error, ERR_INVALID, "the end lies before the beginning");
+    }
+    if (err != ERR_OK) {
+        return explain(err, &asked, question, error);
+    }
+    switch (question->verb) {
+    case QUERY_HISTORY:
+        err = answer_history(question, &asked,
+            &(struct query_history){.scope = subject.scope, .after = from, .to = to}, arena,
+            out_answer, error);
+        break;
+    case QUERY_DIFF:
+        err = query_diff_make(&asked,
+            &(struct query_diff){.scope = subject.scope,
+                .after = from,
+                .to = to,
+                .has_patch = text_is(question->patch, "true"),
+                .is_plan = text_is(question->patch, "plan")},
+            arena, out_answer);
+        break;
+    case QUERY_BLAME:
+        err = query_blame_make(&asked, subject.scope.key, to, arena, out_answer);
+        break;
+    case QUERY_WHY:
+        err = query_why_make(&asked, subject.scope.key, to, arena, out_answer);
+        break;
+    case QUERY_VERBS:
+        err = ERR_INVALID;
+    }
+    return explain(err, &asked, question, error);
+}

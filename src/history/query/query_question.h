@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A question about the past as people ask it, and its answer: the same for the API's paths below
+ * /record/ and for commands that read the log offline.
+ *
+ * Owner    texts are borrowed.
+ * Thread   reading a question: any; answering it: that of the recall (history/replay/past.h).
+ */
+#ifndef HISTORY_QUERY_QUERY_QUESTION_H
+#define HISTORY_QUERY_QUERY_QUESTION_H
+
+#include "base/error.h"
+#include "history/query/query.h"
+
+enum query_verb { QUERY_HISTORY, QUERY_DIFF, QUERY_BLAME, QUERY_WHY, QUERY_VERBS };
+
+/* What is asked, in words. Each text but the verb is a parameter of the API's paths by its name in
+ * query_question_fields[]. Empty texts say nothing. */
+struct query_question {
+    enum query_verb verb;
+    struct bytes type;      /* "cm", "deployments": any name that kubectl takes. */
+    struct bytes name;      /* Of a Namespace in a history or diff: all that is in it. */
+    struct bytes namespace; /* Empty: everywhere, where there is no name. */
+    struct bytes from, to;  /* Moments (state/when.h); `to` empty: now. */
+    struct bytes user;
+    struct bytes session;
+    struct bytes limit;   /* Of a history: how many changes, the newest. */
+    struct bytes all;     /* "true": QUERY_ALL. */
+    struct bytes secrets; /* "true": QUERY_SECRETS. */
+    struct bytes
+        patch; /* "true": a diff has JSON patches; "plan": it is one for another cluster. */
+};
+
+struct query_question_field {
+    const char *name;
+    size_t offset; /* Of its text in the question. */
+};
+
+/* Ended by one without a name. */
+extern const struct query_question_field query_question_fields[];
+
+/* The text of a field, to be read or set. */
+struct bytes *query_question_text(
+    struct query_question *question, const struct query_question_field *field);
+
+/* "history", "diff", "blame", "why"; QUERY_VERBS: `word` is none of them. */
+const char *query_verb_name(enum query_verb verb);
+enum query_verb query_verb_find(struct bytes word);
+
+/* What is asked for, resolved. */
+struct query_subject {
+    const struct schema_kind *kind; /* NULL: objects of all kinds. */
+    struct bytes namespace;
+    struct bytes name; /* Empty: all of them. */
+    struct object_key_bytes key;
+    struct object_key_range range;
+    struct past_scope scope; /* Points into the subject. */
+};
+
+/* ERR_INVALID says what is wrong. */
+MUST_USE enum err query_question_resolve(
+    const struct query_question *question, struct query_subject *out_subject, struct error *error);
+
+/* Answer the question: `history_query` has whatever flags the asker may have beside those asked
+ * for. `now_ms` is the wall time. Errors as the answers', with words. */
+MUST_USE enum err query_question_answer(const struct query_question *question,
+    const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
+    struct doc *out_answer, struct error *error);
+
+#endif

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What is to go where an object's data is redacted: the entries up to a revision that have a
+ * version of it or a part of one, found by going through the log once.
+ *
+ * The values that go are remembered on the way: whoever still has one would keep what was to be
+ * forgotten.
+ *
+ * Owner    init/deinit; the caller's storage.
+ * Thread   one at a time.
+ * Limit    REDACTION_ENTRIES_MAX entries, REDACTION_SIZE_MAX bytes of values.
+ */
+#ifndef HISTORY_REDACT_REDACTION_H
+#define HISTORY_REDACT_REDACTION_H
+
+#include "base/arena.h"
+#include "history/redact/value_set.h"
+#include "log/archive.h"
+#include "state/object.h"
+#include "state/object_key.h"
+
+#define REDACTION_ENTRIES_MAX 4096
+#define REDACTION_SIZE_MAX (256u << 20)
+
+struct redaction_entry {
+    uint64_t index;
+    uint64_t revision;  /* Of the last version in it. */
+    uint32_t others;    /* Operations on other objects, whose data goes with it. */
+    struct bytes taken; /* What stays of its operations (command_strip()). */
+};
+
+struct redaction {
+    struct object_key_bytes key;
+    uint64_t to; /* The last revision that goes; 0: all. */
+    struct redaction_entry entries[REDACTION_ENTRIES_MAX];
+    uint32_t count;
+    uint64_t oldest;         /* Revision of a version from before the entries; 0: none goes. */
+    uint64_t later;          /* A revision behind `to` with a value that goes; 0: none. */
+    struct arena arena;      /* Private. */
+    struct value_set values; /* Private. */
+};
+
+void redaction_init(struct redaction *redaction, const struct object_key_bytes *key, uint64_t to);
+void redaction_deinit(struct redaction *redaction);
+
+/* First look at the object as the oldest state that is kept has it. Errors as below. */
+MUST_USE enum err redaction_see_oldest(struct redaction *redaction, const struct object *object);
+
+/* Look at the next entry; they come in order. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err redaction_see(struct redaction *redaction, const struct archive_entry *entry);
+
+/* Whether the object as it is now, a body of `revision`, has any data that goes. */
+bool redaction_is_present(const struct redaction *redaction, struct bytes body, uint64_t revision);
+
+#endif

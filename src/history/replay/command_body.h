@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What an entry does to objects, in whichever kind of body it stands (log/entry.h).
+ *
+ * Owner    the caller's storage; what is read points into the entry, or into memory that deinit
+ *          gives back.
+ * Thread   any: pure functions.
+ * Limit    COMMAND_WHOLE_MAX bytes; without memory for that much the process ends.
+ */
+#ifndef HISTORY_REPLAY_COMMAND_BODY_H
+#define HISTORY_REPLAY_COMMAND_BODY_H
+
+#include "log/archive.h"
+#include "log/entry.h"
+#include "state/command.h"
+
+struct command_body {
+    struct bytes bytes; /* The operations; behind them their origin, if it has one. */
+    bool has_origin;
+    bool is_packed;
+    bool is_stripped;       /* Private. */
+    struct buffer unpacked; /* Private. */
+};
+
+/* Whether entries of `kind` have operations. */
+bool command_body_is(uint32_t kind);
+
+/* `body` is that of an entry of `kind`, without its salt. One that cannot be read is empty, and
+ * whoever reads it is told at the end. */
+void command_body_open(struct command_body *out_body, uint32_t kind, struct bytes body);
+
+/* The same with the body of `entry`. */
+void command_body_open_entry(
+    struct command_body *out_body, uint32_t kind, const struct archive_entry *entry);
+
+/* The same with what command_body_strip() left of one. */
+void command_body_open_stripped(struct command_body *out_body, struct bytes operations);
+
+void command_body_deinit(struct command_body *body);
+
+/* Begin to read the operations; may be repeated. */
+void command_body_read(const struct command_body *body, struct command_reader *out_reader);
+
+/* Append what is left of the body when it is purged (log/purge.h). Errors as command_strip(). */
+MUST_USE enum err command_body_strip(const struct command_body *body, struct buffer *out);
+
+#endif

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which of some consecutive entries changed objects. No entry says so itself: it is known where it
+ * is applied to the whole state, and who knows it can apply the entry to a part of that.
+ *
+ * Owner    the caller's storage; a zeroed one knows of none.
+ * Thread   one at a time: pure functions.
+ * Limit    EFFECTS_MAX entries: beyond, or without memory, older ones are forgotten.
+ */
+#ifndef HISTORY_REPLAY_EFFECTS_H
+#define HISTORY_REPLAY_EFFECTS_H
+
+#include "base/buffer.h"
+
+#define EFFECTS_MAX (1u << 21)
+
+/* Entries behind `after`, up to `last`. */
+struct effects {
+    uint64_t after;
+    uint64_t last;
+    struct buffer bits; /* One for each; the first byte is that of entry `after`. */
+};
+
+void effects_deinit(struct effects *effects);
+
+/* Know of none, and go on behind entry `index`. */
+void effects_begin(struct effects *effects, uint64_t index);
+
+/* The entry at `index`, behind the last, was applied. Those between them changed nothing. */
+void effects_note(struct effects *effects, uint64_t index, bool has_changed);
+
+static inline bool effects_know(const struct effects *effects, uint64_t index)
+{
+    return index > effects->after && index <= effects->last;
+}
+
+/* Of an entry that is known. */
+bool effects_has(const struct effects *effects, uint64_t index);
+
+/* `out_copy` is overwritten. ERR_NO_MEMORY. */
+MUST_USE enum err effects_copy(const struct effects *effects, struct effects *out_copy);
+
+/* Know what `earlier` does, too, where that reaches up to the first that is known. */
+void effects_extend(struct effects *effects, const struct effects *earlier);
+
+#endif

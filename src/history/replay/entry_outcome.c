@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/entry_outcome.h"
+
+#include "base/auto.h"
+#include "history/replay/snapshot_store.h"
+
+void entry_outcome_deinit(struct entry_outcome *entry_outcome)
+{
+    log_index_store_deinit(&entry_outcome->shelf);
+    replay_destroy(&entry_outcome->replay);
+    effects_deinit(&entry_outcome->played);
+    redacted_deinit(&entry_outcome->purged);
+    *entry_outcome = (struct entry_outcome){0};
+}
+
+struct playing {
+    struct entry_outcome *entry_outcome;
+    const struct past_log *log;
+    struct change_list changes;
+};
+
+static void playing_deinit(struct playing *playing)
+{
+    change_list_deinit(&playing->changes);
+}
+
+static enum err play(void *data, const struct archive_entry *entry)
+{
+    struct playing *playing = data;
+    struct entry_outcome *entry_outcome = playing->entry_outcome;
+    struct replay_step step;
+    enum err err =
+        replay_apply(entry_outcome->replay, playing->log, entry, &playing->changes, &step);
+
+    if (err == ERR_OK) {
+        effects_note(&entry_outcome->played, entry->index, playing->changes.count > 0);
+    }
+    return err;
+}
+
+/* A replay goes on unless a chapter lies nearer. */
+static bool can_go_on(
+    const struct entry_outcome *entry_outcome, const struct past_log *log, uint64_t first)
+{
+    struct snapshot_head head = {0};
+
+    return entry_outcome->replay != NULL && entry_outcome->played.after < first &&
+           (snapshot_store_last(log, first - 1, &head) != ERR_OK ||
+               head.index <= entry_outcome->played.last + LOG_INDEX_ENTRIES);
+}
+
+enum err entry_outcome_play(
+    struct entry_outcome *entry_outcome, const struct past_log *log, uint64_t first, uint64_t index)
+{
+    AUTO(playing_deinit) struct playing playing = {.entry_outcome = entry_outcome, .log = log};
+    enum err err = ERR_OK;
+
+    if (!can_go_on(entry_outcome, log, first)) {
+        replay_destroy(&entry_outcome->replay);
+        err = replay_begin(log, first - 1, &entry_outcome->replay);
+        effects_begin(
+            &entry_outcome->played, err == ERR_OK ? replay_index(entry_outcome->replay) : 0);
+    }
+    if (err == ERR_OK) {
+        err = past_log_read_to(log, replay_index(entry_outcome->replay) + 1, index, play, &playing);
+    }
+    if (err == ERR_OK && !effects_know(&entry_outcome->played, index)) {
+        err = ERR_NO_MEMORY; /* For what was noted. */
+    }
+    if (err != ERR_OK) {
+        replay_destroy(&entry_outcome->replay);
+    }
+    return err;
+}
+
+enum err entry_outcome_effect(struct entry_outcome *entry_outcome, const struct past_log *log,
+    uint64_t index, bool *out_has_effect)
+{
+    enum err err;
+
+    if (log->effects != NULL && effects_know(log->effects, index)) {
+        *out_has_effect = effects_has(log->effects, index);
+        return ERR_OK;
+    }
+    entry_outcome->shelf.log = log;
+    err = log_index_store_effect(&entry_outcome->shelf, index, out_has_effect);
+    if (err != ERR_NOT_FOUND) {
+        return err;
+    }
+    err = effects_know(&entry_outcome->played, index)
+              ? ERR_OK
+              : entry_outcome_play(entry_outcome, log, index, index);
+    if (err == ERR_OK) {
+        *out_has_effect = effects_has(&entry_outcome->played, index);
+    }
+    return err;
+}

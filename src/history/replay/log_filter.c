@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/log_filter.h"
+
+#include "base/auto.h"
+#include "history/replay/command_body.h"
+
+enum { KEYS_MAX = 256 /* That are looked up one by one. */ };
+
+void log_filter_deinit(struct log_filter *log_filter)
+{
+    log_index_store_deinit(&log_filter->shelf);
+    buffer_deinit(&log_filter->caught);
+}
+
+/* -- Blocks ------------------------------------------------------------------------------------ */
+
+/* Keep of `blocks` those that may have the term. */
+static enum err narrow(
+    struct log_filter *log_filter, enum log_index_word word, struct bytes text, uint32_t *blocks)
+{
+    uint32_t found = 0;
+    enum err err =
+        *blocks == 0 ? ERR_OK : log_index_store_find(&log_filter->shelf, word, text, &found);
+
+    *blocks &= found;
+    return err;
+}
+
+static enum err narrow_to_keys(
+    struct log_filter *log_filter, const struct past_scope *scope, uint32_t *blocks)
+{
+    uint32_t any = 0;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < scope->keys_count && any != *blocks; i++) {
+        uint32_t found = *blocks;
+
+        err = narrow(log_filter, LOG_INDEX_KEY, scope->keys[i], &found);
+        any |= found;
+    }
+    *blocks = any;
+    return err;
+}
+
+static enum err narrow_to_scope(
+    struct log_filter *log_filter, const struct past_scope *scope, uint32_t *blocks)
+{
+    struct object_key common;
+    struct bytes resource;
+    enum err err = ERR_OK;
+
+    if (scope->key.size > 0) {
+        return narrow(log_filter, LOG_INDEX_KEY, scope->key, blocks);
+    }
+    past_scope_common(scope, &common, &resource);
+    if (resource.size > 0) {
+        err = narrow(log_filter, LOG_INDEX_RESOURCE, resource, blocks);
+    }
+    if (err == ERR_OK && log_filter->who != NULL && log_filter->who->is_asking &&
+        scope->leaves_noise) {
+        err = narrow(log_filter, LOG_INDEX_DEED, common.namespace, blocks);
+    } else if (err == ERR_OK && common.namespace.size > 0) {
+        err = narrow(log_filter, LOG_INDEX_NAMESPACE, common.namespace, blocks);
+    }
+    return err == ERR_OK && scope->keys != NULL && scope->keys_count <= KEYS_MAX
+               ? narrow_to_keys(log_filter, scope, blocks)
+               : err;
+}
+
+static enum err find_blocks(struct log_filter *log_filter)
+{
+    const struct past_who *who = log_filter->who;
+    enum err err = ERR_OK;
+
+    log_filter->blocks = 0;
+    for (const struct past_scope *at = log_filter->scope; err == ERR_OK && at != NULL;
+         at = at->also) {
+        uint32_t blocks = LOG_INDEX_ALL;
+
+        err = narrow_to_scope(log_filter, at, &blocks);
+        log_filter->blocks |= blocks;
+    }
+    if (err == ERR_OK && who != NULL && who->actor.size > 0) {
+        err = narrow(log_filter, LOG_INDEX_ACTOR, who->actor, &log_filter->blocks);
+    }
+    if (err == ERR_OK && who != NULL && who->session.size > 0) {
+        err = narrow(log_filter, LOG_INDEX_SESSION, who->session, &log_filter->blocks);
+    }
+    return err;
+}
+
+/* Have `blocks` be those of the catalog of entry `index`. */
+static enum err turn_to(struct log_filter *log_filter, uint64_t index)
+{
+    enum err err;
+
+    if (log_filter->shelf.last == catalog_last(index)) {
+        return ERR_OK;
+    }
+    log_filter->shelf.log = log_filter->log;
+    err = log_index_store_open(&log_filter->shelf, index);
+    return err == ERR_OK ? find_blocks(log_filter) : err;
+}
+
+static bool may_have(const struct log_filter *log_filter, uint64_t index)
+{
+    return log_filter->blocks >> log_index_block(index) & 1;
+}
+
+enum err log_filter_last(
+    struct log_filter *log_filter, uint64_t first, uint64_t last, uint64_t *out_last)
+{
+    enum err err = ERR_OK;
+
+    while (last >= first && (err = turn_to(log_filter, last)) == ERR_OK &&
+           !may_have(log_filter, last)) {
+        last = (last - 1) / LOG_INDEX_BLOCK * LOG_INDEX_BLOCK;
+    }
+    *out_last = last < first ? first - 1 : last;
+    return err;
+}
+
+/* -- Entries ----------------------------------------------------------------------------------- */
+
+struct sifting {
+    struct log_filter *log_filter;
+    struct bytes text; /* That every body has which has something; empty: none such is known. */
+    log_filter_match_fn on_catch;
+    void *data;
+};
+
+static struct bytes common_text(const struct log_filter *log_filter)
+{
+    struct object_key common;
+    struct bytes resource;
+
+    if (log_filter->who != NULL && log_filter->who->session.size > 0) {
+        return log_filter->who->session;
+    }
+    past_scope_common(log_filter->scope, &common, &resource);
+    return log_filter->scope->also != NULL            ? bytes_of(NULL, 0)
+           : common.name.size > common.namespace.size ? common.name
+           : common.namespace.size > 0                ? common.namespace
+                                                      : common.resource;
+}
+
+static bool lacks_text(const struct sifting *sifting, const struct archive_entry *entry)
+{
+    struct bytes body = entry->entry.body, text = sifting->text;
+
+    return text.size > 0 && body.size > 0 &&
+           memmem(body.base, body.size, text.base, text.size) == NULL &&
+           entry_header_kind(entry->entry.header) != COMMAND_PACKED;
+}
+
+/* A body that cannot be read has changed nothing. */
+static enum err catch_operations(
+    struct log_filter *log_filter, const struct command_body *body, struct log_filter_match *caught)
+{
+    struct log_filter_operation one = {.revision = caught->entry->revision};
+    struct command_reader reader;
+    enum err err = ERR_OK;
+
+    buffer_clear(&log_filter->caught);
+    log_filter->caught.size_max = COMMAND_OPERATIONS_MAX * sizeof one;
+    command_body_read(body, &reader);
+    for (; err == ERR_OK && command_reader_next(&reader, &one.operation); one.revision++) {
+        struct object_key_bytes key;
+
+        if (object_key_encode(&one.operation.key, &key) == ERR_OK &&
+            past_scope_has(log_filter->scope, object_key_bytes_of(&key))) {
+            err = buffer_append(&log_filter->caught, &one, sizeof one);
+        }
+    }
+    if (log_filter->caught.size > 0 && command_reader_end(&reader) == ERR_OK) {
+        caught->origin = reader.origin;
+        caught->operations = (const struct log_filter_operation *)(void *)log_filter->caught.base;
+        caught->count = (uint32_t)(log_filter->caught.size / sizeof one);
+    }
+    return err;
+}
+
+/* Whether the header is somebody else's: what stands in the body does not count yet. */
+static bool is_others(const struct past_who *who, const struct entry_header *header)
+{
+    const struct past_who seen = {.actor = who->actor, .is_asking = who->is_asking};
+
+    return !past_who_has(&seen, header, bytes_of(NULL, 0));
+}
+
+static enum err sift(void *data, const struct archive_entry *entry)
+{
+    struct sifting *sifting = data;
+    struct log_filter *log_filter = sifting->log_filter;
+    AUTO(command_body_deinit) struct command_body body = {0};
+    struct entry_header header;
+    struct log_filter_match caught = {.entry = entry, .header = &header};
+    bool has_effect = false;
+    enum err err;
+
+    if (entry->operations == 0 || lacks_text(sifting, entry)) {
+        return ERR_OK;
+    }
+    if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    if (!command_body_is(header.kind) ||
+        (log_filter->who != NULL && is_others(log_filter->who, &header))) {
+        return ERR_OK;
+    }
+    err = redacted_open(
+        &log_filter->entry_outcome->purged, log_filter->log, entry, header.kind, &body);
+    if (err == ERR_OK) {
+        err = catch_operations(log_filter, &body, &caught);
+    }
+    if (err == ERR_OK && caught.count > 0 &&
+        (log_filter->who == NULL || past_who_has(log_filter->who, &header, caught.origin))) {
+        err = entry_outcome_effect(
+            log_filter->entry_outcome, log_filter->log, entry->index, &has_effect);
+    }
+    return err == ERR_OK && has_effect ? sifting->on_catch(sifting->data, &caught) : err;
+}
+
+enum err log_filter_read(struct log_filter *log_filter, uint64_t first, uint64_t last,
+    log_filter_match_fn on_catch, void *data)
+{
+    struct sifting sifting = {.log_filter = log_filter,
+        .text = common_text(log_filter),
+        .on_catch = on_catch,
+        .data = data};
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && first <= last) {
+        uint64_t end = (first - 1) / LOG_INDEX_BLOCK * LOG_INDEX_BLOCK + LOG_INDEX_BLOCK;
+
+        err = turn_to(log_filter, first);
+        if (err == ERR_OK && may_have(log_filter, first)) {
+            err = past_log_read_to(log_filter->log, first, end < last ? end : last, sift, &sifting);
+        }
+        first = end + 1;
+    }
+    return err;
+}

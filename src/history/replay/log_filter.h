@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A sieve: of the log only the operations that changed objects of a scope, by somebody. Entries of
+ * which catalogs say that they have none are not read.
+ *
+ * Owner    the caller's storage; deinit accepts a zeroed one. Log, hindsight, scope and who are
+ *          borrowed, and stay as they are.
+ * Thread   one at a time, any that may call the archive's R functions.
+ * Errors   as entry_outcome_effect().
+ */
+#ifndef HISTORY_REPLAY_LOG_FILTER_H
+#define HISTORY_REPLAY_LOG_FILTER_H
+
+#include "history/replay/entry_outcome.h"
+#include "history/replay/past_scope.h"
+
+struct log_filter {
+    const struct past_log *log;
+    struct entry_outcome *entry_outcome;
+    const struct past_scope *scope;
+    const struct past_who *who;   /* NULL: everybody. */
+    struct log_index_store shelf; /* Private. */
+    uint32_t blocks;              /* Private: of its catalog. */
+    struct buffer caught;         /* Private. */
+};
+
+struct log_filter_operation {
+    struct operation operation; /* Without a payload where the entry's body was purged. */
+    uint64_t revision;
+};
+
+/* What is left of one entry. All of it lives until the call ends. */
+struct log_filter_match {
+    const struct archive_entry *entry;
+    const struct entry_header *header;
+    struct bytes origin; /* Encoded; empty: the entry does not say. */
+    const struct log_filter_operation *operations;
+    uint32_t count; /* Not 0. */
+};
+
+typedef enum err (*log_filter_match_fn)(void *data, const struct log_filter_match *caught);
+
+void log_filter_deinit(struct log_filter *log_filter);
+
+/* Call `on_catch` for the entries from `first` up to `last`, which is there, until it fails: that
+ * code is returned. */
+MUST_USE enum err log_filter_read(struct log_filter *log_filter, uint64_t first, uint64_t last,
+    log_filter_match_fn on_catch, void *data);
+
+/* The last entry from `first` up to `last` that may have something; `first` - 1: none may. */
+MUST_USE enum err log_filter_last(
+    struct log_filter *log_filter, uint64_t first, uint64_t last, uint64_t *out_last);
+
+#endif

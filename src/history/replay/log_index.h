@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A catalog: of LOG_INDEX_ENTRIES entries, which of them changed anything, and where those stand
+ * that are about an object, a namespace or a resource, or by somebody. With it a question about the
+ * past takes as long as its answer is, however long the log is.
+ *
+ * Places are told by blocks, a bit for each; what is looked for by a hash. So a catalog may name a
+ * block that has nothing, and never leaves one out that has.
+ *
+ * The bytes are in docs/formats/catalog.md; tests/golden/catalog-1.bin is read for ever.
+ *
+ * Owner    the caller's storage; deinit accepts a zeroed draft.
+ * Thread   any: pure functions.
+ * Limit    LOG_INDEX_TERMS_MAX terms: blocks whose terms have no room are named for all.
+ */
+#ifndef HISTORY_REPLAY_LOG_INDEX_H
+#define HISTORY_REPLAY_LOG_INDEX_H
+
+#include "base/buffer.h"
+
+#define LOG_INDEX_BLOCK 256u /* Entries. */
+#define LOG_INDEX_BLOCKS 32u
+#define LOG_INDEX_ENTRIES (LOG_INDEX_BLOCK * LOG_INDEX_BLOCKS)
+#define LOG_INDEX_BUCKETS 64u
+#define LOG_INDEX_TERMS_MAX (1u << 20)
+#define LOG_INDEX_ALL UINT32_MAX /* Blocks. */
+
+/* Bytes of the parts, in their order. */
+#define LOG_INDEX_HEAD_SIZE (16 + 4 * LOG_INDEX_BUCKETS)
+#define LOG_INDEX_BODY_SIZE (24 * LOG_INDEX_BLOCKS + LOG_INDEX_ENTRIES / 8)
+#define LOG_INDEX_TERM_SIZE 8
+
+/* What a term's text is. Numbers of the format: only added to, with a new format. */
+enum log_index_word {
+    LOG_INDEX_KEY = 1,       /* Of an object, encoded. */
+    LOG_INDEX_RESOURCE = 2,  /* What the keys of a resource begin with, up to the namespace. */
+    LOG_INDEX_NAMESPACE = 3, /* That an object lies in, or is. */
+    LOG_INDEX_DEED = 4,      /* The same, or empty, where somebody asked for more than noise. */
+    LOG_INDEX_ACTOR = 5,     /* A user, or a reactor. */
+    LOG_INDEX_SESSION = 6,   /* Of kubectl. */
+    LOG_INDEX_REDACTION = 7  /* Empty: an entry of kind 6, or a blot. */
+};
+
+/* What finds terms. */
+struct log_index_head {
+    uint64_t last;                    /* Entry: a multiple of LOG_INDEX_ENTRIES. */
+    uint32_t unlisted;                /* Blocks that may have any term. */
+    uint32_t ends[LOG_INDEX_BUCKETS]; /* Count of terms up to the end of each bucket. */
+};
+
+struct log_index_block {
+    uint64_t revision; /* Last one that was taken up to its end. */
+    uint64_t time_ms;  /* Greatest of its entries. */
+    uint64_t size;     /* Bytes of their headers and bodies. */
+};
+
+/* What is true of the entries. */
+struct log_index_body {
+    struct log_index_block blocks[LOG_INDEX_BLOCKS];
+    uint8_t effects[LOG_INDEX_ENTRIES / 8]; /* A bit for each that changed objects. */
+};
+
+/* One that is being made. A zeroed one has nothing. */
+struct log_index_draft {
+    struct log_index_head head;
+    struct log_index_body body;
+    uint64_t *terms;   /* Each with its blocks in the lower half; 0: a free place. */
+    uint32_t capacity; /* Places, a power of two; */
+    uint32_t count;    /* of them in use. */
+};
+
+/* The last entry of the catalog that has the one at `index`, which is not 0. */
+static inline uint64_t catalog_last(uint64_t index)
+{
+    return (index - 1) / LOG_INDEX_ENTRIES * LOG_INDEX_ENTRIES + LOG_INDEX_ENTRIES;
+}
+
+/* The number of its block there. */
+static inline uint32_t log_index_block(uint64_t index)
+{
+    return (uint32_t)((index - 1) % LOG_INDEX_ENTRIES / LOG_INDEX_BLOCK);
+}
+
+uint32_t log_index_term(enum log_index_word word, struct bytes text);
+
+/* -- Writing ----------------------------------------------------------------------------------- */
+
+void log_index_draft_deinit(struct log_index_draft *draft);
+
+/* The entry at `index` has `term`; it has changed objects. */
+void log_index_draft_add(struct log_index_draft *draft, uint64_t index, uint32_t term);
+void log_index_draft_take_effect(struct log_index_draft *draft, uint64_t index);
+
+/* Append all of it; no more is added then. ERR_TOO_BIG, ERR_NO_MEMORY of `out`. */
+MUST_USE enum err log_index_draft_encode(struct log_index_draft *draft, struct buffer *out);
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+/* The first LOG_INDEX_HEAD_SIZE bytes. ERR_VERSION: a newer format; ERR_MALFORMED. */
+MUST_USE enum err log_index_head_decode(struct bytes encoded, struct log_index_head *out_head);
+
+/* The LOG_INDEX_BODY_SIZE bytes behind them. ERR_MALFORMED. */
+MUST_USE enum err log_index_body_decode(struct bytes encoded, struct log_index_body *out_body);
+
+bool log_index_has_effect(const struct log_index_body *body, uint64_t index);
+
+/* Where the bytes stand among which `term` is, if it is there: its bucket. */
+void log_index_locate(
+    const struct log_index_head *head, uint32_t term, size_t *out_offset, size_t *out_size);
+
+/* The blocks that may have `term`, by its bucket. */
+uint32_t log_index_find(const struct log_index_head *head, struct bytes bucket, uint32_t term);
+
+#endif

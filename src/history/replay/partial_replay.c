@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/partial_replay.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "history/replay/snapshot_store.h"
+#include "state/image.h"
+#include "state/level.h"
+#include "state/object_record.h"
+#include "state/reduce.h"
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+/* Without a chapter there is the image, or nothing yet. */
+static enum err begin_whole(struct partial_replay *partial_replay, uint64_t index)
+{
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    AUTO(view_release) struct view *view = NULL;
+    enum err err = replay_begin(partial_replay->log, index, &replay);
+
+    if (err == ERR_OK) {
+        view = replay_view(replay);
+        object_map_ref(view_map(view), &partial_replay->map);
+        partial_replay->index = replay_index(replay);
+    }
+    return err;
+}
+
+enum err partial_replay_init(struct partial_replay *partial_replay, const struct past_log *log,
+    const struct past_scope *scope, uint64_t index)
+{
+    enum err err;
+
+    *partial_replay = (struct partial_replay){.log = log,
+        .scope = scope,
+        .records.size_max =
+            SNAPSHOT_PIECE + OBJECT_RECORD_HEAD_SIZE + OBJECT_KEY_SIZE_MAX + OBJECT_BODY_MAX};
+    err = snapshot_store_last(log, index, &partial_replay->head);
+    if (err != ERR_OK) {
+        return err == ERR_NOT_FOUND ? begin_whole(partial_replay, index) : err;
+    }
+    partial_replay->index = partial_replay->head.index;
+    err = snapshot_store_toc(log, &partial_replay->head, &partial_replay->toc);
+    if (err == ERR_OK) {
+        partial_replay->is_read =
+            calloc(partial_replay->toc.count, sizeof *partial_replay->is_read);
+    }
+    return err == ERR_OK && partial_replay->is_read == NULL ? ERR_NO_MEMORY : err;
+}
+
+void partial_replay_deinit(struct partial_replay *partial_replay)
+{
+    object_map_deinit(&partial_replay->map);
+    snapshot_toc_deinit(&partial_replay->toc);
+    free(partial_replay->is_read);
+    buffer_deinit(&partial_replay->records);
+    *partial_replay = (struct partial_replay){0};
+}
+
+/* -- Sections ---------------------------------------------------------------------------------- */
+
+/* Take the objects of the scope from the whole records at `*at`, which moves behind them. */
+static enum err take_records(struct partial_replay *partial_replay, size_t *at)
+{
+    struct bytes all = buffer_bytes(&partial_replay->records);
+    struct object_record record;
+
+    while (all.size - *at >= OBJECT_RECORD_HEAD_SIZE) {
+        const uint8_t *behind = all.base + *at + OBJECT_RECORD_HEAD_SIZE;
+        struct bytes key;
+
+        if (object_record_decode(all.base + *at, &record) != ERR_OK) {
+            return ERR_CORRUPT;
+        }
+        if ((size_t)record.key_size + record.body_size > (size_t)(all.base + all.size - behind)) {
+            break;
+        }
+        key = bytes_of(behind, record.key_size);
+        /* One that is there has been made since. */
+        if (past_scope_has(partial_replay->scope, key) &&
+            object_map_get(&partial_replay->map, key) == NULL) {
+            object_unref(object_map_put(
+                &partial_replay->map, object_create(&(struct object_parts){.key = key,
+                                          .uid = record.uid,
+                                          .created_revision = record.created_revision,
+                                          .revision = record.revision,
+                                          .body = bytes_of(behind + key.size, record.body_size)})));
+        }
+        *at += OBJECT_RECORD_HEAD_SIZE + key.size + record.body_size;
+    }
+    return ERR_OK;
+}
+
+/* A chapter that is made anew (snapshot_redactor.h) has other sections. */
+static bool is_unchanged(const struct partial_replay *partial_replay)
+{
+    struct snapshot_head head;
+
+    return snapshot_store_next(partial_replay->log, partial_replay->head.index, &head) == ERR_OK &&
+           snapshot_head_is_same(&head, &partial_replay->head);
+}
+
+static enum err read_section(struct partial_replay *partial_replay, uint32_t number)
+{
+    const struct snapshot_toc *toc = &partial_replay->toc;
+    bool is_last = number + 1 == toc->count;
+    uint32_t end = is_last ? partial_replay->head.pieces : toc->sections[number + 1].piece;
+    enum err err = ERR_OK;
+
+    if (partial_replay->is_read[number]) {
+        return ERR_OK;
+    }
+    partial_replay->is_read[number] = true;
+    buffer_clear(&partial_replay->records);
+    for (uint32_t piece = toc->sections[number].piece; err == ERR_OK && piece < end; piece++) {
+        size_t at = piece == 0 ? IMAGE_HEAD_SIZE : 0;
+
+        err = snapshot_store_piece(
+            partial_replay->log, &partial_replay->head, piece, &partial_replay->records);
+        if (err == ERR_OK) {
+            err =
+                partial_replay->records.size < at ? ERR_CORRUPT : take_records(partial_replay, &at);
+        }
+        if (err == ERR_OK) {
+            buffer_consume(&partial_replay->records, at);
+        }
+    }
+    if (!is_unchanged(partial_replay)) {
+        return ERR_GONE;
+    }
+    return err == ERR_OK && partial_replay->records.size != (is_last ? IMAGE_END_SIZE : 0)
+               ? ERR_CORRUPT
+               : err;
+}
+
+enum err partial_replay_complete(struct partial_replay *partial_replay)
+{
+    const struct snapshot_toc *toc = &partial_replay->toc;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < toc->count; i++) {
+        if (past_scope_meets(partial_replay->scope, toc->sections[i].key,
+                i + 1 < toc->count ? toc->sections[i + 1].key : bytes_of(NULL, 0))) {
+            err = read_section(partial_replay, i);
+        }
+    }
+    return err;
+}
+
+/* -- Entries ----------------------------------------------------------------------------------- */
+
+static void commit(struct partial_replay *partial_replay, const struct change *change)
+{
+    object_unref(change->after != NULL
+                     ? object_map_put(&partial_replay->map, object_ref(change->after))
+                     : object_map_delete(&partial_replay->map, change_key(change)));
+}
+
+static enum err apply(struct partial_replay *partial_replay, const struct log_filter_operation *one,
+    bool is_purged, struct change_list *changes)
+{
+    struct operation operation = one->operation;
+    struct object_key_bytes encoded;
+    const struct object *before;
+    enum err err = object_key_encode(&operation.key, &encoded);
+    struct bytes key = object_key_bytes_of(&encoded);
+
+    if (err == ERR_OK && partial_replay->toc.count > 0 &&
+        !(operation.is_expecting && operation.expected_revision == 0)) {
+        err = read_section(partial_replay, snapshot_toc_find(&partial_replay->toc, key));
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    before = object_map_get(&partial_replay->map, key);
+    if (is_purged) {
+        redacted_stand_in(&operation, before);
+    }
+    err = operation.kind == OPERATION_PUT && operation.uid == NULL
+              ? ERR_NOT_FOUND
+              : reduce_operation(&partial_replay->map, &operation, one->revision, changes);
+    if (err != ERR_OK && redacted_spare(&operation, before)) {
+        err = reduce_operation(&partial_replay->map, &operation, one->revision, changes);
+    }
+    /* Else it follows on an entry that was purged without a trace. */
+    if (err == ERR_OK) {
+        commit(partial_replay, &changes->items[changes->count - 1]);
+    }
+    return ERR_OK;
+}
+
+struct playing {
+    struct partial_replay *partial_replay;
+    struct change_list changes;
+    partial_replay_change_fn on_change;
+    void *data;
+};
+
+static enum err on_catch(void *data, const struct log_filter_match *caught)
+{
+    struct playing *playing = data;
+    enum err err = ERR_OK;
+
+    change_list_clear(&playing->changes);
+    for (uint32_t i = 0; err == ERR_OK && i < caught->count; i++) {
+        err = apply(playing->partial_replay, &caught->operations[i], caught->entry->is_purged,
+            &playing->changes);
+    }
+    return err == ERR_OK && playing->on_change != NULL && playing->changes.count > 0
+               ? playing->on_change(playing->data, caught, &playing->changes)
+               : err;
+}
+
+enum err partial_replay_play(struct partial_replay *partial_replay,
+    struct entry_outcome *entry_outcome, uint64_t last, partial_replay_change_fn on_change,
+    void *data)
+{
+    AUTO(log_filter_deinit)
+    struct log_filter log_filter = {
+        .log = partial_replay->log, .entry_outcome = entry_outcome, .scope = partial_replay->scope};
+    struct playing playing = {
+        .partial_replay = partial_replay, .on_change = on_change, .data = data};
+    enum err err =
+        log_filter_read(&log_filter, partial_replay->index + 1, last, on_catch, &playing);
+
+    change_list_deinit(&playing.changes);
+    partial_replay->index = last;
+    return err;
+}
+
+struct view *partial_replay_view(const struct partial_replay *partial_replay, uint64_t revision)
+{
+    struct view_stat stat = {
+        .index = partial_replay->index, .revision = revision, .count = partial_replay->map.count};
+    struct object_map_cursor cursor;
+    struct object *object;
+
+    object_map_seek(&cursor, &partial_replay->map, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        digest_add(&stat.digest, object);
+        if (level_is_cluster(object_key_encoded(object))) {
+            stat.level = level_of(object).level;
+        }
+    }
+    return view_create(&partial_replay->map, NULL, NULL, &stat);
+}

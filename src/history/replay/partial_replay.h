@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * An excerpt: the objects of a scope, as they were behind one entry after the other. It begins with
+ * a chapter, of which only the sections are read that it needs, when it needs them.
+ *
+ * Owner    the caller's storage; deinit accepts a zeroed one. Log and scope are borrowed.
+ * Thread   one at a time, any that may call the archive's R functions.
+ * Errors   ERR_GONE: what it began with is no longer kept; ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY.
+ * Promise  each object of the scope is that which every server had behind the same entry; one whose
+ *          data was purged is what is left of it (redacted.h).
+ */
+#ifndef HISTORY_REPLAY_PARTIAL_REPLAY_H
+#define HISTORY_REPLAY_PARTIAL_REPLAY_H
+
+#include "history/replay/log_filter.h"
+#include "history/replay/snapshot_toc.h"
+
+struct partial_replay {
+    const struct past_log *log;
+    const struct past_scope *scope;
+    uint64_t index; /* Of the last entry that was applied. */
+    struct object_map map;
+    struct snapshot_head head; /* Private. */
+    struct snapshot_toc toc;   /* Private. */
+    bool *is_read;             /* Private: of each section; NULL: there are none. */
+    struct buffer records;     /* Private. */
+};
+
+/* Begin at or before entry `index`, as near to it as there is a state. */
+MUST_USE enum err partial_replay_init(struct partial_replay *partial_replay,
+    const struct past_log *log, const struct past_scope *scope, uint64_t index);
+
+void partial_replay_deinit(struct partial_replay *partial_replay);
+
+/* What an entry did to objects of the scope; lives until the call ends. */
+typedef enum err (*partial_replay_change_fn)(
+    void *data, const struct log_filter_match *caught, const struct change_list *changes);
+
+/* Apply the entries up to `last`, which is there, and call `on_change` for each that changed
+ * objects of the scope until it fails: that code is returned. NULL: nobody is told. */
+MUST_USE enum err partial_replay_play(struct partial_replay *partial_replay,
+    struct entry_outcome *entry_outcome, uint64_t last, partial_replay_change_fn on_change,
+    void *data);
+
+/* Have `map` hold all objects of the scope, not only those that were changed. */
+MUST_USE enum err partial_replay_complete(struct partial_replay *partial_replay);
+
+/* `map` as a view whose last revision is `revision`, with a reference for the caller. Nothing is
+ * found by its index. */
+struct view *partial_replay_view(const struct partial_replay *partial_replay, uint64_t revision);
+
+#endif

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past.h"
+
+#include "base/auto.h"
+#include "history/replay/partial_replay.h"
+#include "history/replay/snapshot_store.h"
+
+/* -- Moments ----------------------------------------------------------------------------------- */
+
+static struct past_point point_of(const struct snapshot_head *head)
+{
+    return (struct past_point){
+        .index = head->index, .revision = head->revision, .time_ms = head->time_ms};
+}
+
+/* A search for a moment among the entries. */
+struct search {
+    const struct when *when;
+    struct past_point point; /* Behind the last entry that was seen. */
+    bool is_found;
+};
+
+static enum err look(void *data, const struct archive_entry *entry)
+{
+    struct search *search = data;
+    struct entry_header header = {0};
+
+    if (entry->entry.type == ENTRY_COMMAND &&
+        entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    if (search->when->revision == 0 && header.time_ms > search->when->time_ms) {
+        search->is_found = true;
+        return ERR_CANCELED;
+    }
+    search->point.index = entry->index;
+    search->point.revision = entry->revision + entry->operations - 1;
+    if (header.time_ms > search->point.time_ms) {
+        search->point.time_ms = header.time_ms;
+    }
+    search->is_found =
+        search->when->revision != 0 && search->point.revision >= search->when->revision;
+    return search->is_found ? ERR_CANCELED : ERR_OK;
+}
+
+/* The last chapter from which the search has to look no further back. */
+static enum err find_snapshot(
+    const struct past_log *log, const struct when *when, struct snapshot_head *out_head)
+{
+    uint64_t index = 0;
+    enum err err;
+
+    if (when->revision == 0) {
+        return snapshot_store_as_of(log, when->time_ms, out_head);
+    }
+    err = log->ops->find_revision(log->archive, when->revision, &index);
+    if (err == ERR_NOT_FOUND) {
+        index = UINT64_MAX - 1; /* Perhaps in an entry that is not archived yet. */
+        err = ERR_OK;
+    }
+    return err == ERR_OK ? snapshot_store_last(log, index, out_head) : err;
+}
+
+/* Over the entries of which catalogs say that the moment is behind them. */
+static enum err pass(const struct past_log *log, struct search *search)
+{
+    const struct when *when = search->when;
+    struct past_point *point = &search->point;
+    const struct log_index_stretch bound = {.index = UINT64_MAX,
+        .revision = when->revision == 0 ? UINT64_MAX : when->revision - 1,
+        .time_ms = when->revision == 0 ? when->time_ms : UINT64_MAX};
+    struct log_index_stretch stretch = {
+        .index = point->index, .revision = point->revision, .time_ms = point->time_ms};
+    enum err err = log_index_store_pass(log, &bound, &stretch);
+
+    *point = (struct past_point){
+        .index = stretch.index, .revision = stretch.revision, .time_ms = stretch.time_ms};
+    return err;
+}
+
+static enum err run_search(const struct past_log *log, struct search *search)
+{
+    struct archive_floor floor;
+    struct snapshot_head head;
+    enum err err = log->ops->get_floor(log->archive, &floor);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    search->point = (struct past_point){.index = floor.index - 1, .revision = floor.revision - 1};
+    if (search->when->revision != 0 && search->when->revision < floor.revision) {
+        search->is_found = true;
+        return search->when->revision == search->point.revision ? ERR_OK : ERR_GONE;
+    }
+    err = find_snapshot(log, search->when, &head);
+    if (err == ERR_OK) {
+        search->point = point_of(&head);
+        search->is_found = search->when->revision != 0 && head.revision >= search->when->revision;
+    }
+    if (search->is_found || (err != ERR_OK && err != ERR_NOT_FOUND)) {
+        return err;
+    }
+    err = pass(log, search);
+    if (err == ERR_OK) {
+        err = past_log_read(log, search->point.index + 1, look, search);
+    }
+    return err == ERR_CANCELED && search->is_found ? ERR_OK : err;
+}
+
+enum err past_find(
+    const struct past_log *log, const struct when *when, struct past_point *out_point)
+{
+    struct search search = {.when = when};
+    uint64_t base = 0;
+    enum err err = replay_find_base(log, &base);
+
+    if (err == ERR_OK) {
+        err = run_search(log, &search);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (when->revision != 0 && !search.is_found) {
+        return ERR_NOT_FOUND;
+    }
+    if (search.point.revision == 0 || search.point.index < base ||
+        (when->revision == 0 && search.point.time_ms == 0)) {
+        return ERR_GONE; /* Nothing was there yet, or nobody knows. */
+    }
+    *out_point = search.point;
+    return ERR_OK;
+}
+
+/* Stops behind the first entry that took a revision, from `oldest` on. */
+struct beginning {
+    struct search search;
+    uint64_t oldest;
+};
+
+static enum err look_for_oldest(void *data, const struct archive_entry *entry)
+{
+    struct beginning *beginning = data;
+    enum err err = look(&beginning->search, entry);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    beginning->search.is_found =
+        entry->index >= beginning->oldest && beginning->search.point.revision > 0;
+    return beginning->search.is_found ? ERR_CANCELED : ERR_OK;
+}
+
+enum err past_oldest(const struct past_log *log, struct past_point *out_point)
+{
+    struct when end = {.revision = UINT64_MAX};
+    struct beginning beginning = {.search.when = &end};
+    struct archive_floor floor;
+    struct snapshot_head head;
+    enum err err = replay_find_base(log, &beginning.oldest);
+
+    if (err == ERR_OK) {
+        err = log->ops->get_floor(log->archive, &floor);
+    }
+    if (err == ERR_OK && floor.index > 1 && snapshot_store_first(log, &head) == ERR_OK) {
+        *out_point = point_of(&head);
+        return ERR_OK;
+    }
+    if (err == ERR_OK) {
+        err = past_log_read(log, floor.index, look_for_oldest, &beginning);
+    }
+    if (err == ERR_CANCELED && beginning.search.is_found) {
+        *out_point = beginning.search.point;
+        return ERR_OK;
+    }
+    return err == ERR_OK ? ERR_NOT_FOUND : err;
+}
+
+/* -- States ------------------------------------------------------------------------------------ */
+
+enum err past_view(const struct past_log *log, const struct when *when,
+    const struct past_scope *scope, struct view **out_view, struct past_point *out_point)
+{
+    struct past_point point;
+    enum err err = past_find(log, when, &point);
+
+    if (err == ERR_OK) {
+        err = past_state(log, &point, scope, out_view);
+    }
+    if (err == ERR_OK) {
+        *out_point = point;
+    }
+    return err;
+}
+
+enum err past_state(const struct past_log *log, const struct past_point *point,
+    const struct past_scope *scope, struct view **out_view)
+{
+    AUTO(past_cache_deinit) struct past_cache cache = {0};
+    AUTO(entry_outcome_deinit) struct entry_outcome entry_outcome = {0};
+    AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
+    const struct past_log cached = past_log_with(log, &cache);
+    enum err err = partial_replay_init(&partial_replay, &cached, scope, point->index);
+
+    if (err == ERR_OK) {
+        err = partial_replay_complete(&partial_replay);
+    }
+    if (err == ERR_OK) {
+        err = partial_replay_play(&partial_replay, &entry_outcome, point->index, NULL, NULL);
+    }
+    if (err == ERR_OK) {
+        *out_view = partial_replay_view(&partial_replay, point->revision);
+    }
+    return err;
+}

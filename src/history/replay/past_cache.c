@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past_cache.h"
+
+#include "base/auto.h"
+
+/* A group is a record of the journal at most. */
+#define GROUP_SIZE_MAX ((size_t)1 << 30)
+
+static void group_deinit(struct past_cache_group *group)
+{
+    buffer_deinit(&group->entries);
+    buffer_deinit(&group->bytes);
+}
+
+void past_cache_deinit(struct past_cache *cache)
+{
+    for (unsigned i = 0; i < PAST_CACHE_GROUPS; i++) {
+        group_deinit(&cache->groups[i]);
+    }
+    *cache = (struct past_cache){0};
+}
+
+static struct archive_entry *entries_of(const struct past_cache_group *group)
+{
+    return (struct archive_entry *)(void *)group->entries.base;
+}
+
+static enum err copy_entry(void *data, const struct archive_entry *entry)
+{
+    struct past_cache_group *group = data;
+    enum err err = buffer_append(&group->entries, entry, sizeof *entry);
+
+    if (err == ERR_OK) {
+        err = buffer_append(&group->bytes, entry->entry.header.base, entry->entry.header.size);
+    }
+    return err == ERR_OK
+               ? buffer_append(&group->bytes, entry->entry.body.base, entry->entry.body.size)
+               : err;
+}
+
+/* The next `size` bytes. */
+static struct bytes take(const struct past_cache_group *group, size_t *at, size_t size)
+{
+    *at += size;
+    return bytes_of(size == 0 ? (const uint8_t *)"" : group->bytes.base + *at - size, size);
+}
+
+static enum err fill(struct past_cache_group *group, const struct archive_ops *ops,
+    struct archive *archive, uint64_t index)
+{
+    size_t at = 0;
+    enum err err;
+
+    group->count = 0;
+    buffer_clear(&group->entries);
+    buffer_clear(&group->bytes);
+    group->entries.size_max = group->bytes.size_max = GROUP_SIZE_MAX;
+    err = ops->read_group(archive, index, copy_entry, group);
+    if (err != ERR_OK || group->entries.size == 0) {
+        return err;
+    }
+    group->first = entries_of(group)->index;
+    group->count = (uint32_t)(group->entries.size / sizeof(struct archive_entry));
+    for (uint32_t i = 0; i < group->count; i++) {
+        struct entry *entry = &entries_of(group)[i].entry;
+
+        entry->header = take(group, &at, entry->header.size);
+        entry->body = take(group, &at, entry->body.size);
+    }
+    return ERR_OK;
+}
+
+static bool has(const struct past_cache_group *group, uint64_t index)
+{
+    return index >= group->first && index - group->first < group->count;
+}
+
+/* The group that has the entry, else the one that can take it best; `spare` where all are read. */
+static struct past_cache_group *choose(
+    struct past_cache *cache, uint64_t index, struct past_cache_group *spare)
+{
+    struct past_cache_group *chosen = spare;
+
+    for (unsigned i = 0; i < PAST_CACHE_GROUPS; i++) {
+        struct past_cache_group *group = &cache->groups[i];
+
+        if (has(group, index)) {
+            return group;
+        }
+        if (group->readers == 0 && (chosen == spare || group->used < chosen->used)) {
+            chosen = group;
+        }
+    }
+    return chosen;
+}
+
+enum err past_cache_read(struct past_cache *cache, const struct archive_ops *ops,
+    struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data)
+{
+    AUTO(group_deinit) struct past_cache_group spare = {0};
+    struct past_cache_group *group = choose(cache, index, &spare);
+    enum err err = has(group, index) ? ERR_OK : fill(group, ops, archive, index);
+
+    group->used = ++cache->turns;
+    group->readers++;
+    for (; err == ERR_OK && has(group, index); index++) {
+        err = on_entry(data, &entries_of(group)[index - group->first]);
+    }
+    group->readers--;
+    return err;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The archived entries that one question has read last, unpacked: it comes back to them again and
+ * again. Who is handed one of them is outside of the archive, and may ask it for more.
+ *
+ * Owner    the caller's storage; a zeroed one is empty.
+ * Thread   one at a time, any that may call the archive's R functions.
+ * Limit    PAST_CACHE_GROUPS groups of entries, as the archive has them together.
+ */
+#ifndef HISTORY_REPLAY_PAST_CACHE_H
+#define HISTORY_REPLAY_PAST_CACHE_H
+
+#include "log/archive.h"
+
+#define PAST_CACHE_GROUPS 4
+
+struct past_cache_group {
+    uint64_t first;        /* Entry. */
+    uint32_t count;        /* 0: it is empty. */
+    uint32_t readers;      /* Who are in it. */
+    uint64_t used;         /* In this turn. */
+    struct buffer entries; /* struct archive_entry, which point into */
+    struct buffer bytes;   /* these. */
+};
+
+struct past_cache {
+    struct past_cache_group groups[PAST_CACHE_GROUPS];
+    uint64_t turns;
+};
+
+void past_cache_deinit(struct past_cache *cache);
+
+/* Call `on_entry` for the entry at `index` and those behind it in its group, until it fails: that
+ * code is returned. None where it is not archived. Errors as the archive's read(), and
+ * ERR_NO_MEMORY. */
+MUST_USE enum err past_cache_read(struct past_cache *cache, const struct archive_ops *ops,
+    struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data);
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The kept log as recalls read it: what is archived, and behind it what the journal alone has.
+ *
+ * Owner    borrowed: archive and runs outlive every call.
+ * Thread   any that may call the archive's R functions.
+ */
+#ifndef HISTORY_REPLAY_PAST_LOG_H
+#define HISTORY_REPLAY_PAST_LOG_H
+
+#include "base/beacon.h"
+#include "history/replay/effects.h"
+#include "history/replay/past_cache.h"
+
+struct past_log {
+    const struct archive_ops *ops;
+    struct archive *archive;
+    struct run *const *tail; /* In the order in which they were written: each replaces all from its
+                                first index on. Entries that are archived by now do no harm. */
+    size_t tail_count;
+    uint64_t last_index;       /* Entries behind it do not count yet; 0: all that are there do. */
+    const struct beacon *stop; /* Once it shows anything, nobody waits any more; NULL: somebody does
+                                  to the end. */
+    const struct effects *effects; /* What a server has noted of the newest entries; NULL: none. */
+    struct past_cache *cache;      /* NULL: each call unpacks what it reads. */
+};
+
+/* The same log with `cache`, unless it has one. */
+static inline struct past_log past_log_with(const struct past_log *log, struct past_cache *cache)
+{
+    struct past_log cached = *log;
+
+    cached.cache = log->cache != NULL ? log->cache : cache;
+    return cached;
+}
+
+/* Whether the entry at `index` does not count yet. */
+static inline bool past_log_is_behind(const struct past_log *log, uint64_t index)
+{
+    return log->last_index != 0 && index > log->last_index;
+}
+
+/* The last entry that counts; 0: there is none. ERR_CORRUPT, ERR_IO. */
+MUST_USE enum err past_log_last(const struct past_log *log, uint64_t *out_index);
+
+/* Call `on_entry` for the entries from `index` on, until it fails: that code is returned. It may
+ * read the log itself. Chain values are left out. ERR_GONE where `index` is older than what is
+ * kept, ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY; ERR_SHUTDOWN where it was stopped. */
+MUST_USE enum err past_log_read(
+    const struct past_log *log, uint64_t index, archive_entry_fn on_entry, void *data);
+
+/* The same up to entry `last`. */
+MUST_USE enum err past_log_read_to(const struct past_log *log, uint64_t index, uint64_t last,
+    archive_entry_fn on_entry, void *data);
+
+#endif

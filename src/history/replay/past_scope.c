@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past_scope.h"
+
+#include "base/text.h"
+#include "schema/schema.h"
+#include "state/origin.h"
+
+#define NODE_USER "system:node:"
+
+static const char namespaces[] = "\0namespaces"; /* With the zero behind it. */
+
+/* -- Keys -------------------------------------------------------------------------------------- */
+
+/* The parts of a key, or of what keys begin with: as many as have a zero behind them, and the rest
+ * as a name. Returns the bytes before the namespace; empty where there are not so many. */
+static struct bytes split(struct bytes key, struct object_key *out_parts)
+{
+    struct bytes *parts[] = {&out_parts->group, &out_parts->resource, &out_parts->namespace};
+    struct bytes rest = key, resource = {0};
+
+    *out_parts = (struct object_key){0};
+    for (unsigned i = 0; i < 3; i++) {
+        const uint8_t *zero = rest.size == 0 ? NULL : memchr(rest.base, 0, rest.size);
+
+        if (zero == NULL) {
+            return resource;
+        }
+        *parts[i] = bytes_of(rest.base, (size_t)(zero - rest.base));
+        rest = bytes_of(zero + 1, rest.size - parts[i]->size - 1);
+        resource = i == 1 ? bytes_of(key.base, key.size - rest.size) : resource;
+    }
+    out_parts->name = rest;
+    return resource;
+}
+
+struct bytes past_scope_namespace(const struct object_key *key)
+{
+    return key->group.size == 0 && key->namespace.size == 0 && text_is(key->resource, "namespaces")
+               ? key->name
+               : key->namespace;
+}
+
+bool past_scope_is_noise(const struct object_key *key)
+{
+    static const char *const noise[] = {"events", "leases", "endpoints", "endpointslices", NULL};
+
+    return schema_list_has(noise, key->resource);
+}
+
+/* The first of the chosen keys that is not before `key`; empty: there is none. */
+static struct bytes first_chosen(const struct past_scope *scope, struct bytes key)
+{
+    uint32_t low = 0, high = scope->keys_count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (bytes_compare(scope->keys[middle], key) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low < scope->keys_count ? scope->keys[low] : bytes_of(NULL, 0);
+}
+
+static bool has_itself(const struct past_scope *scope, struct bytes key)
+{
+    const struct object_key_range *range = scope->range;
+    struct object_key parts;
+
+    if (scope->key.size > 0 && !bytes_are_equal(scope->key, key)) {
+        return false;
+    }
+    if (range != NULL && (bytes_compare(key, object_key_bytes_of(&range->begin)) < 0 ||
+                             bytes_compare(key, object_key_bytes_of(&range->end)) >= 0)) {
+        return false;
+    }
+    if (scope->keys != NULL && !bytes_are_equal(first_chosen(scope, key), key)) {
+        return false;
+    }
+    if (scope->namespace.size == 0 && !scope->leaves_noise) {
+        return true;
+    }
+    (void)split(key, &parts);
+    return (scope->namespace.size == 0 ||
+               bytes_are_equal(past_scope_namespace(&parts), scope->namespace)) &&
+           !(scope->leaves_noise && past_scope_is_noise(&parts));
+}
+
+bool past_scope_has(const struct past_scope *scope, struct bytes key)
+{
+    while (scope != NULL && !has_itself(scope, key)) {
+        scope = scope->also;
+    }
+    return scope != NULL;
+}
+
+static bool is_before(struct bytes key, struct bytes end)
+{
+    return end.size == 0 || bytes_compare(key, end) < 0;
+}
+
+/* Between two keys of one resource lie only the namespaces between theirs. */
+static bool meets_namespace(struct bytes namespace, struct bytes begin, struct bytes end)
+{
+    struct object_key first, last;
+    struct bytes resource = split(begin, &first);
+
+    return resource.size == 0 || !bytes_are_equal(resource, split(end, &last)) ||
+           bytes_are_equal(resource, bytes_of(namespaces, sizeof namespaces)) ||
+           (bytes_compare(first.namespace, namespace) <= 0 &&
+               bytes_compare(namespace, last.namespace) <= 0);
+}
+
+static bool meets_itself(const struct past_scope *scope, struct bytes begin, struct bytes end)
+{
+    const struct object_key_range *range = scope->range;
+    struct bytes key = scope->keys != NULL ? first_chosen(scope, begin) : scope->key;
+
+    if (scope->keys != NULL || scope->key.size > 0) {
+        return key.size > 0 && bytes_compare(key, begin) >= 0 && is_before(key, end);
+    }
+    if (range != NULL && (!is_before(object_key_bytes_of(&range->begin), end) ||
+                             bytes_compare(object_key_bytes_of(&range->end), begin) <= 0)) {
+        return false;
+    }
+    return scope->namespace.size == 0 || meets_namespace(scope->namespace, begin, end);
+}
+
+bool past_scope_meets(const struct past_scope *scope, struct bytes begin, struct bytes end)
+{
+    while (scope != NULL && !meets_itself(scope, begin, end)) {
+        scope = scope->also;
+    }
+    return scope != NULL;
+}
+
+/* Whether the range is all that begins with something, as object_key_range_of() makes them. */
+static bool is_prefix(const struct object_key_range *range)
+{
+    size_t size = range->begin.size;
+
+    return size > 0 && range->end.size == size && range->begin.base[size - 1] == 0 &&
+           range->end.base[size - 1] == 1 &&
+           memcmp(range->begin.base, range->end.base, size - 1) == 0;
+}
+
+void past_scope_common(
+    const struct past_scope *scope, struct object_key *out_parts, struct bytes *out_resource)
+{
+    struct bytes prefix = scope->key;
+
+    if (prefix.size == 0 && scope->range != NULL && is_prefix(scope->range)) {
+        prefix = object_key_bytes_of(&scope->range->begin);
+    }
+    *out_resource = split(prefix, out_parts);
+    if (scope->namespace.size > 0) {
+        out_parts->namespace = scope->namespace;
+    }
+}
+
+/* -- Who --------------------------------------------------------------------------------------- */
+
+bool past_who_asks(const struct entry_header *header)
+{
+    return header->causes.reactor.size == 0 && !text_begins(header->actor.user, NODE_USER);
+}
+
+bool past_who_has(
+    const struct past_who *who, const struct entry_header *header, struct bytes origin)
+{
+    struct origin said;
+
+    if ((who->is_asking && !past_who_asks(header)) ||
+        (who->actor.size > 0 && !bytes_are_equal(header->actor.user, who->actor) &&
+            !bytes_are_equal(header->causes.reactor, who->actor))) {
+        return false;
+    }
+    return who->session.size == 0 ||
+           (origin.size > 0 && origin_decode(origin, &said) == ERR_OK && said.has_request &&
+               bytes_are_equal(said.request.session, who->session));
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/redacted.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "history/replay/log_index_store.h"
+#include "log/entry.h"
+#include "log/purge.h"
+#include "state/command.h"
+#include "state/delta.h"
+
+enum { TAKEN_MAX = 1 << 20 };
+
+struct taken {
+    uint8_t index[8]; /* The map's key. */
+    size_t size;
+    uint8_t operations[]; /* Stripped. */
+};
+
+/* {"metadata": {"annotations": {"reckon.dev/redacted": "true"}}} */
+static const char redacted_object[] = "\x81\xa8"
+                                      "metadata\x81\xab"
+                                      "annotations\x81\xb3"
+                                      "reckon.dev/redacted\xa4"
+                                      "true";
+
+static const uint8_t no_edit[] = {0x80};
+
+static struct bytes redacted_bytes(void)
+{
+    return bytes_of(redacted_object, sizeof redacted_object - 1);
+}
+
+void redacted_deinit(struct redacted *redacted)
+{
+    uint32_t cursor = 0;
+    struct bytes key;
+    void *value;
+
+    while (map_next(&redacted->taken, &cursor, &key, &value)) {
+        (void)map_remove(&redacted->taken, key);
+        free(value);
+    }
+    map_deinit(&redacted->taken);
+    *redacted = (struct redacted){0};
+}
+
+bool redacted_is(const struct object *object)
+{
+    struct bytes body = object_body(object);
+
+    return memmem(body.base, body.size, "reckon.dev/redacted", 19) != NULL;
+}
+
+bool redacted_is_bare(const struct object *object)
+{
+    return bytes_are_equal(object_body(object), redacted_bytes());
+}
+
+struct object *redacted_make(const struct object *object)
+{
+    return object_create(&(struct object_parts){.key = object_key_encoded(object),
+        .uid = object_uid(object),
+        .created_revision = object_created_revision(object),
+        .revision = object_revision(object),
+        .body = redacted_bytes()});
+}
+
+/* -- Collecting -------------------------------------------------------------------------------- */
+
+static enum err keep_taken(struct redacted *redacted, uint64_t index, struct bytes operations)
+{
+    struct taken *taken = malloc(sizeof *taken + operations.size);
+    void *before;
+    enum err err;
+
+    if (taken == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    bytes_put_u64(taken->index, index);
+    taken->size = operations.size;
+    memcpy(taken->operations, operations.base, operations.size);
+    before = map_remove(&redacted->taken, bytes_of(taken->index, sizeof taken->index));
+    free(before);
+    err = map_set(&redacted->taken, bytes_of(taken->index, sizeof taken->index), taken);
+    if (err != ERR_OK) {
+        free(taken);
+    }
+    return err;
+}
+
+static enum err look_for_taken(void *data, const struct archive_entry *entry)
+{
+    struct redacted *redacted = data;
+    struct entry_header header;
+    struct purge purge;
+    struct bytes body = entry->entry.body;
+    enum err err = ERR_OK;
+
+    if (entry->entry.type != ENTRY_COMMAND || entry->operations > 0 ||
+        body.size < ENTRY_SALT_SIZE ||
+        entry_header_decode(entry->entry.header, &header) != ERR_OK ||
+        header.kind != COMMAND_REDACTION) {
+        return ERR_OK;
+    }
+    body = bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE);
+    if (purge_decode(body, true, &purge) != ERR_OK) {
+        return ERR_OK; /* It was refused. */
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
+        err = keep_taken(redacted, purge.indices[i], purge.taken[i]);
+    }
+    return err;
+}
+
+static enum err look_through(
+    struct redacted *redacted, const struct past_log *log, uint64_t first, uint64_t last)
+{
+    return log_index_store_read(log, LOG_INDEX_REDACTION, first, last, look_for_taken, redacted);
+}
+
+/* Have all entries behind the one at `index` looked through. */
+static enum err collect(struct redacted *redacted, const struct past_log *log, uint64_t index)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE]; /* Nobody chooses indices. */
+    uint64_t last = 0;
+    enum err err = past_log_last(log, &last);
+
+    if (redacted->first == 0) {
+        map_init(&redacted->taken, seed, TAKEN_MAX);
+        redacted->first = index + 1;
+        redacted->last = index;
+    }
+    if (err == ERR_OK) {
+        err = look_through(redacted, log, index + 1, redacted->first - 1);
+    }
+    if (err == ERR_OK) {
+        err = look_through(redacted, log, redacted->last + 1, last);
+    }
+    if (err == ERR_OK) {
+        redacted->first = index < redacted->first ? index + 1 : redacted->first;
+        redacted->last = last;
+    }
+    return err;
+}
+
+enum err redacted_open(struct redacted *redacted, const struct past_log *log,
+    const struct archive_entry *entry, uint32_t kind, struct command_body *out_body)
+{
+    const struct taken *taken = NULL;
+    uint8_t key[8];
+    enum err err = entry->is_purged ? collect(redacted, log, entry->index) : ERR_OK;
+
+    if (err == ERR_OK && entry->is_purged) {
+        bytes_put_u64(key, entry->index);
+        taken = map_get(&redacted->taken, bytes_of(key, sizeof key));
+    }
+    if (taken != NULL) {
+        command_body_open_stripped(out_body, bytes_of(taken->operations, taken->size));
+    } else {
+        command_body_open_entry(out_body, kind, entry);
+    }
+    return err;
+}
+
+/* -- Operations -------------------------------------------------------------------------------- */
+
+/* All operations that `reader` begins, for the caller to free. */
+static enum err read_all(
+    struct command_reader *reader, struct operation **out_operations, uint32_t *out_count)
+{
+    struct operation *operations = calloc(reader->left + 1, sizeof *operations);
+    uint32_t count = 0;
+    enum err err;
+
+    if (operations == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (reader->left > 0 && command_reader_next(reader, &operations[count])) {
+        count++;
+    }
+    err = command_reader_end(reader);
+    if (err != ERR_OK) {
+        free(operations);
+        return err;
+    }
+    *out_operations = operations;
+    *out_count = count;
+    return ERR_OK;
+}
+
+void redacted_stand_in(struct operation *operation, const struct object *before)
+{
+    if (operation->kind == OPERATION_DELETE) {
+        return;
+    }
+    operation->kind = OPERATION_PUT;
+    operation->payload = redacted_bytes();
+    if (operation->uid == NULL && before != NULL) {
+        operation->uid = object_uid(before);
+    }
+}
+
+bool redacted_spare(struct operation *operation, const struct object *before)
+{
+    AUTO(buffer_deinit) struct buffer made = {.size_max = OBJECT_BODY_MAX};
+
+    if (operation->kind != OPERATION_DELTA || before == NULL || !redacted_is(before) ||
+        delta_apply(object_body(before), operation->payload, &made) == ERR_OK) {
+        return false;
+    }
+    operation->payload = bytes_of(no_edit, sizeof no_edit);
+    return true;
+}
+
+enum err redacted_body(const struct state *state, struct command_reader *reader, struct buffer *out)
+{
+    struct operation *operations = NULL;
+    uint32_t count = 0;
+    enum err err = read_all(reader, &operations, &count);
+
+    for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
+        redacted_stand_in(&operations[i], state_get(state, &operations[i].key));
+    }
+    err = err == ERR_OK ? command_encode(operations, count, out) : err;
+    free(operations);
+    return err;
+}
+
+enum err redacted_soften(
+    const struct state *state, struct command_reader *reader, struct buffer *out)
+{
+    struct operation *operations = NULL;
+    uint32_t count = 0;
+    bool is_any = false;
+    enum err err = read_all(reader, &operations, &count);
+
+    for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
+        is_any |= redacted_spare(&operations[i], state_get(state, &operations[i].key));
+    }
+    err = err != ERR_OK ? err : is_any ? command_encode(operations, count, out) : ERR_NOT_FOUND;
+    free(operations);
+    return err;
+}

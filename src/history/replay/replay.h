@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A replay: the state made again from kept entries, one after the other.
+ *
+ * Owner    create/destroy.
+ * Thread   one at a time, any.
+ * Promise  behind each entry the state is that which every server had there.
+ */
+#ifndef HISTORY_REPLAY_REPLAY_H
+#define HISTORY_REPLAY_REPLAY_H
+
+#include "history/replay/past_log.h"
+#include "history/replay/snapshot.h"
+#include "log/entry.h"
+#include "state/state.h"
+
+struct replay;
+
+/* What an entry did. */
+struct replay_step {
+    struct entry_header header; /* Of a command: points into the entry. */
+    enum err outcome;           /* ERR_OK, or why it was refused: then nothing changed. */
+};
+
+/* Before the first entry. `is_indexed`: its views are to find objects by their index, as reactors
+ * want it, which takes as long as all the rest. ERR_NO_MEMORY. */
+MUST_USE enum err replay_create(bool is_indexed, struct replay **out_replay);
+void replay_destroy(struct replay **replay);
+
+/* Begin behind the archive's image instead. ERR_NOT_FOUND: there is none. */
+MUST_USE enum err replay_load_image(struct replay *replay, const struct past_log *log);
+
+/* Begin behind that chapter instead. ERR_GONE: it is no longer there. */
+MUST_USE enum err replay_load_snapshot(
+    struct replay *replay, const struct past_log *log, const struct snapshot_head *head);
+
+/* The oldest place where a replay can begin: before the first entry (0), behind a chapter, or at
+ * least behind the image. */
+MUST_USE enum err replay_find_base(const struct past_log *log, uint64_t *out_index);
+
+/* One without an index that begins at or before entry `index`, as near to it as there is a state.
+ * ERR_GONE: there is none. */
+MUST_USE enum err replay_begin(
+    const struct past_log *log, uint64_t index, struct replay **out_replay);
+
+/* The last entry that was applied; 0: none. */
+uint64_t replay_index(const struct replay *replay);
+
+/* Apply `entry`, the next one of `log`. `changes`, emptied first, takes what it changed.
+ * ERR_CORRUPT: it is no entry. Where its body was purged, errors as redacted_open(). */
+MUST_USE enum err replay_apply(struct replay *replay, const struct past_log *log,
+    const struct archive_entry *entry, struct change_list *changes, struct replay_step *out_step);
+
+/* Whether objects may lack data that was purged. */
+bool replay_is_lacking(const struct replay *replay);
+
+/* The state as it is now, with a reference for the caller. */
+struct view *replay_view(const struct replay *replay);
+
+#endif

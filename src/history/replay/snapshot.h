@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Chapters: where in the log a replay can begin. Each is the whole state behind one entry, on the
+ * archive's shelf (log/archive.h).
+ *
+ * The bytes are in docs/formats/chapter.md; tests/golden/chapter-1.bin is read for ever.
+ *
+ * Thread   any: pure functions.
+ * Limit    SNAPSHOT_PIECE bytes of image in a piece, SNAPSHOT_PIECES_MAX pieces.
+ */
+#ifndef HISTORY_REPLAY_SNAPSHOT_H
+#define HISTORY_REPLAY_SNAPSHOT_H
+
+#include "base/buffer.h"
+
+#define SNAPSHOT_PIECE (1u << 20)
+#define SNAPSHOT_PIECES_MAX (1u << 24)
+
+/* Part 0 on the shelf; the pieces are the parts from 1 on. */
+struct snapshot_head {
+    uint32_t pieces;
+    uint64_t index;       /* Of the last entry in the state. */
+    uint64_t revision;    /* Last one that was taken up to there. */
+    uint64_t time_ms;     /* Greatest time of the entries up to there. */
+    uint64_t size_packed; /* Bytes of all pieces, packed */
+    uint64_t size;        /* and unpacked. */
+};
+
+/* ERR_TOO_BIG, ERR_NO_MEMORY of `out`. */
+MUST_USE enum err snapshot_head_encode(const struct snapshot_head *head, struct buffer *out);
+
+/* ERR_VERSION: a newer format; ERR_MALFORMED. */
+MUST_USE enum err snapshot_head_decode(struct bytes encoded, struct snapshot_head *out_head);
+
+/* False also where one was made anew without something. */
+bool snapshot_head_is_same(const struct snapshot_head *one, const struct snapshot_head *other);
+
+/* Append a piece, packed. ERR_TOO_BIG, ERR_NO_MEMORY; `out` is as before then. */
+MUST_USE enum err snapshot_pack(struct bytes piece, struct buffer *out);
+
+/* Append what was packed. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY; `out` is as before then. */
+MUST_USE enum err snapshot_unpack(struct bytes packed, struct buffer *out);
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A chapter's guide: in which of its pieces an object stands. A section is one piece or several,
+ * and has whole records. The bytes are in docs/formats/chapter.md.
+ *
+ * Owner    the caller's storage; deinit accepts a zeroed one.
+ * Thread   any: pure functions.
+ */
+#ifndef HISTORY_REPLAY_SNAPSHOT_TOC_H
+#define HISTORY_REPLAY_SNAPSHOT_TOC_H
+
+#include "base/buffer.h"
+
+struct snapshot_section {
+    uint32_t piece;   /* Its first, counted from 0. */
+    struct bytes key; /* Of its first object; empty in the first section. */
+};
+
+struct snapshot_toc {
+    struct buffer encoded;
+    struct snapshot_section *sections; /* They point into it. */
+    uint32_t count;
+};
+
+void snapshot_toc_deinit(struct snapshot_toc *toc);
+
+/* Append to `out` that a further section begins; the first one is not told of. ERR_TOO_BIG,
+ * ERR_NO_MEMORY. */
+MUST_USE enum err snapshot_toc_add(struct buffer *out, const struct snapshot_section *section);
+
+/* Find the sections in `encoded`, of a chapter with so many pieces: one where that is empty.
+ * ERR_MALFORMED, ERR_NO_MEMORY. */
+MUST_USE enum err snapshot_toc_decode(struct snapshot_toc *toc, uint32_t pieces);
+
+/* The number of the section in which `key` stands, if it is there. */
+uint32_t snapshot_toc_find(const struct snapshot_toc *toc, struct bytes key);
+
+#endif

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/snapshot_writer.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "history/replay/log_index_store.h"
+#include "history/replay/replay.h"
+#include "history/replay/snapshot_store.h"
+#include "log/entry.h"
+#include "state/image.h"
+#include "state/object_record.h"
+
+enum {
+    FAR =
+        4 * SNAPSHOT_WRITER_CHANGES, /* Apart are two chapters between which another is missing, */
+    CHANGE_SIZE = 128,               /* where changes of so many bytes would have paid for it. */
+    ENTRIES_MAX = 1 << 18, /* That are looked at: a log may have grown for long without catalogs. */
+    SECTION = 256 << 10,   /* A section ends with the record that makes it so long. */
+    SHELVED = 32           /* Pieces at a time. */
+};
+
+/* Without a bound of its own: a view is in memory already, and packs well. */
+#define PIECES_MAX ((size_t)8 << 30)
+
+static enum err measure(void *data, const struct archive_entry *entry)
+{
+    struct log_index_stretch *stretch = data;
+    struct entry_header header;
+
+    stretch->index = entry->index;
+    stretch->revision = entry->revision + entry->operations - 1;
+    stretch->size += entry->entry.header.size + entry->entry.body.size;
+    if (entry->entry.type != ENTRY_COMMAND) {
+        return ERR_OK;
+    }
+    if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    stretch->time_ms = header.time_ms > stretch->time_ms ? header.time_ms : stretch->time_ms;
+    return ERR_OK;
+}
+
+/* Have `stretch` take in the entries up to `last`. Of very many the last ones stand for all. */
+static enum err measure_to(
+    const struct past_log *log, uint64_t last, struct log_index_stretch *stretch)
+{
+    const struct log_index_stretch bound = {
+        .index = last, .revision = UINT64_MAX, .time_ms = UINT64_MAX};
+    enum err err = log_index_store_pass(log, &bound, stretch);
+    uint64_t count = last - stretch->index, size = stretch->size;
+
+    if (err == ERR_OK) {
+        err = past_log_read_to(
+            log, last + 1 - (count < ENTRIES_MAX ? count : ENTRIES_MAX), last, measure, stretch);
+    }
+    if (count > ENTRIES_MAX) {
+        stretch->size = size + (stretch->size - size) / ENTRIES_MAX * count;
+    }
+    return err;
+}
+
+/* -- Pieces ------------------------------------------------------------------------------------ */
+
+enum err snapshot_writer_take_piece(struct snapshot_writer_draft *draft, struct bytes packed)
+{
+    uint8_t size[4];
+    enum err err;
+
+    draft->pieces.size_max = PIECES_MAX;
+    bytes_put_u32(size, (uint32_t)packed.size);
+    err = buffer_append(&draft->pieces, size, sizeof size);
+    return err == ERR_OK ? buffer_append(&draft->pieces, packed.base, packed.size) : err;
+}
+
+enum err snapshot_writer_take_toc(struct snapshot_writer_draft *draft, struct bytes encoded)
+{
+    draft->toc.size_max = ARCHIVE_SHELF_PART;
+    return buffer_append(&draft->toc, encoded.base, encoded.size);
+}
+
+static enum err add_piece(struct snapshot_writer_draft *draft, struct bytes piece)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = ARCHIVE_SHELF_PART};
+    enum err err = snapshot_pack(piece, &packed);
+
+    if (err == ERR_OK) {
+        err = snapshot_writer_take_piece(draft, buffer_bytes(&packed));
+    }
+    draft->head.pieces++;
+    draft->head.size += piece.size;
+    draft->head.size_packed += packed.size;
+    return err;
+}
+
+/* The next `size` bytes of the image. */
+static enum err add_section(struct snapshot_writer_draft *draft, struct image_writer *writer,
+    size_t size, struct buffer *piece)
+{
+    enum err err = ERR_OK;
+
+    for (; err == ERR_OK && size > 0; size -= piece->size) {
+        buffer_clear(piece);
+        err = image_writer_next(writer, size < SNAPSHOT_PIECE ? size : SNAPSHOT_PIECE, piece);
+        if (err == ERR_OK) {
+            err = add_piece(draft, buffer_bytes(piece));
+        }
+    }
+    return err;
+}
+
+/* Where the guide is full, the last section that it tells of has all the rest. */
+static enum err toc_to(struct snapshot_writer_draft *draft, const struct object *object)
+{
+    const struct snapshot_section section = {
+        .piece = draft->head.pieces, .key = object_key_encoded(object)};
+
+    return draft->toc.size > ARCHIVE_SHELF_PART / 2 ? ERR_OK
+                                                    : snapshot_toc_add(&draft->toc, &section);
+}
+
+/* `size_max` bytes may be written: a chapter that is larger has to wait for more entries. */
+static enum err pack_view(struct snapshot_writer_draft *draft, const struct past_log *log,
+    struct view *view, uint64_t size_max)
+{
+    AUTO(buffer_deinit) struct buffer piece = {.size_max = SNAPSHOT_PIECE};
+    AUTO(image_writer_destroy) struct image_writer *writer = image_writer_create(view);
+    struct object_map_cursor cursor;
+    const struct object *object;
+    size_t size = IMAGE_HEAD_SIZE;
+    enum err err = ERR_OK;
+
+    buffer_init(&draft->toc, ARCHIVE_SHELF_PART);
+    object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
+    while (err == ERR_OK && draft->head.size_packed <= size_max &&
+           (object = object_map_next(&cursor)) != NULL) {
+        if (size >= SECTION) {
+            err = log->stop != NULL && beacon_see(log->stop) != 0
+                      ? ERR_SHUTDOWN
+                      : add_section(draft, writer, size, &piece);
+            err = err == ERR_OK ? toc_to(draft, object) : err;
+            size = 0;
+        }
+        size +=
+            OBJECT_RECORD_HEAD_SIZE + object_key_encoded(object).size + object_body(object).size;
+    }
+    if (err == ERR_OK && draft->head.size_packed <= size_max) {
+        err = add_section(draft, writer, size + IMAGE_END_SIZE, &piece);
+    }
+    if (draft->head.size_packed > size_max) {
+        draft->head.index = 0;
+    }
+    return err;
+}
+
+/* -- The present ------------------------------------------------------------------------------- */
+
+enum err snapshot_writer_draft(
+    struct snapshot_writer_draft *draft, const struct past_log *log, struct view *view)
+{
+    const struct view_stat *stat = view_stat(view);
+    struct log_index_stretch stretch;
+    struct archive_floor floor;
+    struct snapshot_head before = {0};
+    enum err err = snapshot_store_last(log, stat->index, &before);
+
+    *draft = (struct snapshot_writer_draft){.before = before.revision};
+    if (err == ERR_OK || err == ERR_NOT_FOUND) {
+        err = log->ops->get_floor(log->archive, &floor);
+    }
+    if (err != ERR_OK || stat->index == before.index || stat->index < floor.index) {
+        return err;
+    }
+    stretch = (struct log_index_stretch){.time_ms = before.time_ms,
+        .index = before.index >= floor.index ? before.index : floor.index - 1};
+    err = measure_to(log, stat->index, &stretch);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if ((stat->revision - before.revision < SNAPSHOT_WRITER_CHANGES &&
+            stretch.size < SNAPSHOT_WRITER_BYTES) ||
+        before.size_packed > stretch.size / SNAPSHOT_WRITER_SHARE) {
+        return ERR_OK; /* It will hardly be smaller than the last one. */
+    }
+    draft->head = (struct snapshot_head){
+        .index = stat->index, .revision = stat->revision, .time_ms = stretch.time_ms};
+    /* The first one is there whatever it takes: without any nothing could ever be dropped. */
+    err = pack_view(
+        draft, log, view, before.index == 0 ? UINT64_MAX : stretch.size / SNAPSHOT_WRITER_SHARE);
+    draft->state_hash.index = draft->head.index;
+    return err == ERR_OK && draft->head.index != 0 ? image_hash(view, draft->state_hash.hash) : err;
+}
+
+enum err snapshot_writer_begin(
+    struct snapshot_writer_draft *draft, struct view *view, uint64_t time_ms)
+{
+    const struct past_log nobody = {0}; /* Who could stop it. */
+    const struct view_stat *stat = view_stat(view);
+
+    *draft = (struct snapshot_writer_draft){
+        .head = {.index = stat->index, .revision = stat->revision, .time_ms = time_ms}};
+    return pack_view(draft, &nobody, view, UINT64_MAX);
+}
+
+/* -- Gaps -------------------------------------------------------------------------------------- */
+
+static bool is_gap(const struct snapshot_head *here, const struct snapshot_head *next)
+{
+    uint64_t changes = next->revision - here->revision;
+
+    return changes > FAR && changes * CHANGE_SIZE > here->size_packed * SNAPSHOT_WRITER_SHARE;
+}
+
+/* The next two chapters with a gap between them, or the first one and the log's beginning.
+ * ERR_NOT_FOUND: there are no more. */
+static enum err find_gap(const struct past_log *log, uint64_t from, struct snapshot_head *out_here,
+    struct snapshot_head *out_next)
+{
+    struct archive_floor floor;
+    enum err err = log->ops->get_floor(log->archive, &floor);
+
+    *out_here = (struct snapshot_head){0};
+    if (err == ERR_OK && (from != 0 || floor.index > 1)) {
+        err = snapshot_store_next(log, from > floor.index ? from : floor.index - 1, out_here);
+    }
+    while (err == ERR_OK) {
+        err = snapshot_store_next(log, out_here->index + 1, out_next);
+        if (err == ERR_OK && is_gap(out_here, out_next)) {
+            return ERR_OK;
+        }
+        *out_here = *out_next;
+    }
+    return err;
+}
+
+struct filling {
+    const struct past_log *log;
+    struct replay *replay;
+    struct change_list changes;
+    struct log_index_stretch stretch;
+    uint64_t revision; /* Far enough, */
+    uint64_t size;     /* and with so many bytes of entries. */
+};
+
+static enum err play(void *data, const struct archive_entry *entry)
+{
+    struct filling *filling = data;
+    struct replay_step step;
+    enum err err = measure(&filling->stretch, entry);
+
+    if (err == ERR_OK) {
+        err = replay_apply(filling->replay, filling->log, entry, &filling->changes, &step);
+    }
+    /* A state is that behind its last command. */
+    return err == ERR_OK && filling->changes.count > 0 &&
+                   filling->stretch.revision >= filling->revision &&
+                   filling->stretch.size >= filling->size
+               ? ERR_EXISTS
+               : err;
+}
+
+/* Play from one chapter on, until another is worth its bytes: ERR_EXISTS. */
+static enum err play_gap(
+    const struct snapshot_head *here, const struct snapshot_head *next, struct filling *filling)
+{
+    enum err err = replay_create(false, &filling->replay);
+
+    filling->stretch.time_ms = here->time_ms;
+    filling->revision = here->revision + SNAPSHOT_WRITER_CHANGES;
+    filling->size = here->size_packed * SNAPSHOT_WRITER_SHARE;
+    if (err == ERR_OK && here->index != 0) {
+        err = replay_load_snapshot(filling->replay, filling->log, here);
+    }
+    if (err == ERR_OK) {
+        err = past_log_read_to(filling->log, here->index + 1, next->index - 1, play, filling);
+    }
+    change_list_deinit(&filling->changes);
+    return err;
+}
+
+enum err snapshot_writer_fill(
+    struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t *filled)
+{
+    struct filling filling = {.log = log};
+    struct snapshot_head here;
+    struct snapshot_head next;
+    enum err err = find_gap(log, *filled, &here, &next);
+
+    *draft = (struct snapshot_writer_draft){0};
+    if (err != ERR_OK) {
+        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    }
+    err = play_gap(&here, &next, &filling);
+    if (err == ERR_EXISTS) {
+        AUTO(view_release) struct view *view = replay_view(filling.replay);
+
+        draft->head = (struct snapshot_head){.index = view_stat(view)->index,
+            .revision = filling.stretch.revision,
+            .time_ms = filling.stretch.time_ms};
+        *filled = draft->head.index;
+        err = pack_view(draft, log, view, UINT64_MAX);
+    } else if (err == ERR_OK) {
+        *filled = next.index; /* The next one is near enough. */
+    }
+    replay_destroy(&filling.replay);
+    return err;
+}
+
+/* -- The shelf --------------------------------------------------------------------------------- */
+
+static struct bytes next_piece(struct snapshot_writer_draft *draft)
+{
+    const uint8_t *base = draft->pieces.base + draft->at;
+
+    draft->next++;
+    draft->at += 4 + bytes_get_u32(base);
+    return bytes_of(base + 4, bytes_get_u32(base));
+}
+
+/* Parts that the other one has beyond these are emptied. */
+static enum err replace(struct snapshot_writer_draft *draft, const struct archive_ops *ops,
+    struct archive *archive, struct bytes head)
+{
+    uint32_t pieces = draft->head.pieces;
+    uint32_t count = 2 + (pieces > draft->replaced ? pieces : draft->replaced);
+    struct bytes *parts = calloc(count, sizeof *parts);
+    enum err err;
+
+    if (parts == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    parts[0] = head;
+    for (uint32_t i = 1; i <= pieces; i++) {
+        parts[i] = next_piece(draft);
+    }
+    parts[pieces + 1] = buffer_bytes(&draft->toc);
+    err = ops->shelf_put(archive, draft->head.index, 0, parts, count);
+    free(parts);
+    return err;
+}
+
+enum err snapshot_writer_store(struct snapshot_writer_draft *draft, const struct archive_ops *ops,
+    struct archive *archive, bool *out_done)
+{
+    AUTO(buffer_deinit) struct buffer head = {.size_max = ARCHIVE_SHELF_PART};
+    struct bytes parts[SHELVED + 1];
+    uint32_t first = draft->next + 1, count = 0;
+    enum err err;
+
+    *out_done = draft->next == draft->head.pieces || draft->replaced > 0;
+    if (*out_done) {
+        err = snapshot_head_encode(&draft->head, &head);
+        parts[0] = buffer_bytes(&head);
+        return err != ERR_OK         ? err
+               : draft->replaced > 0 ? replace(draft, ops, archive, parts[0])
+                                     : ops->shelf_put(archive, draft->head.index, 0, parts, 1);
+    }
+    while (count < SHELVED && draft->next < draft->head.pieces) {
+        parts[count++] = next_piece(draft);
+    }
+    if (draft->next == draft->head.pieces) {
+        parts[count++] = buffer_bytes(&draft->toc);
+    }
+    return ops->shelf_put(archive, draft->head.index, first, parts, count);
+}
+
+enum err snapshot_writer_bundle(
+    const struct archive_ops *ops, struct archive *archive, bool *out_done)
+{
+    uint64_t last = 0;
+    enum err err = ops->shelf_find(archive, UINT64_MAX - 1, &last);
+
+    *out_done = err == ERR_NOT_FOUND;
+    return err == ERR_OK ? ops->bundle(archive, last, out_done) : *out_done ? ERR_OK : err;
+}
+
+void snapshot_writer_draft_deinit(struct snapshot_writer_draft *draft)
+{
+    buffer_deinit(&draft->pieces);
+    buffer_deinit(&draft->toc);
+    *draft = (struct snapshot_writer_draft){0};
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_managers.h"
+
+#include "base/text.h"
+#include "history/rollback/doc_path.h"
+#include "state/object_doc.h"
+
+static bool begins_with_one(struct bytes name, const char *const *prefixes)
+{
+    while (*prefixes != NULL && !text_begins(name, *prefixes)) {
+        prefixes++;
+    }
+    return *prefixes != NULL;
+}
+
+struct bytes rollback_managers_scaler(const struct doc *object)
+{
+    static const char *const peoples[] = {
+        "kubectl", "reckon", "k9s", "headlamp", "Mozilla", "lens", "node-fetch", NULL};
+    const struct doc *managers = tree_at(object, "metadata.managedFields");
+
+    for (uint32_t i = 0; i < tree_count(managers); i++) {
+        const struct doc *entry = &managers->elements[i];
+        struct bytes name = tree_text(entry, "manager");
+        if (text_is(tree_text(entry, "subresource"), "scale") &&
+            doc_path_get(entry, "fieldsV1 f:spec f:replicas") != NULL &&
+            !begins_with_one(name, peoples)) {
+            return name;
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
+    const struct object_key *key, struct arena *arena)
+{
+    struct object_key_range range;
+    struct view_list list;
+    struct object *object;
+    enum err err = object_key_range_of(bytes_of_string("autoscaling"),
+        bytes_of_string("horizontalpodautoscalers"), key->namespace, &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct object_key found;
+        struct doc doc = doc_object();
+        const struct schema_kind *scaler = NULL;
+        const struct doc *target;
+
+        err = object_key_decode(object_key_encoded(object), &found);
+        if (err == ERR_OK) {
+            scaler = object_doc_kind(&found);
+        }
+        if (scaler != NULL) {
+            err = object_doc_of(object, scaler, 0, arena, &doc);
+        }
+        target = tree_at(&doc, "spec.scaleTargetRef");
+        if (err == ERR_OK && text_is(tree_text(target, "kind"), kind->kind) &&
+            bytes_are_equal(tree_text(target, "name"), key->name)) {
+            return found.name;
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+struct bytes rollback_managers_applier(const struct doc *object)
+{
+    static const char *const tools[] = {
+        "argocd", "fleetagent", "flux", "helm-controller", "kustomize-controller", NULL};
+    const struct doc *managers = tree_at(object, "metadata.managedFields");
+
+    for (uint32_t i = 0; i < tree_count(managers); i++) {
+        struct bytes name = tree_text(&managers->elements[i], "manager");
+        if (begins_with_one(name, tools)) {
+            return name;
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+bool rollback_managers_is_redacted(const struct doc *object)
+{
+    return tree_text(tree_at(object, "metadata.annotations"), "reckon.dev/redacted").size > 0;
+}
+
+bool rollback_managers_is_version(const struct object *a, const struct object *b)
+{
+    return a == NULL || b == NULL ? a == b : object_revision(a) == object_revision(b);
+}

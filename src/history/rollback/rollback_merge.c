@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_merge.h"
+
+/* The same place in the three documents; NULL where one has none. */
+struct place {
+    const struct doc *before, *after, *now;
+};
+
+static bool is_same(const struct doc *a, const struct doc *b)
+{
+    return a == NULL || b == NULL ? a == b : doc_is_equal(a, b);
+}
+
+static bool are_of(enum doc_type type, const struct place *at)
+{
+    return at->before != NULL && at->after != NULL && at->now != NULL && at->before->type == type &&
+           at->after->type == type && at->now->type == type;
+}
+
+static struct place member_of(const struct place *at, struct bytes key)
+{
+    return (struct place){.before = doc_get(at->before, key),
+        .after = doc_get(at->after, key),
+        .now = doc_get(at->now, key)};
+}
+
+static struct doc merge(struct tree *tree, const struct place *at, unsigned depth, bool *partial);
+
+static void merge_member(struct tree *tree, const struct place *at, struct bytes key,
+    unsigned depth, struct doc *merged, bool *partial)
+{
+    struct place below = member_of(at, key);
+    struct doc value;
+
+    if (is_same(below.before, below.after)) {
+        return;
+    }
+    value = merge(tree, &below, depth, partial);
+    if (value.type == DOC_NULL) {
+        (void)doc_object_remove(merged, key);
+    } else {
+        tree_set_bytes(tree, merged, key, value);
+    }
+}
+
+static struct doc merge_members(
+    struct tree *tree, const struct place *at, unsigned depth, bool *partial)
+{
+    struct doc merged = tree_shallow(tree, at->now);
+
+    for (uint32_t i = 0; i < at->before->count; i++) {
+        merge_member(tree, at, doc_key(&at->before->members[i]), depth, &merged, partial);
+    }
+    for (uint32_t i = 0; i < at->after->count; i++) {
+        struct bytes key = doc_key(&at->after->members[i]);
+        if (doc_get(at->before, key) == NULL) {
+            merge_member(tree, at, key, depth, &merged, partial);
+        }
+    }
+    return merged;
+}
+
+/* Lists that kept their length are taken element by element. */
+static struct doc merge_elements(
+    struct tree *tree, const struct place *at, unsigned depth, bool *partial)
+{
+    struct doc merged = doc_array();
+
+    for (uint32_t i = 0; i < at->now->count; i++) {
+        struct place below = {.before = &at->before->elements[i],
+            .after = &at->after->elements[i],
+            .now = &at->now->elements[i]};
+        tree_append(tree, &merged, merge(tree, &below, depth, partial));
+    }
+    return merged;
+}
+
+static struct doc merge(struct tree *tree, const struct place *at, unsigned depth, bool *partial)
+{
+    if (is_same(at->now, at->after)) {
+        return at->before == NULL ? doc_null() : *at->before;
+    }
+    if (!is_same(at->before, at->after) && depth > 0 && are_of(DOC_OBJECT, at)) {
+        return merge_members(tree, at, depth - 1, partial);
+    }
+    if (!is_same(at->before, at->after) && depth > 0 && are_of(DOC_ARRAY, at) &&
+        at->before->count == at->now->count && at->after->count == at->now->count) {
+        return merge_elements(tree, at, depth - 1, partial);
+    }
+    *partial = *partial || (!is_same(at->before, at->after) && !is_same(at->before, at->now));
+    return at->now == NULL ? doc_null() : *at->now;
+}
+
+struct doc rollback_merge(struct tree *tree, const struct doc *before, const struct doc *after,
+    const struct doc *now, bool *out_is_partial)
+{
+    struct place at = {.before = before, .after = after, .now = now};
+
+    *out_is_partial = false;
+    return merge(tree, &at, DOC_DEPTH_MAX, out_is_partial);
+}

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_owner.h"
+
+#include "base/text.h"
+#include "base/uuid.h"
+#include "history/rollback/doc_path.h"
+#include "schema/builtin.h"
+
+static bool covers(const struct rollback_scope *scope, const struct object_key *key)
+{
+    if (scope->kind == NULL) {
+        return true;
+    }
+    if (scope->kind->builtin == KIND_NAMESPACE) {
+        return bytes_are_equal(key->namespace, scope->name) ||
+               (text_is(key->resource, "namespaces") && bytes_are_equal(key->name, scope->name));
+    }
+    return bytes_are_equal(key->group, bytes_of_string(scope->kind->stored_group)) &&
+           bytes_are_equal(key->resource, bytes_of_string(scope->kind->plural)) &&
+           bytes_are_equal(key->namespace, scope->namespace) &&
+           bytes_are_equal(key->name, scope->name);
+}
+
+/* Whether the object with this key is asked for. */
+static bool is_covered(const struct rollback_scope *scope, const struct object_key *key)
+{
+    while (scope != NULL && !covers(scope, key)) {
+        scope = scope->also;
+    }
+    return scope != NULL;
+}
+
+enum rollback_owner rollback_owner_judge(const struct rollback_source *source,
+    const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner)
+{
+    const struct schema_kind *kind = schema_kind_typed(owner->version, owner->kind);
+    struct object_key key = {.name = owner->name};
+    const struct object *object;
+    bool returns;
+
+    if (kind == NULL) {
+        return ROLLBACK_OWNER_GONE;
+    }
+    key.group = bytes_of_string(kind->stored_group);
+    key.resource = bytes_of_string(kind->plural);
+    key.namespace = kind->is_namespaced ? namespace : key.namespace;
+    object = view_get(source->now, &key);
+    /* Pods and ServiceAccounts come back as others. */
+    returns = object == NULL && kind->builtin != KIND_POD &&
+              kind->builtin != KIND_SERVICE_ACCOUNT && is_covered(scope, &key);
+    object = returns ? view_get(source->then, &key) : object;
+    if (returns && object != NULL && object_peek_has(object, "metadata", "deletionTimestamp")) {
+        return ROLLBACK_OWNER_GONE; /* It was as good as gone. */
+    }
+    if (object == NULL || memcmp(object_uid(object), owner->uid, OBJECT_UID_SIZE) != 0) {
+        return ROLLBACK_OWNER_GONE;
+    }
+    return returns ? ROLLBACK_OWNER_RETURNS : ROLLBACK_OWNER_THERE;
+}
+
+bool rollback_owner_left(const struct rollback_source *source, const struct rollback_scope *scope,
+    const struct object *object)
+{
+    struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
+    uint32_t count = object_peek_owners(object, owners);
+    struct object_key key;
+
+    if (count == 0 || object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
+        return false;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (rollback_owner_judge(source, scope, key.namespace, &owners[i]) ==
+            ROLLBACK_OWNER_RETURNS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void rollback_owner_trim(struct tree *tree, const struct rollback_source *source,
+    const struct rollback_scope *scope, struct bytes namespace, struct doc *object)
+{
+    const struct doc *owners = tree_at(object, "metadata.ownerReferences");
+    struct doc standing = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(owners); i++) {
+        const struct doc *reference = &owners->elements[i];
+        struct object_owner owner = {.version = tree_text(reference, "apiVersion"),
+            .kind = tree_text(reference, "kind"),
+            .name = tree_text(reference, "name")};
+        if (uuid_read(tree_text(reference, "uid"), owner.uid) &&
+            rollback_owner_judge(source, scope, namespace, &owner) != ROLLBACK_OWNER_GONE) {
+            tree_append(tree, &standing, *reference);
+        }
+    }
+    if (standing.count < tree_count(owners)) {
+        doc_path_set(
+            tree, object, "metadata ownerReferences", standing.count > 0 ? &standing : NULL);
+    }
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback.h"
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/sha256.h"
+#include "base/text.h"
+
+enum { NAME_SIZE = 4, STEP_TEXT_MAX = 32 << 20 };
+
+/* Go on from `hash` with what the step makes of the object. */
+static enum err hash_step(
+    struct tree *tree, const struct rollback_step *step, uint8_t hash[SHA256_SIZE])
+{
+    AUTO(buffer_deinit) struct buffer text = {0};
+    const struct doc *documents[] = {&step->old, &step->wanted};
+    struct object_key_bytes key;
+    enum err err = object_key_encode(&step->key, &key);
+
+    buffer_init(&text, STEP_TEXT_MAX);
+    for (size_t i = 0; err == ERR_OK && i < sizeof documents / sizeof documents[0]; i++) {
+        /* What comes back is the same, whether the garbage collector has been there or not. */
+        if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {
+            struct doc essence = rollback_restorable_fields(tree, step->kind, documents[i]);
+            err = tree->err == ERR_OK ? doc_json_encode(&essence, DOC_JSON_CANONICAL, &text)
+                                      : tree->err;
+        }
+    }
+    if (err == ERR_OK) {
+        struct bytes parts[] = {bytes_of(hash, SHA256_SIZE),
+            bytes_of_string(rollback_verb_name(step->verb)), object_key_bytes_of(&key),
+            buffer_bytes(&text)};
+        sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
+    }
+    return err;
+}
+
+enum err rollback_plan_id(struct rollback *rollback, uint64_t revision, struct bytes *out_name)
+{
+    struct arena *arena = rollback->tree.arena;
+    uint8_t hash[SHA256_SIZE] = {0};
+    char digits[2 * NAME_SIZE + 1] = "";
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < rollback->count; i++) {
+        struct arena_mark mark = arena_mark(arena);
+        err = hash_step(&rollback->tree, &rollback->steps[i], hash);
+        arena_release(arena, mark);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    text_write_hex(bytes_of(hash, NAME_SIZE), digits);
+    *out_name = text_format(arena, "%llu-%s", (unsigned long long)revision, digits);
+    return out_name->size > 0 ? ERR_OK : ERR_NO_MEMORY;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_siblings.h"
+
+#include "base/text.h"
+#include "base/uuid.h"
+#include "history/rollback/doc_path.h"
+#include "state/object_peek.h"
+
+static bool has_others(const struct view *now, const uint8_t uid[UUID_SIZE])
+{
+    struct index_walk walk;
+
+    view_find(&walk, now, INDEX_BY_OWNER, bytes_of(uid, UUID_SIZE));
+    return index_walk_next(&walk) != NULL;
+}
+
+/* Whether the set had its size from a Deployment that was to have as many pods as it has now. */
+static bool is_sized(const struct view *then, const struct doc *set, struct bytes owner)
+{
+    const struct doc *metadata = tree_at(set, "metadata");
+    struct object_key key = object_key_of("apps", "deployments", "", "");
+    struct bytes noted =
+        tree_text(tree_at(metadata, "annotations"), "deployment.kubernetes.io/desired-replicas");
+    const struct object *deployment;
+    uint64_t replicas;
+
+    key.namespace = tree_text(metadata, "namespace");
+    key.name = owner;
+    deployment = view_get(then, &key);
+    return deployment == NULL || !text_read_uint(noted, &replicas) ||
+           (int64_t)replicas == object_peek_int(deployment, "spec", "replicas");
+}
+
+void rollback_siblings_shrink(
+    struct tree *tree, const struct view *then, const struct view *now, struct doc *set)
+{
+    const struct doc *owners = tree_at(set, "metadata.ownerReferences");
+    const struct doc none = doc_int(0);
+
+    for (uint32_t i = 0; i < tree_count(owners); i++) {
+        const struct doc *owner = &owners->elements[i];
+        uint8_t uid[UUID_SIZE];
+
+        if (tree_is_true(owner, "controller") && uuid_read(tree_text(owner, "uid"), uid) &&
+            (has_others(now, uid) || !is_sized(then, set, tree_text(owner, "name")))) {
+            doc_path_set(tree, set, "spec replicas", &none);
+            return;
+        }
+    }
+}

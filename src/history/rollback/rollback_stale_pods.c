@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Pods that do not see that a ConfigMap or Secret has changed. */
+#include "history/rollback/rollback_impl.h"
+
+#include "base/text.h"
+#include "history/rollback/doc_path.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+enum { OWNERS_DEEP = 4 };
+
+/* The steps that change what pods read: those of a kind stand together, in the order of keys. */
+struct span {
+    uint32_t begin, end;
+};
+
+struct search {
+    struct rollback *rollback;
+    const struct rollback_source *source;
+    struct span maps, secrets;
+    struct object_key pod;
+    bool restarts;
+    bool is_reader; /* The pod was named. */
+};
+
+static struct span span_of(const struct rollback *rollback, enum builtin kind)
+{
+    struct span span = {0};
+
+    while (span.begin < rollback->count && rollback->steps[span.begin].kind->builtin != kind) {
+        span.begin++;
+    }
+    span.end = span.begin;
+    while (span.end < rollback->count && rollback->steps[span.end].kind->builtin == kind) {
+        span.end++;
+    }
+    return span;
+}
+
+/* The step that changes this object; NULL: it stays as it is, or is gone anyway. */
+static struct rollback_step *find_step(
+    const struct rollback *rollback, struct span span, struct bytes namespace, struct bytes name)
+{
+    while (span.begin < span.end) {
+        uint32_t middle = span.begin + (span.end - span.begin) / 2;
+        struct rollback_step *step = &rollback->steps[middle];
+        int order = bytes_compare(namespace, step->key.namespace);
+        order = order != 0 ? order : bytes_compare(name, step->key.name);
+        if (order == 0) {
+            return step->verb == ROLLBACK_RESTORE ? step : NULL;
+        }
+        span.begin = order > 0 ? middle + 1 : span.begin;
+        span.end = order < 0 ? middle : span.end;
+    }
+    return NULL;
+}
+
+static void note(struct search *search, struct span span, struct bytes name)
+{
+    struct rollback_step *step =
+        name.size == 0 ? NULL : find_step(search->rollback, span, search->pod.namespace, name);
+    const struct doc *last;
+
+    if (step == NULL) {
+        return;
+    }
+    search->is_reader = true;
+    if (step->readers.type != DOC_ARRAY) {
+        step->readers = doc_array();
+    }
+    last = step->readers.count > 0 ? &step->readers.elements[step->readers.count - 1] : NULL;
+    if (last == NULL || !bytes_are_equal(doc_bytes(last), search->pod.name)) {
+        tree_append(&search->rollback->tree, &step->readers, doc_string(search->pod.name));
+    }
+}
+
+static void note_environment(struct search *search, const struct doc *container)
+{
+    const struct doc *single = tree_at(container, "env");
+    const struct doc *whole = tree_at(container, "envFrom");
+
+    for (uint32_t i = 0; i < tree_count(single); i++) {
+        const struct doc *from = tree_at(&single->elements[i], "valueFrom");
+        note(search, search->maps, tree_text(tree_at(from, "configMapKeyRef"), "name"));
+        note(search, search->secrets, tree_text(tree_at(from, "secretKeyRef"), "name"));
+    }
+    for (uint32_t i = 0; i < tree_count(whole); i++) {
+        const struct doc *from = &whole->elements[i];
+        note(search, search->maps, tree_text(tree_at(from, "configMapRef"), "name"));
+        note(search, search->secrets, tree_text(tree_at(from, "secretRef"), "name"));
+    }
+}
+
+static void note_volume(struct search *search, const struct doc *volume)
+{
+    const struct doc *sources = tree_at(volume, "projected.sources");
+
+    note(search, search->maps, tree_text(tree_at(volume, "configMap"), "name"));
+    note(search, search->secrets, tree_text(tree_at(volume, "secret"), "secretName"));
+    for (uint32_t i = 0; i < tree_count(sources); i++) {
+        const struct doc *source = &sources->elements[i];
+        note(search, search->maps, tree_text(tree_at(source, "configMap"), "name"));
+        note(search, search->secrets, tree_text(tree_at(source, "secret"), "name"));
+    }
+}
+
+/* A part of a volume is mounted as it is when the container begins. */
+static void note_parts(struct search *search, const struct doc *spec, const struct doc *container)
+{
+    const struct doc *mounts = tree_at(container, "volumeMounts");
+    const struct doc *volumes = tree_at(spec, "volumes");
+
+    for (uint32_t i = 0; i < tree_count(mounts); i++) {
+        const struct doc *mount = &mounts->elements[i];
+        if (tree_text(mount, "subPath").size == 0 && tree_text(mount, "subPathExpr").size == 0) {
+            continue;
+        }
+        for (uint32_t j = 0; j < tree_count(volumes); j++) {
+            if (bytes_are_equal(
+                    tree_text(&volumes->elements[j], "name"), tree_text(mount, "name"))) {
+                note_volume(search, &volumes->elements[j]);
+            }
+        }
+    }
+}
+
+/* -- Restarts ---------------------------------------------------------------------------------- */
+
+static const struct object *owner_of(const struct search *search, const struct object *object)
+{
+    struct object_owner owner;
+    const struct schema_kind *kind;
+    struct object_key key = {.namespace = search->pod.namespace};
+
+    if (!object_peek_controller(object, &owner)) {
+        return NULL;
+    }
+    kind = schema_kind_typed(owner.version, owner.kind);
+    if (kind == NULL) {
+        return NULL;
+    }
+    key.group = bytes_of_string(kind->stored_group);
+    key.resource = bytes_of_string(kind->plural);
+    key.name = owner.name;
+    return view_get(search->source->now, &key);
+}
+
+static enum err restart(struct search *search, const struct object *object)
+{
+    struct rollback *rollback = search->rollback;
+    struct rollback_step step = {.verb = ROLLBACK_RESTART, .now = object};
+    struct doc now = doc_string(search->source->now_text);
+    enum err err = object_key_decode(object_key_encoded(object), &step.key);
+
+    for (uint32_t i = 0; i < rollback->count; i++) {
+        struct rollback_step *other = &rollback->steps[i];
+        if (other->now == object) {
+            if (other->verb == ROLLBACK_RESTORE) {
+                doc_path_set(&rollback->tree, &other->wanted, ROLLBACK_RESTARTED, &now);
+            }
+            return rollback->tree.err;
+        }
+    }
+    step.kind = object_doc_kind(&step.key);
+    if (err == ERR_OK) {
+        err = search->source->open(
+            search->source->data, step.kind, object, rollback->tree.arena, &step.old);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    step.wanted = tree_shallow(&rollback->tree, &step.old);
+    doc_path_set(&rollback->tree, &step.wanted, ROLLBACK_RESTARTED, &now);
+    return rollback_add(rollback, &step);
+}
+
+/* Whoever looks after the pod by a template makes it anew. Others have to be told. */
+static enum err restart_owner(struct search *search, const struct object *pod)
+{
+    const struct object *top = pod;
+    const struct object *above = owner_of(search, pod);
+    struct object_key key;
+
+    for (int i = 0; i < OWNERS_DEEP && above != NULL; i++) {
+        top = above;
+        above = owner_of(search, top);
+    }
+    if (object_key_decode(object_key_encoded(top), &key) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    return text_is(key.resource, "deployments") || text_is(key.resource, "statefulsets") ||
+                   text_is(key.resource, "daemonsets")
+               ? restart(search, top)
+               : ERR_OK;
+}
+
+/* -- Pods -------------------------------------------------------------------------------------- */
+
+static enum err look_at_pod(struct search *search, const struct object *object)
+{
+    static const char *const lists[] = {"containers", "initContainers"};
+    struct doc pod;
+    const struct doc *spec;
+    enum err err = object_key_decode(object_key_encoded(object), &search->pod);
+
+    if (err == ERR_OK) {
+        err = object_doc_of(object, builtin_kind(KIND_POD), 0, search->rollback->tree.arena, &pod);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    search->is_reader = false;
+    spec = tree_at(&pod, "spec");
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        const struct doc *containers = tree_at(spec, lists[i]);
+        for (uint32_t j = 0; j < tree_count(containers); j++) {
+            note_environment(search, &containers->elements[j]);
+            note_parts(search, spec, &containers->elements[j]);
+        }
+    }
+    return search->is_reader && search->restarts ? restart_owner(search, object) : ERR_OK;
+}
+
+/* The namespace that all these steps are in; empty: there are several. */
+static struct bytes common_namespace(const struct rollback *rollback, struct span a, struct span b)
+{
+    const struct rollback_step *steps = rollback->steps;
+    struct bytes first = steps[a.begin < a.end ? a.begin : b.begin].key.namespace;
+    bool is_common =
+        (a.begin == a.end || bytes_are_equal(first, steps[a.end - 1].key.namespace)) &&
+        (b.begin == b.end || (bytes_are_equal(first, steps[b.begin].key.namespace) &&
+                                 bytes_are_equal(first, steps[b.end - 1].key.namespace)));
+
+    return is_common ? first : bytes_of(NULL, 0);
+}
+
+enum err rollback_note_readers(
+    struct rollback *rollback, const struct rollback_source *source, bool restarts)
+{
+    struct search search = {.rollback = rollback,
+        .source = source,
+        .maps = span_of(rollback, KIND_CONFIG_MAP),
+        .secrets = span_of(rollback, KIND_SECRET),
+        .restarts = restarts};
+    const struct schema_kind *kind = builtin_kind(KIND_POD);
+    struct object_key_range range;
+    struct view_list pods;
+    const struct object *pod;
+    enum err err;
+
+    if (search.maps.begin == search.maps.end && search.secrets.begin == search.secrets.end) {
+        return ERR_OK;
+    }
+    err = object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
+        common_namespace(rollback, search.maps, search.secrets), &range);
+    if (err == ERR_OK) {
+        err = view_list_init(&pods, source->now, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (pod = view_list_next(&pods)) != NULL) {
+        struct arena_mark mark = arena_mark(rollback->tree.arena);
+        err = look_at_pod(&search, pod);
+        if (err == ERR_OK && !search.is_reader) {
+            arena_release(rollback->tree.arena, mark);
+        }
+    }
+    return err == ERR_OK ? rollback->tree.err : err;
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A retrial: what reactors decided is made again from what they looked at, by the same functions
+ * that decided it, and compared with what the log has.
+ *
+ *   log ──▶ entries that wait ──▶ replay ──▶ the states that they looked at ──▶ trial (reconcile.h)
+ *              └── which of them tell what they looked at
+ *
+ * Entries are read some way ahead of the replay, so that it keeps those states alone that a
+ * decision behind them was made from, and each only as long as it is needed.
+ *
+ * Where a leader has said what the whole state was (a fix, state/origin.h), the replay must have
+ * come to the same: that vouches for the state with which it began, too.
+ *
+ * Of Events only the cause is checked: it is an entry before them that took effect.
+ *
+ * Owner    the caller's storage; deinit accepts a zeroed one.
+ * Thread   any that may call the archive's R functions; takes long: never the loop thread.
+ * Limit    DECISION_CHECK_AHEAD entries and DECISION_CHECK_AHEAD_SIZE bytes of them wait.
+ */
+#ifndef HISTORY_VERIFY_DECISION_CHECK_H
+#define HISTORY_VERIFY_DECISION_CHECK_H
+
+#include "base/buffer.h"
+#include "history/replay/past_log.h"
+
+#define DECISION_CHECK_AHEAD 65536u
+#define DECISION_CHECK_AHEAD_SIZE (64u << 20)
+#define DECISION_CHECK_STRANGERS_MAX 64
+#define DECISION_CHECK_NAME_MAX 128
+
+/* A version of a reactor that this program does not have. */
+struct decision_check_stranger {
+    char reactor[DECISION_CHECK_NAME_MAX];
+    char program[DECISION_CHECK_NAME_MAX]; /* That decided so: "reckon/0.1.0". */
+    uint32_t version;
+    uint64_t decisions;
+};
+
+struct decision_check {
+    uint64_t first, last; /* Entries; 0: there is none. */
+    uint64_t same;        /* Decisions that came out again. */
+    uint64_t events;      /* Entries that are Events, with a cause that is one. */
+    uint64_t fixes;       /* States that came out as a leader has said that they were. */
+    uint64_t silent;      /* Decisions by programs that did not write what they looked at. */
+    uint64_t early;       /* From a state that is no longer kept, or from one too far back. */
+    uint64_t purged;      /* Decisions that were purged, or that depend on what was. */
+    struct decision_check_stranger strangers[DECISION_CHECK_STRANGERS_MAX];
+    uint32_t strangers_count;
+    uint64_t others; /* Decisions by strangers for which there was no room. */
+    /* The first difference, in entry `last`; empty: there is none. In words with users' texts. */
+    struct buffer difference;
+};
+
+struct decision_check_task {
+    const struct past_log *log;
+    uint64_t from; /* First entry whose decision matters: those before it are played alone. */
+    void (*on_reached)(void *data, uint64_t index); /* Of an entry; NULL: that does not matter. */
+    void *data;
+};
+
+/* Go through the log from its oldest state on, or one that is near `from`, to its end or the first
+ * difference. Errors as past_log_read(), ERR_NO_MEMORY; `decision_check`, which is zeroed before,
+ * says how far it came. */
+MUST_USE enum err decision_check_run(
+    const struct decision_check_task *task, struct decision_check *decision_check);
+
+void decision_check_deinit(struct decision_check *decision_check);
+
+#endif

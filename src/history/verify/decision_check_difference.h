@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Where two commands differ that were to be the same: what a reactor decides, and what the log has.
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef HISTORY_VERIFY_DECISION_CHECK_DIFFERENCE_H
+#define HISTORY_VERIFY_DECISION_CHECK_DIFFERENCE_H
+
+#include "base/arena.h"
+#include "base/buffer.h"
+#include "state/view.h"
+
+/* Append "status.replicas 2 of deployments shop/web; the log has 3". Both are operations as
+ * command_encode() makes them, and empty where there is no command; `view` is what the reactor
+ * looked at. Values of Secrets are left out. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT. */
+MUST_USE enum err decision_check_difference_write(const struct view *view, struct bytes decided,
+    struct bytes logged, struct arena *arena, struct buffer *out);
+
+#endif

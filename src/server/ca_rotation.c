@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/ca_rotation.h"
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "schema/tree.h"
+#include "security/seal.h"
+#include "server/data_dir.h"
+#include "server/join_record.h"
+#include "state/object_doc.h"
+
+#define RESOURCE "authorities"
+#define NAME "next"
+#define PLACE JOIN_RECORD_GROUP "/" RESOURCE "/" NAME
+
+enum { SCRATCH_MAX = 1 << 20 };
+
+const char *ca_rotation_phase_name(enum ca_rotation_phase phase)
+{
+    static const char *const names[] = {[CA_ROTATION_TRUSTED] = "trusted",
+        [CA_ROTATION_SIGNING] = "signing",
+        [CA_ROTATION_ALONE] = "alone"};
+
+    return names[phase];
+}
+
+struct object_key ca_rotation_key(void)
+{
+    return object_key_of(JOIN_RECORD_GROUP, RESOURCE, "", NAME);
+}
+
+bool ca_rotation_is_among(const struct change_list *changes)
+{
+    struct object_key key;
+
+    for (uint32_t i = 0; i < changes->count; i++) {
+        if (object_key_decode(change_key(&changes->items[i]), &key) == ERR_OK &&
+            text_is(key.group, JOIN_RECORD_GROUP) && text_is(key.resource, RESOURCE)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- The object -------------------------------------------------------------------------------- */
+
+enum err ca_rotation_make(struct env *env, const struct authority *present, struct arena *arena,
+    struct ca_rotation *out_ca_rotation, struct error *error)
+{
+    AUTO(authority_deinit) struct authority next = {0};
+    AUTO(seal_key_destroy) struct seal_key *seal = NULL;
+    AUTO(buffer_deinit) struct buffer sealed = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * DATA_FILE_SIZE_MAX};
+    struct tree tree;
+    struct doc certificate, key;
+    enum err err;
+
+    authority_init(&next, present->cluster_id);
+    err = authority_make(env, &next, error);
+    if (err == ERR_OK) {
+        err = seal_key_derive(buffer_bytes(&present->key), &seal, error);
+    }
+    if (err == ERR_OK) {
+        err = seal_close(seal, bytes_of_string(PLACE), buffer_bytes(&next.key), &sealed);
+    }
+    if (err == ERR_OK) {
+        err = base64_encode(buffer_bytes(&sealed), &encoded);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    tree_init(&tree, arena);
+    certificate = tree_copy_text(&tree, buffer_bytes(&next.certificate));
+    key = tree_copy_text(&tree, buffer_bytes(&encoded));
+    *out_ca_rotation = (struct ca_rotation){.phase = CA_ROTATION_TRUSTED,
+        .certificate = doc_bytes(&certificate),
+        .key = doc_bytes(&key)};
+    return tree.err;
+}
+
+enum err ca_rotation_encode(
+    uint64_t wall_ms, const struct ca_rotation *ca_rotation, struct buffer *out_body)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    char now[TIMESTAMP_SIZE + 1];
+    struct doc metadata = doc_object();
+    struct doc object = doc_object();
+    struct tree tree;
+
+    arena_init(&arena, SCRATCH_MAX);
+    tree_init(&tree, &arena);
+    timestamp_write(wall_ms, now);
+    tree_set(&tree, &metadata, "creationTimestamp", doc_text(now));
+    tree_set(&tree, &object, "metadata", metadata);
+    tree_set(&tree, &object, "phase", doc_text(ca_rotation_phase_name(ca_rotation->phase)));
+    tree_set(&tree, &object, "certificate", doc_string(ca_rotation->certificate));
+    tree_set(&tree, &object, "sealedKey", doc_string(ca_rotation->key));
+    return tree.err == ERR_OK ? object_doc_pack(&object, &arena, out_body) : tree.err;
+}
+
+enum err ca_rotation_decode(
+    struct bytes body, struct arena *arena, struct ca_rotation *out_ca_rotation)
+{
+    struct doc object;
+    enum err err = doc_msgpack_decode(body, arena, &object, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_ca_rotation = (struct ca_rotation){.phase = CA_ROTATION_PHASES,
+        .certificate = tree_text(&object, "certificate"),
+        .key = tree_text(&object, "sealedKey")};
+    for (unsigned phase = 0; phase < CA_ROTATION_PHASES; phase++) {
+        if (text_is(tree_text(&object, "phase"), ca_rotation_phase_name(phase))) {
+            out_ca_rotation->phase = phase;
+        }
+    }
+    return out_ca_rotation->phase != CA_ROTATION_PHASES && out_ca_rotation->certificate.size > 0
+               ? ERR_OK
+               : ERR_MALFORMED;
+}
+
+/* -- Following it ------------------------------------------------------------------------------ */
+
+enum err ca_rotation_open(const struct authority *present, const struct ca_rotation *ca_rotation,
+    struct buffer *out_key, struct error *error)
+{
+    AUTO(seal_key_destroy) struct seal_key *seal = NULL;
+    AUTO(buffer_deinit) struct buffer sealed = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err = base64_decode(ca_rotation->key, &sealed);
+
+    if (err == ERR_OK) {
+        err = seal_key_derive(buffer_bytes(&present->key), &seal, error);
+    }
+    if (err == ERR_OK) {
+        err = seal_open(seal, bytes_of_string(PLACE), buffer_bytes(&sealed), out_key);
+        err = err == ERR_UNAUTHORIZED
+                  ? error_set(error, err, "the next authority's key was sealed by another cluster")
+                  : err;
+    }
+    if (err == ERR_OK) {
+        err = pki_key_match(ca_rotation->certificate, buffer_bytes(out_key), error);
+    }
+    return err;
+}
+
+static enum err add_block(struct buffer *out, struct bytes block)
+{
+    enum err err = buffer_append(out, block.base, block.size);
+
+    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+}
+
+/* Append the blocks of `text` but `other`. */
+static enum err add_others(struct buffer *out, struct bytes text, struct bytes other)
+{
+    struct bytes block;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && pki_next(&text, &block)) {
+        err = bytes_are_equal(block, other) ? ERR_OK : add_block(out, block);
+    }
+    return err;
+}
+
+static enum err write_texts(const struct authority *authority,
+    const struct ca_rotation *ca_rotation, const struct buffer *key, struct authority *out)
+{
+    struct bytes text = ca_rotation->certificate, certificate = text;
+    struct bytes key_text = buffer_bytes(key), own = key_text;
+    enum err err = ERR_OK;
+
+    if (!pki_next(&text, &certificate) || !pki_next(&key_text, &own)) {
+        return ERR_MALFORMED;
+    }
+    if (ca_rotation->phase != CA_ROTATION_TRUSTED) {
+        err = add_block(&out->certificate, certificate);
+    }
+    if (err == ERR_OK && ca_rotation->phase != CA_ROTATION_ALONE) {
+        err = add_others(&out->certificate, buffer_bytes(&authority->certificate), certificate);
+    }
+    if (err == ERR_OK && ca_rotation->phase == CA_ROTATION_TRUSTED) {
+        err = add_block(&out->certificate, certificate);
+    }
+    /* The first key stays the first: tokens and sealed values follow from it. */
+    if (err == ERR_OK) {
+        struct bytes keys = buffer_bytes(&authority->key), first = keys;
+        bool is_there = pki_next(&keys, &first);
+        err = add_others(&out->key,
+            ca_rotation->phase == CA_ROTATION_ALONE && is_there ? first
+                                                                : buffer_bytes(&authority->key),
+            own);
+    }
+    return err == ERR_OK ? add_block(&out->key, own) : err;
+}
+
+enum err ca_rotation_follow(struct authority *authority, const struct ca_rotation *ca_rotation,
+    bool *out_is_changed, struct error *error)
+{
+    AUTO(authority_deinit) struct authority next = {0};
+    AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err = ca_rotation_open(authority, ca_rotation, &key, error);
+
+    authority_init(&next, authority->cluster_id);
+    next.life_ms = authority->life_ms;
+    if (err == ERR_OK) {
+        err = write_texts(authority, ca_rotation, &key, &next);
+    }
+    *out_is_changed = false;
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!bytes_are_equal(buffer_bytes(&next.certificate), buffer_bytes(&authority->certificate)) ||
+        !bytes_are_equal(buffer_bytes(&next.key), buffer_bytes(&authority->key))) {
+        struct authority former = *authority;
+        *authority = next;
+        next = former;
+        *out_is_changed = true;
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/history/history_hosts.h"
+
+#include <stdio.h>
+
+#include "state/level.h"
+
+/* The leader says in the log what the state was; and what a chapter had that was made anew must go
+ * from the archive's free pages, too. */
+static void on_shelved(void *data, const struct snapshot_writer_draft *draft)
+{
+    struct history_hosts *hosts = data;
+    struct replica_status status;
+
+    replica_status(hosts->writer.replica, &status);
+    if (draft->replaced > 0) {
+        past_host_forget(hosts->past_read);
+        purger_clean(hosts->purger, state_stat(state_machine_state(hosts->writer.machine)).index);
+    }
+    if (draft->state_hash.index != 0 && status.leader_id == status.id && !hosts->writer.is_busy &&
+        state_stat(state_machine_state(hosts->writer.machine)).level >= LEVEL_ORIGINS) {
+        record_writer_marker(&hosts->writer, &(struct origin){.state_hash = draft->state_hash});
+    }
+}
+
+static bool find_other(void *data, uint32_t turn, char out_address[ENV_ADDRESS_MAX])
+{
+    struct replica_status status;
+
+    replica_status(((struct history_hosts *)data)->writer.replica, &status);
+    for (uint32_t i = 0; status.is_fetching_history && i < status.members_count; i++) {
+        uint32_t at = (turn + i) % status.members_count;
+
+        if (status.members[at].id != status.id) {
+            snprintf(out_address, ENV_ADDRESS_MAX, "%s", status.members[at].address);
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err open_snapshots(
+    struct history_hosts *hosts, const struct history_hosts_options *options)
+{
+    const struct snapshot_writer_host_options snapshot_writer = {.env = options->env,
+        .store = options->store,
+        .past_read = hosts->past_read,
+        .machine = options->machine,
+        .on_shelved = on_shelved,
+        .data = hosts};
+    struct snapshot_fetcher_options fetcher = {.env = options->env,
+        .past_read = hosts->past_read,
+        .tls = options->tls,
+        .find_other = find_other,
+        .data = hosts};
+    enum err err =
+        record_writer_init(&hosts->writer, options->env, options->replica, options->machine);
+
+    hosts->purger = options->purger;
+    if (err == ERR_OK) {
+        err = snapshot_writer_host_create(&snapshot_writer, &hosts->snapshot_writer);
+    }
+    fetcher.snapshot_writer = hosts->snapshot_writer;
+    memcpy(fetcher.cluster_id, options->cluster_id, sizeof fetcher.cluster_id);
+    return err == ERR_OK ? snapshot_fetcher_create(&fetcher, &hosts->fetcher) : err;
+}
+
+enum err history_hosts_open(
+    struct history_hosts *hosts, const struct history_hosts_options *options, struct error *error)
+{
+    const struct prover_host_options prover = {.env = options->env,
+        .store = options->store,
+        .past_read = hosts->past_read,
+        .authority = options->authority};
+    struct witness_keeper_options witness = {.env = options->env,
+        .replica = options->replica,
+        .target = options->witness,
+        .entries = options->witness_entries};
+    enum err err = open_snapshots(hosts, options);
+
+    if (err == ERR_OK) {
+        err = log_indexer_host_create(
+            options->env, options->store, hosts->past_read, &hosts->log_indexer);
+    }
+    if (err == ERR_OK) {
+        err = prover_host_create(&prover, &hosts->prover, error);
+    }
+    if (err == ERR_OK && witness.target != NULL) {
+        witness.prover = hosts->prover;
+        err = witness_keeper_create(&witness, &hosts->witness);
+    }
+    return err == ERR_OK || error->code != ERR_OK
+               ? err
+               : error_set(error, err, "cannot start: %s", err_text(err));
+}
+
+void history_hosts_forget(struct history_hosts *hosts)
+{
+    if (hosts->past_read != NULL) {
+        past_host_forget(hosts->past_read);
+    }
+    if (hosts->snapshot_writer != NULL) {
+        snapshot_writer_host_spoil(hosts->snapshot_writer);
+    }
+    if (hosts->log_indexer != NULL) {
+        log_indexer_host_spoil(hosts->log_indexer);
+    }
+}
+
+void history_hosts_close(struct history_hosts *hosts)
+{
+    snapshot_fetcher_close(hosts->fetcher);
+    snapshot_writer_host_close(hosts->snapshot_writer);
+    log_indexer_host_close(hosts->log_indexer);
+    witness_keeper_close(hosts->witness);
+    prover_host_close(hosts->prover);
+    if (hosts->past_read != NULL) {
+        past_host_stop(hosts->past_read);
+    }
+}
+
+void history_hosts_deinit(struct history_hosts *hosts)
+{
+    snapshot_fetcher_destroy(&hosts->fetcher);
+    snapshot_writer_host_destroy(&hosts->snapshot_writer);
+    record_writer_deinit(&hosts->writer);
+    log_indexer_host_destroy(&hosts->log_indexer);
+    witness_keeper_destroy(&hosts->witness);
+    prover_host_destroy(&hosts->prover);
+    past_host_destroy(&hosts->past_read);
+}

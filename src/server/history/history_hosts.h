@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a server does with its record beside all other work: it recalls the past, writes chapters,
+ * proves the log, and hands its checkpoints to a witness.
+ *
+ * Owner    the caller's storage; closed before the store is, deinit after it.
+ * Thread   loop thread.
+ */
+#ifndef SERVER_HISTORY_HISTORY_HOSTS_H
+#define SERVER_HISTORY_HISTORY_HOSTS_H
+
+#include "server/history/log_indexer_host.h"
+#include "server/history/past_host.h"
+#include "server/history/snapshot_fetcher.h"
+#include "server/history/snapshot_writer_host.h"
+#include "server/proofs/prover_host.h"
+#include "server/proofs/witness_keeper.h"
+#include "server/purger.h"
+#include "server/record_writer.h"
+
+struct history_hosts {
+    struct past_host
+        *past_read; /* There before the others, which are NULL until they are opened. */
+    struct snapshot_writer_host *snapshot_writer;
+    struct log_indexer_host *log_indexer;
+    struct snapshot_fetcher *fetcher;
+    struct prover_host *prover;
+    struct witness_keeper *witness; /* NULL: nobody is to have checkpoints. */
+    struct record_writer writer;    /* Of fixes. */
+    struct purger *purger;
+};
+
+struct history_hosts_options {
+    struct env *env;
+    struct store *store;
+    struct replica *replica;
+    struct state_machine *machine;
+    struct purger *purger;
+    const struct authority *authority;
+    struct tls_context *tls;   /* Towards other servers. */
+    const uint8_t *cluster_id; /* 16 bytes. */
+    const char *witness;       /* As in witness_keeper_options; NULL: none. */
+    uint64_t witness_entries;
+};
+
+/* ERR_NO_MEMORY, ERR_TOO_MANY, and errors as prover_host_create(). */
+MUST_USE enum err history_hosts_open(
+    struct history_hosts *hosts, const struct history_hosts_options *options, struct error *error);
+
+/* Something was removed from the log: what was made of it meanwhile may have it. */
+void history_hosts_forget(struct history_hosts *hosts);
+
+/* No more work is begun. Accepts zeroed ones, also more than once. */
+void history_hosts_close(struct history_hosts *hosts);
+void history_hosts_deinit(struct history_hosts *hosts);
+
+#endif

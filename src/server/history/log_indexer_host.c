@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/history/log_indexer_host.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/trace.h"
+#include "history/replay/log_indexer.h"
+#include "server/history/write_load.h"
+
+enum {
+    LOOK_MS = 1000,
+    REST_TICKS = 60 /* Until older entries are looked for, or after a failure. */
+};
+
+struct log_indexer_host {
+    struct store *store;
+    struct past_host *past_read;
+    struct env_timer *timer;
+    struct write_load write_load;
+    struct log_indexer log_indexer;
+    struct past_job drafting;
+    struct store_job shelving;
+    uint64_t due;  /* Entry that ends the next catalog. */
+    unsigned rest; /* Ticks in which nothing else is begun. */
+    bool is_busy;
+    bool is_spoiled;
+    bool is_closed;
+};
+
+static void begin_draft(struct log_indexer_host *host);
+
+/* `has_more`: something was done, and more may be missing. */
+static void end_draft(struct log_indexer_host *host, enum err result, bool has_more)
+{
+    host->is_busy = false;
+    if (result != ERR_OK) {
+        host->is_spoiled = true;
+    }
+    if (result != ERR_OK && result != ERR_SHUTDOWN && result != ERR_GONE) {
+        trace(TRACE_WARNING, "record", "no catalog for now, the past is slower to read: %s",
+            err_text(result));
+    }
+    host->rest = result == ERR_OK && has_more ? 0 : REST_TICKS;
+    if (host->rest == 0 && write_load_is_low(&host->write_load, host->store)) {
+        begin_draft(host);
+    }
+}
+
+static enum err shelve(
+    struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    return log_indexer_store(
+        &LIST_ITEM(job, struct log_indexer_host, shelving)->log_indexer, ops, archive);
+}
+
+static void on_shelved(struct store_job *job, enum err result)
+{
+    end_draft(LIST_ITEM(job, struct log_indexer_host, shelving), result, true);
+}
+
+static enum err draft(struct past_job *job, const struct past_log *log)
+{
+    return log_indexer_draft(&LIST_ITEM(job, struct log_indexer_host, drafting)->log_indexer, log);
+}
+
+static void on_drafted(struct past_job *job, enum err result)
+{
+    struct log_indexer_host *host = LIST_ITEM(job, struct log_indexer_host, drafting);
+    const struct log_indexer *log_indexer = &host->log_indexer;
+
+    if (result != ERR_OK || host->is_spoiled || host->is_closed) {
+        end_draft(host, result, true);
+    } else if (log_indexer->last == 0) {
+        end_draft(host, result, past_host_learn(host->past_read, &log_indexer->learnt));
+    } else {
+        host->shelving = (struct store_job){.run = shelve, .on_done = on_shelved};
+        store_submit(host->store, &host->shelving, true);
+    }
+}
+
+static void begin_draft(struct log_indexer_host *host)
+{
+    if (host->is_closed || host->is_busy) {
+        return;
+    }
+    if (host->is_spoiled) {
+        log_indexer_deinit(&host->log_indexer);
+        host->is_spoiled = false;
+    }
+    host->due = catalog_last(store_committed(host->store) + 1);
+    host->drafting = (struct past_job){.run = draft, .on_done = on_drafted};
+    host->is_busy = past_host_submit(host->past_read, &host->drafting) == ERR_OK;
+    host->rest = 0;
+}
+
+static void on_timer(void *data)
+{
+    struct log_indexer_host *host = data;
+
+    write_load_tick(&host->write_load, host->store);
+    host->rest -= host->rest > 0;
+    if (host->rest == 0 || store_committed(host->store) >= host->due) {
+        begin_draft(host);
+    }
+}
+
+enum err log_indexer_host_create(struct env *env, struct store *store, struct past_host *past_read,
+    struct log_indexer_host **out_host)
+{
+    struct log_indexer_host *host = calloc(1, sizeof *host);
+    enum err err =
+        host == NULL ? ERR_NO_MEMORY : env_timer_create(env, on_timer, host, &host->timer);
+
+    if (err != ERR_OK) {
+        free(host);
+        return err;
+    }
+    host->store = store;
+    host->past_read = past_read;
+    env_timer_start(host->timer, LOOK_MS, LOOK_MS);
+    *out_host = host;
+    return ERR_OK;
+}
+
+void log_indexer_host_spoil(struct log_indexer_host *host)
+{
+    host->is_spoiled = true;
+}
+
+void log_indexer_host_close(struct log_indexer_host *host)
+{
+    if (host != NULL) {
+        host->is_closed = true;
+        env_timer_stop(host->timer);
+    }
+}
+
+void log_indexer_host_destroy(struct log_indexer_host **pointer)
+{
+    struct log_indexer_host *host = *pointer;
+
+    *pointer = NULL;
+    if (host != NULL) {
+        CHECK(!host->is_busy);
+        env_timer_destroy(&host->timer);
+        log_indexer_deinit(&host->log_indexer);
+        free(host);
+    }
+}

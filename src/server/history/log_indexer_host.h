@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Has catalogs made while the server serves: one a second while much is written, else one after the
+ * other until none is missing.
+ *
+ * Owner    create/destroy; closed before the store is, destroyed after it.
+ * Thread   loop thread; the work is done on workers of the store.
+ */
+#ifndef SERVER_HISTORY_LOG_INDEXER_HOST_H
+#define SERVER_HISTORY_LOG_INDEXER_HOST_H
+
+#include "server/history/past_host.h"
+
+struct log_indexer_host;
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err log_indexer_host_create(struct env *env, struct store *store,
+    struct past_host *past_read, struct log_indexer_host **out_host);
+
+/* A body was purged: a replay that is under way may have it, and is given up. */
+void log_indexer_host_spoil(struct log_indexer_host *host);
+
+/* No more work is begun. Accepts NULL. */
+void log_indexer_host_close(struct log_indexer_host *host);
+
+/* Leaves NULL; accepts NULL inside. */
+void log_indexer_host_destroy(struct log_indexer_host **host);
+
+#endif

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Questions about the past, answered beside the server's other work.
+ *
+ * Owner    create/destroy; ended before the store is closed.
+ * Thread   loop thread; jobs run on workers of the store.
+ * Limit    PAST_JOBS_MAX at a time; the next gets ERR_TOO_MANY.
+ * Promise  each accepted job is answered exactly once, and never before the call that accepted it
+ *          has returned. It sees every entry that this server had applied by then.
+ */
+#ifndef SERVER_HISTORY_PAST_HOST_H
+#define SERVER_HISTORY_PAST_HOST_H
+
+#include "history/replay/past.h"
+#include "log/store.h"
+#include "server/history/past_views.h"
+#include "server/state_machine.h"
+
+#define PAST_JOBS_MAX 64
+
+struct past_host;
+
+/* Embedded by who asks; owns its bytes until it is answered. */
+struct past_job {
+    enum err (*run)(struct past_job *job, const struct past_log *log); /* On a worker. */
+    void (*on_done)(struct past_job *job, enum err result);            /* With what run() gave. */
+    struct past_host *host;                                            /* Private. */
+    struct past_log log;                                               /* Private. */
+    struct effects effects;                                            /* Private. */
+    struct run **tail;                                                 /* Private. */
+    struct store_job job;                                              /* Private. */
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err past_host_create(struct store *store, struct past_host **out_host);
+
+/* Note from now on which entries change objects: who asks need not play the log to find out.
+ * `machine` outlives the host. */
+void past_host_follow(struct past_host *host, struct state_machine *machine);
+
+/* The same of entries before those; false: that is no news. */
+bool past_host_learn(struct past_host *host, const struct effects *earlier);
+
+/* ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN: on_done never runs. */
+MUST_USE enum err past_host_submit(struct past_host *host, struct past_job *job);
+
+/* The states that were recalled last. Who has a copy keeps what was made from it only while
+ * past_host_purges() is as before. */
+struct past_views *past_host_views(struct past_host *host);
+
+/* A purge was applied: what was recalled before may have the data. How many were. */
+void past_host_forget(struct past_host *host);
+uint64_t past_host_purges(const struct past_host *host);
+
+/* Nobody waits for answers any more: jobs end soon, with ERR_SHUTDOWN, and no more are taken. */
+void past_host_stop(struct past_host *host);
+
+/* After the store was closed. Leaves NULL; accepts NULL inside. */
+void past_host_destroy(struct past_host **host);
+
+#endif

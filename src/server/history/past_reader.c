@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/history/past_reader.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "history/fork/fork_view.h"
+#include "history/query/last_seen.h"
+
+/* Of one recount: the rest is asked for when these were told. */
+enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20 };
+
+struct reading {
+    struct past_job job;
+    struct core_read_past *asked;
+    struct past_host *host;
+    struct past_views views; /* Those that there were. */
+    uint64_t purges;
+    struct past_point point;
+    struct view *made; /* What a fork begins with. */
+};
+
+static void encode_namespace(struct bytes name, struct object_key_bytes *out_key)
+{
+    struct object_key key = object_key_of("", "namespaces", "", "");
+
+    key.name = name;
+    if (object_key_encode(&key, out_key) != ERR_OK) {
+        out_key->size = 0;
+    }
+}
+
+/* There may be many Secrets to be gone through. */
+static enum err make_fork(struct reading *reading)
+{
+    struct core_read_past *asked = reading->asked;
+    enum err err;
+
+    asked->fork->origin.revision = asked->revision;
+    asked->fork->origin.time_ms = asked->time_ms;
+    err = fork_view_make(asked->view, asked->fork, &reading->made);
+    if (err != ERR_OK) {
+        view_release(&asked->view);
+    }
+    return err;
+}
+
+static enum err read_past(struct past_job *job, const struct past_log *plain)
+{
+    AUTO(past_cache_deinit) struct past_cache cache = {0};
+    const struct past_log cached = past_log_with(plain, &cache), *log = &cached;
+    struct reading *reading = LIST_ITEM(job, struct reading, job);
+    struct core_read_past *asked = reading->asked;
+    struct object_key_bytes namespace;
+    struct past_scope keys = {.range = &asked->keys};
+    struct past_scope named = {.also = &keys};
+    struct past_scope scope = {
+        .key = object_key_bytes_of(&asked->key), .range = &asked->range, .also = &keys};
+    struct past_point point = {0};
+    enum err err;
+
+    encode_namespace(asked->namespace, &namespace);
+    if (namespace.size > 0) {
+        named.key = object_key_bytes_of(&namespace);
+        scope.also = &named;
+    }
+    err = asked->gone.size == 0
+              ? ERR_OK
+              : last_seen_find(log, object_key_bytes_of(&asked->gone), &asked->when);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = past_find(log, &asked->when, &point);
+    if (err == ERR_OK) {
+        asked->view = past_views_get(&reading->views, point.index, &asked->range);
+    }
+    if (err == ERR_OK && asked->view == NULL) {
+        err = past_state(log, &point, &scope, &asked->view);
+    }
+    if (err == ERR_GONE && past_oldest(log, &point) != ERR_OK) {
+        point = (struct past_point){0};
+    }
+    reading->point = point;
+    asked->revision = point.revision;
+    asked->time_ms = point.time_ms;
+    return err == ERR_OK && asked->fork != NULL ? make_fork(reading) : err;
+}
+
+static void on_read(struct past_job *job, enum err result)
+{
+    struct reading *reading = LIST_ITEM(job, struct reading, job);
+    struct past_host *host = reading->host;
+
+    if (result == ERR_OK && past_host_purges(host) == reading->purges &&
+        reading->asked->key.size == 0) {
+        past_views_keep(
+            past_host_views(host), reading->asked->view, &reading->point, &reading->asked->range);
+    }
+    if (reading->made != NULL) {
+        view_unref(reading->asked->view);
+        reading->asked->view = reading->made;
+    }
+    past_views_deinit(&reading->views);
+    core_recalled(reading->asked, result);
+    free(reading);
+}
+
+enum err past_reader_ask(struct past_host *host, struct core_read_past *asked)
+{
+    struct reading *reading = malloc(sizeof *reading);
+    enum err err;
+
+    if (reading == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *reading = (struct reading){.job = {.run = read_past, .on_done = on_read},
+        .asked = asked,
+        .host = host,
+        .purges = past_host_purges(host)};
+    past_views_copy(past_host_views(host), &reading->views);
+    err = past_host_submit(host, &reading->job);
+    if (err != ERR_OK) {
+        past_views_deinit(&reading->views);
+        free(reading);
+    }
+    return err;
+}
+
+/* -- Changes ----------------------------------------------------------------------------------- */
+
+struct recounting {
+    struct past_job job;
+    struct core_catchup *asked;
+    uint64_t index; /* Entry of the last change. */
+    size_t size;    /* Of the objects. */
+};
+
+static size_t size_of(const struct object *object)
+{
+    return object == NULL ? 0 : object_body(object).size;
+}
+
+/* An entry's changes stay together: who goes on behind one goes on behind all of them. */
+static enum err keep_change(void *data, const struct past_change *change)
+{
+    struct recounting *recounting = data;
+    struct change_list *changes = &recounting->asked->changes;
+
+    if (change->index != recounting->index &&
+        (changes->count >= CHANGES_MAX || recounting->size >= CHANGES_SIZE_MAX)) {
+        return ERR_CANCELED;
+    }
+    change_list_append(
+        changes, (struct change){.revision = change->revision,
+                     .before = change->before == NULL ? NULL : object_ref(change->before),
+                     .after = change->after == NULL ? NULL : object_ref(change->after)});
+    recounting->index = change->index;
+    recounting->size += size_of(change->before) + size_of(change->after);
+    return ERR_OK;
+}
+
+static enum err catchup(struct past_job *job, const struct past_log *log)
+{
+    struct recounting *recounting = LIST_ITEM(job, struct recounting, job);
+    struct core_catchup *asked = recounting->asked;
+    struct past_walk walk = {.scope.range = &asked->range,
+        .after = asked->after,
+        .on_change = keep_change,
+        .data = recounting};
+    enum err err = past_changes(log, &walk);
+
+    if (err == ERR_CANCELED) {
+        asked->revision = asked->changes.items[asked->changes.count - 1].revision;
+        err = ERR_OK;
+    }
+    return err;
+}
+
+static void on_recounted(struct past_job *job, enum err result)
+{
+    struct recounting *recounting = LIST_ITEM(job, struct recounting, job);
+
+    if (result != ERR_OK) {
+        change_list_deinit(&recounting->asked->changes);
+    }
+    core_recounted(recounting->asked, result);
+    free(recounting);
+}
+
+enum err past_reader_catchup(struct past_host *host, uint64_t revision, struct core_catchup *asked)
+{
+    struct recounting *recounting = malloc(sizeof *recounting);
+    enum err err;
+
+    if (recounting == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    asked->revision = revision;
+    *recounting =
+        (struct recounting){.job = {.run = catchup, .on_done = on_recounted}, .asked = asked};
+    err = past_host_submit(host, &recounting->job);
+    if (err != ERR_OK) {
+        free(recounting);
+    }
+    return err;
+}

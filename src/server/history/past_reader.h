@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * States of the past for the API's requests, and changes for its watches.
+ *
+ * Thread   loop thread.
+ */
+#ifndef SERVER_HISTORY_PAST_READER_H
+#define SERVER_HISTORY_PAST_READER_H
+
+#include "api/core.h"
+#include "server/history/past_host.h"
+
+/* Answer `asked` by core_recalled(), later. Errors as past_host_submit(): it is not answered. */
+MUST_USE enum err past_reader_ask(struct past_host *host, struct core_read_past *asked);
+
+/* The same by core_recounted(). `revision` is the last one that was taken by now. */
+MUST_USE enum err past_reader_catchup(
+    struct past_host *host, uint64_t revision, struct core_catchup *asked);
+
+#endif

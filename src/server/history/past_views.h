@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The states that were recalled last: clients ask for one moment again and again, once a resource.
+ *
+ * Owner    the caller's storage; a zeroed one is empty.
+ * Thread   one at a time.
+ * Limit    PAST_VIEWS_MAX states, one of them with more than PAST_VIEWS_OBJECTS_MAX objects;
+ *          PAST_VIEWS_TICKS long.
+ */
+#ifndef SERVER_HISTORY_PAST_VIEWS_H
+#define SERVER_HISTORY_PAST_VIEWS_H
+
+#include "history/replay/past.h"
+
+#define PAST_VIEWS_MAX 4
+#define PAST_VIEWS_OBJECTS_MAX 65536u
+#define PAST_VIEWS_TICKS 60
+
+struct past_views_item {
+    struct view *view;             /* NULL: none. */
+    struct object_key_range range; /* That was asked for; it begins with nothing: all. */
+    struct past_point point;
+    uint64_t used; /* In this tick. */
+};
+
+struct past_views {
+    struct past_views_item items[PAST_VIEWS_MAX];
+    uint64_t ticks;
+};
+
+/* A copy with references of its own. */
+void past_views_copy(const struct past_views *views, struct past_views *out_copy);
+
+/* The state of `range` behind entry `index`, with a reference for the caller; NULL where there is
+ * none. */
+struct view *past_views_get(
+    const struct past_views *views, uint64_t index, const struct object_key_range *range);
+
+/* Keep `view`, or note that it was asked for again; it may take the place of another. */
+void past_views_keep(struct past_views *views, struct view *view, const struct past_point *point,
+    const struct object_key_range *range);
+
+/* To be called once a second: lets go what nobody has asked for lately. */
+void past_views_tick(struct past_views *views);
+
+/* Let everything go. */
+void past_views_deinit(struct past_views *views);
+
+#endif

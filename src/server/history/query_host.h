@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Questions of the API's clients about the past: history, diff, blame and why.
+ *
+ * Thread   loop thread.
+ */
+#ifndef SERVER_HISTORY_QUERY_HOST_H
+#define SERVER_HISTORY_QUERY_HOST_H
+
+#include "api/core.h"
+#include "server/history/past_host.h"
+
+/* Answer `asked` by core_inquired(), later. Errors as past_host_submit(): it is not answered. */
+MUST_USE enum err query_host_ask(struct past_host *host, struct core_inquiry *asked);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Objects of the past with their Secrets open, for questions about it (history/query/query.h).
+ *
+ * Owner    init/deinit; the caller's storage.
+ * Thread   one.
+ */
+#ifndef SERVER_HISTORY_SECRET_READER_H
+#define SERVER_HISTORY_SECRET_READER_H
+
+#include "api/seal_keys.h"
+#include "history/replay/past.h"
+#include "schema/schema.h"
+
+struct secret_reader {
+    struct seal_keys keys; /* Others may be added. */
+    struct view *view;     /* That has the cluster's keys; NULL until a Secret is opened. */
+    const struct past_log *log;
+};
+
+/* `roots` outlive the reader; NULL: there are none. */
+void secret_reader_init(
+    struct secret_reader *reader, const struct past_log *log, const struct seal_keys *roots);
+void secret_reader_deinit(struct secret_reader *reader);
+
+/* The document of an object; `data` is the reader. A Secret whose key is not at hand is as it lies
+ * in the log: what has changed in it shows all the same. Errors as object_doc_of(). */
+MUST_USE enum err secret_reader_open(void *data, const struct schema_kind *kind,
+    const struct object *object, struct arena *arena, struct doc *out_doc);
+
+#endif

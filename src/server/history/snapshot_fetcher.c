@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/history/snapshot_fetcher.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/pack.h"
+#include "base/trace.h"
+#include "history/replay/replay.h"
+#include "log/client.h"
+
+enum { LOOK_MS = 1000, REST_TICKS_MAX = 64, ARGUMENTS_MAX = 32 };
+
+struct snapshot_fetcher {
+    struct snapshot_fetcher_options options;
+    struct env_timer *timer;
+    struct past_job looking;
+    uint64_t floor;                /* Oldest entry at the last look; */
+    uint64_t floor_before;         /* at the one before. */
+    uint64_t base;                 /* Behind this entry is the oldest state. */
+    uint32_t turn;                 /* Among the others. */
+    char address[ENV_ADDRESS_MAX]; /* Of the one whose turn it is. */
+    unsigned rest, pause;          /* Ticks until the next look, and behind the next one in vain. */
+    struct client *client;         /* NULL: nobody is asked. */
+    struct client_request request;
+    struct buffer arguments;
+    uint32_t part;   /* That is asked for. */
+    uint64_t purges; /* When the asking began. */
+    struct snapshot_writer_draft draft;
+    bool is_whole; /* The draft. */
+    bool is_busy;  /* Looking or asking. */
+    bool is_closed;
+};
+
+/* -- Asking ------------------------------------------------------------------------------------ */
+
+static void on_reply(struct client_request *request, const struct reply *reply);
+
+static void ask(struct snapshot_fetcher *fetcher, uint64_t index, uint32_t part)
+{
+    struct pack_writer writer;
+
+    buffer_clear(&fetcher->arguments);
+    pack_writer_init(&writer, &fetcher->arguments);
+    pack_write_array(&writer, 2);
+    pack_write_uint(&writer, index);
+    pack_write_uint(&writer, part);
+    fetcher->part = part;
+    fetcher->request = (struct client_request){
+        .verb = VERB_SHELF, .arguments = buffer_bytes(&fetcher->arguments), .on_reply = on_reply};
+    fetcher->is_busy = pack_writer_result(&writer) == ERR_OK &&
+                       client_ask(fetcher->client, &fetcher->request) == ERR_OK;
+}
+
+/* First to learn what there is; at last, since it may have been made anew meanwhile. */
+static void take_head(struct snapshot_fetcher *fetcher, struct bytes content)
+{
+    struct snapshot_head *known = &fetcher->draft.head;
+    struct snapshot_head head;
+
+    if (snapshot_head_decode(content, &head) != ERR_OK) {
+        return;
+    }
+    if (known->index != 0) {
+        fetcher->is_whole = snapshot_head_is_same(known, &head);
+    } else if (head.index + 1 >= fetcher->floor && head.index < fetcher->base) {
+        *known = head;
+        ask(fetcher, head.index, 1);
+    }
+}
+
+static void take_part(struct snapshot_fetcher *fetcher, struct bytes content)
+{
+    struct snapshot_writer_draft *draft = &fetcher->draft;
+    bool is_toc = fetcher->part > draft->head.pieces;
+
+    if ((is_toc ? snapshot_writer_take_toc : snapshot_writer_take_piece)(draft, content) ==
+        ERR_OK) {
+        ask(fetcher, draft->head.index, is_toc ? 0 : fetcher->part + 1);
+    }
+}
+
+static void on_reply(struct client_request *request, const struct reply *reply)
+{
+    struct snapshot_fetcher *fetcher = LIST_ITEM(request, struct snapshot_fetcher, request);
+    struct pack_reader reader;
+    struct bytes content;
+
+    if (!reply->is_last) {
+        return;
+    }
+    fetcher->is_busy = false; /* The client goes when the timer next expires. */
+    if (reply->result == ERR_NOT_FOUND && fetcher->part > fetcher->draft.head.pieces) {
+        take_part(fetcher, bytes_of(NULL, 0)); /* Earlier versions wrote no guide. */
+    }
+    if (reply->result != ERR_OK) {
+        return;
+    }
+    pack_reader_init(&reader, reply->payload);
+    pack_read_array_of(&reader, 2);
+    (void)pack_read_uint(&reader, UINT64_MAX);
+    content = pack_read_bin(&reader, ARCHIVE_SHELF_PART);
+    if (pack_reader_end(&reader) == ERR_OK) {
+        (fetcher->part == 0 ? take_head : take_part)(fetcher, content);
+    }
+}
+
+static void ask_next(struct snapshot_fetcher *fetcher)
+{
+    const char *address = fetcher->address;
+    struct client_options options = {.tls = fetcher->options.tls,
+        .purpose = LINK_CLIENT,
+        .addresses = &address,
+        .addresses_count = 1};
+
+    fetcher->turn++;
+    memcpy(options.cluster_id, fetcher->options.cluster_id, sizeof options.cluster_id);
+    fetcher->purges = past_host_purges(fetcher->options.past_read);
+    if (client_create(fetcher->options.env, &options, &fetcher->client) == ERR_OK) {
+        ask(fetcher, fetcher->floor - 1, 0);
+    }
+}
+
+/* -- Looking ----------------------------------------------------------------------------------- */
+
+static enum err look(struct past_job *job, const struct past_log *log)
+{
+    struct snapshot_fetcher *fetcher = LIST_ITEM(job, struct snapshot_fetcher, looking);
+    struct archive_floor floor = {0};
+    enum err err = log->ops->get_floor(log->archive, &floor);
+
+    fetcher->floor_before = fetcher->floor;
+    fetcher->floor = floor.index;
+    return err == ERR_OK ? replay_find_base(log, &fetcher->base) : err;
+}
+
+/* Once no more entries come: until then the next chapter would soon be of no use. */
+static void on_looked(struct past_job *job, enum err result)
+{
+    struct snapshot_fetcher *fetcher = LIST_ITEM(job, struct snapshot_fetcher, looking);
+
+    fetcher->is_busy = false;
+    if (fetcher->floor != fetcher->floor_before) {
+        fetcher->rest = fetcher->pause = 0;
+    } else if (result == ERR_OK && !fetcher->is_closed && fetcher->base >= fetcher->floor) {
+        ask_next(fetcher);
+    }
+}
+
+/* Where the scribe has other work, it gets it later. */
+static void hand_over(struct snapshot_fetcher *fetcher)
+{
+    uint64_t index = fetcher->draft.head.index;
+
+    /* One that was on its way while something was purged may have that. */
+    if (fetcher->purges != past_host_purges(fetcher->options.past_read)) {
+        fetcher->is_whole = false;
+    } else if (snapshot_writer_host_take(fetcher->options.snapshot_writer, &fetcher->draft)) {
+        fetcher->is_whole = false;
+        trace(TRACE_INFO, "record", "another server gave the state behind entry %" PRIu64, index);
+    }
+}
+
+static void on_timer(void *data)
+{
+    struct snapshot_fetcher *fetcher = data;
+
+    if (fetcher->is_busy) {
+        return;
+    }
+    client_destroy(&fetcher->client);
+    if (fetcher->is_whole) {
+        hand_over(fetcher);
+        return;
+    }
+    snapshot_writer_draft_deinit(&fetcher->draft);
+    if (fetcher->rest > 0) {
+        fetcher->rest--;
+    } else if (fetcher->options.find_other(
+                   fetcher->options.data, fetcher->turn, fetcher->address)) {
+        fetcher->rest = fetcher->pause;
+        fetcher->pause = fetcher->pause < REST_TICKS_MAX ? 2 * fetcher->pause + 1 : REST_TICKS_MAX;
+        fetcher->looking = (struct past_job){.run = look, .on_done = on_looked};
+        fetcher->is_busy =
+            past_host_submit(fetcher->options.past_read, &fetcher->looking) == ERR_OK;
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+enum err snapshot_fetcher_create(
+    const struct snapshot_fetcher_options *options, struct snapshot_fetcher **out_fetcher)
+{
+    struct snapshot_fetcher *fetcher = calloc(1, sizeof *fetcher);
+    enum err err = fetcher == NULL
+                       ? ERR_NO_MEMORY
+                       : env_timer_create(options->env, on_timer, fetcher, &fetcher->timer);
+
+    if (err != ERR_OK) {
+        free(fetcher);
+        return err;
+    }
+    fetcher->options = *options;
+    buffer_init(&fetcher->arguments, ARGUMENTS_MAX);
+    env_timer_start(fetcher->timer, LOOK_MS, LOOK_MS);
+    *out_fetcher = fetcher;
+    return ERR_OK;
+}
+
+void snapshot_fetcher_close(struct snapshot_fetcher *fetcher)
+{
+    if (fetcher != NULL) {
+        fetcher->is_closed = true;
+        env_timer_stop(fetcher->timer);
+        client_destroy(&fetcher->client);
+    }
+}
+
+void snapshot_fetcher_destroy(struct snapshot_fetcher **pointer)
+{
+    struct snapshot_fetcher *fetcher = *pointer;
+
+    *pointer = NULL;
+    if (fetcher != NULL) {
+        env_timer_destroy(&fetcher->timer);
+        snapshot_writer_draft_deinit(&fetcher->draft);
+        buffer_deinit(&fetcher->arguments);
+        free(fetcher);
+    }
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A lull: so little is written that work in the background need not leave time for it. A rush: so
+ * much that only what cannot wait is done.
+ *
+ * Owner    the caller's storage; a zeroed one is ready.
+ * Thread   loop thread.
+ */
+#ifndef SERVER_HISTORY_WRITE_LOAD_H
+#define SERVER_HISTORY_WRITE_LOAD_H
+
+#include "log/store.h"
+
+#define WRITE_LOAD_LOW_ENTRIES 200   /* In one or two seconds. */
+#define WRITE_LOAD_HIGH_ENTRIES 8192 /* In one. */
+
+struct write_load {
+    uint64_t committed[2]; /* Entry at the last tick, and at the one before. */
+};
+
+/* To be called once a second. */
+static inline void write_load_tick(struct write_load *write_load, const struct store *store)
+{
+    write_load->committed[1] = write_load->committed[0];
+    write_load->committed[0] = store_committed(store);
+}
+
+static inline bool write_load_is_low(const struct write_load *write_load, const struct store *store)
+{
+    return store_committed(store) - write_load->committed[1] < WRITE_LOAD_LOW_ENTRIES;
+}
+
+static inline bool write_load_is_high(const struct write_load *write_load)
+{
+    return write_load->committed[1] > 0 &&
+           write_load->committed[0] - write_load->committed[1] > WRITE_LOAD_HIGH_ENTRIES;
+}
+
+#endif

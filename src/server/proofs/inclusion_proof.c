@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/inclusion_proof.h"
+
+#include <inttypes.h>
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/doc_json.h"
+#include "schema/tree.h"
+
+/* -- The text ---------------------------------------------------------------------------------- */
+
+static void set_binary(struct tree *tree, struct doc *object, const char *key, struct bytes bytes)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = INCLUSION_PROOF_SIZE_MAX};
+    enum err err = base64_encode(bytes, &text);
+
+    tree->err = tree->err == ERR_OK ? err : tree->err;
+    tree_set(tree, object, key, tree_copy_text(tree, buffer_bytes(&text)));
+}
+
+/* The hashes one behind the other. */
+static void set_proof(
+    struct tree *tree, struct doc *object, const char *key, const struct merkle_proof *proof)
+{
+    set_binary(tree, object, key, bytes_of(proof->hashes, proof->count * sizeof *proof->hashes));
+}
+
+enum err inclusion_proof_encode(
+    const struct inclusion_proof *inclusion_proof, struct arena *arena, struct buffer *out_text)
+{
+    struct doc object = doc_object();
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    tree_set(&tree, &object, "entry", doc_uint(inclusion_proof->entry));
+    set_binary(&tree, &object, "content", inclusion_proof->content);
+    set_proof(&tree, &object, "inclusion", &inclusion_proof->inclusion);
+    tree_set(&tree, &object, "checkpoint", doc_string(inclusion_proof->checkpoint));
+    if (inclusion_proof->prefix.count > 0) {
+        set_proof(&tree, &object, "consistency", &inclusion_proof->prefix);
+    }
+    tree_set_some(&tree, &object, "since", inclusion_proof->since);
+    return tree.err == ERR_OK ? doc_json_encode(&object, DOC_JSON_COMPACT, out_text) : tree.err;
+}
+
+/* A missing text is no bytes. */
+static enum err get_binary(
+    const struct doc *object, const char *key, struct arena *arena, struct bytes *out_bytes)
+{
+    AUTO(buffer_deinit) struct buffer bytes = {.size_max = INCLUSION_PROOF_SIZE_MAX};
+    enum err err = base64_decode(tree_text(object, key), &bytes);
+    uint8_t *copy;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    copy = arena_alloc(arena, bytes.size + 1);
+    if (copy == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (bytes.size > 0) {
+        memcpy(copy, bytes.base, bytes.size);
+    }
+    *out_bytes = bytes_of(copy, bytes.size);
+    return ERR_OK;
+}
+
+static enum err get_proof(
+    const struct doc *object, const char *key, struct arena *arena, struct merkle_proof *out_proof)
+{
+    struct bytes hashes = {0};
+    enum err err = get_binary(object, key, arena, &hashes);
+
+    if (err == ERR_OK &&
+        (hashes.size % ENTRY_HASH_SIZE != 0 || hashes.size > sizeof out_proof->hashes)) {
+        err = ERR_MALFORMED;
+    }
+    if (err == ERR_OK) {
+        out_proof->count = (uint32_t)(hashes.size / ENTRY_HASH_SIZE);
+        memcpy(out_proof->hashes, hashes.base, hashes.size);
+    }
+    return err;
+}
+
+enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
+    struct inclusion_proof *out_inclusion_proof, struct error *error)
+{
+    struct inclusion_proof inclusion_proof = {0};
+    struct doc object;
+    enum err err = text.size > INCLUSION_PROOF_SIZE_MAX
+                       ? error_set(error, ERR_TOO_BIG, "this is too long for a proof")
+                       : doc_json_decode(text, arena, &object, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    inclusion_proof.entry = (uint64_t)tree_int(&object, "entry");
+    inclusion_proof.checkpoint = tree_text(&object, "checkpoint");
+    inclusion_proof.since = tree_text(&object, "since");
+    err = get_binary(&object, "content", arena, &inclusion_proof.content);
+    if (err == ERR_OK) {
+        err = get_proof(&object, "inclusion", arena, &inclusion_proof.inclusion);
+    }
+    if (err == ERR_OK) {
+        err = get_proof(&object, "consistency", arena, &inclusion_proof.prefix);
+    }
+    if (err == ERR_OK &&
+        (inclusion_proof.checkpoint.size == 0 || inclusion_proof.content.size == 0)) {
+        err = ERR_MALFORMED;
+    }
+    if (err != ERR_OK) {
+        return error_set(error, err, "this is no proof");
+    }
+    *out_inclusion_proof = inclusion_proof;
+    return ERR_OK;
+}
+
+/* -- What it says ------------------------------------------------------------------------------ */
+
+enum err inclusion_proof_open(const struct note_key *key, struct bytes note, const char *what,
+    struct checkpoint *out_checkpoint, struct error *error)
+{
+    struct bytes text;
+
+    if (note_open(key, note, &text) != ERR_OK) {
+        return error_set(
+            error, ERR_CORRUPT, "%s is not signed with the key of %s", what, note_key_name(key));
+    }
+    if (checkpoint_decode(text, out_checkpoint) != ERR_OK ||
+        !bytes_are_equal(out_checkpoint->origin, bytes_of_string(note_key_name(key)))) {
+        return error_set(error, ERR_CORRUPT, "%s is no checkpoint of %s", what, note_key_name(key));
+    }
+    return ERR_OK;
+}
+
+enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
+    const struct note_key *key, struct checkpoint *out_log, struct checkpoint *out_since,
+    struct error *error)
+{
+    struct merkle_hash leaf = merkle_leaf_of(inclusion_proof->content);
+    enum err err =
+        inclusion_proof_open(key, inclusion_proof->checkpoint, "the checkpoint", out_log, error);
+
+    *out_since = (struct checkpoint){0};
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!merkle_has_entry(&inclusion_proof->inclusion, inclusion_proof->entry, &leaf, out_log->size,
+            &out_log->root)) {
+        return error_set(error, ERR_CORRUPT,
+            "this is not entry %" PRIu64 " of the log of %" PRIu64 " entries",
+            inclusion_proof->entry, out_log->size);
+    }
+    if (inclusion_proof->since.size == 0) {
+        return ERR_OK;
+    }
+    err = inclusion_proof_open(
+        key, inclusion_proof->since, "the earlier checkpoint", out_since, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return merkle_has_prefix(&inclusion_proof->prefix, out_since->size, &out_since->root,
+               out_log->size, &out_log->root)
+               ? ERR_OK
+               : error_set(error, ERR_CORRUPT,
+                     "the log of %" PRIu64 " entries does not begin with that of the earlier "
+                     "checkpoint, which has %" PRIu64,
+                     out_log->size, out_since->size);
+}

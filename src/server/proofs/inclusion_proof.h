@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Evidence that an entry is in a cluster's log, and that this log is still the one of an earlier
+ * checkpoint: a JSON text that anybody can check who has the cluster's public key
+ * (docs/formats/tree.md).
+ *
+ * Owner    what is decoded belongs to the arena.
+ * Thread   any: pure functions.
+ * Promise  what inclusion_proof_check() accepts was signed with the key, and follows from it.
+ */
+#ifndef SERVER_PROOFS_INCLUSION_PROOF_H
+#define SERVER_PROOFS_INCLUSION_PROOF_H
+
+#include "base/arena.h"
+#include "log/checkpoint.h"
+#include "security/note.h"
+
+#define INCLUSION_PROOF_SIZE_MAX (128u << 10)
+
+struct inclusion_proof {
+    uint64_t entry;
+    struct bytes content;          /* What the chain hashes of it: of a command, its header. */
+    struct merkle_proof inclusion; /* Of the entry in the log, */
+    struct bytes checkpoint;       /* whose note this is. */
+    struct merkle_proof prefix;    /* Of the log of `since` in that log, */
+    struct bytes since;            /* an earlier note; empty: none was asked about. */
+};
+
+/* Append the text. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err inclusion_proof_encode(
+    const struct inclusion_proof *inclusion_proof, struct arena *arena, struct buffer *out_text);
+
+/* ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
+    struct inclusion_proof *out_inclusion_proof, struct error *error);
+
+/* Check all of it; the checkpoints point into `inclusion_proof`, `out_since` has no entries where
+ * there is none. ERR_CORRUPT says what does not hold. */
+MUST_USE enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
+    const struct note_key *key, struct checkpoint *out_log, struct checkpoint *out_since,
+    struct error *error);
+
+/* The checkpoint in a note of the cluster that `key` is of. ERR_CORRUPT: `what` is none, or not
+ * signed with it. */
+MUST_USE enum err inclusion_proof_open(const struct note_key *key, struct bytes note,
+    const char *what, struct checkpoint *out_checkpoint, struct error *error);
+
+#endif

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/prover.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "server/proofs/inclusion_proof.h"
+#include "server/proofs/witness_request.h"
+
+enum { BUNDLE_ENTRY_MAX = 65535, DIGITS = 3, ARENA_MAX = 1 << 20 };
+
+struct asking {
+    const struct past_log *log;
+    const struct note_key *key;
+    struct merkle tree;
+    struct buffer *out;
+    struct error *error;
+};
+
+/* -- Hashes for the tree ----------------------------------------------------------------------- */
+
+struct hashing {
+    struct merkle_hash *hashes;
+    uint32_t count;
+    uint32_t wanted;
+};
+
+static enum err hash_entry(void *data, const struct archive_entry *entry)
+{
+    struct hashing *hashing = data;
+
+    hashing->hashes[hashing->count++] = merkle_leaf(&entry->entry);
+    return hashing->count == hashing->wanted ? ERR_CANCELED : ERR_OK;
+}
+
+/* Those of entries that are there, behind those that retention has left. */
+static enum err read_leaves(
+    const struct past_log *log, uint64_t span, uint32_t count, struct merkle_hash *out_hashes)
+{
+    struct merkle_hash left[MERKLE_SPAN];
+    struct hashing hashing = {.hashes = out_hashes, .wanted = count};
+    enum err err = log->ops->tree_leaves(log->archive, span, left, &hashing.count);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    hashing.count = hashing.count < count ? hashing.count : count;
+    memcpy(out_hashes, left, hashing.count * sizeof *left);
+    if (hashing.count == count) {
+        return ERR_OK;
+    }
+    err = past_log_read(log, span * MERKLE_SPAN + 1 + hashing.count, hash_entry, &hashing);
+    return err == ERR_CANCELED && hashing.count == count ? ERR_OK : err == ERR_OK ? ERR_GONE : err;
+}
+
+/* The archive is behind for a moment, and behind by much after an upgrade: then the entries tell.
+ */
+static enum err read_root(const struct past_log *log, uint64_t span, struct merkle_hash *out_root)
+{
+    struct merkle_hash leaves[MERKLE_SPAN];
+    enum err err = log->ops->tree_roots(log->archive, span, 1, out_root);
+
+    if (err != ERR_NOT_FOUND) {
+        return err;
+    }
+    err = read_leaves(log, span, MERKLE_SPAN, leaves);
+    if (err == ERR_OK) {
+        *out_root = merkle_fold(leaves, MERKLE_SPAN);
+    }
+    return err;
+}
+
+static enum err read_hashes(
+    void *data, unsigned level, uint64_t tile, uint32_t count, struct merkle_hash *out_hashes)
+{
+    const struct past_log *log = data;
+    enum err err;
+
+    if (level == 0) {
+        return read_leaves(log, tile, count, out_hashes);
+    }
+    err = log->ops->tree_roots(log->archive, tile * MERKLE_SPAN, count, out_hashes);
+    if (err != ERR_NOT_FOUND) {
+        return err;
+    }
+    err = ERR_OK;
+    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+        err = read_root(log, tile * MERKLE_SPAN + i, &out_hashes[i]);
+    }
+    return err;
+}
+
+/* -- Checkpoints and proofs -------------------------------------------------------------------- */
+
+static enum err write_checkpoint(struct asking *asking, struct buffer *out)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = NOTE_SIZE_MAX};
+    struct checkpoint checkpoint = {
+        .origin = bytes_of_string(note_key_name(asking->key)), .size = asking->tree.size};
+    enum err err = merkle_root(&asking->tree, &checkpoint.root);
+
+    if (err == ERR_OK) {
+        err = checkpoint_encode(&checkpoint, &text);
+    }
+    return err == ERR_OK ? note_sign(asking->key, buffer_bytes(&text), out) : err;
+}
+
+static enum err answer_checkpoint(struct asking *asking, struct bytes rest)
+{
+    return rest.size == 0 ? write_checkpoint(asking, asking->out) : ERR_NOT_FOUND;
+}
+
+static enum err answer_key(struct asking *asking, struct bytes rest)
+{
+    return rest.size == 0 ? note_key_publish(asking->key, asking->out) : ERR_NOT_FOUND;
+}
+
+static enum err take_content(void *data, const struct archive_entry *entry)
+{
+    enum err err = merkle_content(&entry->entry, data);
+
+    return err == ERR_OK ? ERR_CANCELED : err;
+}
+
+static enum err find_content(struct asking *asking, uint64_t index, struct buffer *out)
+{
+    enum err err = past_log_read(asking->log, index, take_content, out);
+
+    if (err == ERR_GONE) {
+        return error_set(asking->error, err, "entry %" PRIu64 " is older than what is kept", index);
+    }
+    return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
+}
+
+/* What it has of the earlier log: `since` is left to who has that checkpoint. */
+static enum err prove_prefix(struct asking *asking, uint64_t before, struct merkle_proof *out)
+{
+    if (before > asking->tree.size) {
+        return error_set(asking->error, ERR_NOT_FOUND,
+            "the earlier log has %" PRIu64 " entries, and this server knows of %" PRIu64 " only",
+            before, asking->tree.size);
+    }
+    return merkle_prove_prefix(&asking->tree, before, out);
+}
+
+static enum err answer_proof(struct asking *asking, struct bytes rest)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = INCLUSION_PROOF_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer note = {.size_max = NOTE_SIZE_MAX};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct inclusion_proof inclusion_proof = {0};
+    struct bytes entry = {0};
+    uint64_t before = 0;
+    enum err err;
+
+    if (!text_next(&rest, '/', &entry) || !text_read_uint(entry, &inclusion_proof.entry) ||
+        (rest.size > 0 && (!text_read_uint(rest, &before) || before == 0))) {
+        return ERR_NOT_FOUND;
+    }
+    if (inclusion_proof.entry == 0 || inclusion_proof.entry > asking->tree.size) {
+        return error_set(asking->error, ERR_NOT_FOUND,
+            "there is no entry %" PRIu64 ": the last is %" PRIu64, inclusion_proof.entry,
+            asking->tree.size);
+    }
+    err = find_content(asking, inclusion_proof.entry, &content);
+    if (err == ERR_OK) {
+        err = merkle_prove_entry(&asking->tree, inclusion_proof.entry, &inclusion_proof.inclusion);
+    }
+    if (err == ERR_OK && before > 0) {
+        err = prove_prefix(asking, before, &inclusion_proof.prefix);
+    }
+    if (err == ERR_OK) {
+        err = write_checkpoint(asking, &note);
+    }
+    inclusion_proof.content = buffer_bytes(&content);
+    inclusion_proof.checkpoint = buffer_bytes(&note);
+    return err == ERR_OK ? inclusion_proof_encode(&inclusion_proof, &arena, asking->out) : err;
+}
+
+static enum err answer_witness(struct asking *asking, struct bytes rest)
+{
+    AUTO(buffer_deinit) struct buffer note = {.size_max = NOTE_SIZE_MAX};
+    struct witness_request request = {0};
+    struct bytes old = {0};
+    uint64_t size = asking->tree.size;
+    enum err err = ERR_OK;
+
+    if (!text_next(&rest, '/', &old) || !text_read_uint(old, &request.old) ||
+        (rest.size > 0 && !text_read_uint(rest, &size)) || size == 0 || size > asking->tree.size) {
+        return ERR_NOT_FOUND;
+    }
+    asking->tree.size = size;
+    if (request.old > 0) {
+        err = prove_prefix(asking, request.old, &request.proof);
+    }
+    if (err == ERR_OK) {
+        err = write_checkpoint(asking, &note);
+    }
+    request.note = buffer_bytes(&note);
+    return err == ERR_OK ? witness_request_encode(&request, asking->out) : err;
+}
+
+/* -- Tiles ------------------------------------------------------------------------------------- */
+
+/* "x001/x234/067", and "067.p/8" where only so many hashes are there. */
+static bool read_tile(struct bytes text, uint64_t *out_tile, uint32_t *out_count)
+{
+    struct bytes part;
+    uint64_t tile = 0;
+    uint64_t number = 0;
+    uint64_t count = MERKLE_SPAN;
+    bool is_last = false;
+
+    for (int i = 0; !is_last && i < 6; i++) { /* 10^18 tiles are more than there can be. */
+        if (!text_next(&text, '/', &part)) {
+            return false;
+        }
+        is_last = part.size == 0 || part.base[0] != 'x';
+        if (!is_last) {
+            part = bytes_of(part.base + 1, part.size - 1);
+        } else if (part.size == DIGITS + 2 && memcmp(part.base + DIGITS, ".p", 2) == 0) {
+            part.size = DIGITS;
+            if (!text_read_uint(text, &count) || count == 0 || count >= MERKLE_SPAN) {
+                return false;
+            }
+            text = bytes_of(NULL, 0);
+        }
+        if (part.size != DIGITS || !text_read_uint(part, &number)) {
+            return false;
+        }
+        tile = tile * 1000 + number;
+    }
+    *out_tile = tile;
+    *out_count = (uint32_t)count;
+    return is_last && text.size == 0;
+}
+
+struct bundling {
+    struct buffer *out;
+    uint32_t left;
+};
+
+/* Each with its size in front, two bytes, big-endian. */
+static enum err add_to_bundle(void *data, const struct archive_entry *entry)
+{
+    struct bundling *bundling = data;
+    size_t at = bundling->out->size;
+    enum err err = buffer_append(bundling->out, "\0\0", 2);
+    size_t size;
+
+    if (err == ERR_OK) {
+        err = merkle_content(&entry->entry, bundling->out);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    size = bundling->out->size - at - 2;
+    if (size > BUNDLE_ENTRY_MAX) {
+        return ERR_TOO_BIG;
+    }
+    bundling->out->base[at] = (uint8_t)(size >> 8);
+    bundling->out->base[at + 1] = (uint8_t)size;
+    return --bundling->left == 0 ? ERR_CANCELED : ERR_OK;
+}
+
+static enum err answer_bundle(struct asking *asking, uint64_t tile, uint32_t count)
+{
+    struct bundling bundling = {.out = asking->out, .left = count};
+    enum err err;
+
+    if (tile > asking->tree.size / MERKLE_SPAN || tile * MERKLE_SPAN + count > asking->tree.size) {
+        return ERR_NOT_FOUND;
+    }
+    err = past_log_read(asking->log, tile * MERKLE_SPAN + 1, add_to_bundle, &bundling);
+    return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
+}
+
+static enum err answer_tile(struct asking *asking, struct bytes rest)
+{
+    struct merkle_hash hashes[MERKLE_SPAN];
+    struct bytes level = {0};
+    uint64_t number = 0;
+    uint64_t tile = 0;
+    uint32_t count = 0;
+    enum err err;
+
+    if (!text_next(&rest, '/', &level) || !read_tile(rest, &tile, &count)) {
+        return ERR_NOT_FOUND;
+    }
+    if (text_is(level, "entries")) {
+        return answer_bundle(asking, tile, count);
+    }
+    if (!text_read_uint(level, &number) || number > MERKLE_PROOF_MAX) {
+        return ERR_NOT_FOUND;
+    }
+    err = merkle_read_tile(&asking->tree, (unsigned)number, tile, count, hashes);
+    if (err == ERR_INVALID) {
+        return ERR_NOT_FOUND;
+    }
+    return err == ERR_OK ? buffer_append(asking->out, hashes, count * sizeof *hashes) : err;
+}
+
+/* -- Answers ----------------------------------------------------------------------------------- */
+
+static const struct place {
+    const char *name;
+    enum err (*answer)(struct asking *asking, struct bytes rest);
+} places[] = {
+    {"checkpoint", answer_checkpoint},
+    {"key", answer_key},
+    {"proof", answer_proof},
+    {"tile", answer_tile},
+    {"witness", answer_witness},
+};
+
+static const struct place *find_place(struct bytes *path)
+{
+    struct bytes name = {0};
+
+    (void)text_next(path, '/', &name);
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        if (text_is(name, places[i].name)) {
+            return &places[i];
+        }
+    }
+    return NULL;
+}
+
+enum err prover_key(struct bytes authority_key, const char *cluster_name, struct note_key **out_key,
+    struct error *error)
+{
+    char name[NOTE_NAME_MAX];
+
+    snprintf(name, sizeof name, "reckon.dev/%s", cluster_name);
+    return note_key_derive(authority_key, name, out_key, error);
+}
+
+enum err prover_answer(const struct past_log *log, const struct note_key *key, struct bytes path,
+    struct buffer *out_answer, struct error *error)
+{
+    const struct place *place = find_place(&path);
+    struct asking asking = {.log = log,
+        .key = key,
+        .out = out_answer,
+        .error = error,
+        .tree = {.size = log->last_index}};
+    enum err err;
+
+    asking.tree.read = read_hashes;
+    asking.tree.data = (void *)(uintptr_t)log;
+    err = place != NULL ? place->answer(&asking, path) : ERR_NOT_FOUND;
+    if (err == ERR_GONE && error->code == ERR_OK) {
+        return error_set(error, err,
+            "this server has not the whole tree over the log: ask another one, or one that has "
+            "been a member for longer");
+    }
+    return err == ERR_OK || error->code != ERR_OK ? err
+                                                  : error_set(error, err, "%s", err_text(err));
+}

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/prover_host.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "log/request.h"
+#include "server/proofs/prover.h"
+
+enum { LOOK_MS = 1000 };
+
+struct prover_host {
+    struct prover_host_options options;
+    struct note_key *key;
+    struct env_timer *timer;
+    struct store_job growing;
+    uint64_t grown; /* Archived entries when the tree was last complete, */
+    uint64_t seen;  /* and when the job under way began. */
+    bool is_done;   /* Nothing is left to do in the tree for now. */
+    bool is_busy;
+    bool is_failing; /* It could not be kept: told once. */
+    bool is_closed;
+    uint64_t marked; /* Entries in the last span that was marked, and before it. */
+};
+
+/* -- Questions --------------------------------------------------------------------------------- */
+
+/* Of a checkpoint that was given away the archive keeps what proves it for ever. */
+struct marking {
+    struct store_job job;
+    uint64_t span;
+};
+
+static enum err mark(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    return ops->tree_mark(archive, LIST_ITEM(job, struct marking, job)->span);
+}
+
+static void on_marked(struct store_job *job, enum err result)
+{
+    if (result != ERR_OK && result != ERR_SHUTDOWN) {
+        trace(TRACE_WARNING, "notary", "a checkpoint is of use for as long as its entries are: %s",
+            err_text(result));
+    }
+    free(LIST_ITEM(job, struct marking, job));
+}
+
+static void keep_checkpoint(struct prover_host *host, uint64_t size)
+{
+    uint64_t span = size / MERKLE_SPAN;
+    struct marking *marking;
+
+    if (size % MERKLE_SPAN == 0 || host->is_closed || host->marked > span * MERKLE_SPAN) {
+        return;
+    }
+    marking = malloc(sizeof *marking);
+    if (marking != NULL) {
+        *marking = (struct marking){.job = {.run = mark, .on_done = on_marked}, .span = span};
+        host->marked = (span + 1) * MERKLE_SPAN;
+        store_submit(host->options.store, &marking->job, true);
+    }
+}
+
+/* From one of the three: the others are NULL. */
+struct asker {
+    struct core_inquiry *asked;
+    struct desk_call *call;
+    prover_host_fn on_told;
+    void *data;
+};
+
+struct question {
+    struct past_job job;
+    struct prover_host *host;
+    const struct note_key *key;
+    struct asker asker;
+    struct buffer answer;
+    struct error error;
+    size_t path_size;
+    uint8_t path[];
+};
+
+static struct bytes question_path(const struct question *question)
+{
+    return bytes_of(question->path, question->path_size);
+}
+
+static enum err answer(struct past_job *job, const struct past_log *log)
+{
+    struct question *question = LIST_ITEM(job, struct question, job);
+
+    return prover_answer(
+        log, question->key, question_path(question), &question->answer, &question->error);
+}
+
+static void on_answered(struct past_job *job, enum err result)
+{
+    struct question *question = LIST_ITEM(job, struct question, job);
+    const struct asker *asker = &question->asker;
+
+    /* A witness' next one is due long before the entries go that prove the last. */
+    if (result == ERR_OK && !text_begins(question_path(question), "witness/")) {
+        keep_checkpoint(question->host, job->log.last_index);
+    }
+    if (asker->asked != NULL) {
+        buffer_deinit(&asker->asked->answer);
+        asker->asked->answer = question->answer;
+        asker->asked->error = question->error;
+        core_inquired(asker->asked, result);
+    } else if (asker->on_told != NULL) {
+        asker->on_told(asker->data, result, buffer_bytes(&question->answer), &question->error);
+        buffer_deinit(&question->answer);
+    } else {
+        const char *text;
+        if (question->answer.size > REPLY_PAYLOAD_MAX) {
+            buffer_clear(&question->answer);
+            result = ERR_TOO_BIG;
+        }
+        text = question->error.code != ERR_OK ? question->error.text : err_text(result);
+        desk_answer(
+            asker->call, result, result == ERR_OK ? "" : text, buffer_bytes(&question->answer));
+        buffer_deinit(&question->answer);
+    }
+    free(question);
+}
+
+static enum err ask(struct prover_host *host, struct bytes path, const struct asker *asker)
+{
+    struct question *question = calloc(1, sizeof *question + path.size);
+    enum err err;
+
+    if (question == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    question->job = (struct past_job){.run = answer, .on_done = on_answered};
+    question->host = host;
+    question->key = host->key;
+    question->asker = *asker;
+    question->path_size = path.size;
+    memcpy(question->path, path.base, path.size);
+    buffer_init(&question->answer, PROVER_ANSWER_MAX);
+    err = past_host_submit(host->options.past_read, &question->job);
+    if (err != ERR_OK) {
+        free(question);
+    }
+    return err;
+}
+
+enum err prover_host_inquire(struct prover_host *host, struct core_inquiry *asked)
+{
+    return ask(host, asked->proof, &(struct asker){.asked = asked});
+}
+
+void prover_host_ask(struct prover_host *host, struct desk_call *call, struct bytes path)
+{
+    enum err err = ask(host, path, &(struct asker){.call = call});
+
+    if (err != ERR_OK) {
+        desk_answer(call, err, err_text(err), bytes_of(NULL, 0));
+    }
+}
+
+enum err prover_host_tell(
+    struct prover_host *host, const char *path, prover_host_fn on_told, void *data)
+{
+    return ask(host, bytes_of_string(path), &(struct asker){.on_told = on_told, .data = data});
+}
+
+const struct note_key *prover_host_key(const struct prover_host *host)
+{
+    return host->key;
+}
+
+/* -- The tree ---------------------------------------------------------------------------------- */
+
+static enum err grow(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    return ops->tree_grow(archive, &LIST_ITEM(job, struct prover_host, growing)->is_done);
+}
+
+static void on_grown(struct store_job *job, enum err result)
+{
+    struct prover_host *host = LIST_ITEM(job, struct prover_host, growing);
+
+    host->is_busy = false;
+    if (result != ERR_OK) {
+        if (!host->is_failing) {
+            trace(TRACE_WARNING, "notary", "the tree over the log waits: %s", err_text(result));
+        }
+    } else if (host->is_done) {
+        host->grown = host->seen;
+    } else if (!host->is_closed) {
+        host->is_busy = true;
+        store_submit(host->options.store, &host->growing, true);
+    }
+    host->is_failing = result != ERR_OK;
+}
+
+static void on_timer(void *data)
+{
+    struct prover_host *host = data;
+    uint64_t archived = store_archived(host->options.store);
+
+    if (host->is_busy || host->is_closed || archived - host->grown < MERKLE_SPAN) {
+        return;
+    }
+    host->seen = archived;
+    host->is_busy = true;
+    host->growing = (struct store_job){.run = grow, .on_done = on_grown};
+    store_submit(host->options.store, &host->growing, true);
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+enum err prover_host_create(
+    const struct prover_host_options *options, struct prover_host **out_host, struct error *error)
+{
+    struct prover_host *host = calloc(1, sizeof *host);
+    enum err err;
+
+    if (host == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    host->options = *options;
+    err = prover_key(buffer_bytes(&options->authority->key), options->authority->cluster_name,
+        &host->key, error);
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_timer, host, &host->timer);
+    }
+    if (err != ERR_OK) {
+        prover_host_destroy(&host);
+        return error->code != ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+    }
+    env_timer_start(host->timer, LOOK_MS, LOOK_MS);
+    *out_host = host;
+    return ERR_OK;
+}
+
+void prover_host_close(struct prover_host *host)
+{
+    if (host != NULL) {
+        host->is_closed = true;
+        env_timer_stop(host->timer);
+    }
+}
+
+void prover_host_destroy(struct prover_host **pointer)
+{
+    struct prover_host *host = *pointer;
+
+    *pointer = NULL;
+    if (host != NULL) {
+        CHECK(!host->is_busy);
+        env_timer_destroy(&host->timer);
+        note_key_destroy(&host->key);
+        free(host);
+    }
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The notary (prover.h) at work in a server: answers clients of both ports beside the other work,
+ * and has the archive keep the tree over the log while it grows.
+ *
+ * Owner    create/destroy; closed before the store is, destroyed after it.
+ * Thread   loop thread; the work is done on workers of the store.
+ * Promise  what was asked is answered exactly once.
+ */
+#ifndef SERVER_PROOFS_PROVER_HOST_H
+#define SERVER_PROOFS_PROVER_HOST_H
+
+#include "api/core.h"
+#include "log/desk.h"
+#include "security/note.h"
+#include "server/authority.h"
+#include "server/history/past_host.h"
+
+struct prover_host;
+
+struct prover_host_options {
+    struct env *env;
+    struct store *store;
+    struct past_host *past_read;
+    const struct authority *authority;
+};
+
+MUST_USE enum err prover_host_create(
+    const struct prover_host_options *options, struct prover_host **out_host, struct error *error);
+
+/* Answer `asked` by core_inquired(), later. Errors as past_host_submit(): it is not answered. */
+MUST_USE enum err prover_host_inquire(struct prover_host *host, struct core_inquiry *asked);
+
+/* As desk_hooks.on_proof. */
+void prover_host_ask(struct prover_host *host, struct desk_call *call, struct bytes path);
+
+/* Why there is no answer stands in `error`, perhaps; the answer lives until this returns. */
+typedef void (*prover_host_fn)(
+    void *data, enum err result, struct bytes answer, const struct error *error);
+
+/* Answer to a part of the server itself. Errors as past_host_submit(): it is not answered. */
+MUST_USE enum err prover_host_tell(
+    struct prover_host *host, const char *path, prover_host_fn on_told, void *data);
+
+/* What signs; lives as long as the host. */
+const struct note_key *prover_host_key(const struct prover_host *host);
+
+/* No more work is begun. Accepts NULL. */
+void prover_host_close(struct prover_host *host);
+
+/* Leaves NULL; accepts NULL inside. */
+void prover_host_destroy(struct prover_host **host);
+
+#endif

@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/witness_keeper.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "server/proofs/witness_file.h"
+#include "server/proofs/witness_http.h"
+
+enum {
+    LOOK_MS = 1000,
+    SILENT_MS = 5000, /* Then a witness that has not answered yet is away. */
+    PAUSE_MIN_MS = 1000,
+    PAUSE_MAX_MS = 60000,
+    TURNS_MAX = 4,
+    PATH_SIZE = 48
+};
+
+enum phase { IDLE, READING, PROVING, HANDING };
+
+struct witness_keeper {
+    struct witness_keeper_options options;
+    struct env_timer *timer;
+    struct env_worker *worker;
+    enum phase phase;
+    struct replica_read read;
+    struct env_job job;
+    struct buffer request; /* The worker's while HANDING. */
+    struct witness_answer answer;
+    struct beacon stop;
+    struct status_witness stat;
+    uint64_t known;    /* Entries of the witness' last checkpoint, as far as we know, */
+    uint64_t size;     /* and of the one under way. */
+    uint64_t took_ms;  /* When it took one last, */
+    uint64_t gave_ms;  /* and when it was given the one under way. */
+    uint64_t next_ms;  /* No attempt before. */
+    uint64_t pause_ms; /* After the last one that failed; 0: it did not. */
+    unsigned turns;    /* Since the last pause. */
+    bool is_closed;
+};
+
+/* -- What came of it --------------------------------------------------------------------------- */
+
+/* The same is said again as long as a log is contradicted, of a witness that is away once. */
+static void settle(
+    struct witness_keeper *keeper, enum status_witness_state state, const struct error *error)
+{
+    uint64_t now_ms = env_now_ms(keeper->options.env);
+
+    keeper->phase = IDLE;
+    keeper->turns = 0;
+    if (keeper->is_closed) {
+        return;
+    }
+    if (state == STATUS_WITNESS_CONTRADICTS) {
+        trace(TRACE_ERROR, "witness", "the log does not go on from what its witness has: %s",
+            error->text);
+    } else if (state == STATUS_WITNESS_AWAY && keeper->stat.state != state) {
+        trace(TRACE_WARNING, "witness", "no checkpoint is handed out, later: %s", error->text);
+    } else if (state == STATUS_WITNESS_GOOD && keeper->stat.state != state) {
+        trace(TRACE_INFO, "witness", "it has the log up to entry %" PRIu64, keeper->size);
+    }
+    keeper->stat.state = state;
+    if (state == STATUS_WITNESS_GOOD) {
+        keeper->stat.index = keeper->known = keeper->size;
+        keeper->took_ms = now_ms;
+        keeper->next_ms = keeper->pause_ms = 0;
+        return;
+    }
+    keeper->pause_ms = keeper->pause_ms == 0 ? PAUSE_MIN_MS : 2 * keeper->pause_ms;
+    keeper->pause_ms = keeper->pause_ms < PAUSE_MAX_MS ? keeper->pause_ms : PAUSE_MAX_MS;
+    keeper->next_ms = now_ms + keeper->pause_ms;
+}
+
+static void put_off(struct witness_keeper *keeper, enum err err, const char *text)
+{
+    struct error error = {0};
+
+    (void)error_set(&error, err, "%s", text[0] != '\0' ? text : err_text(err));
+    settle(keeper, err == ERR_CORRUPT ? STATUS_WITNESS_CONTRADICTS : STATUS_WITNESS_AWAY, &error);
+}
+
+/* -- The witness ------------------------------------------------------------------------------- */
+
+static void begin(struct witness_keeper *keeper);
+
+static bool is_url(const char *target)
+{
+    struct bytes text = bytes_of_string(target);
+
+    return text_begins(text, "http://") || text_begins(text, "https://");
+}
+
+static void hand(struct env_job *job)
+{
+    struct witness_keeper *keeper = LIST_ITEM(job, struct witness_keeper, job);
+    const struct witness_keeper_options *options = &keeper->options;
+    struct bytes request = buffer_bytes(&keeper->request);
+
+    if (is_url(options->target)) {
+        witness_http_take(options->target, request, &keeper->stop, &keeper->answer);
+    } else {
+        witness_file_take(options->env, options->target, prover_host_key(options->prover), request,
+            &keeper->answer);
+    }
+}
+
+/* It has another checkpoint than we thought: the next request begins there. */
+static void learn(struct witness_keeper *keeper)
+{
+    uint64_t known = keeper->answer.size;
+
+    if (known == keeper->known) {
+        put_off(keeper, ERR_CORRUPT, "its last checkpoint has as many entries and is another one");
+        return;
+    }
+    if (known < keeper->known) {
+        trace(TRACE_WARNING, "witness",
+            "it had a checkpoint of %" PRIu64 " entries, and now one of %" PRIu64, keeper->known,
+            known);
+    }
+    keeper->known = known;
+    if (++keeper->turns < TURNS_MAX && !keeper->is_closed) {
+        begin(keeper);
+    } else {
+        put_off(keeper, ERR_BUSY, "others hand it checkpoints all the time");
+    }
+}
+
+static void on_handed(struct env_job *job)
+{
+    struct witness_keeper *keeper = LIST_ITEM(job, struct witness_keeper, job);
+    const struct error *error = &keeper->answer.error;
+
+    switch (keeper->answer.verdict) {
+    case WITNESS_TOOK:
+        settle(keeper, STATUS_WITNESS_GOOD, NULL);
+        break;
+    case WITNESS_HAS:
+        learn(keeper);
+        break;
+    case WITNESS_CONTRADICTS:
+        settle(keeper, STATUS_WITNESS_CONTRADICTS, error);
+        break;
+    case WITNESS_AWAY:
+        settle(keeper, STATUS_WITNESS_AWAY, error);
+        break;
+    }
+}
+
+/* -- The checkpoint ---------------------------------------------------------------------------- */
+
+static void on_proved(void *data, enum err result, struct bytes answer, const struct error *error)
+{
+    struct witness_keeper *keeper = data;
+    struct witness_request request;
+    struct checkpoint checkpoint;
+
+    buffer_clear(&keeper->request);
+    if (result == ERR_OK) {
+        result = buffer_append(&keeper->request, answer.base, answer.size);
+    }
+    if (result != ERR_OK || keeper->is_closed) {
+        /* This server has all that was committed: there is no such entry. It said so unsigned, and
+         * is asked again. */
+        keeper->known = result == ERR_NOT_FOUND ? keeper->stat.index : keeper->known;
+        put_off(keeper, result == ERR_NOT_FOUND ? ERR_CORRUPT : result, error->text);
+        return;
+    }
+    CHECK(witness_request_decode(buffer_bytes(&keeper->request), &request) == ERR_OK);
+    CHECK(checkpoint_decode(request.note, &checkpoint) == ERR_OK);
+    keeper->size = checkpoint.size;
+    keeper->phase = HANDING;
+    keeper->gave_ms = env_now_ms(keeper->options.env);
+    keeper->job = (struct env_job){.run = hand, .on_done = on_handed};
+    env_worker_submit(keeper->worker, &keeper->job);
+}
+
+/* Where many entries are new, the last ones wait for the next checkpoint: what proves one that ends
+ * with a span of the tree is kept for ever. */
+static void write_path(const struct witness_keeper *keeper, char path[PATH_SIZE])
+{
+    struct replica_status status;
+    uint64_t end;
+
+    replica_status(keeper->options.replica, &status);
+    end = status.applied_index - status.applied_index % MERKLE_SPAN;
+    if (end > keeper->known + MERKLE_SPAN) {
+        (void)snprintf(path, PATH_SIZE, "witness/%" PRIu64 "/%" PRIu64, keeper->known, end);
+    } else {
+        (void)snprintf(path, PATH_SIZE, "witness/%" PRIu64, keeper->known);
+    }
+}
+
+static void on_read(struct replica_read *read, enum err result)
+{
+    struct witness_keeper *keeper = LIST_ITEM(read, struct witness_keeper, read);
+    char path[PATH_SIZE];
+
+    keeper->phase = PROVING;
+    write_path(keeper, path);
+    if (result == ERR_OK && !keeper->is_closed) {
+        result = prover_host_tell(keeper->options.prover, path, on_proved, keeper);
+    }
+    if (result != ERR_OK || keeper->is_closed) {
+        put_off(keeper, result, "");
+    }
+}
+
+static void begin(struct witness_keeper *keeper)
+{
+    enum err err;
+
+    keeper->phase = READING;
+    keeper->read = (struct replica_read){.on_done = on_read};
+    err = replica_read(keeper->options.replica, &keeper->read);
+    if (err != ERR_OK) {
+        put_off(keeper, err, "");
+    }
+}
+
+static bool is_due(const struct witness_keeper *keeper)
+{
+    uint64_t now_ms = env_now_ms(keeper->options.env);
+    uint64_t least = keeper->options.entries != 0 ? keeper->options.entries : WITNESS_ENTRIES;
+    struct replica_status status;
+    uint64_t fresh;
+
+    if (keeper->phase != IDLE || keeper->is_closed || now_ms < keeper->next_ms) {
+        return false;
+    }
+    replica_status(keeper->options.replica, &status);
+    fresh = status.applied_index - keeper->stat.index;
+    return keeper->stat.state != STATUS_WITNESS_GOOD || fresh >= least ||
+           (fresh > 0 && now_ms - keeper->took_ms >= WITNESS_MS);
+}
+
+/* A disk may hang for ever. */
+static void look_for_answer(struct witness_keeper *keeper)
+{
+    enum status_witness_state state = keeper->stat.state;
+
+    if (keeper->phase == HANDING && state != STATUS_WITNESS_AWAY &&
+        state != STATUS_WITNESS_CONTRADICTS &&
+        env_now_ms(keeper->options.env) - keeper->gave_ms >= SILENT_MS) {
+        trace(TRACE_WARNING, "witness", "it was given a checkpoint, and says nothing");
+        keeper->stat.state = STATUS_WITNESS_AWAY;
+    }
+}
+
+static void on_timer(void *data)
+{
+    look_for_answer(data);
+    if (is_due(data)) {
+        begin(data);
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+enum err witness_keeper_create(
+    const struct witness_keeper_options *options, struct witness_keeper **out_keeper)
+{
+    struct witness_keeper *keeper = calloc(1, sizeof *keeper);
+    enum err err;
+
+    if (keeper == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    keeper->options = *options;
+    keeper->stat.state = STATUS_WITNESS_WAITING;
+    buffer_init(&keeper->request, WITNESS_REQUEST_MAX);
+    err = env_worker_create(options->env, "witness", &keeper->worker);
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_timer, keeper, &keeper->timer);
+    }
+    if (err != ERR_OK) {
+        witness_keeper_destroy(&keeper);
+        return err;
+    }
+    env_timer_start(keeper->timer, 0, LOOK_MS);
+    *out_keeper = keeper;
+    return ERR_OK;
+}
+
+struct status_witness witness_keeper_stat(const struct witness_keeper *keeper)
+{
+    return keeper == NULL ? (struct status_witness){0} : keeper->stat;
+}
+
+void witness_keeper_close(struct witness_keeper *keeper)
+{
+    if (keeper != NULL) {
+        keeper->is_closed = true;
+        beacon_show(&keeper->stop, 1);
+        env_timer_stop(keeper->timer);
+    }
+}
+
+void witness_keeper_destroy(struct witness_keeper **pointer)
+{
+    struct witness_keeper *keeper = *pointer;
+
+    *pointer = NULL;
+    if (keeper == NULL) {
+        return;
+    }
+    keeper->is_closed = true;
+    beacon_show(&keeper->stop, 1);
+    env_worker_destroy(&keeper->worker);
+    CHECK(keeper->phase == IDLE);
+    env_timer_destroy(&keeper->timer);
+    buffer_deinit(&keeper->request);
+    free(keeper);
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/witness_request.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/text.h"
+
+#define OLD "old "
+
+enum { NUMBER_SIZE = 32, SHOWN_MAX = 200 };
+
+enum err witness_request_encode(const struct witness_request *request, struct buffer *out_text)
+{
+    char line[NUMBER_SIZE];
+    int size = snprintf(line, sizeof line, OLD "%" PRIu64 "\n", request->old);
+    enum err err = buffer_append(out_text, line, (size_t)size);
+
+    for (uint32_t i = 0; i < request->proof.count && err == ERR_OK; i++) {
+        const struct merkle_hash *hash = &request->proof.hashes[i];
+
+        err = base64_encode(bytes_of(hash->bytes, sizeof hash->bytes), out_text);
+        err = err == ERR_OK ? buffer_append(out_text, "\n", 1) : err;
+    }
+    err = err == ERR_OK ? buffer_append(out_text, "\n", 1) : err;
+    return err == ERR_OK ? buffer_append(out_text, request->note.base, request->note.size) : err;
+}
+
+static bool read_hash(struct bytes line, struct merkle_hash *out_hash)
+{
+    AUTO(buffer_deinit) struct buffer hash = {.size_max = sizeof out_hash->bytes + 2};
+
+    if (base64_decode(line, &hash) != ERR_OK || hash.size != sizeof out_hash->bytes) {
+        return false;
+    }
+    memcpy(out_hash->bytes, hash.base, hash.size);
+    return true;
+}
+
+enum err witness_request_decode(struct bytes text, struct witness_request *out_request)
+{
+    struct witness_request request = {0};
+    struct bytes line;
+
+    if (!text_next(&text, '\n', &line) || !text_begins(line, OLD) ||
+        !text_read_uint(bytes_of(line.base + strlen(OLD), line.size - strlen(OLD)), &request.old)) {
+        return ERR_MALFORMED;
+    }
+    while (text_next(&text, '\n', &line) && line.size > 0) {
+        if (request.proof.count == MERKLE_PROOF_MAX ||
+            !read_hash(line, &request.proof.hashes[request.proof.count])) {
+            return ERR_MALFORMED;
+        }
+        request.proof.count++;
+    }
+    if (text.size == 0) {
+        return ERR_MALFORMED;
+    }
+    request.note = text;
+    *out_request = request;
+    return ERR_OK;
+}
+
+void witness_answer_read(unsigned code, struct bytes body, struct witness_answer *out_answer)
+{
+    struct bytes line = {0};
+
+    *out_answer = (struct witness_answer){.verdict = WITNESS_AWAY};
+    (void)text_next(&body, '\n', &line);
+    if (code == 200) {
+        out_answer->verdict = WITNESS_TOOK;
+    } else if (code == 409 && text_read_uint(line, &out_answer->size)) {
+        out_answer->verdict = WITNESS_HAS;
+    } else if (code == 422) {
+        out_answer->verdict = WITNESS_CONTRADICTS;
+        (void)error_set(&out_answer->error, ERR_CORRUPT,
+            "its last checkpoint is not one of this log: somebody wrote another log");
+    } else {
+        (void)error_set(&out_answer->error, ERR_REFUSED, "it answers %u: %.*s", code,
+            (int)(line.size < SHOWN_MAX ? line.size : SHOWN_MAX), (const char *)line.base);
+    }
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a witness is sent, and what it answers (C2SP tlog-witness): it keeps the last checkpoint of
+ * a log that it was given, and takes another one only with the proof that the log begins with that
+ * of the last.
+ *
+ * Owner    the caller's storage; texts are borrowed.
+ * Thread   any: pure functions.
+ */
+#ifndef SERVER_PROOFS_WITNESS_REQUEST_H
+#define SERVER_PROOFS_WITNESS_REQUEST_H
+
+#include "base/error.h"
+#include "log/checkpoint.h"
+
+#define WITNESS_REQUEST_MAX (32u << 10)
+
+struct witness_request {
+    uint64_t old;              /* Entries of the last checkpoint; 0: it has none. */
+    struct merkle_proof proof; /* That the log begins with them; of none there is no proof. */
+    struct bytes note;         /* The checkpoint, signed. */
+};
+
+/* ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err witness_request_encode(
+    const struct witness_request *request, struct buffer *out_text);
+
+/* ERR_MALFORMED. */
+MUST_USE enum err witness_request_decode(struct bytes text, struct witness_request *out_request);
+
+enum witness_verdict {
+    WITNESS_AWAY,       /* No answer that says anything: later. */
+    WITNESS_TOOK,       /* It has the checkpoint. */
+    WITNESS_HAS,        /* Its last one is another than the request says: of `size` entries. */
+    WITNESS_CONTRADICTS /* The log does not begin with that of its last one. */
+};
+
+struct witness_answer {
+    enum witness_verdict verdict;
+    uint64_t size;
+    struct error error; /* In words, where it has neither taken it nor another one. */
+};
+
+/* What an answer by HTTP means. */
+void witness_answer_read(unsigned code, struct bytes body, struct witness_answer *out_answer);
+
+#endif

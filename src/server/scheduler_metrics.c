@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/scheduler_metrics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/metric_text.h"
+#include "state/object.h"
+#include "state/object_peek.h"
+#include "state/pod_glance.h"
+
+#define PODS "\0pods" /* How the keys of pods begin, with the NUL. */
+
+enum { BOUND_FIRST_NS = 125000 };
+
+static const char profile[] = "default-scheduler";
+
+/* A pod that waits for a node. */
+struct waiting {
+    uint8_t uid[OBJECT_UID_SIZE];
+    uint64_t since_ns;
+    bool was_refused;
+};
+
+static void add(struct schedule_histogram *histogram, uint64_t duration_ns)
+{
+    size_t bucket = 0;
+
+    while (bucket < SCHEDULER_METRICS_BOUNDS && duration_ns > (uint64_t)BOUND_FIRST_NS << bucket) {
+        bucket++;
+    }
+    histogram->buckets[bucket]++;
+    histogram->sum_ns += duration_ns;
+}
+
+/* -- Pods that wait ---------------------------------------------------------------------------- */
+
+static bool is_waiting(const struct pod_glance *pod)
+{
+    return pod->node.size == 0 && !pod->is_finished && !pod->has_gates && !pod->is_ending;
+}
+
+static void begin(struct scheduler_metrics *figures, const uint8_t *uid, uint64_t now_ns)
+{
+    struct waiting *waiting = calloc(1, sizeof *waiting);
+
+    if (waiting == NULL) {
+        return;
+    }
+    memcpy(waiting->uid, uid, sizeof waiting->uid);
+    waiting->since_ns = now_ns;
+    if (map_set(&figures->pods, bytes_of(waiting->uid, sizeof waiting->uid), waiting) != ERR_OK) {
+        free(waiting);
+    }
+}
+
+/* Whether the change is what the scheduler tells a pod that it refuses. */
+static bool is_refusal(const struct change *change)
+{
+    return !bytes_are_equal(object_peek_value(change->before, "status", "conditions"),
+        object_peek_value(change->after, "status", "conditions"));
+}
+
+void scheduler_metrics_change(
+    struct scheduler_metrics *figures, const struct change *change, uint64_t now_ns)
+{
+    const struct object *either = change->after != NULL ? change->after : change->before;
+    struct bytes key = object_key_encoded(either),
+                 uid = bytes_of(object_uid(either), OBJECT_UID_SIZE);
+    struct pod_glance now = {0};
+    struct waiting *waiting;
+    bool waits;
+
+    if (key.size < sizeof PODS || memcmp(key.base, PODS, sizeof PODS) != 0) {
+        return;
+    }
+    waiting = map_get(&figures->pods, uid);
+    if (change->after != NULL) {
+        pod_glance_read(change->after, &now);
+    }
+    waits = change->after != NULL && is_waiting(&now);
+    if (waiting == NULL) {
+        struct pod_glance before;
+
+        if (change->before != NULL) {
+            pod_glance_read(change->before, &before);
+        }
+        /* Who waited already when this server began to lead is not timed. */
+        if (waits && (change->before == NULL || !is_waiting(&before))) {
+            begin(figures, uid.base, now_ns);
+        }
+    } else if (waits) {
+        waiting->was_refused = waiting->was_refused || is_refusal(change);
+    } else {
+        if (now.node.size > 0) {
+            add(&figures->waiting[waiting->was_refused], now_ns - waiting->since_ns);
+        }
+        (void)map_remove(&figures->pods, uid);
+        free(waiting);
+    }
+}
+
+void scheduler_metrics_end(struct scheduler_metrics *figures)
+{
+    uint32_t cursor = 0;
+    struct bytes key;
+    void *value;
+
+    while (map_next(&figures->pods, &cursor, &key, &value)) {
+        (void)map_remove(&figures->pods, key);
+        free(value);
+    }
+    figures->pending = figures->unschedulable = 0;
+}
+
+void scheduler_metrics_note(struct scheduler_metrics *figures, enum schedule_result result,
+    uint64_t thinking_ns, uint64_t whole_ns)
+{
+    add(&figures->thinking, thinking_ns);
+    add(&figures->attempts[result], whole_ns);
+}
+
+/* -- Telling ----------------------------------------------------------------------------------- */
+
+/* What tells a series of the family from the others; NULL: nothing. */
+struct label {
+    const char *name, *value;
+};
+
+static void begin_sample(
+    struct metric_text *text, const char *name, const char *suffix, const struct label *label)
+{
+    metric_text_begin(text, name, suffix);
+    if (label != NULL) {
+        metric_text_label(text, label->name, bytes_of_string(label->value));
+    }
+}
+
+static uint64_t count_of(const struct schedule_histogram *histogram)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i <= SCHEDULER_METRICS_BOUNDS; i++) {
+        count += histogram->buckets[i];
+    }
+    return count;
+}
+
+static void add_histogram(struct metric_text *text, const char *name, const struct label *label,
+    const struct schedule_histogram *histogram)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i <= SCHEDULER_METRICS_BOUNDS; i++) {
+        uint64_t bound_us = ((uint64_t)BOUND_FIRST_NS << i) / 1000;
+        char bound[40] = "+Inf";
+
+        if (i < SCHEDULER_METRICS_BOUNDS) {
+            (void)snprintf(bound, sizeof bound, "%llu.%06llu",
+                (unsigned long long)bound_us / 1000000, (unsigned long long)bound_us % 1000000);
+        }
+        count += histogram->buckets[i];
+        begin_sample(text, name, "_bucket", label);
+        metric_text_label(text, "le", bytes_of_string(bound));
+        metric_text_uint(text, count);
+    }
+    begin_sample(text, name, "_sum", label);
+    metric_text_seconds(text, histogram->sum_ns);
+    begin_sample(text, name, "_count", label);
+    metric_text_uint(text, count);
+}
+
+static void add_attempts(struct metric_text *text, const struct scheduler_metrics *figures)
+{
+    static const char total[] = "scheduler_schedule_attempts_total";
+    static const char duration[] = "scheduler_scheduling_attempt_duration_seconds";
+    static const struct label results[] = {[SCHEDULE_DONE] = {"result", "scheduled"},
+        [SCHEDULE_NOWHERE] = {"result", "unschedulable"},
+        [SCHEDULE_FAILED] = {"result", "error"}};
+
+    metric_text_family(text, total, "counter", "Pods that were given a node, or told why not.");
+    for (size_t i = 0; i < SCHEDULE_RESULTS; i++) {
+        begin_sample(text, total, "", &results[i]);
+        metric_text_label(text, "profile", bytes_of_string(profile));
+        metric_text_uint(text, count_of(&figures->attempts[i]));
+    }
+    metric_text_family(
+        text, duration, "histogram", "From the first look at the pods until that was written.");
+    for (size_t i = 0; i < SCHEDULE_RESULTS; i++) {
+        add_histogram(text, duration, &results[i], &figures->attempts[i]);
+    }
+}
+
+static void add_pending(struct metric_text *text, const struct scheduler_metrics *figures)
+{
+    static const char name[] = "scheduler_pending_pods";
+    static const struct label active = {"queue", "active"}, refused = {"queue", "unschedulable"};
+
+    metric_text_family(text, name, "gauge", "Pods that wait for a node.");
+    begin_sample(text, name, "", &active);
+    metric_text_uint(text, figures->pending);
+    begin_sample(text, name, "", &refused);
+    metric_text_uint(text, figures->unschedulable);
+}
+
+enum err scheduler_metrics_write(const struct scheduler_metrics *figures, struct buffer *out)
+{
+    static const char thinking[] = "scheduler_scheduling_algorithm_duration_seconds";
+    static const char waiting[] = "scheduler_pod_scheduling_sli_duration_seconds";
+    static const struct label attempts[] = {{"attempts", "1"}, {"attempts", "2+"}};
+    struct metric_text text;
+
+    metric_text_init(&text, out);
+    add_attempts(&text, figures);
+    metric_text_family(
+        &text, thinking, "histogram", "From the first look at the pods until it was decided.");
+    add_histogram(&text, thinking, NULL, &figures->thinking);
+    metric_text_family(&text, waiting, "histogram", "From a pod's creation until it had a node.");
+    for (size_t i = 0; i < 2; i++) {
+        add_histogram(&text, waiting, &attempts[i], &figures->waiting[i]);
+    }
+    add_pending(&text, figures);
+    return text.err;
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+void scheduler_metrics_init(struct scheduler_metrics *figures, const uint8_t seed[SIPHASH_KEY_SIZE])
+{
+    *figures = (struct scheduler_metrics){0};
+    map_init(&figures->pods, seed, SCHEDULER_METRICS_PODS_MAX);
+}
+
+void scheduler_metrics_deinit(struct scheduler_metrics *figures)
+{
+    scheduler_metrics_end(figures);
+    map_deinit(&figures->pods);
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How the scheduler does, for Prometheus: under the names that Kubernetes' scheduler has for it, by
+ * which dashboards and rules find it. Only the leading server schedules; the others tell zeroes.
+ *
+ * Owner    init/deinit.
+ * Thread   loop thread.
+ * Limit    SCHEDULER_METRICS_PODS_MAX pods that wait are timed from their creation on; further ones
+ *          are only counted.
+ */
+#ifndef SERVER_SCHEDULER_METRICS_H
+#define SERVER_SCHEDULER_METRICS_H
+
+#include "base/buffer.h"
+#include "base/map.h"
+#include "state/change.h"
+
+#define SCHEDULER_METRICS_PODS_MAX 65536
+#define SCHEDULER_METRICS_BOUNDS 24 /* From 0.125 ms on, each twice the one before. */
+
+enum schedule_result { SCHEDULE_DONE, SCHEDULE_NOWHERE, SCHEDULE_FAILED, SCHEDULE_RESULTS };
+
+/* The last bucket has what lies beyond all bounds. */
+struct schedule_histogram {
+    uint64_t buckets[SCHEDULER_METRICS_BOUNDS + 1];
+    uint64_t sum_ns;
+};
+
+struct scheduler_metrics {
+    struct schedule_histogram attempts[SCHEDULE_RESULTS];
+    struct schedule_histogram thinking;
+    struct schedule_histogram waiting[2]; /* Until a pod had its node: at once, and behind that. */
+    struct map pods;                      /* Those that wait, by uid. */
+    uint64_t pending, unschedulable;      /* Pods that wait now; to be set. */
+};
+
+void scheduler_metrics_init(
+    struct scheduler_metrics *figures, const uint8_t seed[SIPHASH_KEY_SIZE]);
+
+/* Accepts a zeroed one. */
+void scheduler_metrics_deinit(struct scheduler_metrics *figures);
+
+/* This server leads no more: nobody waits for it. */
+void scheduler_metrics_end(struct scheduler_metrics *figures);
+
+/* The object has changed while this server leads. */
+void scheduler_metrics_change(
+    struct scheduler_metrics *figures, const struct change *change, uint64_t now_ns);
+
+/* The scheduler has looked at a pod, decided, and that is written or has failed. */
+void scheduler_metrics_note(struct scheduler_metrics *figures, enum schedule_result result,
+    uint64_t thinking_ns, uint64_t whole_ns);
+
+/* Append it all. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err scheduler_metrics_write(
+    const struct scheduler_metrics *figures, struct buffer *out);
+
+#endif

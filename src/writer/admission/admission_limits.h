@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Admission by the LimitRanges of a namespace: what containers get that ask for nothing, and what
+ * containers, pods and claims may ask for (Kubernetes' admission plugin LimitRanger).
+ *
+ * Owner    what is made belongs to the tree's arena.
+ * Thread   any: functions of their input.
+ */
+#ifndef WRITER_ADMISSION_ADMISSION_LIMITS_H
+#define WRITER_ADMISSION_ADMISSION_LIMITS_H
+
+#include "schema/tree.h"
+#include "state/view.h"
+
+/* The LimitRanges of the namespace, as an array. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err admission_limits_read(
+    const struct view *view, struct bytes namespace, struct tree *tree, struct doc *out_limits);
+
+/* Give the containers of `pod`, which nobody shares, the defaults of `limits`; an annotation says
+ * which they got. */
+void admission_limits_fill(struct tree *tree, const struct doc *limits, struct doc *pod);
+
+/* What `limits` have against it, as Kubernetes says it; empty: nothing. Failures of memory stick in
+ * the tree. */
+struct bytes admission_limits_judge_pod(
+    struct tree *tree, const struct doc *limits, const struct doc *pod);
+struct bytes admission_limits_judge_claim(
+    struct tree *tree, const struct doc *limits, const struct doc *claim);
+
+#endif

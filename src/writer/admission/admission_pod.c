@@ -1,0 +1,433 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_pod.h"
+
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/pod_resources.h"
+#include "schema/pod_security.h"
+#include "state/object_doc.h"
+#include "writer/admission/admission_limits.h"
+#include "writer/admission/admission_priority.h"
+#include "writer/admission/admission_runtime.h"
+#include "writer/metadata.h"
+
+#define ACCOUNT_MOUNT "/var/run/secrets/kubernetes.io/serviceaccount"
+
+enum {
+    TOKEN_SECONDS = 3607, /* An hour and a little, as Kubernetes asks for. */
+    TOLERATION_SECONDS = 300,
+    FILE_MODE = 0644
+};
+
+static struct failure forbid(struct tree *tree, const struct doc *pod, struct bytes why)
+{
+    return failure_forbidden(tree->arena, builtin_kind(KIND_POD), metadata_told_name(pod), why);
+}
+
+/* -- The service account ----------------------------------------------------------------------- */
+
+static struct object *find_account(
+    const struct view *view, struct bytes namespace, struct bytes name)
+{
+    struct object_key key = {
+        .resource = bytes_of_string("serviceaccounts"), .namespace = namespace, .name = name};
+
+    return view_get(view, &key);
+}
+
+static struct bytes account_of(const struct doc *pod)
+{
+    struct bytes name = tree_text(doc_get(pod, bytes_of_string("spec")), "serviceAccountName");
+
+    return name.size > 0 ? name : bytes_of_string("default");
+}
+
+static struct doc token_source(struct tree *tree)
+{
+    struct doc token = doc_object();
+    struct doc source = doc_object();
+
+    tree_set(tree, &token, "expirationSeconds", doc_int(TOKEN_SECONDS));
+    tree_set(tree, &token, "path", doc_text("token"));
+    tree_set(tree, &source, "serviceAccountToken", token);
+    return source;
+}
+
+static struct doc authority_source(struct tree *tree)
+{
+    struct doc item = doc_object();
+    struct doc items = doc_array();
+    struct doc map = doc_object();
+    struct doc source = doc_object();
+
+    tree_set(tree, &item, "key", doc_text("ca.crt"));
+    tree_set(tree, &item, "path", doc_text("ca.crt"));
+    tree_append(tree, &items, item);
+    tree_set(tree, &map, "name", doc_text("kube-root-ca.crt"));
+    tree_set(tree, &map, "items", items);
+    tree_set(tree, &source, "configMap", map);
+    return source;
+}
+
+static struct doc namespace_source(struct tree *tree)
+{
+    struct doc reference = doc_object();
+    struct doc item = doc_object();
+    struct doc items = doc_array();
+    struct doc downward = doc_object();
+    struct doc source = doc_object();
+
+    tree_set(tree, &reference, "apiVersion", doc_text("v1"));
+    tree_set(tree, &reference, "fieldPath", doc_text("metadata.namespace"));
+    tree_set(tree, &item, "path", doc_text("namespace"));
+    tree_set(tree, &item, "fieldRef", reference);
+    tree_append(tree, &items, item);
+    tree_set(tree, &downward, "items", items);
+    tree_set(tree, &source, "downwardAPI", downward);
+    return source;
+}
+
+static void add_volume(struct tree *tree, struct doc *spec, struct doc name)
+{
+    struct doc sources = doc_array();
+    struct doc projected = doc_object();
+    struct doc volume = doc_object();
+    struct doc *there = tree_member(spec, "volumes");
+    struct doc volumes = there != NULL ? *there : doc_array();
+
+    tree_append(tree, &sources, token_source(tree));
+    tree_append(tree, &sources, authority_source(tree));
+    tree_append(tree, &sources, namespace_source(tree));
+    tree_set(tree, &projected, "sources", sources);
+    tree_set(tree, &projected, "defaultMode", doc_int(FILE_MODE));
+    tree_set(tree, &volume, "name", name);
+    tree_set(tree, &volume, "projected", projected);
+    tree_append(tree, &volumes, volume);
+    tree_set(tree, spec, "volumes", volumes);
+}
+
+static bool has_account_mount(const struct doc *container)
+{
+    const struct doc *mounts = doc_get(container, bytes_of_string("volumeMounts"));
+
+    for (uint32_t i = 0; i < tree_count(mounts); i++) {
+        if (text_is(tree_text(&mounts->elements[i], "mountPath"), ACCOUNT_MOUNT)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether any container was given the mount. */
+static bool mount_in(struct tree *tree, struct doc *spec, const char *list, struct doc name)
+{
+    struct doc *containers = tree_member(spec, list);
+    bool is_needed = false;
+
+    for (uint32_t i = 0; containers != NULL && i < tree_count(containers); i++) {
+        struct doc *container = &containers->elements[i];
+        struct doc *there = tree_member(container, "volumeMounts");
+        struct doc mounts = there != NULL ? *there : doc_array();
+        struct doc mount = doc_object();
+        if (has_account_mount(container)) {
+            continue;
+        }
+        tree_set(tree, &mount, "name", name);
+        tree_set(tree, &mount, "readOnly", doc_bool(true));
+        tree_set(tree, &mount, "mountPath", doc_text(ACCOUNT_MOUNT));
+        tree_append(tree, &mounts, mount);
+        tree_set(tree, container, "volumeMounts", mounts);
+        is_needed = true;
+    }
+    return is_needed;
+}
+
+/* The volume of such a name that came with the pod is taken as it is. */
+static struct doc token_volume_name(
+    struct tree *tree, const struct doc *spec, struct bytes suffix, bool *out_is_there)
+{
+    const struct doc *volumes = doc_get(spec, bytes_of_string("volumes"));
+
+    for (uint32_t i = 0; i < tree_count(volumes); i++) {
+        struct bytes name = tree_text(&volumes->elements[i], "name");
+        if (text_begins(name, "kube-api-access-")) {
+            *out_is_there = true;
+            return doc_string(name);
+        }
+    }
+    *out_is_there = false;
+    return tree_format(tree, "kube-api-access-%.*s", TEXT_OF(suffix));
+}
+
+static bool wants_token(const struct doc *spec, const struct doc *account)
+{
+    const struct doc *own = tree_at(spec, "automountServiceAccountToken");
+    const struct doc *accounts = tree_at(account, "automountServiceAccountToken");
+
+    return own != NULL ? own->boolean : accounts == NULL || accounts->boolean;
+}
+
+/* An account "default" that is not there yet does not stop a pod: its agent waits for the token. */
+static enum err fill_account(struct tree *tree, const struct admission_pod *admission,
+    struct doc *pod, struct doc *spec, struct failure *out_failure)
+{
+    struct bytes name = account_of(pod);
+    struct object *object = find_account(admission->view, admission->namespace, name);
+    const struct schema_kind *kind = builtin_kind(KIND_SERVICE_ACCOUNT);
+    struct doc account = doc_object();
+    const struct doc *secrets;
+    struct doc volume;
+    bool is_there;
+
+    if (object == NULL && !text_is(name, "default")) {
+        *out_failure = forbid(tree, pod,
+            text_format(tree->arena,
+                "error looking up service account %.*s/%.*s: serviceaccount \"%.*s\" not found",
+                TEXT_OF(admission->namespace), TEXT_OF(name), TEXT_OF(name)));
+        return ERR_FORBIDDEN;
+    }
+    if (object != NULL && tree->err == ERR_OK) {
+        tree->err = object_doc_of(object, kind, 0, tree->arena, &account);
+    }
+    tree_set(tree, spec, "serviceAccountName", doc_string(name));
+    tree_set(tree, spec, "serviceAccount", doc_string(name));
+    secrets = tree_at(&account, "imagePullSecrets");
+    if (tree_count(tree_at(spec, "imagePullSecrets")) == 0 && tree_count(secrets) > 0) {
+        tree_set(tree, spec, "imagePullSecrets", *secrets);
+    }
+    if (wants_token(spec, &account)) {
+        bool is_needed;
+        volume = token_volume_name(tree, spec, admission->suffix, &is_there);
+        is_needed = mount_in(tree, spec, "initContainers", volume);
+        is_needed = mount_in(tree, spec, "containers", volume) || is_needed;
+        if (is_needed && !is_there) {
+            add_volume(tree, spec, volume);
+        }
+    }
+    return tree->err;
+}
+
+/* -- Tolerations ------------------------------------------------------------------------------- */
+
+static bool is_tolerated(const struct doc *tolerations, const char *key)
+{
+    for (uint32_t i = 0; i < tree_count(tolerations); i++) {
+        const struct doc *toleration = &tolerations->elements[i];
+        struct bytes effect = tree_text(toleration, "effect");
+        struct bytes own = tree_text(toleration, "key");
+        if ((text_is(own, key) || own.size == 0) &&
+            (effect.size == 0 || text_is(effect, "NoExecute"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void tolerate(struct tree *tree, struct doc *spec, const char *key)
+{
+    struct doc *there = tree_member(spec, "tolerations");
+    struct doc tolerations = there != NULL ? *there : doc_array();
+    struct doc toleration = doc_object();
+
+    if (is_tolerated(&tolerations, key)) {
+        return;
+    }
+    tree_set(tree, &toleration, "key", doc_text(key));
+    tree_set(tree, &toleration, "operator", doc_text("Exists"));
+    tree_set(tree, &toleration, "effect", doc_text("NoExecute"));
+    tree_set(tree, &toleration, "tolerationSeconds", doc_int(TOLERATION_SECONDS));
+    tree_append(tree, &tolerations, toleration);
+    tree_set(tree, spec, "tolerations", tolerations);
+}
+
+/* -- Its classes ------------------------------------------------------------------------------- */
+
+static enum err fill_classes(struct tree *tree, const struct admission_pod *admission,
+    struct doc *pod, struct doc *spec, struct failure *out_failure)
+{
+    struct bytes why;
+    enum err err = admission_runtime_fill(tree, admission->view, spec, &why);
+
+    if (err == ERR_OK) {
+        err = admission_priority_fill(tree, admission->view, spec, &why);
+    }
+    if (err == ERR_FORBIDDEN) {
+        *out_failure = forbid(tree, pod, why);
+    }
+    return err;
+}
+
+/* -- Affinity ---------------------------------------------------------------------------------- */
+
+/* Have the selector ask for the pod's own values of these labels, or for others. */
+static void select_own(struct tree *tree, struct doc *selector, const struct doc *keys,
+    const struct doc *labels, const char *operator)
+{
+    for (uint32_t i = 0; i < tree_count(keys) && tree->err == ERR_OK; i++) {
+        const struct doc *value = doc_get(labels, doc_bytes(&keys->elements[i]));
+        struct doc *there = tree_member(selector, "matchExpressions");
+        struct doc expressions = there != NULL ? *there : doc_array();
+        struct doc requirement = doc_object();
+        struct doc values = doc_array();
+
+        if (value != NULL) {
+            tree_append(tree, &values, *value);
+            tree_set(tree, &requirement, "key", keys->elements[i]);
+            tree_set(tree, &requirement, "operator", doc_text(operator));
+            tree_set(tree, &requirement, "values", values);
+            tree_append(tree, &expressions, requirement);
+            tree_set(tree, selector, "matchExpressions", expressions);
+        }
+    }
+}
+
+static void fill_term(struct tree *tree, struct doc *term, const struct doc *labels)
+{
+    struct doc *selector = tree_member(term, "labelSelector");
+
+    if (selector != NULL && selector->type == DOC_OBJECT) {
+        select_own(tree, selector, tree_at(term, "matchLabelKeys"), labels, "In");
+        select_own(tree, selector, tree_at(term, "mismatchLabelKeys"), labels, "NotIn");
+    }
+}
+
+/* Terms that follow the pod's own labels say from now on what these were. */
+static void fill_affinity(struct tree *tree, const struct doc *pod, struct doc *spec)
+{
+    static const char *const kinds[] = {"podAffinity", "podAntiAffinity"};
+    const struct doc *labels = tree_at(pod, "metadata.labels");
+    struct doc *affinity = tree_member(spec, "affinity");
+
+    for (unsigned i = 0; affinity != NULL && i < 2; i++) {
+        struct doc *kind = tree_member(affinity, kinds[i]);
+        struct doc *hard =
+            kind == NULL ? NULL
+                         : tree_member(kind, "requiredDuringSchedulingIgnoredDuringExecution");
+        struct doc *soft =
+            kind == NULL ? NULL
+                         : tree_member(kind, "preferredDuringSchedulingIgnoredDuringExecution");
+
+        for (uint32_t k = 0; hard != NULL && k < tree_count(hard); k++) {
+            fill_term(tree, &hard->elements[k], labels);
+        }
+        for (uint32_t k = 0; soft != NULL && k < tree_count(soft); k++) {
+            struct doc *term = tree_member(&soft->elements[k], "podAffinityTerm");
+
+            if (term != NULL) {
+                fill_term(tree, term, labels);
+            }
+        }
+    }
+}
+
+/* -- The standard that its namespace sets ------------------------------------------------------ */
+
+enum err admission_pod_namespace(
+    const struct view *view, struct bytes name, struct tree *tree, struct doc *out_namespace)
+{
+    struct object_key key = {.resource = bytes_of_string("namespaces"), .name = name};
+    struct object *object = view_get(view, &key);
+
+    *out_namespace = doc_object();
+    return object == NULL
+               ? ERR_OK
+               : object_doc_of(object, builtin_kind(KIND_NAMESPACE), 0, tree->arena, out_namespace);
+}
+
+enum err admission_pod_check_security(struct tree *tree, const struct admission_pod *admission,
+    const struct doc *pod, struct failure *out_failure)
+{
+    struct pod_security security;
+    struct bytes text;
+    struct doc namespace;
+    enum err err = admission_pod_namespace(admission->view, admission->namespace, tree, &namespace);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    security = pod_security_of(&namespace, POD_SECURITY_ENFORCE);
+    text = pod_security_judge(tree, &security, pod);
+    if (tree->err == ERR_OK && text.size > 0) {
+        *out_failure = forbid(tree, pod, text_format(tree->arena, "violates %.*s", TEXT_OF(text)));
+        return ERR_FORBIDDEN;
+    }
+    return tree->err;
+}
+
+/* -- The limits of its namespace --------------------------------------------------------------- */
+
+static enum err check_limits(
+    struct tree *tree, const struct doc *limits, const struct doc *pod, struct failure *out_failure)
+{
+    struct bytes why = admission_limits_judge_pod(tree, limits, pod);
+
+    if (tree->err == ERR_OK && why.size > 0) {
+        *out_failure = forbid(tree, pod, why);
+        return ERR_FORBIDDEN;
+    }
+    return tree->err;
+}
+
+/* -- The first status -------------------------------------------------------------------------- */
+
+static struct doc gated_condition(struct tree *tree, struct bytes now)
+{
+    struct doc condition = doc_object();
+
+    tree_set(tree, &condition, "type", doc_text("PodScheduled"));
+    tree_set(tree, &condition, "status", doc_text("False"));
+    tree_set(tree, &condition, "lastProbeTime", doc_null());
+    tree_set(tree, &condition, "lastTransitionTime", doc_string(now));
+    tree_set(tree, &condition, "reason", doc_text("SchedulingGated"));
+    tree_set(tree, &condition, "message",
+        doc_text("Scheduling is blocked due to non-empty scheduling gates"));
+    return condition;
+}
+
+static void fill_status(struct tree *tree, struct doc *pod, struct bytes now)
+{
+    struct doc status = doc_object();
+    struct doc conditions = doc_array();
+
+    tree_set(tree, &status, "phase", doc_text("Pending"));
+    if (tree_count(tree_at(pod, "spec.schedulingGates")) > 0) {
+        tree_append(tree, &conditions, gated_condition(tree, now));
+        tree_set(tree, &status, "conditions", conditions);
+    }
+    tree_set(tree, &status, "qosClass", doc_text(pod_resources_class(tree_at(pod, "spec"))));
+    tree_set(tree, pod, "status", status);
+}
+
+enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admission,
+    struct doc *pod, struct failure *out_failure)
+{
+    struct doc *spec = tree_object_in(tree, pod, "spec");
+    struct doc limits;
+    enum err err;
+
+    if (spec == NULL) {
+        return tree->err;
+    }
+    err = admission_limits_read(admission->view, admission->namespace, tree, &limits);
+    if (err == ERR_OK) {
+        admission_limits_fill(tree, &limits, pod);
+        err = fill_classes(tree, admission, pod, spec, out_failure);
+    }
+    if (err == ERR_OK) {
+        err = fill_account(tree, admission, pod, spec, out_failure);
+    }
+    if (err == ERR_OK) {
+        err = check_limits(tree, &limits, pod, out_failure);
+    }
+    if (err == ERR_OK) {
+        err = admission_pod_check_security(tree, admission, pod, out_failure);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    tolerate(tree, spec, "node.kubernetes.io/not-ready");
+    tolerate(tree, spec, "node.kubernetes.io/unreachable");
+    fill_affinity(tree, pod, spec);
+    fill_status(tree, pod, admission->now);
+    return tree->err;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Admission of pods: what a new pod gets beyond its own defaults.
+ *
+ * Its priority, its service account with the volume that holds the account's token, the pull
+ * secrets of the account, the tolerations of nodes that are gone for a while, and the status that
+ * it begins with (Kubernetes' admission plugins Priority, ServiceAccount and
+ * DefaultTolerationSeconds, and its pod strategy). Its containers get what the limits of its
+ * namespace say (admission_limits.h). A pod that does not keep to these, or to the standard that
+ * its namespace enforces, is refused (LimitRanger, PodSecurity).
+ *
+ * Owner    what is added belongs to the tree's arena.
+ * Thread   any: a function of its input.
+ */
+#ifndef WRITER_ADMISSION_ADMISSION_POD_H
+#define WRITER_ADMISSION_ADMISSION_POD_H
+
+#include "schema/tree.h"
+#include "state/view.h"
+#include "writer/failure.h"
+
+struct admission_pod {
+    const struct view *view; /* Where the service account is looked up. */
+    struct bytes namespace;
+    struct bytes suffix; /* Five letters for the name of the token's volume. */
+    struct bytes now;    /* RFC 3339. */
+};
+
+/* Fill in `pod`, which has its defaults and which nobody shares. ERR_FORBIDDEN: `out_failure` says
+ * why. Failures of memory stick in the tree and are returned. */
+MUST_USE enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admission,
+    struct doc *pod, struct failure *out_failure);
+
+/* Whether the pod keeps to the standard that its namespace enforces, in `admission` with view and
+ * namespace; ERR_FORBIDDEN as above. For a new pod admission_pod_fill() asks that itself. */
+MUST_USE enum err admission_pod_check_security(struct tree *tree,
+    const struct admission_pod *admission, const struct doc *pod, struct failure *out_failure);
+
+/* The namespace of that name as a document; an empty one where `view` has none. ERR_NO_MEMORY,
+ * ERR_CORRUPT. */
+MUST_USE enum err admission_pod_namespace(
+    const struct view *view, struct bytes name, struct tree *tree, struct doc *out_namespace);
+
+#endif

@@ -1,0 +1,486 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_quota.h"
+
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/quota.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "writer/metadata.h"
+#include "writer/writing.h"
+
+enum { MS_PER_S = 1000 };
+
+static enum err find_quotas(
+    const struct view *view, struct bytes namespace, struct view_list *out_list)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_RESOURCE_QUOTA);
+    struct object_key_range range;
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->group), bytes_of_string(kind->plural), namespace, &range);
+
+    return err == ERR_OK ? view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) : err;
+}
+
+bool admission_quota_is_kept(const struct view *view, struct bytes namespace)
+{
+    struct view_list list;
+
+    return namespace.size > 0 && find_quotas(view, namespace, &list) == ERR_OK &&
+           view_list_next(&list) != NULL;
+}
+
+/* -- One quota --------------------------------------------------------------------------------- */
+
+static struct quantity read_amount(const struct doc *amounts, struct bytes resource)
+{
+    const struct doc *text = doc_get(amounts, resource);
+    struct quantity amount = {0};
+
+    if (text != NULL && quantity_parse(doc_bytes(text), &amount) != ERR_OK) {
+        amount = (struct quantity){0};
+    }
+    return amount;
+}
+
+enum err admission_quota_read(const struct object *object, struct tree *tree,
+    struct admission_quota_item *out_quota, bool *out_is_counted)
+{
+    struct admission_quota_item quota = {.before = object};
+    const struct doc *hard, *used;
+    uint32_t count, *order;
+    enum err err =
+        object_doc_of(object, builtin_kind(KIND_RESOURCE_QUOTA), 0, tree->arena, &quota.doc);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    hard = tree_at(&quota.doc, "spec.hard");
+    used = tree_at(&quota.doc, "status.used");
+    count = tree_count(hard);
+    quota.lines = arena_alloc_array(tree->arena, count + 1, sizeof *quota.lines);
+    order = arena_alloc_array(tree->arena, count + 1, sizeof *order);
+    if (quota.lines == NULL || order == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *out_is_counted = true;
+    if (count > 0) {
+        doc_members_sort(hard->members, count, order);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct bytes resource = doc_key(&hard->members[order[i]]);
+
+        quota.lines[i] = (struct admission_quota_line){.resource = resource,
+            .hard = read_amount(hard, resource),
+            .used = read_amount(used, resource)};
+        *out_is_counted = *out_is_counted && doc_get(used, resource) != NULL;
+    }
+    quota.lines_count = count;
+    *out_quota = quota;
+    return ERR_OK;
+}
+
+/* Whether any of the lines can be for objects of `kind`. */
+static bool is_for(const struct admission_quota_item *quota, const struct schema_kind *kind)
+{
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        if (quota_is_for(kind, quota->lines[i].resource)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add(struct admission_quota_line *line, const struct quantity *amount, int sign)
+{
+    struct quantity change = {.nanos = sign * amount->nanos, .form = amount->form};
+
+    line->used = quantity_add(&line->used, &change);
+}
+
+/* What `object` takes of each line is added, or with -1 taken away. */
+static void take(struct admission_quota_item *quota, const struct schema_kind *kind,
+    const struct doc *object, int64_t now_s, int sign)
+{
+    if (object == NULL || !quota_selects(tree_at(&quota->doc, "spec"), kind, object)) {
+        return;
+    }
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        struct admission_quota_line *line = &quota->lines[i];
+
+        if (quota_is_for(kind, line->resource)) {
+            struct quantity amount = quota_take(kind, object, line->resource, now_s);
+
+            add(line, &amount, sign);
+        }
+    }
+}
+
+/* Whether each object of `kind` takes one of what there is for it, whatever it is like. */
+static bool is_plain(const struct schema_kind *kind, const struct admission_quota_item *quota)
+{
+    const struct doc *spec = tree_at(&quota->doc, "spec");
+
+    return kind->builtin != KIND_POD && kind->builtin != KIND_SERVICE &&
+           kind->builtin != KIND_PERSISTENT_VOLUME_CLAIM &&
+           tree_count(tree_at(spec, "scopes")) == 0 && tree_at(spec, "scopeSelector") == NULL;
+}
+
+static void take_alike(
+    struct admission_quota_item *quota, const struct schema_kind *kind, uint64_t count)
+{
+    struct quantity amount = {.nanos = (__int128)count * 1000000000};
+
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        if (quota_is_for(kind, quota->lines[i].resource)) {
+            add(&quota->lines[i], &amount, 1);
+        }
+    }
+}
+
+static enum err count_kind(const struct view *view, struct tree *tree, int64_t now_s,
+    const struct schema_kind *kind, struct admission_quota_item *quota, int64_t *end)
+{
+    struct bytes namespace = tree_text(tree_at(&quota->doc, "metadata"), "namespace");
+    struct object_key_range range;
+    struct view_list list;
+    struct object *object;
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->stored_group), bytes_of_string(kind->plural), namespace, &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    if (err == ERR_OK && is_plain(kind, quota)) {
+        take_alike(quota, kind, list.left);
+        return ERR_OK;
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(tree->arena);
+        struct doc doc;
+
+        err = object_doc_of(object, kind, 0, tree->arena, &doc);
+        if (err == ERR_OK) {
+            int64_t own = kind->builtin == KIND_POD ? quota_end(&doc) : 0;
+
+            take(quota, kind, &doc, now_s, 1);
+            *end = own > now_s && (*end == 0 || own < *end) ? own : *end;
+        }
+        arena_release(tree->arena, mark);
+    }
+    return err;
+}
+
+enum err admission_quota_count(const struct view *view, struct tree *tree, int64_t now_s,
+    struct admission_quota_item *quota, int64_t *out_end)
+{
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+    enum err err = ERR_OK;
+
+    *out_end = 0;
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        quota->lines[i].used = (struct quantity){0};
+    }
+    for (size_t i = 0; i < count && err == ERR_OK; i++) {
+        struct object_key key = {.group = bytes_of_string(kinds[i].stored_group),
+            .resource = bytes_of_string(kinds[i].plural)};
+
+        if (kinds[i].is_namespaced && kinds[i].list != NULL && object_doc_kind(&key) == &kinds[i] &&
+            is_for(quota, &kinds[i])) {
+            err = count_kind(view, tree, now_s, &kinds[i], quota, out_end);
+        }
+    }
+    return err;
+}
+
+static struct doc show(struct tree *tree, const struct quantity *amount)
+{
+    char text[QUANTITY_TEXT_MAX];
+
+    return tree_copy_text(tree, bytes_of(text, quantity_write(amount, text)));
+}
+
+struct doc admission_quota_show(struct tree *tree, const struct admission_quota_item *quota)
+{
+    struct doc shown = tree_shallow(tree, &quota->doc);
+    struct doc status = doc_object(), hard = doc_object(), used = doc_object();
+
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        const struct admission_quota_line *line = &quota->lines[i];
+
+        tree_set_bytes(tree, &hard, line->resource, show(tree, &line->hard));
+        tree_set_bytes(tree, &used, line->resource, show(tree, &line->used));
+    }
+    tree_set(tree, &status, "hard", hard);
+    tree_set(tree, &status, "used", used);
+    tree_set(tree, &shown, "status", status);
+    return shown;
+}
+
+/* -- The quotas of a namespace ----------------------------------------------------------------- */
+
+static bool is_written(const struct writing *writing, const struct object *object)
+{
+    for (uint32_t i = 0; i < writing->count; i++) {
+        const uint8_t *uid = writing->operations[i].uid;
+
+        if (uid != NULL && memcmp(uid, object_uid(object), OBJECT_UID_SIZE) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err add_quota(
+    struct writing *writing, struct admission_quota_page *page, const struct object *object)
+{
+    struct admission_quota_item *quota = &page->quotas[page->count];
+    int64_t now_s = (int64_t)(writing->source.now_ms / MS_PER_S), end;
+    bool is_counted;
+    enum err err = admission_quota_read(object, &writing->tree, quota, &is_counted);
+
+    if (err == ERR_OK && !is_counted) {
+        err = admission_quota_count(writing->source.view, &writing->tree, now_s, quota, &end);
+    }
+    quota->is_gone = is_written(writing, object);
+    page->count++;
+    return err;
+}
+
+static bool is_ending(const struct view *view, struct bytes namespace)
+{
+    struct object_key key = {.resource = bytes_of_string("namespaces"), .name = namespace};
+    const struct object *object = view_get(view, &key);
+
+    return object == NULL || object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+static enum err read_page(
+    struct writing *writing, struct bytes namespace, struct admission_quota_page **out_page)
+{
+    const struct view *view = writing->source.view;
+    struct admission_quota_page *page = arena_alloc(writing->source.arena, sizeof *page);
+    struct view_list list;
+    struct object *object;
+    enum err err = page == NULL ? ERR_NO_MEMORY : find_quotas(view, namespace, &list);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    *page = (struct admission_quota_page){
+        .next = writing->admission_quota.pages, .namespace = namespace};
+    if (list.left > 0 && !is_ending(view, namespace)) {
+        page->quotas = arena_alloc_array(writing->source.arena, list.left, sizeof page->quotas[0]);
+        err = page->quotas == NULL ? ERR_NO_MEMORY : ERR_OK;
+        while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+            err = add_quota(writing, page, object);
+        }
+    }
+    writing->admission_quota.pages = page;
+    *out_page = page;
+    return err;
+}
+
+static enum err find_page(
+    struct writing *writing, struct bytes namespace, struct admission_quota_page **out_page)
+{
+    struct admission_quota_page *page = writing->admission_quota.pages;
+
+    while (page != NULL && !bytes_are_equal(page->namespace, namespace)) {
+        page = page->next;
+    }
+    *out_page = page;
+    return page == NULL ? read_page(writing, namespace, out_page) : ERR_OK;
+}
+
+/* -- Refusals ---------------------------------------------------------------------------------- */
+
+static enum err refuse(struct writing *writing, const struct schema_kind *kind,
+    const struct doc *object, struct bytes why)
+{
+    writing->failure =
+        failure_forbidden(writing->source.arena, kind, metadata_told_name(object), why);
+    return writing->tree.err != ERR_OK ? writing->tree.err : ERR_FORBIDDEN;
+}
+
+/* A container that does not say what a quota counts would count as nothing. */
+static enum err check_said(struct writing *writing, const struct schema_kind *kind,
+    const struct admission_quota_item *quota, const struct doc *pod)
+{
+    struct bytes unsaid = quota_unsaid(&writing->tree, tree_at(&quota->doc, "spec.hard"), pod);
+
+    return unsaid.size == 0
+               ? writing->tree.err
+               : refuse(writing, kind, pod,
+                     text_format(writing->source.arena, "failed quota: %.*s: must specify %.*s",
+                         TEXT_OF(tree_text(tree_at(&quota->doc, "metadata"), "name")),
+                         TEXT_OF(unsaid)));
+}
+
+/* "a=1,b=2" and another one. */
+static struct doc list(struct tree *tree, const struct doc *listed, struct bytes resource,
+    const struct quantity *amount)
+{
+    char text[QUANTITY_TEXT_MAX];
+    size_t size = quantity_write(amount, text);
+
+    return listed->type != DOC_STRING
+               ? *listed
+               : tree_format(tree, "%.*s%s%.*s=%.*s", TEXT_OF(doc_bytes(listed)),
+                     listed->count > 0 ? "," : "", TEXT_OF(resource), (int)size, text);
+}
+
+/* A line that is above what it may be, and has grown. */
+static bool is_exceeded(
+    const struct admission_quota_line *before, const struct admission_quota_line *line)
+{
+    return quantity_compare(&line->used, &before->used) > 0 &&
+           quantity_compare(&line->used, &line->hard) > 0;
+}
+
+/* "exceeded quota: NAME, requested: a=1, used: a=1, limited: a=1" */
+static enum err check_left(struct writing *writing, const struct schema_kind *kind,
+    const struct admission_quota_item *quota, const struct admission_quota_line *before,
+    const struct doc *object)
+{
+    struct tree *tree = &writing->tree;
+    struct doc asked = doc_text(""), used = doc_text(""), hard = doc_text("");
+    bool is_any = false;
+
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        struct admission_quota_line *line = &quota->lines[i];
+        struct quantity more = {
+            .nanos = line->used.nanos - before[i].used.nanos, .form = line->used.form};
+
+        if (is_exceeded(&before[i], line)) {
+            asked = list(tree, &asked, line->resource, &more);
+            used = list(tree, &used, line->resource, &before[i].used);
+            hard = list(tree, &hard, line->resource, &line->hard);
+            is_any = true;
+        }
+    }
+    return !is_any ? ERR_OK
+                   : refuse(writing, kind, object,
+                         text_format(writing->source.arena,
+                             "exceeded quota: %.*s, requested: %.*s, used: %.*s, limited: %.*s",
+                             TEXT_OF(tree_text(tree_at(&quota->doc, "metadata"), "name")),
+                             TEXT_OF(doc_bytes(&asked)), TEXT_OF(doc_bytes(&used)),
+                             TEXT_OF(doc_bytes(&hard))));
+}
+
+/* -- The command ------------------------------------------------------------------------------- */
+
+static bool is_changed(
+    const struct admission_quota_item *quota, const struct admission_quota_line *before)
+{
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        if (quantity_compare(&quota->lines[i].used, &before[i].used) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err charge_quota(struct writing *writing, struct admission_quota_item *quota,
+    const struct schema_kind *kind, const struct doc *old, const struct doc *now, bool is_asked)
+{
+    int64_t now_s = (int64_t)(writing->source.now_ms / MS_PER_S);
+    struct arena_mark mark = arena_mark(writing->source.arena);
+    struct admission_quota_line *before =
+        arena_alloc_array(writing->source.arena, quota->lines_count, sizeof *before);
+    enum err err = before == NULL ? ERR_NO_MEMORY : ERR_OK;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    memcpy(before, quota->lines, quota->lines_count * sizeof *before);
+    take(quota, kind, old, now_s, -1);
+    take(quota, kind, now, now_s, 1);
+    if (is_asked && old == NULL && kind->builtin == KIND_POD &&
+        quota_selects(tree_at(&quota->doc, "spec"), kind, now)) {
+        err = check_said(writing, kind, quota, now);
+    }
+    if (err == ERR_OK && is_asked) {
+        err = check_left(writing, kind, quota, before, now);
+    }
+    if (err != ERR_OK || !is_changed(quota, before) || quota->place != 0) {
+        if (err == ERR_OK) {
+            arena_release(writing->source.arena, mark);
+        }
+        return err;
+    }
+    err = writing_put(writing, builtin_kind(KIND_RESOURCE_QUOTA), quota->before, NULL, &quota->doc);
+    quota->place = writing->count;
+    return err;
+}
+
+enum err admission_quota_charge(struct writing *writing, const struct schema_kind *kind,
+    const struct doc *old, const struct doc *now, bool is_asked)
+{
+    const struct doc *metadata = tree_at(now != NULL ? now : old, "metadata");
+    struct admission_quota_page *page = NULL;
+    enum err err =
+        !kind->is_namespaced ? ERR_OK : find_page(writing, tree_text(metadata, "namespace"), &page);
+
+    for (uint32_t i = 0; page != NULL && i < page->count && err == ERR_OK; i++) {
+        struct admission_quota_item *quota = &page->quotas[i];
+
+        if (!quota->is_gone && is_for(quota, kind)) {
+            err = charge_quota(writing, quota, kind, old, now, is_asked);
+        }
+    }
+    return err;
+}
+
+/* Take the operation out, which others of the tally may stand behind. */
+static void withdraw(struct writing *writing, uint32_t place)
+{
+    memmove(writing->operations + place - 1, writing->operations + place,
+        (writing->count - place) * sizeof writing->operations[0]);
+    writing->count--;
+    for (struct admission_quota_page *page = writing->admission_quota.pages; page != NULL;
+         page = page->next) {
+        for (uint32_t i = 0; i < page->count; i++) {
+            page->quotas[i].place -= page->quotas[i].place > place ? 1 : 0;
+        }
+    }
+}
+
+void admission_quota_leave(struct writing *writing, const struct object *quota)
+{
+    for (struct admission_quota_page *page = writing->admission_quota.pages; page != NULL;
+         page = page->next) {
+        for (uint32_t i = 0; i < page->count; i++) {
+            struct admission_quota_item *own = &page->quotas[i];
+
+            if (own->before == quota && own->place != 0) {
+                withdraw(writing, own->place);
+                own->place = 0;
+            }
+            own->is_gone = own->is_gone || own->before == quota;
+        }
+    }
+}
+
+enum err admission_quota_close(struct writing *writing)
+{
+    enum err err = writing->tree.err;
+
+    for (struct admission_quota_page *page = writing->admission_quota.pages; page != NULL;
+         page = page->next) {
+        for (uint32_t i = 0; i < page->count && err == ERR_OK; i++) {
+            const struct admission_quota_item *quota = &page->quotas[i];
+
+            if (quota->place != 0) {
+                struct doc doc = admission_quota_show(&writing->tree, quota);
+
+                err = writing->tree.err != ERR_OK
+                          ? writing->tree.err
+                          : writing_put_again(writing, quota->place - 1,
+                                builtin_kind(KIND_RESOURCE_QUOTA), quota->before, &doc);
+            }
+        }
+    }
+    return err;
+}

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The tally of a command: what it takes of the quotas of namespaces, and gives back.
+ *
+ * A command that makes, changes or deletes what a ResourceQuota counts also writes the quota with
+ * its new count, and expects it as the view shows it: of two commands that count on the same rest
+ * the second fails, and is made again from a newer view. So no quota is ever exceeded, and its
+ * status is right with the entry itself. Nothing is counted in a namespace that is being deleted.
+ *
+ * Owner    the command (writing.h); what is noted belongs to its arena.
+ * Thread   any: a function of its input.
+ */
+#ifndef WRITER_ADMISSION_ADMISSION_QUOTA_H
+#define WRITER_ADMISSION_ADMISSION_QUOTA_H
+
+#include "schema/quantity.h"
+#include "schema/schema.h"
+#include "schema/tree.h"
+#include "state/view.h"
+
+struct writing;
+
+/* One resource that a quota limits. */
+struct admission_quota_line {
+    struct bytes resource;
+    struct quantity hard, used;
+};
+
+struct admission_quota_item {
+    const struct object *before;        /* Stands in the view. */
+    struct doc doc;                     /* As it stands there. */
+    struct admission_quota_line *lines; /* In the order of their names. */
+    uint32_t lines_count;
+    uint32_t place; /* 1 + that of the operation that writes it; 0: there is none. */
+    bool is_gone;   /* The command writes or deletes it itself. */
+};
+
+struct admission_quota_page {
+    struct admission_quota_page *next;
+    struct bytes namespace;
+    struct admission_quota_item *quotas;
+    uint32_t count;
+};
+
+/* A zeroed tally is empty. */
+struct admission_quota {
+    struct admission_quota_page *pages; /* The one that was asked for last comes first. */
+};
+
+/* Whether `view` has a quota in the namespace: what is made there needs the newest view. */
+bool admission_quota_is_kept(const struct view *view, struct bytes namespace);
+
+/* `old` becomes `now` (NULL: it was not there, or goes). Where that takes more of a quota than is
+ * left, and `is_asked`, it is ERR_FORBIDDEN, and writing->failure says why. ERR_NO_MEMORY,
+ * ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err admission_quota_charge(struct writing *writing, const struct schema_kind *kind,
+    const struct doc *old, const struct doc *now, bool is_asked);
+
+/* The command is about to write or delete this quota itself. */
+void admission_quota_leave(struct writing *writing, const struct object *quota);
+
+/* Put the last counts into the operations. Errors as above. */
+MUST_USE enum err admission_quota_close(struct writing *writing);
+
+/* -- For who looks after quotas ---------------------------------------------------------------- */
+
+/* Read the quota `object` with its lines, as they were counted last; false where that was never
+ * done for all of them. Errors as above. */
+MUST_USE enum err admission_quota_read(const struct object *object, struct tree *tree,
+    struct admission_quota_item *out_quota, bool *out_is_counted);
+
+/* Count all that stands in `view`, at `now_s` since 1970. `out_end` becomes the first time at which
+ * a pod counts no more; 0: no pod ends. */
+MUST_USE enum err admission_quota_count(const struct view *view, struct tree *tree, int64_t now_s,
+    struct admission_quota_item *quota, int64_t *out_end);
+
+/* The quota's document with the status that its lines say. */
+struct doc admission_quota_show(struct tree *tree, const struct admission_quota_item *quota);
+
+#endif

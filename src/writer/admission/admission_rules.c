@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_rules.h"
+
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/job_identity.h"
+#include "writer/admission/admission_limits.h"
+#include "writer/admission/admission_pod.h"
+#include "writer/admission/admission_priority.h"
+#include "writer/admission/admission_volume.h"
+#include "writer/admission/service_alloc.h"
+#include "writer/metadata.h"
+
+static bool is_same(const struct admission *admission, const char *path)
+{
+    const struct doc *old = tree_at(admission->old, path), *now = tree_at(admission->object, path);
+
+    return old == NULL || now == NULL ? tree_count(old) == tree_count(now) : doc_is_equal(old, now);
+}
+
+static enum err admit_pod(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct admission_pod pod = {.view = writing->source.view,
+        .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace"),
+        .suffix = writing_name(writing, bytes_of(NULL, 0)),
+        .now = writing->now};
+
+    return admission_pod_fill(&writing->tree, &pod, admission->object, &writing->failure);
+}
+
+/* A pod whose containers change, or that gets others, keeps to the standard of its namespace. */
+static enum err judge_pod(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct admission_pod pod = {.view = writing->source.view,
+        .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace")};
+
+    return is_same(admission, "spec.containers") && is_same(admission, "spec.initContainers") &&
+                   is_same(admission, "spec.ephemeralContainers")
+               ? ERR_OK
+               : admission_pod_check_security(
+                     &writing->tree, &pod, admission->object, &writing->failure);
+}
+
+/* A claim keeps to the limits of its namespace. */
+static enum err judge_claim(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct bytes namespace = tree_text(tree_at(admission->object, "metadata"), "namespace"), why;
+    struct doc limits;
+    enum err err = ERR_OK;
+
+    if (admission->old == NULL || !is_same(admission, "spec")) {
+        err = admission_limits_read(writing->source.view, namespace, &writing->tree, &limits);
+        why = admission_limits_judge_claim(&writing->tree, &limits, admission->object);
+        if (err == ERR_OK && why.size > 0) {
+            writing->failure = failure_forbidden(
+                writing->source.arena, admission->kind, metadata_told_name(admission->object), why);
+            err = ERR_FORBIDDEN;
+        }
+    }
+    return err != ERR_OK ? err : writing->tree.err;
+}
+
+/* One that is to hold more needs a class that allows it. */
+static enum err judge_claim_change(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    const char *refusal;
+    enum err err = admission_volume_judge_growth(
+        writing->source.view, admission->old, admission->object, writing->source.arena, &refusal);
+
+    if (err == ERR_OK && refusal != NULL) {
+        writing->failure = failure_forbidden(writing->source.arena, admission->kind,
+            tree_text(tree_at(admission->object, "metadata"), "name"), bytes_of_string(refusal));
+        return ERR_FORBIDDEN;
+    }
+    return err == ERR_OK ? judge_claim(admission) : err;
+}
+
+/* A new one gets the default class first. */
+static enum err admit_claim(const struct admission *admission)
+{
+    enum err err = admission_volume_claim(admission);
+
+    return err == ERR_OK ? judge_claim(admission) : err;
+}
+
+/* What Kubernetes gives to every new namespace. */
+static enum err admit_namespace(const struct admission *admission)
+{
+    struct tree *tree = &admission->writing->tree;
+    struct doc *spec = tree_object_in(tree, admission->object, "spec");
+    struct doc finalizers = doc_array();
+    struct doc *status;
+
+    if (spec == NULL) {
+        return tree->err;
+    }
+    tree_append(tree, &finalizers, doc_text("kubernetes"));
+    tree_set(tree, spec, "finalizers", finalizers);
+    status = tree_object_in(tree, admission->object, "status");
+    if (status != NULL) {
+        tree_set(tree, status, "phase", doc_text("Active"));
+    }
+    return tree->err;
+}
+
+/* No pod comes to a new node before it has said how it is. */
+static enum err admit_node(const struct admission *admission)
+{
+    static const char *const key = "node.kubernetes.io/not-ready";
+    struct tree *tree = &admission->writing->tree;
+    struct doc *spec = tree_object_in(tree, admission->object, "spec");
+    const struct doc *given = spec == NULL ? NULL : tree_at(spec, "taints");
+    struct doc taints = doc_array();
+    struct doc taint = doc_object();
+
+    if (spec == NULL) {
+        return tree->err;
+    }
+    for (uint32_t i = 0; i < tree_count(given); i++) {
+        if (text_is(tree_text(&given->elements[i], "key"), key) &&
+            text_is(tree_text(&given->elements[i], "effect"), "NoSchedule")) {
+            return ERR_OK;
+        }
+        tree_append(tree, &taints, given->elements[i]);
+    }
+    tree_set(tree, &taint, "key", doc_text(key));
+    tree_set(tree, &taint, "effect", doc_text("NoSchedule"));
+    tree_append(tree, &taints, taint);
+    tree_set(tree, spec, "taints", taints);
+    return tree->err;
+}
+
+/* The pods of a Job are known by its id. */
+static enum err admit_job(const struct admission *admission)
+{
+    struct tree *tree = &admission->writing->tree;
+
+    job_identity_fill(tree, admission->object,
+        tree_text(doc_get(admission->object, bytes_of_string("metadata")), "uid"));
+    return tree->err;
+}
+
+/* One class alone is for all pods that name none. */
+static enum err judge_priority_class(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct bytes why;
+    enum err err =
+        admission_priority_judge(&writing->tree, writing->source.view, admission->object, &why);
+
+    if (err == ERR_FORBIDDEN) {
+        writing->failure = failure_forbidden(writing->source.arena, admission->kind,
+            tree_text(tree_at(admission->object, "metadata"), "name"), why);
+    }
+    return err;
+}
+
+/* Its addresses and ports are given to it, or taken, in the command that writes it. */
+static enum err admit_service(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    const struct doc *metadata = doc_get(admission->object, bytes_of_string("metadata"));
+    struct service_alloc grant = {.view = writing->source.view,
+        .made = writing->operations,
+        .made_count = writing->count,
+        .namespace = tree_text(metadata, "namespace"),
+        .name = tree_text(metadata, "name"),
+        .old = admission->old,
+        .now = writing->now};
+    enum err err;
+
+    if (admission->old != NULL && is_same(admission, "spec")) {
+        return ERR_OK;
+    }
+    writing->source.on_chance_wanted(writing->source.data, grant.seed, sizeof grant.seed);
+    err = service_alloc_make(
+        &grant, &writing->tree, admission->object, &writing->issues, admission->object);
+    if (err == ERR_TOO_MANY) {
+        writing->failure = failure_make(writing->source.arena, 500, "InternalError",
+            "Internal error occurred: failed to allocate a %s: range is full", grant.exhausted);
+        return ERR_FORBIDDEN;
+    }
+    for (uint32_t i = 0; i < grant.count && err == ERR_OK; i++) {
+        err = writing_add(writing, &grant.operations[i]);
+    }
+    return err;
+}
+
+/* -- The table --------------------------------------------------------------------------------- */
+
+static const struct rule {
+    enum builtin kind;
+    enum err (*create)(const struct admission *admission); /* For new objects. */
+    /* For changes, before their validation and behind it; NULL: there is nothing to do. */
+    enum err (*change)(const struct admission *admission);
+    enum err (*judge)(const struct admission *admission);
+    bool is_current; /* New ones need the newest view: what is free, or looked up by its name. */
+} rules[] = {
+    {KIND_JOB, admit_job, NULL, NULL, false},
+    {KIND_NAMESPACE, admit_namespace, NULL, NULL, false},
+    {KIND_NODE, admit_node, NULL, NULL, false},
+    {KIND_PERSISTENT_VOLUME, admission_volume, admission_volume_change, NULL, false},
+    {KIND_PERSISTENT_VOLUME_CLAIM, admit_claim, NULL, judge_claim_change, true},
+    {KIND_POD, admit_pod, NULL, judge_pod, true},
+    {KIND_PRIORITY_CLASS, judge_priority_class, NULL, judge_priority_class, true},
+    {KIND_SERVICE, admit_service, admit_service, NULL, true},
+    {KIND_VOLUME_ATTRIBUTES_CLASS, admission_volume_class, NULL, NULL, false},
+};
+
+static const struct rule *rule_of(const struct schema_kind *kind)
+{
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        if (rules[i].kind == kind->builtin) {
+            return &rules[i];
+        }
+    }
+    return NULL;
+}
+
+enum err admission_rules_apply(const struct admission *admission)
+{
+    const struct rule *rule = rule_of(admission->kind);
+
+    if (rule == NULL || (admission->old != NULL && rule->change == NULL)) {
+        return ERR_OK;
+    }
+    return admission->old == NULL ? rule->create(admission) : rule->change(admission);
+}
+
+enum err admission_rules_judge(const struct admission *admission)
+{
+    const struct rule *rule = rule_of(admission->kind);
+
+    return rule == NULL || rule->judge == NULL ? ERR_OK : rule->judge(admission);
+}
+
+bool admission_rules_need_newest(const struct schema_kind *kind)
+{
+    const struct rule *rule = rule_of(kind);
+
+    return rule != NULL && rule->is_current;
+}

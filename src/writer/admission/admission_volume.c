@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_volume.h"
+
+#include "base/pick.h"
+#include "base/text.h"
+#include "schema/quantity.h"
+
+/* Add a finalizer, once. */
+static void keep(struct tree *tree, struct doc *object, const char *keeper)
+{
+    struct doc *metadata = tree_object_in(tree, object, "metadata");
+    const struct doc *before = metadata == NULL ? NULL : tree_at(metadata, "finalizers");
+    struct doc finalizers = before == NULL ? doc_array() : tree_shallow(tree, before);
+    struct doc name = doc_text(keeper);
+
+    if (metadata != NULL && !tree_has(before, &name)) {
+        tree_append(tree, &finalizers, name);
+        tree_set(tree, metadata, "finalizers", finalizers);
+    }
+}
+
+/* -- Claims ------------------------------------------------------------------------------------ */
+
+/* When the class was made, where it is the default one; empty: it is not. */
+static enum err read_default(const struct object *class, struct arena *arena, struct bytes *out)
+{
+    static const char *const key = "storageclass.kubernetes.io/is-default-class";
+    static const struct pick metadata[] = {
+        {"annotations", NULL}, {"creationTimestamp", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"metadata", metadata}, {NULL, NULL}};
+    const struct doc *notes, *word;
+    struct doc doc;
+    enum err err = pick_read(object_body(class), wanted, arena, &doc);
+
+    *out = bytes_of(NULL, 0);
+    if (err != ERR_OK) {
+        return err;
+    }
+    notes = tree_at(&doc, "metadata.annotations");
+    word = notes == NULL ? NULL : doc_get(notes, bytes_of_string(key));
+    if (word != NULL && word->type == DOC_STRING && text_is(doc_bytes(word), "true")) {
+        *out = tree_text(tree_at(&doc, "metadata"), "creationTimestamp");
+    }
+    return ERR_OK;
+}
+
+enum err admission_volume_default_class(
+    const struct view *view, struct arena *arena, struct bytes *out_name)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *class;
+    struct bytes newest = bytes_of(NULL, 0);
+    enum err err = object_key_range_of(bytes_of_string("storage.k8s.io"),
+        bytes_of_string("storageclasses"), bytes_of(NULL, 0), &range);
+
+    *out_name = bytes_of(NULL, 0);
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (class = view_list_next(&list)) != NULL) {
+        struct bytes made;
+        struct object_key key;
+
+        err = read_default(class, arena, &made);
+        if (err == ERR_OK && made.size > 0 && bytes_compare(made, newest) > 0) {
+            newest = made;
+            err = object_key_decode(object_key_encoded(class), &key);
+            *out_name = key.name;
+        }
+    }
+    return err;
+}
+
+enum err admission_volume_claim(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct tree *tree = &writing->tree;
+    struct doc *spec = tree_object_in(tree, admission->object, "spec");
+    struct bytes class;
+    enum err err = ERR_OK;
+
+    keep(tree, admission->object, ADMISSION_VOLUME_CLAIM_KEEPER);
+    if (spec != NULL && tree_at(spec, "storageClassName") == NULL) {
+        err = admission_volume_default_class(writing->source.view, tree->arena, &class);
+        if (err == ERR_OK && class.size > 0) {
+            tree_set(tree, spec, "storageClassName", doc_string(class));
+        }
+    }
+    return err == ERR_OK ? tree->err : err;
+}
+
+static bool is_grown(const struct doc *old, const struct doc *claim)
+{
+    static const char path[] = "spec.resources.requests.storage";
+    const struct doc *was = tree_at(old, path), *wanted = tree_at(claim, path);
+    struct quantity a, b;
+
+    return was != NULL && wanted != NULL && quantity_parse(doc_bytes(was), &a) == ERR_OK &&
+           quantity_parse(doc_bytes(wanted), &b) == ERR_OK && quantity_compare(&b, &a) > 0;
+}
+
+enum err admission_volume_judge_growth(const struct view *view, const struct doc *old,
+    const struct doc *claim, struct arena *arena, const char **out_refusal)
+{
+    static const struct pick wanted[] = {{"allowVolumeExpansion", NULL}, {NULL, NULL}};
+    struct object_key key = object_key_of("storage.k8s.io", "storageclasses", "", "");
+    const struct object *class;
+    struct doc doc = doc_null();
+    enum err err = ERR_OK;
+
+    *out_refusal = NULL;
+    if (!is_grown(old, claim)) {
+        return ERR_OK;
+    }
+    if (!text_is(tree_text(tree_at(old, "status"), "phase"), "Bound")) {
+        *out_refusal = "Only bound persistent volume claims can be expanded";
+        return ERR_OK;
+    }
+    key.name = tree_text(tree_at(claim, "spec"), "storageClassName");
+    class = key.name.size == 0 ? NULL : view_get(view, &key);
+    if (class != NULL) {
+        err = pick_read(object_body(class), wanted, arena, &doc);
+    }
+    if (err == ERR_OK && !tree_is_true(&doc, "allowVolumeExpansion")) {
+        *out_refusal = "only dynamically provisioned pvc can be resized and the storageclass that "
+                       "provisions the pvc must support resize";
+    }
+    return err;
+}
+
+/* -- Volumes ----------------------------------------------------------------------------------- */
+
+static void note_phase(const struct admission *admission)
+{
+    struct tree *tree = &admission->writing->tree;
+    struct doc *status = tree_object_in(tree, admission->object, "status");
+
+    if (status != NULL) {
+        tree_set(tree, status, "lastPhaseTransitionTime", doc_string(admission->writing->now));
+    }
+}
+
+enum err admission_volume(const struct admission *admission)
+{
+    keep(&admission->writing->tree, admission->object, ADMISSION_VOLUME_KEEPER);
+    note_phase(admission);
+    return admission->writing->tree.err;
+}
+
+enum err admission_volume_change(const struct admission *admission)
+{
+    struct bytes now = tree_text(tree_at(admission->object, "status"), "phase");
+
+    if (!bytes_are_equal(now, tree_text(tree_at(admission->old, "status"), "phase"))) {
+        note_phase(admission);
+    }
+    return admission->writing->tree.err;
+}
+
+enum err admission_volume_class(const struct admission *admission)
+{
+    keep(&admission->writing->tree, admission->object, ADMISSION_VOLUME_CLASS_KEEPER);
+    return admission->writing->tree.err;
+}

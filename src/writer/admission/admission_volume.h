@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What storage that outlives pods gets when it is made: who keeps it from going while it is in use,
+ * and the class of a claim that names none.
+ *
+ * Thread   any: functions of their input.
+ */
+#ifndef WRITER_ADMISSION_ADMISSION_VOLUME_H
+#define WRITER_ADMISSION_ADMISSION_VOLUME_H
+
+#include "writer/admission/admission_rules.h"
+
+#define ADMISSION_VOLUME_KEEPER "kubernetes.io/pv-protection"
+#define ADMISSION_VOLUME_CLAIM_KEEPER "kubernetes.io/pvc-protection"
+#define ADMISSION_VOLUME_CLASS_KEEPER "kubernetes.io/vac-protection"
+
+/* A new PersistentVolumeClaim, PersistentVolume or VolumeAttributesClass. Errors as
+ * admission_rules_apply(). */
+MUST_USE enum err admission_volume_claim(const struct admission *admission);
+MUST_USE enum err admission_volume(const struct admission *admission);
+MUST_USE enum err admission_volume_class(const struct admission *admission);
+
+/* A PersistentVolume changes: since when it is in its phase. */
+MUST_USE enum err admission_volume_change(const struct admission *admission);
+
+/* Why a claim may not ask for more than it did; NULL: it may, or asks for no more. Errors as of
+ * admission_volume_default_class(). */
+MUST_USE enum err admission_volume_judge_growth(const struct view *view, const struct doc *old,
+    const struct doc *claim, struct arena *arena, const char **out_refusal);
+
+/* The StorageClass of claims that name none, the newest where several say so; empty: there is none.
+ * ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err admission_volume_default_class(
+    const struct view *view, struct arena *arena, struct bytes *out_name);
+
+#endif

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/service_alloc_impl.h"
+
+#include "base/sha256.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+/* -- Objects that say what is given out -------------------------------------------------------- */
+
+uint64_t service_alloc_chance(struct granting *granting)
+{
+    struct service_alloc *grant = granting->grant;
+    uint8_t hash[SHA256_SIZE];
+    uint64_t number;
+
+    granting->chance++;
+    sha256_of_parts((struct bytes[]){bytes_of(grant->seed, sizeof grant->seed),
+                        bytes_of((const uint8_t *)&granting->chance, sizeof granting->chance)},
+        2, hash);
+    memcpy(&number, hash, sizeof number);
+    return number;
+}
+
+/* The uid of a new object: another one for each key, and for each call. */
+static uint8_t *make_uid(struct granting *granting, const struct object_key *key)
+{
+    uint8_t *uid = arena_alloc(granting->tree->arena, SHA256_SIZE);
+
+    if (uid != NULL) {
+        sha256_of_parts((struct bytes[]){bytes_of(granting->grant->seed, SERVICE_ALLOC_SEED_SIZE),
+                            key->resource, key->name},
+            3, uid);
+        uuid_stamp(uid);
+    }
+    return uid;
+}
+
+static struct operation *add_operation(struct granting *granting)
+{
+    if (granting->err != ERR_OK || granting->grant->count == granting->room) {
+        granting->err = granting->err == ERR_OK ? ERR_TOO_BIG : granting->err;
+        return NULL;
+    }
+    return &granting->grant->operations[granting->grant->count++];
+}
+
+void service_alloc_put(struct granting *granting, const struct object_key *key,
+    const struct object *object, const struct doc *doc)
+{
+    struct arena *arena = granting->tree->arena;
+    struct operation *operation = add_operation(granting);
+    struct buffer body;
+    uint8_t *copy;
+
+    if (operation == NULL) {
+        return;
+    }
+    buffer_init(&body, OBJECT_BODY_MAX);
+    granting->err = object_doc_pack(doc, arena, &body);
+    copy = granting->err == ERR_OK ? arena_copy(arena, buffer_bytes(&body)) : NULL;
+    *operation = (struct operation){.kind = OPERATION_PUT,
+        .key = *key,
+        .uid = object != NULL ? object_uid(object) : make_uid(granting, key),
+        .is_expecting = true,
+        .expected_revision = object != NULL ? object_revision(object) : 0,
+        .payload = bytes_of(copy, body.size)};
+    if (granting->err == ERR_OK && (copy == NULL || operation->uid == NULL)) {
+        granting->err = ERR_NO_MEMORY;
+    }
+    buffer_deinit(&body);
+}
+
+void service_alloc_delete(struct granting *granting, const struct object_key *key)
+{
+    const struct object *object = view_get(granting->grant->view, key);
+    struct operation *operation = object == NULL ? NULL : add_operation(granting);
+
+    if (operation != NULL) {
+        *operation = (struct operation){.kind = OPERATION_DELETE,
+            .key = *key,
+            .uid = object_uid(object),
+            .is_expecting = true,
+            .expected_revision = object_revision(object)};
+    }
+}
+
+enum err service_alloc_holder(const struct view *view, struct bytes namespace, struct bytes name,
+    struct arena *arena, struct doc *out_spec)
+{
+    struct object_key key = {
+        .resource = bytes_of_string("services"), .namespace = namespace, .name = name};
+    const struct object *object = object_key_validate(&key) == ERR_OK ? view_get(view, &key) : NULL;
+    const struct doc *spec;
+    struct doc doc;
+    enum err err;
+
+    *out_spec = doc_null();
+    if (object == NULL) {
+        return ERR_OK;
+    }
+    err = object_doc_of(object, builtin_kind(KIND_SERVICE), 0, arena, &doc);
+    spec = err == ERR_OK ? tree_at(&doc, "spec") : NULL;
+    if (spec != NULL) {
+        *out_spec = *spec;
+    }
+    return err;
+}
+
+/* -- What a change leaves as it was ------------------------------------------------------------ */
+
+static bool is_same(const struct doc *a, const struct doc *b, const char *name)
+{
+    const struct doc *left = tree_at(a, name), *right = tree_at(b, name);
+    bool has_left =
+        left != NULL && !(left->type != DOC_BOOL && left->type != DOC_INT && left->count == 0);
+    bool has_right =
+        right != NULL && !(right->type != DOC_BOOL && right->type != DOC_INT && right->count == 0);
+
+    return has_left && has_right ? doc_is_equal(left, right) : has_left == has_right;
+}
+
+static void copy_member(
+    struct granting *granting, struct doc *to, const struct doc *from, const char *name)
+{
+    const struct doc *value = tree_at(from, name);
+
+    if (value != NULL) {
+        tree_set(granting->tree, to, name, *value);
+    }
+}
+
+static const struct doc *find_named(const struct doc *ports, struct bytes name)
+{
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        if (bytes_are_equal(tree_text(&ports->elements[i], "name"), name)) {
+            return &ports->elements[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_node_port(const struct doc *ports, int64_t number)
+{
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        if (tree_int(&ports->elements[i], "nodePort") == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A port that was there before, by its name, has the port of the nodes that it had, unless another
+ * one took that. */
+static void keep_node_ports(struct granting *granting)
+{
+    const struct doc *before = tree_at(granting->before, "ports");
+    struct doc *ports = tree_member(granting->spec, "ports");
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        struct doc *port = &ports->elements[i];
+        const struct doc *old =
+            tree_int(port, "nodePort") == 0 ? find_named(before, tree_text(port, "name")) : NULL;
+        int64_t number = tree_int(old, "nodePort");
+
+        if (number != 0 && !has_node_port(ports, number)) {
+            tree_set(granting->tree, port, "nodePort", doc_int(number));
+        }
+    }
+}
+
+/* Clients that change a Service leave out what they did not choose. */
+static void keep_given(struct granting *granting)
+{
+    struct doc *spec = granting->spec;
+
+    if (granting->needs.has_address && granting->needed.has_address) {
+        if (tree_text(spec, "clusterIP").size == 0) {
+            copy_member(granting, spec, granting->before, "clusterIP");
+        }
+        if (tree_count(tree_at(spec, "clusterIPs")) == 0 &&
+            is_same(spec, granting->before, "clusterIP")) {
+            copy_member(granting, spec, granting->before, "clusterIPs");
+        }
+    }
+    if (granting->needs.has_node_ports && granting->needed.has_node_ports) {
+        keep_node_ports(granting);
+    }
+    if (granting->needs.has_health_port && granting->needed.has_health_port &&
+        tree_int(spec, "healthCheckNodePort") == 0) {
+        copy_member(granting, spec, granting->before, "healthCheckNodePort");
+    }
+}
+
+/* Old clients know clusterIP alone, whose list follows it. */
+static void follow_first_address(struct granting *granting)
+{
+    struct bytes first = tree_text(granting->spec, "clusterIP");
+    bool has_list = tree_count(tree_at(granting->spec, "clusterIPs")) > 0;
+    bool is_changed = granting->before != NULL &&
+                      !is_same(granting->spec, granting->before, "clusterIP") &&
+                      is_same(granting->spec, granting->before, "clusterIPs");
+    struct doc list = doc_array();
+
+    if (first.size > 0 && (!has_list || is_changed)) {
+        tree_append(granting->tree, &list, doc_string(first));
+        tree_set(granting->tree, granting->spec, "clusterIPs", list);
+    } else if (first.size == 0 && is_changed) {
+        (void)doc_object_remove(granting->spec, bytes_of_string("clusterIPs"));
+    }
+}
+
+/* -- What a change of the type takes away ------------------------------------------------------ */
+
+/* Unless the client changed it as well: that is for the validation. */
+static void drop(struct granting *granting, const char *name)
+{
+    if (is_same(granting->spec, granting->before, name)) {
+        (void)doc_object_remove(granting->spec, bytes_of_string(name));
+    }
+}
+
+static void drop_node_ports(struct granting *granting)
+{
+    const struct doc *before = tree_at(granting->before, "ports");
+    struct doc *ports = tree_member(granting->spec, "ports");
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        int64_t number = tree_int(&ports->elements[i], "nodePort");
+
+        if (number != 0 && !has_node_port(before, number)) {
+            return;
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        (void)doc_object_remove(&ports->elements[i], bytes_of_string("nodePort"));
+    }
+}
+
+static void drop_others(struct granting *granting)
+{
+    static const char *const of_address[] = {
+        "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"};
+    const struct service_needs *now = &granting->needs, *before = &granting->needed;
+
+    for (size_t i = 0;
+         before->has_address && !now->has_address && i < sizeof of_address / sizeof *of_address;
+         i++) {
+        drop(granting, of_address[i]);
+    }
+    if (before->has_node_ports && !now->has_node_ports) {
+        drop_node_ports(granting);
+    }
+    if (before->has_health_port && !now->has_health_port) {
+        drop(granting, "healthCheckNodePort");
+    }
+    if (before->is_balanced && !now->is_balanced) {
+        drop(granting, "allocateLoadBalancerNodePorts");
+        drop(granting, "loadBalancerClass");
+    }
+    if (before->is_outside && !now->is_outside) {
+        drop(granting, "externalTrafficPolicy");
+    }
+}
+
+/* -- All of it --------------------------------------------------------------------------------- */
+
+/* The spec with ports that may be changed. */
+static struct doc copy_spec(struct tree *tree, const struct doc *service)
+{
+    const struct doc *given = tree_at(service, "spec");
+    struct doc spec = given == NULL ? doc_object() : tree_shallow(tree, given);
+    const struct doc *ports = tree_at(&spec, "ports");
+    struct doc copies = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        tree_append(tree, &copies, tree_shallow(tree, &ports->elements[i]));
+    }
+    if (ports != NULL) {
+        tree_set(tree, &spec, "ports", copies);
+    }
+    return spec;
+}
+
+static void change(struct granting *granting)
+{
+    if (granting->before != NULL) {
+        keep_given(granting);
+    }
+    follow_first_address(granting);
+    granting->needs = service_needs_of(granting->spec);
+    service_alloc_addresses(granting);
+    if (granting->err == ERR_OK && granting->issues->count == 0) {
+        service_alloc_ports(granting);
+    }
+    if (granting->before != NULL) {
+        drop_others(granting);
+    }
+    if (granting->err == ERR_OK && granting->issues->count == 0) {
+        service_alloc_release_ports(granting);
+    }
+}
+
+enum err service_alloc_make(struct service_alloc *grant, struct tree *tree,
+    const struct doc *service, struct issues *issues, struct doc *out_service)
+{
+    struct doc made = tree_shallow(tree, service), spec = copy_spec(tree, service);
+    const struct doc *before = tree_at(grant->old, "spec");
+    struct granting granting = {.grant = grant,
+        .tree = tree,
+        .issues = issues,
+        .spec = &spec,
+        .before = before,
+        .needs = service_needs_of(&spec),
+        .needed = service_needs_of(before),
+        .room = 8 + tree_count(tree_at(&spec, "ports")) + tree_count(tree_at(before, "ports"))};
+    const struct doc *status = tree_at(service, "status");
+
+    grant->count = 0;
+    grant->exhausted = NULL;
+    grant->operations = arena_alloc_array(tree->arena, granting.room, sizeof(struct operation));
+    if (grant->operations == NULL || tree->err != ERR_OK) {
+        return ERR_NO_MEMORY;
+    }
+    change(&granting);
+    tree_set(tree, &made, "spec", spec);
+    if (status != NULL && before != NULL && !granting.needs.is_balanced) {
+        struct doc copy = tree_shallow(tree, status);
+
+        tree_set(tree, &copy, "loadBalancer", doc_object());
+        tree_set(tree, &made, "status", copy);
+    }
+    if (granting.err != ERR_OK || tree->err != ERR_OK || issues->err != ERR_OK) {
+        return granting.err != ERR_OK ? granting.err
+               : tree->err != ERR_OK  ? tree->err
+                                      : issues->err;
+    }
+    *out_service = made;
+    return issues->count > 0 ? ERR_INVALID : ERR_OK;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Gives cluster addresses and ports of the nodes to a Service, in the entry that writes it.
+ *
+ * What is given out has an object of its own: an IPAddress, or a reservation of a port
+ * (reckon.dev/nodeports). The entry creates it with the expectation that there is none, so an
+ * address or port is never given twice, whoever else asks at the same time: of two entries one
+ * fails, and is made again from a newer view. An object whose Service is gone, or has given back
+ * what it says, is taken over.
+ *
+ * Owner    the caller's storage; documents and operations belong to the tree's arena.
+ * Thread   any: a pure function of its input, with the chance in `seed`.
+ * Promise  the Service that is passed in stays as it is.
+ */
+#ifndef WRITER_ADMISSION_SERVICE_ALLOC_H
+#define WRITER_ADMISSION_SERVICE_ALLOC_H
+
+#include "schema/issues.h"
+#include "schema/tree.h"
+#include "state/command.h"
+#include "state/view.h"
+
+#define SERVICE_ALLOC_SEED_SIZE 16
+#define SERVICE_ALLOC_PORT_MIN 30000 /* Ports of the nodes that Services get. */
+#define SERVICE_ALLOC_PORT_MAX 32767
+#define SERVICE_ALLOC_RANGE "10.96.0.0/12" /* Where their addresses come from by default. */
+
+struct service_alloc {
+    const struct view *view;
+    const struct operation *made; /* What the same command writes besides; counts as there. */
+    uint32_t made_count;
+    struct bytes namespace, name;          /* Of the Service. */
+    const struct doc *old;                 /* What it replaces; NULL: it is new. */
+    struct bytes now;                      /* RFC 3339; for objects that are made. */
+    uint8_t seed[SERVICE_ALLOC_SEED_SIZE]; /* Unpredictable. */
+    struct operation *operations;          /* What belongs into the same entry. */
+    uint32_t count;
+    const char *exhausted; /* After ERR_TOO_MANY: what the cluster has no more of. */
+};
+
+/* Fill in what `service` gets and has had, and leave out what it no longer has: to `out_service`.
+ * What it asks for and cannot have is added to `issues`. ERR_INVALID: there are some; ERR_TOO_MANY,
+ * ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err service_alloc_make(struct service_alloc *grant, struct tree *tree,
+    const struct doc *service, struct issues *issues, struct doc *out_service);
+
+/* The IPAddress object that says that the Service has `address`, which is one. */
+struct doc service_alloc_address(
+    struct tree *tree, const struct object_key *service, struct bytes address, struct bytes now);
+
+/* Whether the stored IPAddress was made here, and the Service that it names does not have the
+ * address any more. Errors as above. */
+MUST_USE enum err service_alloc_is_stale(
+    const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale);
+
+#endif

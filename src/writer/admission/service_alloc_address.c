@@ -1,0 +1,542 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/service_alloc_impl.h"
+
+#include <stdio.h>
+
+#include "base/doc_msgpack.h"
+#include "base/ip.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+#define GROUP "networking.k8s.io"
+#define MANAGED_BY "ipaddress.kubernetes.io/managed-by"
+#define MANAGER "ipallocator.k8s.io"
+#define FAMILY "ipaddress.kubernetes.io/ip-family"
+
+/* A network's first addresses are left to who asks for one, unless it has no others: a part of it,
+ * but neither few nor many. */
+enum { ASKED_PART = 16, ASKED_MIN = 16, ASKED_MAX = 256 };
+
+/* Tries at random before the network is looked through. */
+enum { TRIES_MAX = 64 };
+
+static const char *const families[] = {"IPv4", "IPv6", NULL};
+
+/* The networks that the cluster gives addresses from. */
+struct ranges {
+    struct ip_network *items;
+    uint32_t count;
+    bool has[2];   /* Of `families`. */
+    uint8_t first; /* The family that a Service gets that does not choose. */
+};
+
+static uint8_t family_of(const struct ip *ip)
+{
+    return ip->size == IP_V6_SIZE ? 1 : 0;
+}
+
+/* 2: none. */
+static uint8_t family_named(struct bytes name)
+{
+    return tree_is_word(name, families[0]) ? 0 : tree_is_word(name, families[1]) ? 1 : 2;
+}
+
+/* -- Networks ---------------------------------------------------------------------------------- */
+
+static void add_networks(struct ranges *ranges, const struct doc *cidrs, bool is_first)
+{
+    for (uint32_t i = 0; i < tree_count(cidrs); i++) {
+        struct ip_network network;
+
+        if (!ip_network_read(doc_bytes(&cidrs->elements[i]), &network)) {
+            continue;
+        }
+        if (i == 0 && (is_first || ranges->count == 0)) {
+            ranges->first = family_of(&network.base);
+        }
+        ranges->items[ranges->count++] = network;
+        ranges->has[family_of(&network.base)] = true;
+    }
+}
+
+/* Those that come with the same command. */
+static enum err add_made(const struct granting *granting, struct ranges *ranges)
+{
+    const struct service_alloc *grant = granting->grant;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < grant->made_count && err == ERR_OK; i++) {
+        const struct operation *made = &grant->made[i];
+        struct doc doc;
+
+        if (made->kind != OPERATION_PUT || !tree_is_word(made->key.group, GROUP) ||
+            !tree_is_word(made->key.resource, "servicecidrs")) {
+            continue;
+        }
+        err = doc_msgpack_decode(made->payload, granting->tree->arena, &doc, NULL);
+        if (err == ERR_OK && tree_count(tree_at(&doc, "spec.cidrs")) <= 2) {
+            add_networks(
+                ranges, tree_at(&doc, "spec.cidrs"), tree_is_word(made->key.name, "kubernetes"));
+        }
+    }
+    return err;
+}
+
+/* All of them but those of ServiceCIDRs that go. */
+static enum err read_ranges(const struct granting *granting, struct ranges *out_ranges)
+{
+    struct arena *arena = granting->tree->arena;
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    enum err err = object_key_range_of(
+        bytes_of_string(GROUP), bytes_of_string("servicecidrs"), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, granting->grant->view, &range, bytes_of(NULL, 0), 0);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_ranges = (struct ranges){
+        .items = arena_alloc_array(
+            arena, 2 * (list.left + granting->grant->made_count) + 1, sizeof(struct ip_network))};
+    err = out_ranges->items == NULL ? ERR_NO_MEMORY : ERR_OK;
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct doc doc;
+
+        err = object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, arena, &doc);
+        if (err == ERR_OK && tree_at(&doc, "metadata.deletionTimestamp") == NULL &&
+            tree_count(tree_at(&doc, "spec.cidrs")) <= 2) {
+            add_networks(out_ranges, tree_at(&doc, "spec.cidrs"),
+                tree_is_word(tree_text(tree_at(&doc, "metadata"), "name"), "kubernetes"));
+        }
+    }
+    return err == ERR_OK ? add_made(granting, out_ranges) : err;
+}
+
+/* -- One address ------------------------------------------------------------------------------- */
+
+static struct object_key key_of(struct bytes address)
+{
+    return (struct object_key){.group = bytes_of_string(GROUP),
+        .resource = bytes_of_string("ipaddresses"),
+        .name = address};
+}
+
+struct doc service_alloc_address(
+    struct tree *tree, const struct object_key *service, struct bytes address, struct bytes now)
+{
+    struct doc doc = doc_object(), metadata = doc_object(), labels = doc_object();
+    struct doc spec = doc_object(), parent = doc_object();
+    struct ip ip = {0};
+
+    (void)ip_read(address, &ip);
+    tree_set(tree, &labels, FAMILY, doc_text(families[family_of(&ip)]));
+    tree_set(tree, &labels, MANAGED_BY, doc_text(MANAGER));
+    tree_set(tree, &metadata, "creationTimestamp", tree_copy_text(tree, now));
+    tree_set(tree, &metadata, "labels", labels);
+    tree_set(tree, &parent, "resource", doc_text("services"));
+    tree_set(tree, &parent, "namespace", doc_string(service->namespace));
+    tree_set(tree, &parent, "name", doc_string(service->name));
+    tree_set(tree, &spec, "parentRef", parent);
+    tree_set(tree, &doc, "metadata", metadata);
+    tree_set(tree, &doc, "spec", spec);
+    return doc;
+}
+
+enum err service_alloc_is_stale(
+    const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale)
+{
+    const struct doc *labels, *manager, *parent, *addresses;
+    struct object_key key;
+    struct doc doc, spec;
+    enum err err = object_doc_of(address, builtin_kind(KIND_IP_ADDRESS), 0, arena, &doc);
+
+    *out_is_stale = false;
+    if (err != ERR_OK || object_key_decode(object_key_encoded(address), &key) != ERR_OK) {
+        return err;
+    }
+    labels = tree_at(&doc, "metadata.labels");
+    manager = labels == NULL ? NULL : doc_get(labels, bytes_of_string(MANAGED_BY));
+    parent = tree_at(&doc, "spec.parentRef");
+    if (manager == NULL || !tree_is_word(doc_bytes(manager), MANAGER)) {
+        return ERR_OK;
+    }
+    err = service_alloc_holder(
+        view, tree_text(parent, "namespace"), tree_text(parent, "name"), arena, &spec);
+    addresses = tree_at(&spec, "clusterIPs");
+    *out_is_stale = err == ERR_OK;
+    for (uint32_t i = 0; i < tree_count(addresses); i++) {
+        if (bytes_are_equal(doc_bytes(&addresses->elements[i]), key.name)) {
+            *out_is_stale = false;
+        }
+    }
+    return err;
+}
+
+/* Whether the same command gives it to another Service. */
+static bool is_given(const struct service_alloc *grant, const struct object_key *key)
+{
+    for (uint32_t i = 0; i < grant->made_count; i++) {
+        if (bytes_are_equal(grant->made[i].key.resource, key->resource) &&
+            bytes_are_equal(grant->made[i].key.name, key->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Take the address, unless somebody has it. */
+static bool take(struct granting *granting, struct bytes address)
+{
+    const struct service_alloc *grant = granting->grant;
+    struct object_key key = key_of(address);
+    struct object_key service = {.namespace = grant->namespace, .name = grant->name};
+    const struct object *object = view_get(grant->view, &key);
+    bool is_stale = true;
+    struct doc doc;
+
+    if (object != NULL && granting->err == ERR_OK) {
+        granting->err =
+            service_alloc_is_stale(grant->view, object, granting->tree->arena, &is_stale);
+    }
+    if (granting->err != ERR_OK || !is_stale || is_given(grant, &key)) {
+        return false;
+    }
+    doc = service_alloc_address(granting->tree, &service, address, grant->now);
+    service_alloc_put(granting, &key, object, &doc);
+    return granting->err == ERR_OK;
+}
+
+static bool take_at(struct granting *granting, const struct ip_network *network, uint64_t place,
+    struct doc *out_address)
+{
+    struct ip ip = ip_network_at(network, place);
+    char text[IP_TEXT_MAX];
+
+    ip_write(&ip, text);
+    *out_address = tree_copy_text(granting->tree, bytes_of_string(text));
+    return granting->tree->err == ERR_OK && take(granting, doc_bytes(out_address));
+}
+
+/* Places that may be given out: neither the network's own address nor, of IPv4, the last one. */
+static uint64_t last_place(const struct ip_network *network)
+{
+    uint64_t size = ip_network_size(network), kept = network->base.size == IP_V4_SIZE ? 2 : 1;
+
+    return size > kept ? size - kept : 0;
+}
+
+/* Some free address of the network. */
+static bool pick_in(
+    struct granting *granting, const struct ip_network *network, struct doc *out_address)
+{
+    uint64_t last = last_place(network), asked = last / ASKED_PART, start;
+
+    asked = asked > ASKED_MAX ? ASKED_MAX : asked < ASKED_MIN ? ASKED_MIN : asked;
+    asked = last > asked ? asked : 0;
+    if (last == 0) {
+        return false;
+    }
+    for (int i = 0; i < TRIES_MAX && granting->err == ERR_OK; i++) {
+        start = asked + 1 + service_alloc_chance(granting) % (last - asked);
+        if (take_at(granting, network, start, out_address)) {
+            return true;
+        }
+    }
+    for (uint64_t i = last; i > 0 && granting->err == ERR_OK; i--) {
+        if (take_at(granting, network, i, out_address)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void refuse(struct granting *granting, struct bytes address, const char *why)
+{
+    struct location spec = location_field(NULL, "spec"), at = location_field(&spec, "clusterIPs");
+    char detail[200];
+
+    (void)snprintf(detail, sizeof detail, "failed to allocate IP %.*s: %s", (int)address.size,
+        address.base, why);
+    issues_invalid(granting->issues, &at, tree_at(granting->spec, "clusterIPs"), detail);
+}
+
+/* The address that was asked for, which can be read. */
+static void take_asked(struct granting *granting, const struct ranges *ranges, struct bytes address)
+{
+    bool is_inside = false;
+    struct ip ip;
+
+    if (!ip_read(address, &ip)) {
+        return; /* Validation says so. */
+    }
+    for (uint32_t i = 0; i < ranges->count; i++) {
+        is_inside = is_inside || ip_network_contains(&ranges->items[i], &ip);
+    }
+    if (!is_inside) {
+        refuse(granting, address, "the provided network does not match the current range");
+    } else if (!take(granting, address) && granting->err == ERR_OK) {
+        refuse(granting, address, "provided IP is already allocated");
+    }
+}
+
+static struct doc pick(struct granting *granting, const struct ranges *ranges, uint8_t family)
+{
+    struct doc address = doc_null();
+
+    for (uint32_t i = 0; i < ranges->count; i++) {
+        if (family_of(&ranges->items[i].base) == family &&
+            pick_in(granting, &ranges->items[i], &address)) {
+            return address;
+        }
+    }
+    if (granting->err == ERR_OK && granting->tree->err == ERR_OK) {
+        granting->err = ERR_TOO_MANY;
+        granting->grant->exhausted = "serviceIP";
+    }
+    return doc_null();
+}
+
+/* -- Families ---------------------------------------------------------------------------------- */
+
+static struct bytes policy_of(const struct granting *granting)
+{
+    return tree_text(granting->spec, "ipFamilyPolicy");
+}
+
+static void refuse_policy(struct granting *granting, const char *why)
+{
+    struct location spec = location_field(NULL, "spec");
+    struct location at = location_field(&spec, "ipFamilyPolicy");
+
+    issues_invalid(granting->issues, &at, tree_at(granting->spec, "ipFamilyPolicy"), why);
+}
+
+/* Whether it may be looked at closer: what is wrong here is told by the validation. */
+static bool is_sound(const struct granting *granting)
+{
+    const struct doc *addresses = tree_at(granting->spec, "clusterIPs");
+    const struct doc *given = tree_at(granting->spec, "ipFamilies");
+    struct bytes policy = policy_of(granting);
+    bool is_right =
+        tree_count(addresses) <= 2 && tree_count(given) <= 2 &&
+        (policy.size == 0 || tree_is_word(policy, "SingleStack") ||
+            tree_is_word(policy, "PreferDualStack") || tree_is_word(policy, "RequireDualStack"));
+    struct ip ip;
+
+    for (uint32_t i = 0; is_right && !granting->needs.is_headless && i < tree_count(addresses);
+         i++) {
+        is_right = ip_read(doc_bytes(&addresses->elements[i]), &ip) &&
+                   (i >= tree_count(given) ||
+                       family_named(doc_bytes(&given->elements[i])) == family_of(&ip));
+    }
+    for (uint32_t i = 0; is_right && i < tree_count(given); i++) {
+        is_right = family_named(doc_bytes(&given->elements[i])) < 2 &&
+                   (i == 0 || !doc_is_equal(&given->elements[i], &given->elements[0]));
+    }
+    return is_right;
+}
+
+static void set_policy(struct granting *granting)
+{
+    const struct doc *before = tree_at(granting->before, "ipFamilyPolicy");
+    bool is_free =
+        granting->needs.is_headless && tree_count(tree_at(granting->spec, "selector")) == 0;
+
+    if (policy_of(granting).size == 0) {
+        tree_set(granting->tree, granting->spec, "ipFamilyPolicy",
+            before != NULL ? *before : doc_text(is_free ? "RequireDualStack" : "SingleStack"));
+    }
+}
+
+/* Leave one of two in a list that the client did not touch. */
+static void keep_first(struct granting *granting, const char *name)
+{
+    const struct doc *now = tree_at(granting->spec, name);
+    const struct doc *before = tree_at(granting->before, name);
+    struct doc list = doc_array();
+
+    if (tree_count(now) > 1 && before != NULL && doc_is_equal(now, before)) {
+        tree_append(granting->tree, &list, now->elements[0]);
+        tree_set(granting->tree, granting->spec, name, list);
+    }
+}
+
+static bool is_reduced(const struct granting *granting, const char *name)
+{
+    uint32_t now = tree_count(tree_at(granting->spec, name));
+
+    return now > 0 && now < tree_count(tree_at(granting->before, name));
+}
+
+/* The policy fits the number of addresses and families. */
+static void check_policy(struct granting *granting)
+{
+    if (!tree_is_word(policy_of(granting), "SingleStack")) {
+        if (is_reduced(granting, "clusterIPs")) {
+            refuse_policy(granting, "must be 'SingleStack' to release the secondary cluster IP");
+        }
+        if (is_reduced(granting, "ipFamilies")) {
+            refuse_policy(granting, "must be 'SingleStack' to release the secondary IP family");
+        }
+        return;
+    }
+    keep_first(granting, "clusterIPs");
+    keep_first(granting, "ipFamilies");
+    if (tree_count(tree_at(granting->spec, "clusterIPs")) == 2) {
+        refuse_policy(granting, "must be 'RequireDualStack' or 'PreferDualStack' when multiple "
+                                "cluster IPs are specified");
+    }
+    if (tree_count(tree_at(granting->spec, "ipFamilies")) == 2) {
+        refuse_policy(granting, "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP "
+                                "families are specified");
+    }
+}
+
+static void add_family(struct granting *granting, struct doc *list, uint8_t family)
+{
+    tree_append(granting->tree, list, doc_text(families[family]));
+}
+
+/* Addresses that are asked for say which families are meant. */
+static void infer_families(struct granting *granting, const struct ranges *ranges, struct doc *list)
+{
+    const struct doc *addresses = tree_at(granting->spec, "clusterIPs");
+    struct location spec = location_field(NULL, "spec");
+    struct location at_list = location_field(&spec, "clusterIPs");
+
+    for (uint32_t i = list->count; !granting->needs.is_headless && i < tree_count(addresses); i++) {
+        struct location at = location_index(&at_list, i);
+        char detail[48];
+        struct ip ip;
+
+        if (!ip_read(doc_bytes(&addresses->elements[i]), &ip)) {
+            return;
+        }
+        if (ranges->has[family_of(&ip)]) {
+            add_family(granting, list, family_of(&ip));
+            continue;
+        }
+        (void)snprintf(detail, sizeof detail, "%s is not configured on this cluster",
+            families[family_of(&ip)]);
+        issues_invalid(granting->issues, &at, addresses, detail);
+    }
+}
+
+static void check_families(
+    struct granting *granting, const struct ranges *ranges, const struct doc *list)
+{
+    struct location spec = location_field(NULL, "spec");
+    struct location at_list = location_field(&spec, "ipFamilies");
+
+    if (tree_is_word(policy_of(granting), "RequireDualStack") &&
+        !(ranges->has[0] && ranges->has[1])) {
+        refuse_policy(granting, "this cluster is not configured for dual-stack services");
+    }
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct location at = location_index(&at_list, i);
+
+        if (!ranges->has[family_named(doc_bytes(&list->elements[i]))]) {
+            issues_invalid(
+                granting->issues, &at, &list->elements[i], "not configured on this cluster");
+        }
+    }
+}
+
+/* The families that the Service has from now on. */
+static void choose_families(struct granting *granting, const struct ranges *ranges)
+{
+    const struct doc *given = tree_at(granting->spec, "ipFamilies");
+    bool is_free =
+        granting->needs.is_headless && tree_count(tree_at(granting->spec, "selector")) == 0;
+    struct doc list = given == NULL ? doc_array() : tree_shallow(granting->tree, given);
+
+    infer_families(granting, ranges, &list);
+    if (granting->issues->count == 0 && !is_free) {
+        check_families(granting, ranges, &list);
+    }
+    if (granting->issues->count > 0 || granting->tree->err != ERR_OK) {
+        return;
+    }
+    if (list.count == 0) {
+        add_family(granting, &list, ranges->first);
+    }
+    /* Who names its endpoints itself may have both, whatever the cluster has. */
+    if (list.count == 1 && !tree_is_word(policy_of(granting), "SingleStack") &&
+        (is_free || (ranges->has[0] && ranges->has[1]))) {
+        add_family(granting, &list, family_named(doc_bytes(&list.elements[0])) == 0 ? 1 : 0);
+    }
+    tree_set(granting->tree, granting->spec, "ipFamilies", list);
+}
+
+/* -- All of it --------------------------------------------------------------------------------- */
+
+/* One address for each family; those that it had stay. */
+static void take_addresses(struct granting *granting, const struct ranges *ranges)
+{
+    const struct doc *given = tree_at(granting->spec, "clusterIPs");
+    const struct doc *list = tree_at(granting->spec, "ipFamilies");
+    uint32_t had =
+        granting->needed.has_address ? tree_count(tree_at(granting->before, "clusterIPs")) : 0;
+    struct doc addresses = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(list) && granting->err == ERR_OK; i++) {
+        struct doc address = i < tree_count(given) ? given->elements[i] : doc_null();
+
+        if (address.type == DOC_NULL) {
+            address = pick(granting, ranges, family_named(doc_bytes(&list->elements[i])));
+        } else if (i >= had) {
+            take_asked(granting, ranges, doc_bytes(&address));
+        }
+        if (address.type == DOC_STRING) {
+            tree_append(granting->tree, &addresses, address);
+        }
+    }
+    if (addresses.count > 0) {
+        struct doc first = addresses.elements[0];
+
+        tree_set(granting->tree, granting->spec, "clusterIP", first);
+        tree_set(granting->tree, granting->spec, "clusterIPs", addresses);
+    }
+}
+
+/* Give back what it had and has no more. */
+static void release(struct granting *granting)
+{
+    const struct doc *before = tree_at(granting->before, "clusterIPs");
+    const struct doc *now =
+        granting->needs.has_address ? tree_at(granting->spec, "clusterIPs") : NULL;
+
+    for (uint32_t i = 0; i < tree_count(before); i++) {
+        struct object_key key = key_of(doc_bytes(&before->elements[i]));
+
+        if (!tree_has(now, &before->elements[i]) && !tree_is_word(key.name, "None")) {
+            service_alloc_delete(granting, &key);
+        }
+    }
+}
+
+void service_alloc_addresses(struct granting *granting)
+{
+    struct ranges ranges;
+
+    if (granting->needs.has_address && is_sound(granting)) {
+        granting->err = read_ranges(granting, &ranges);
+        if (granting->err == ERR_OK) {
+            set_policy(granting);
+            check_policy(granting);
+        }
+        if (granting->err == ERR_OK && granting->issues->count == 0) {
+            choose_families(granting, &ranges);
+        }
+        if (granting->err == ERR_OK && granting->issues->count == 0 &&
+            !granting->needs.is_headless) {
+            take_addresses(granting, &ranges);
+        }
+    }
+    if (granting->err == ERR_OK && granting->issues->count == 0) {
+        release(granting);
+    }
+}

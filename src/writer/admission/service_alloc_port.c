@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/service_alloc_impl.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "state/object_peek.h"
+
+#define GROUP "reckon.dev"
+#define RESOURCE "nodeports"
+
+enum {
+    PORT_COUNT = SERVICE_ALLOC_PORT_MAX - SERVICE_ALLOC_PORT_MIN + 1,
+    ASKED = 86, /* The first ones are left to who asks for one, while there are others. */
+    NUMBER_COUNT = 65536
+};
+
+/* One Service's ports of the nodes, by how far they are behind the first. */
+struct claims {
+    bool had[PORT_COUNT];    /* Before. */
+    bool has[PORT_COUNT];    /* From now on. */
+    uint16_t *asked, *given; /* Of each port of the Service: that of the nodes. */
+};
+
+static bool is_in_range(int64_t number)
+{
+    return number >= SERVICE_ALLOC_PORT_MIN && number <= SERVICE_ALLOC_PORT_MAX;
+}
+
+static struct object_key key_of(struct granting *granting, int64_t number)
+{
+    return (struct object_key){.group = bytes_of_string(GROUP),
+        .resource = bytes_of_string(RESOURCE),
+        .name = text_format(granting->tree->arena, "%lld", (long long)number)};
+}
+
+/* -- One port ---------------------------------------------------------------------------------- */
+
+/* Whether a Service with this spec has the port. */
+static bool has_port(const struct doc *spec, int64_t number)
+{
+    const struct doc *ports = tree_at(spec, "ports");
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        if (tree_int(&ports->elements[i], "nodePort") == number) {
+            return true;
+        }
+    }
+    return tree_int(spec, "healthCheckNodePort") == number;
+}
+
+/* Take the port, unless somebody has it. */
+static bool take(struct granting *granting, struct claims *claims, int64_t number)
+{
+    const struct service_alloc *grant = granting->grant;
+    struct object_key key = key_of(granting, number);
+    const struct object *object = key.name.size == 0 ? NULL : view_get(grant->view, &key);
+    struct doc doc = doc_object(), said = doc_object(), spec = doc_null();
+
+    if (claims->had[number - SERVICE_ALLOC_PORT_MIN]) {
+        claims->has[number - SERVICE_ALLOC_PORT_MIN] = true;
+        return true;
+    }
+    if (claims->has[number - SERVICE_ALLOC_PORT_MIN] || granting->err != ERR_OK) {
+        return false;
+    }
+    if (object != NULL) {
+        granting->err =
+            service_alloc_holder(grant->view, object_peek_text(object, "spec", "namespace"),
+                object_peek_text(object, "spec", "name"), granting->tree->arena, &spec);
+    }
+    if (granting->err != ERR_OK || has_port(&spec, number)) {
+        return false;
+    }
+    tree_set(granting->tree, &said, "namespace", doc_string(grant->namespace));
+    tree_set(granting->tree, &said, "name", doc_string(grant->name));
+    tree_set(granting->tree, &doc, "spec", said);
+    service_alloc_put(granting, &key, object, &doc);
+    claims->has[number - SERVICE_ALLOC_PORT_MIN] = granting->err == ERR_OK;
+    return granting->err == ERR_OK;
+}
+
+/* Some free port; 0 where there is none. */
+static int64_t pick(struct granting *granting, struct claims *claims)
+{
+    uint64_t start = service_alloc_chance(granting) % (PORT_COUNT - ASKED);
+
+    for (uint64_t i = 0; i < PORT_COUNT && granting->err == ERR_OK; i++) {
+        int64_t place = i < PORT_COUNT - ASKED
+                            ? ASKED + (int64_t)((start + i) % (PORT_COUNT - ASKED))
+                            : (int64_t)(PORT_COUNT - 1 - i);
+
+        if (!claims->had[place] && take(granting, claims, SERVICE_ALLOC_PORT_MIN + place)) {
+            return SERVICE_ALLOC_PORT_MIN + place;
+        }
+    }
+    if (granting->err == ERR_OK) {
+        granting->err = ERR_TOO_MANY;
+        granting->grant->exhausted = "nodePort";
+    }
+    return 0;
+}
+
+static void take_asked(
+    struct granting *granting, struct claims *claims, int64_t number, const struct location *at)
+{
+    struct doc value = doc_int(number);
+    char detail[120];
+
+    if (!is_in_range(number)) {
+        (void)snprintf(detail, sizeof detail,
+            "provided port is not in the valid range. The range of valid ports is %d-%d",
+            SERVICE_ALLOC_PORT_MIN, SERVICE_ALLOC_PORT_MAX);
+        issues_invalid(granting->issues, at, &value, detail);
+    } else if (!take(granting, claims, number) && granting->err == ERR_OK) {
+        issues_invalid(granting->issues, at, &value, "provided port is already allocated");
+    }
+}
+
+/* -- Those of a Service ------------------------------------------------------------------------ */
+
+static void note_had(struct granting *granting, struct claims *claims)
+{
+    const struct doc *ports = tree_at(granting->before, "ports");
+    int64_t health = tree_int(granting->before, "healthCheckNodePort");
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        int64_t number = tree_int(&ports->elements[i], "nodePort");
+
+        if (is_in_range(number)) {
+            claims->had[number - SERVICE_ALLOC_PORT_MIN] = true;
+        }
+    }
+    if (is_in_range(health)) {
+        claims->had[health - SERVICE_ALLOC_PORT_MIN] = true;
+    }
+}
+
+/* Ports with the same number, for several protocols, share one of the nodes. */
+static void give_port(
+    struct granting *granting, struct claims *claims, struct doc *port, const struct location *at)
+{
+    uint16_t inside = (uint16_t)tree_int(port, "port");
+    int64_t number = tree_int(port, "nodePort");
+    struct location below = location_field(at, "nodePort");
+
+    if (number == 0 && !granting->needs.gets_node_ports) {
+        return;
+    }
+    number = number != 0 ? number : claims->given[inside];
+    number = number != 0 ? number : claims->asked[inside];
+    if (number == 0) {
+        number = pick(granting, claims);
+    } else if (number != claims->given[inside]) {
+        take_asked(granting, claims, number, &below);
+    }
+    claims->given[inside] = (uint16_t)number;
+    tree_set(granting->tree, port, "nodePort", doc_int(number));
+}
+
+static void give_ports(struct granting *granting, struct claims *claims)
+{
+    struct doc *ports = tree_member(granting->spec, "ports");
+    struct location spec = location_field(NULL, "spec"), list = location_field(&spec, "ports");
+
+    for (uint32_t i = tree_count(ports); i > 0; i--) {
+        const struct doc *port = &ports->elements[i - 1];
+        int64_t number = tree_int(port, "nodePort");
+
+        if (number != 0) {
+            claims->asked[(uint16_t)tree_int(port, "port")] = (uint16_t)number;
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(ports) && granting->err == ERR_OK; i++) {
+        struct location at = location_index(&list, i);
+
+        give_port(granting, claims, &ports->elements[i], &at);
+    }
+}
+
+/* The port on which nodes say whether they have pods of the Service: any may be asked for. */
+static void give_health_port(struct granting *granting, struct claims *claims)
+{
+    struct location spec = location_field(NULL, "spec");
+    struct location at = location_field(&spec, "healthCheckNodePort");
+    int64_t number = tree_int(granting->spec, "healthCheckNodePort");
+
+    if (number == 0) {
+        number = pick(granting, claims);
+        tree_set(granting->tree, granting->spec, "healthCheckNodePort", doc_int(number));
+    } else if (!granting->needed.has_health_port ||
+               number != tree_int(granting->before, "healthCheckNodePort")) {
+        take_asked(granting, claims, number, &at);
+    }
+}
+
+void service_alloc_ports(struct granting *granting)
+{
+    struct claims claims = {
+        .asked = arena_alloc_array(granting->tree->arena, NUMBER_COUNT, sizeof(uint16_t)),
+        .given = arena_alloc_array(granting->tree->arena, NUMBER_COUNT, sizeof(uint16_t))};
+
+    if (!granting->needs.has_node_ports) {
+        return;
+    }
+    if (claims.asked == NULL || claims.given == NULL) {
+        granting->err = ERR_NO_MEMORY;
+        return;
+    }
+    memset(claims.asked, 0, NUMBER_COUNT * sizeof(uint16_t));
+    memset(claims.given, 0, NUMBER_COUNT * sizeof(uint16_t));
+    note_had(granting, &claims);
+    give_ports(granting, &claims);
+    if (granting->needs.has_health_port && granting->err == ERR_OK) {
+        give_health_port(granting, &claims);
+    }
+}
+
+void service_alloc_release_ports(struct granting *granting)
+{
+    const struct doc *ports = tree_at(granting->before, "ports");
+    bool is_seen[PORT_COUNT] = {false};
+
+    for (uint32_t i = 0; i <= tree_count(ports) && granting->err == ERR_OK; i++) {
+        int64_t number = i < tree_count(ports) ? tree_int(&ports->elements[i], "nodePort")
+                                               : tree_int(granting->before, "healthCheckNodePort");
+        struct object_key key;
+
+        if (!is_in_range(number) || is_seen[number - SERVICE_ALLOC_PORT_MIN] ||
+            has_port(granting->spec, number)) {
+            continue;
+        }
+        is_seen[number - SERVICE_ALLOC_PORT_MIN] = true;
+        key = key_of(granting, number);
+        service_alloc_delete(granting, &key);
+    }
+}

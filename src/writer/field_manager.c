@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/field_manager.h"
+
+#include "schema/builtin.h"
+#include "schema/schema_decode.h"
+
+static void set_managers(struct tree *tree, struct doc *object, struct doc managers)
+{
+    const struct doc *there = doc_get(object, bytes_of_string("metadata"));
+    struct doc metadata = there == NULL ? doc_object() : tree_shallow(tree, there);
+
+    (void)doc_object_remove(&metadata, bytes_of_string("managedFields"));
+    if (managers.count > 0) {
+        tree_set(tree, &metadata, "managedFields", managers);
+    }
+    tree_set(tree, object, "metadata", metadata);
+}
+
+/* What the server itself puts into a status is nobody's, unless the status was written. */
+static struct doc without_status(struct tree *tree, const struct schema_kind *kind,
+    const struct field_manager *field_manager, const struct doc *old, const struct doc *object)
+{
+    const struct doc *status = doc_get(old, bytes_of_string("status"));
+    struct doc after = *object;
+
+    if (field_manager->writer.subresource.size == 0 &&
+        schema_subresource_find(kind, bytes_of_string("status")) != NULL) {
+        after = tree_shallow(tree, object);
+        (void)doc_object_remove(&after, bytes_of_string("status"));
+        if (status != NULL) {
+            tree_set(tree, &after, "status", *status);
+        }
+    }
+    return after;
+}
+
+enum err field_manager_note(struct tree *tree, const struct schema_kind *kind,
+    const struct field_manager *field_manager, const struct doc *old, struct doc *object)
+{
+    struct doc nothing = doc_object();
+    struct doc empty;
+    struct doc after;
+    enum err err = ERR_OK;
+
+    if (kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST) {
+        return ERR_OK; /* Written once and answered once: as in Kubernetes, nobody manages them. */
+    }
+    if (field_manager->managers.type == DOC_ARRAY) {
+        set_managers(tree, object, field_manager->managers);
+        return tree->err;
+    }
+    if (field_manager->writer.manager.size == 0) {
+        return ERR_OK;
+    }
+    if (old == NULL) {
+        err = schema_decode(kind->object, &nothing, tree->arena, &empty, NULL, NULL);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    after = field_manager->asked.type != DOC_NULL
+                ? field_manager->asked
+                : without_status(tree, kind, field_manager, old == NULL ? &empty : old, object);
+    set_managers(tree, object,
+        managed_fields_update(tree, kind->object, old == NULL ? &empty : old, &after, old == NULL,
+            &field_manager->writer));
+    return tree->err;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A chapter's head and a piece of it: heads that are accepted are written the same again. */
+#include "base/auto.h"
+#include "base/check.h"
+#include "history/replay/snapshot.h"
+
+enum { HEAD_SIZE = 48 };
+
+int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = SNAPSHOT_PIECE};
+    size_t at = size < HEAD_SIZE ? size : HEAD_SIZE;
+    struct snapshot_head head;
+
+    if (snapshot_head_decode(bytes_of(base, at), &head) == ERR_OK) {
+        CHECK(snapshot_head_encode(&head, &out) == ERR_OK);
+        CHECK(bytes_are_equal(buffer_bytes(&out), bytes_of(base, at)));
+        buffer_clear(&out);
+    }
+    if (snapshot_unpack(bytes_of(base + at, size - at), &out) == ERR_OK) {
+        CHECK(out.size <= SNAPSHOT_PIECE);
+    }
+    return 0;
+}

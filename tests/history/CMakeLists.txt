@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+# What the record promises, by an account of its own: some of it in ./check, all of it by
+# tests/history/run.
+if(RECKON_FUZZ OR RECKON_SANITIZE STREQUAL "thread" OR NOT TARGET reckon)
+    return()
+endif()
+
+add_executable(past_run past_run.c)
+target_link_libraries(past_run PRIVATE test_support)
+add_test(NAME history-e2e/past COMMAND past_run)
+set_tests_properties(history-e2e/past PROPERTIES LABELS history-e2e ${computes}
+    ENVIRONMENT "${sanitizer_environment}")
+
+# For wrong_lines.py.
+add_executable(retry_run retry_run.c)
+target_link_libraries(retry_run PRIVATE test_support)
+
+foreach(name aged changes informers kinds witness redaction)
+    add_test(NAME history-e2e/${name}
+        COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
+            $<TARGET_FILE:reckon>)
+    set_tests_properties(history-e2e/${name} PROPERTIES LABELS history-e2e ${waits}
+        ENVIRONMENT "${sanitizer_environment}")
+endforeach()

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The node "n1" on paper, with its meter, over a real API on virtual time.
+ *
+ * Owner    the test: init/deinit; a failure in here fails the running test.
+ */
+#ifndef SUPPORT_STATS_RIG_H
+#define SUPPORT_STATS_RIG_H
+
+#include "agent/agent.h"
+#include "support/api_rig.h"
+#include "support/runtime_paper.h"
+
+struct stats_rig {
+    struct api_rig api;
+    struct api_client *client;
+    struct runtime_paper *paper;
+    struct runtime *runtime;
+    struct network_paper *network;
+    struct volumes_paper *volumes;
+    struct agent *agent; /* NULL: it has ended. */
+};
+
+void stats_rig_init(struct stats_rig *rig);
+void stats_rig_deinit(struct stats_rig *rig);
+
+/* The agent and what it works with are no more. */
+void stats_rig_end_agent(struct stats_rig *rig);
+
+/* A pod in the namespace "one" with the containers "web" and "side". */
+void stats_rig_make_pod(struct stats_rig *rig, const char *name);
+
+#endif

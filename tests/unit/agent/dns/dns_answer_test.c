@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "support/dns_rig.h"
+
+#define HEAD "{kind: Service, metadata: {namespace: default, name: "
+
+static void init(struct dns_rig *rig)
+{
+    dns_rig_init(rig);
+    dns_rig_set(rig, HEAD "web}, spec: {clusterIP: 10.96.0.7, ports: [{name: http, port: 80}]}}");
+    dns_rig_set(rig, HEAD "store}, spec: {type: ExternalName, externalName: DB.Example.com.}}");
+    dns_rig_set(rig, HEAD "alias}, spec: {type: ExternalName, "
+                          "externalName: web.default.svc.cluster.local}}");
+    dns_rig_set(rig, HEAD "lost}, spec: {type: ExternalName, "
+                          "externalName: gone.default.svc.cluster.local}}");
+    dns_rig_set(rig, HEAD "circle}, spec: {type: ExternalName, "
+                          "externalName: circle.default.svc.cluster.local}}");
+}
+
+static void what_is_not_there_differs_from_what_has_no_such_record(void **cmocka_state)
+{
+    struct dns_rig rig;
+
+    (void)cmocka_state;
+    init(&rig);
+    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", NAME_AAAA), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "default.svc.cluster.local", NAME_A), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "wen.default.svc.cluster.local", NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "web.other.svc.cluster.local", NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "example.com.cluster.local", NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "example.com", NAME_A), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "notcluster.local", NAME_A), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "8.0.96.10.in-addr.arpa", NAME_PTR), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "", NAME_NS), "elsewhere");
+    dns_rig_deinit(&rig);
+}
+
+static void the_zone_tells_of_itself(void **cmocka_state)
+{
+    struct dns_rig rig;
+
+    (void)cmocka_state;
+    init(&rig);
+    assert_string_equal(dns_rig_ask(&rig, "dns-version.cluster.local", NAME_TXT), "1.1.0");
+    assert_string_equal(dns_rig_ask(&rig, "cluster.local", NAME_SOA), "ns.dns.cluster.local");
+    dns_rig_deinit(&rig);
+}
+
+static void an_external_name_is_followed_inside_and_left_to_others_outside(void **cmocka_state)
+{
+    struct name_question question = {"store.default.svc.cluster.local", NAME_A};
+    struct dns_answer answer;
+    struct dns_rig rig;
+
+    (void)cmocka_state;
+    init(&rig);
+    assert_true(dns_answer_find(rig.table, &question, 0, 10, &rig.arena, &answer));
+    assert_int_equal(answer.count, 1);
+    assert_string_equal(answer.left, "db.example.com");
+    assert_false(answer.has_authority);
+    assert_string_equal(
+        dns_rig_ask(&rig, "alias.default.svc.cluster.local", NAME_A), "=web.default 10.96.0.7");
+    assert_string_equal(
+        dns_rig_ask(&rig, "alias.default.svc.cluster.local", NAME_CNAME), "=web.default");
+    assert_string_equal(
+        dns_rig_ask(&rig, "lost.default.svc.cluster.local", NAME_A), "=gone.default NXDOMAIN");
+    question.name = "circle.default.svc.cluster.local";
+    assert_true(dns_answer_find(rig.table, &question, 0, 10, &rig.arena, &answer));
+    assert_int_equal(answer.code, NAME_FAILED);
+    dns_rig_deinit(&rig);
+}
+
+static void a_pod_is_called_by_its_address(void **cmocka_state)
+{
+#define PODS "default.pod.cluster.local"
+    struct dns_rig rig;
+
+    (void)cmocka_state;
+    init(&rig);
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-7." PODS, NAME_A), "10.244.1.7");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-7." PODS, NAME_AAAA), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "fd00--7." PODS, NAME_AAAA), "fd00::7");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-777." PODS, NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "a.10-244-1-7." PODS, NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, PODS, NAME_A), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "pod.cluster.local", NAME_A), "NODATA");
+    dns_rig_deinit(&rig);
+}
+
+static void a_port_comes_with_the_address_behind_it(void **cmocka_state)
+{
+    const struct name_question question = {"_http._tcp.web.default.svc.cluster.local", NAME_SRV};
+    struct dns_answer answer;
+    struct dns_rig rig;
+
+    (void)cmocka_state;
+    init(&rig);
+    assert_true(dns_answer_find(rig.table, &question, 0, 10, &rig.arena, &answer));
+    assert_int_equal(answer.count, 1);
+    assert_int_equal(answer.extra_count, 1);
+    assert_string_equal(answer.lines[1].owner, "web.default.svc.cluster.local");
+    assert_int_equal(answer.lines[1].value->type, NAME_A);
+    dns_rig_deinit(&rig);
+}
+
+static void each_turn_another_address_stands_first_and_none_is_left_out(void **cmocka_state)
+{
+    const struct name_question question = {"db.default.svc.cluster.local", NAME_A};
+    struct dns_answer answer;
+    struct dns_rig rig;
+
+    (void)cmocka_state;
+    init(&rig);
+    dns_rig_set(&rig, HEAD "db}, spec: {clusterIP: None}}");
+    dns_rig_set(&rig, "{metadata: {namespace: default, name: db-1, labels: "
+                      "{kubernetes.io/service-name: db}}, endpoints: [{addresses: [10.0.0.0]}, "
+                      "{addresses: [10.0.0.1]}, {addresses: [10.0.0.2]}]}");
+    for (uint32_t turn = 0; turn < 7; turn++) {
+        assert_true(dns_answer_find(rig.table, &question, turn, 10, &rig.arena, &answer));
+        assert_int_equal(answer.count, 3);
+        for (uint32_t i = 0; i < 3; i++) {
+            assert_int_equal(answer.lines[i].value->address[3], (turn + i) % 3);
+        }
+    }
+    assert_true(dns_answer_find(rig.table, &question, 0, 2, &rig.arena, &answer));
+    assert_int_equal(answer.count, 2); /* What there is room for. */
+    dns_rig_deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_is_not_there_differs_from_what_has_no_such_record),
+        cmocka_unit_test(the_zone_tells_of_itself),
+        cmocka_unit_test(an_external_name_is_followed_inside_and_left_to_others_outside),
+        cmocka_unit_test(a_pod_is_called_by_its_address),
+        cmocka_unit_test(a_port_comes_with_the_address_behind_it),
+        cmocka_unit_test(each_turn_another_address_stands_first_and_none_is_left_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

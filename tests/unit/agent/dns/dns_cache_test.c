@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "agent/dns/dns_cache.h"
+
+static const uint8_t seed[SIPHASH_KEY_SIZE];
+
+static struct name_ask ask(const char *name)
+{
+    return (struct name_ask){.question = {name, NAME_A}};
+}
+
+static void an_answer_is_given_until_its_time_is_over(void **cmocka_state)
+{
+    struct name_ask question = ask("example.com");
+    struct name_upstream upstream;
+    struct dns_cache *cache;
+
+    (void)cmocka_state;
+    assert_int_equal(dns_cache_create(seed, &cache), ERR_OK);
+    dns_cache_put(cache, &question, bytes_of_string("yes"), 10, 1000);
+    question.id = 7;
+    assert_true(dns_cache_get(cache, &question, 10999, &upstream));
+    assert_int_equal(upstream.age_s, 9);
+    assert_true(bytes_are_equal(upstream.message, bytes_of_string("yes")));
+    question.flags = NAME_WANTS_DNSSEC;
+    assert_false(dns_cache_get(cache, &question, 10999, &upstream));
+    question.flags = 0;
+    assert_false(dns_cache_get(cache, &question, 11000, &upstream));
+    dns_cache_put(cache, &question, bytes_of_string("no"), 0, 1000);
+    assert_false(dns_cache_get(cache, &question, 1000, &upstream));
+    dns_cache_destroy(&cache);
+}
+
+static void what_was_not_asked_for_the_longest_makes_room(void **cmocka_state)
+{
+    struct name_upstream upstream;
+    struct dns_cache *cache;
+    struct name_ask question;
+    char name[32];
+
+    (void)cmocka_state;
+    assert_int_equal(dns_cache_create(seed, &cache), ERR_OK);
+    for (int i = 0; i <= DNS_CACHE_COUNT_MAX; i++) {
+        snprintf(name, sizeof name, "%d.example.com", i);
+        question = ask(name);
+        dns_cache_put(cache, &question, bytes_of_string("yes"), 10, 0);
+        question = ask("0.example.com");
+        assert_true(dns_cache_get(cache, &question, 0, &upstream));
+    }
+    question = ask("1.example.com");
+    assert_false(dns_cache_get(cache, &question, 0, &upstream));
+    question = ask("2.example.com");
+    assert_true(dns_cache_get(cache, &question, 0, &upstream));
+    dns_cache_destroy(&cache);
+}
+
+static void large_answers_share_the_room_there_is(void **cmocka_state)
+{
+    static const uint8_t large[DNS_MESSAGE_MAX];
+    struct name_upstream upstream;
+    struct dns_cache *cache;
+    struct name_ask question;
+    char name[32];
+    int count = 0;
+
+    (void)cmocka_state;
+    assert_int_equal(dns_cache_create(seed, &cache), ERR_OK);
+    for (int i = 0; i < 300; i++) {
+        snprintf(name, sizeof name, "%d.example.com", i);
+        question = ask(name);
+        dns_cache_put(cache, &question, bytes_of(large, sizeof large), 10, 0);
+    }
+    for (int i = 0; i < 300; i++) {
+        snprintf(name, sizeof name, "%d.example.com", i);
+        question = ask(name);
+        count += dns_cache_get(cache, &question, 0, &upstream);
+    }
+    assert_int_equal(count, DNS_CACHE_SIZE_MAX / sizeof large);
+    dns_cache_destroy(&cache);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_answer_is_given_until_its_time_is_over),
+        cmocka_unit_test(what_was_not_asked_for_the_longest_makes_room),
+        cmocka_unit_test(large_answers_share_the_room_there_is),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

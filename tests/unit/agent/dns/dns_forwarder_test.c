@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+#include <ldns/ldns.h>
+
+#include "agent/dns/dns_forwarder.h"
+#include "base/env_sim.h"
+#include "support/upstream_paper.h"
+
+enum { UPSTREAMS = 2, WAITERS = 3 };
+
+struct wait {
+    struct name_waiter waiter;
+    int answered;
+    int code;  /* -1: nobody has answered. */
+    int count; /* Of records. */
+};
+
+struct rig {
+    struct env_sim *sim;
+    struct dns_forwarder *forwarder;
+    struct upstream_paper upstreams[UPSTREAMS];
+    struct wait waits[WAITERS];
+};
+
+static void on_answered(struct name_waiter *waiter, const struct name_upstream *upstream)
+{
+    struct wait *wait = LIST_ITEM(waiter, struct wait, waiter);
+    ldns_pkt *packet = NULL;
+
+    wait->answered++;
+    wait->code = -1;
+    if (upstream->message.size > 0) {
+        assert_int_equal(
+            ldns_wire2pkt(&packet, upstream->message.base, upstream->message.size), LDNS_STATUS_OK);
+        wait->code = ldns_pkt_get_rcode(packet);
+        wait->count = ldns_pkt_ancount(packet);
+        ldns_pkt_free(packet);
+    }
+}
+
+static void init(struct rig *rig, size_t count)
+{
+    static const char *const names[UPSTREAMS] = {"upstream0:53", "upstream1:53"};
+    struct env_sim_host *node;
+
+    *rig = (struct rig){0};
+    assert_int_equal(env_sim_create(11, &rig->sim), ERR_OK);
+    node = env_sim_host_create(rig->sim, "node");
+    for (int i = 0; i < UPSTREAMS; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "upstream%d", i);
+        upstream_paper_init(
+            &rig->upstreams[i], env_sim_host_env(env_sim_host_create(rig->sim, name)), names[i]);
+    }
+    assert_int_equal(dns_forwarder_create(env_sim_host_env(node), &rig->forwarder), ERR_OK);
+    dns_forwarder_set_resolvers(rig->forwarder, names, count);
+    for (int i = 0; i < WAITERS; i++) {
+        rig->waits[i].waiter.on_answered = on_answered;
+    }
+}
+
+static void deinit(struct rig *rig)
+{
+    dns_forwarder_destroy(&rig->forwarder);
+    for (int i = 0; i < UPSTREAMS; i++) {
+        upstream_paper_deinit(&rig->upstreams[i]);
+    }
+    env_sim_destroy(&rig->sim);
+}
+
+static void run(struct rig *rig, uint64_t time_ms)
+{
+    env_sim_run_until(rig->sim, env_sim_now_ns(rig->sim) + time_ms * ENV_SIM_MS);
+}
+
+static struct name_ask ask(struct rig *rig, int wait, const char *name)
+{
+    struct name_ask question = {.question = {name, NAME_A}};
+
+    assert_int_equal(
+        dns_forwarder_ask(rig->forwarder, &question, &rig->waits[wait].waiter), ERR_OK);
+    return question;
+}
+
+static void questions_that_are_alike_go_out_once_and_are_remembered(void **cmocka_state)
+{
+    struct name_upstream upstream;
+    struct name_ask question;
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 1);
+    (void)ask(&rig, 0, "7.example.com");
+    question = ask(&rig, 1, "7.example.com");
+    (void)ask(&rig, 2, "8.example.com");
+    name_waiter_leave(&rig.waits[2].waiter);
+    run(&rig, 10);
+    assert_int_equal(rig.waits[0].count + rig.waits[1].count, 2);
+    assert_int_equal(rig.waits[2].answered, 0);
+    assert_int_equal(rig.upstreams[0].asked, 2);
+    assert_true(dns_forwarder_cached(rig.forwarder, &question, &upstream));
+    run(&rig, 60000);
+    assert_false(dns_forwarder_cached(rig.forwarder, &question, &upstream));
+    deinit(&rig);
+}
+
+static void that_there_is_no_such_name_is_remembered_too(void **cmocka_state)
+{
+    struct name_upstream upstream;
+    struct name_ask question;
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 1);
+    question = ask(&rig, 0, "nothing.example.com");
+    run(&rig, 10);
+    assert_int_equal(rig.waits[0].code, LDNS_RCODE_NXDOMAIN);
+    assert_true(dns_forwarder_cached(rig.forwarder, &question, &upstream));
+    run(&rig, 30000);
+    assert_false(dns_forwarder_cached(rig.forwarder, &question, &upstream));
+    deinit(&rig);
+}
+
+static void the_next_one_is_asked_where_one_is_silent_and_first_from_then_on(void **cmocka_state)
+{
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 2);
+    rig.upstreams[0].mood = UPSTREAM_SILENT;
+    (void)ask(&rig, 0, "7.example.com");
+    run(&rig, NAME_TRY_MS - 10);
+    assert_int_equal(rig.waits[0].answered, 0);
+    run(&rig, 20);
+    assert_int_equal(rig.waits[0].answered, 1);
+    (void)ask(&rig, 1, "8.example.com");
+    run(&rig, 10);
+    assert_int_equal(rig.waits[1].answered, 1);
+    assert_int_equal(rig.upstreams[0].asked, 1);
+    deinit(&rig);
+}
+
+static void a_failure_counts_once_all_have_failed(void **cmocka_state)
+{
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 2);
+    rig.upstreams[0].mood = UPSTREAM_FAILS;
+    (void)ask(&rig, 0, "7.example.com");
+    run(&rig, 10);
+    assert_int_equal(rig.waits[0].code, LDNS_RCODE_NOERROR);
+    rig.upstreams[1].mood = UPSTREAM_FAILS;
+    (void)ask(&rig, 0, "8.example.com");
+    run(&rig, 10);
+    assert_int_equal(rig.waits[0].code, LDNS_RCODE_SERVFAIL);
+    assert_int_equal(rig.upstreams[0].asked, 2);
+    deinit(&rig);
+}
+
+static void where_nobody_answers_the_question_ends(void **cmocka_state)
+{
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 1);
+    rig.upstreams[0].mood = UPSTREAM_SILENT;
+    (void)ask(&rig, 0, "7.example.com");
+    run(&rig, NAME_TRIES_MAX * NAME_TRY_MS + 10);
+    assert_int_equal(rig.waits[0].answered, 1);
+    assert_int_equal(rig.waits[0].code, -1);
+    assert_int_equal(rig.upstreams[0].asked, NAME_TRIES_MAX);
+    dns_forwarder_set_resolvers(rig.forwarder, NULL, 0);
+    assert_int_equal(
+        dns_forwarder_ask(rig.forwarder, &(struct name_ask){.question = {"7.example.com", NAME_A}},
+            &rig.waits[0].waiter),
+        ERR_UNAVAILABLE);
+    deinit(&rig);
+}
+
+static void what_has_no_room_in_a_datagram_comes_over_a_stream(void **cmocka_state)
+{
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 1);
+    (void)ask(&rig, 0, "many.example.com");
+    run(&rig, 20);
+    assert_int_equal(rig.waits[0].count, 100);
+    assert_int_equal(rig.upstreams[0].asked_by_stream, 1);
+    deinit(&rig);
+}
+
+static void only_so_many_questions_are_open_at_a_time(void **cmocka_state)
+{
+    static struct name_waiter waiters[NAME_ERRANDS_MAX + 1];
+    struct rig rig;
+
+    (void)cmocka_state;
+    init(&rig, 1);
+    for (int i = 0; i <= NAME_ERRANDS_MAX; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%d.example.com", i);
+        assert_int_equal(dns_forwarder_ask(rig.forwarder,
+                             &(struct name_ask){.question = {name, NAME_A}}, &waiters[i]),
+            i < NAME_ERRANDS_MAX ? ERR_OK : ERR_TOO_MANY);
+    }
+    deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(questions_that_are_alike_go_out_once_and_are_remembered),
+        cmocka_unit_test(that_there_is_no_such_name_is_remembered_too),
+        cmocka_unit_test(the_next_one_is_asked_where_one_is_silent_and_first_from_then_on),
+        cmocka_unit_test(a_failure_counts_once_all_have_failed),
+        cmocka_unit_test(where_nobody_answers_the_question_ends),
+        cmocka_unit_test(what_has_no_room_in_a_datagram_comes_over_a_stream),
+        cmocka_unit_test(only_so_many_questions_are_open_at_a_time),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+#include <ldns/ldns.h>
+
+#include "agent/dns/dns_message.h"
+#include "support/dns_rig.h"
+
+#define WEB "web.default.svc.cluster.local"
+
+enum { PODS = 200 };
+
+struct talk {
+    struct dns_rig rig;
+    struct name_query query;
+    struct buffer message, reply;
+};
+
+static void talk_init(struct talk *talk)
+{
+    memset(talk, 0, sizeof *talk);
+    dns_rig_init(&talk->rig);
+    buffer_init(&talk->message, DNS_MESSAGE_MAX);
+    buffer_init(&talk->reply, DNS_MESSAGE_MAX);
+    dns_rig_set(&talk->rig, "{kind: Service, metadata: {namespace: default, name: web}, "
+                            "spec: {clusterIP: 10.96.0.7, ports: [{name: http, port: 80}]}}");
+}
+
+static void talk_deinit(struct talk *talk)
+{
+    name_query_deinit(&talk->query);
+    buffer_deinit(&talk->message);
+    buffer_deinit(&talk->reply);
+    dns_rig_deinit(&talk->rig);
+}
+
+/* A query as `dns_message_ask()` writes them. */
+static void ask(struct talk *talk, const char *name, enum name_type type)
+{
+    const struct name_ask question = {.id = 4711, .question = {name, (uint16_t)type}};
+
+    name_query_deinit(&talk->query);
+    assert_int_equal(dns_message_ask(&question, &talk->message), ERR_OK);
+}
+
+static void decode(struct talk *talk)
+{
+    assert_int_equal(dns_message_decode(buffer_bytes(&talk->message), &talk->query), ERR_OK);
+}
+
+/* The reply with all the cluster's names know; the library's reading of it. */
+static ldns_pkt *answer(struct talk *talk, size_t size_max)
+{
+    struct dns_answer found;
+    ldns_pkt *packet = NULL;
+    bool is_ours =
+        talk->query.refusal == NAME_FOUND && dns_answer_find(talk->rig.table, &talk->query.question,
+                                                 0, DNS_ANSWER_LINES_MAX, &talk->rig.arena, &found);
+
+    assert_int_equal(
+        dns_message_write(&talk->query, is_ours ? &found : NULL, NULL, 42, size_max, &talk->reply),
+        ERR_OK);
+    assert_in_range(talk->reply.size, 12, size_max);
+    assert_int_equal(ldns_wire2pkt(&packet, talk->reply.base, talk->reply.size), LDNS_STATUS_OK);
+    assert_int_equal(ldns_pkt_id(packet), 4711);
+    assert_true(ldns_pkt_qr(packet));
+    return packet;
+}
+
+static void assert_record(const ldns_rr_list *list, size_t i, const char *expected)
+{
+    char *text = ldns_rr2str(ldns_rr_list_rr(list, i));
+
+    assert_string_equal(text, expected);
+    free(text);
+}
+
+static void an_answer_keeps_the_letters_of_the_question(void **cmocka_state)
+{
+    struct talk talk;
+    ldns_pkt *reply;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    ask(&talk, "_http._tcp." WEB, NAME_SRV);
+    talk.message.base[14] = 'H';
+    decode(&talk);
+    assert_string_equal(talk.query.name, "_http._tcp." WEB);
+    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_true(ldns_pkt_aa(reply));
+    assert_record(
+        ldns_pkt_answer(reply), 0, "_Http._tcp." WEB ".\t5\tIN\tSRV\t0 100 80 " WEB ".\n");
+    assert_record(ldns_pkt_additional(reply), 0, WEB ".\t5\tIN\tA\t10.96.0.7\n");
+    ldns_pkt_free(reply);
+    talk_deinit(&talk);
+}
+
+static void what_is_not_there_comes_with_the_zones_authority(void **cmocka_state)
+{
+    struct talk talk;
+    ldns_pkt *reply;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    ask(&talk, "x." WEB, NAME_A);
+    decode(&talk);
+    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_NXDOMAIN);
+    assert_record(ldns_pkt_authority(reply), 0,
+        "cluster.local.\t5\tIN\tSOA\tns.dns.cluster.local. hostmaster.cluster.local. 42 7200 1800 "
+        "86400 5\n");
+    ldns_pkt_free(reply);
+    talk_deinit(&talk);
+}
+
+static void what_does_not_fit_is_left_out_and_the_reply_says_so(void **cmocka_state)
+{
+    struct talk talk;
+    ldns_pkt *reply;
+    char slice[PODS * 40 + 256];
+    int size;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    size = snprintf(slice, sizeof slice,
+        "{metadata: {namespace: default, name: db-1, labels: {kubernetes.io/service-name: db}}, "
+        "endpoints: [");
+    for (int i = 0; i < PODS; i++) {
+        size += snprintf(slice + size, 64, "{addresses: [10.244.1.%d]}, ", i);
+    }
+    snprintf(slice + size, 8, "]}");
+    dns_rig_set(&talk.rig, "{kind: Service, metadata: {namespace: default, name: db}, "
+                           "spec: {clusterIP: None}}");
+    dns_rig_set(&talk.rig, slice);
+    ask(&talk, "db.default.svc.cluster.local", NAME_A);
+    decode(&talk);
+    assert_int_equal(talk.query.room, NAME_DATAGRAM_MAX);
+    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_true(ldns_pkt_tc(reply));
+    assert_in_range(ldns_pkt_ancount(reply), 25, 29);
+    ldns_pkt_free(reply);
+    reply = answer(&talk, DNS_MESSAGE_MAX);
+    assert_false(ldns_pkt_tc(reply));
+    assert_int_equal(ldns_pkt_ancount(reply), PODS);
+    ldns_pkt_free(reply);
+    talk_deinit(&talk);
+}
+
+static void what_cannot_be_answered_is_refused_and_a_reply_is_none(void **cmocka_state)
+{
+    struct talk talk;
+    ldns_pkt *reply;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    ask(&talk, WEB, 252); /* A transfer of the zone. */
+    decode(&talk);
+    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_REFUSED);
+    ldns_pkt_free(reply);
+    ask(&talk, WEB, NAME_A);
+    talk.message.base[talk.message.size - 5] = 1; /* The version of EDNS. */
+    decode(&talk);
+    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_int_equal(ldns_pkt_edns_extended_rcode(reply), 1);
+    ldns_pkt_free(reply);
+    ask(&talk, WEB, NAME_A);
+    talk.message.size = 20;
+    decode(&talk);
+    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_FORMERR);
+    ldns_pkt_free(reply);
+    name_query_deinit(&talk.query);
+    assert_int_equal(dns_message_decode(buffer_bytes(&talk.reply), &talk.query), ERR_MALFORMED);
+    assert_int_equal(dns_message_decode(bytes_of("short", 5), &talk.query), ERR_MALFORMED);
+    talk_deinit(&talk);
+}
+
+/* What an upstream would say to the question in `talk`. */
+static void make_upstream(struct talk *talk, const char *const *records, int code)
+{
+    ldns_pkt *packet = NULL;
+    uint8_t *wire;
+    size_t size;
+
+    assert_int_equal(
+        ldns_wire2pkt(&packet, talk->message.base, talk->message.size), LDNS_STATUS_OK);
+    ldns_pkt_set_qr(packet, true);
+    ldns_pkt_set_rcode(packet, (uint8_t)code);
+    for (; *records != NULL; records++) {
+        ldns_rr *record = NULL;
+        assert_int_equal(ldns_rr_new_frm_str(&record, *records, 0, NULL, NULL), LDNS_STATUS_OK);
+        assert_true(ldns_pkt_push_rr(packet,
+            ldns_rr_get_type(record) == LDNS_RR_TYPE_SOA ? LDNS_SECTION_AUTHORITY
+                                                         : LDNS_SECTION_ANSWER,
+            record));
+    }
+    assert_int_equal(ldns_pkt2wire(&wire, packet, &size), LDNS_STATUS_OK);
+    buffer_clear(&talk->reply);
+    assert_int_equal(buffer_append(&talk->reply, wire, size), ERR_OK);
+    free(wire);
+    ldns_pkt_free(packet);
+}
+
+static void an_upstreams_answer_grows_old(void **cmocka_state)
+{
+    const char *const records[] = {
+        "db.example.com. 300 IN CNAME a.example.com.", "a.example.com. 60 IN A 192.0.2.1", NULL};
+    const struct name_ask question = {.id = 4711, .question = {"db.example.com", NAME_A}};
+    struct name_upstream upstream = {.age_s = 20};
+    struct name_facts facts;
+    struct buffer reply;
+    struct talk talk;
+    ldns_pkt *packet;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    buffer_init(&reply, DNS_MESSAGE_MAX);
+    ask(&talk, "db.example.com", NAME_A);
+    decode(&talk);
+    make_upstream(&talk, records, 0);
+    upstream.message = buffer_bytes(&talk.reply);
+    assert_int_equal(dns_message_check(upstream.message, &question, &facts), ERR_OK);
+    assert_int_equal(facts.ttl_s, 60);
+    assert_int_equal(dns_message_write(&talk.query, NULL, &upstream, 0, 512, &reply), ERR_OK);
+    assert_int_equal(ldns_wire2pkt(&packet, reply.base, reply.size), LDNS_STATUS_OK);
+    assert_record(ldns_pkt_answer(packet), 0, "db.example.com.\t280\tIN\tCNAME\ta.example.com.\n");
+    assert_record(ldns_pkt_answer(packet), 1, "a.example.com.\t40\tIN\tA\t192.0.2.1\n");
+    ldns_pkt_free(packet);
+    buffer_deinit(&reply);
+    talk_deinit(&talk);
+}
+
+static void that_there_is_nothing_holds_as_long_as_the_authority_says(void **cmocka_state)
+{
+    const char *const records[] = {
+        "example.com. 900 IN SOA ns.example.com. a.example.com. 1 2 3 4 30", NULL};
+    const char *const none[] = {NULL};
+    struct name_ask question = {.id = 4711, .question = {"x.example.com", NAME_A}};
+    struct name_facts facts;
+    struct talk talk;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    ask(&talk, "x.example.com", NAME_A);
+    make_upstream(&talk, records, LDNS_RCODE_NXDOMAIN);
+    assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
+    assert_int_equal(facts.code, NAME_UNKNOWN);
+    assert_int_equal(facts.ttl_s, 30);
+    make_upstream(&talk, none, LDNS_RCODE_NXDOMAIN);
+    assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
+    assert_int_equal(facts.ttl_s, 0);
+    make_upstream(&talk, records, LDNS_RCODE_SERVFAIL);
+    assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
+    assert_int_equal(facts.ttl_s, 0);
+    question.id++;
+    assert_int_equal(
+        dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_MALFORMED);
+    question = (struct name_ask){.id = 4711, .question = {"y.example.com", NAME_A}};
+    assert_int_equal(
+        dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_MALFORMED);
+    talk_deinit(&talk);
+}
+
+static void names_of_any_bytes_go_to_upstreams_and_back(void **cmocka_state)
+{
+    const struct name_ask bad = {.question = {"a..b", NAME_A}};
+    struct talk talk;
+
+    (void)cmocka_state;
+    talk_init(&talk);
+    ask(&talk, "my\\032printer\\046\\255.example.com", NAME_A);
+    decode(&talk);
+    assert_string_equal(talk.query.name, "my\\032printer\\046\\255.example.com");
+    assert_int_equal(talk.message.base[12], 12);
+    assert_int_equal(dns_message_ask(&bad, &talk.message), ERR_INVALID);
+    ask(&talk, "", NAME_NS); /* The root. */
+    decode(&talk);
+    assert_string_equal(talk.query.name, "");
+    talk_deinit(&talk);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_answer_keeps_the_letters_of_the_question),
+        cmocka_unit_test(what_is_not_there_comes_with_the_zones_authority),
+        cmocka_unit_test(what_does_not_fit_is_left_out_and_the_reply_says_so),
+        cmocka_unit_test(what_cannot_be_answered_is_refused_and_a_reply_is_none),
+        cmocka_unit_test(an_upstreams_answer_grows_old),
+        cmocka_unit_test(that_there_is_nothing_holds_as_long_as_the_authority_says),
+        cmocka_unit_test(names_of_any_bytes_go_to_upstreams_and_back),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

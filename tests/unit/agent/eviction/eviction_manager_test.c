@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/eviction/eviction_manager.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/env_sim.h"
+#include "support/api_rig.h"
+#include "support/network_paper.h"
+#include "support/runtime_paper.h"
+#include "support/volumes_paper.h"
+#include "support/wire_vector.h"
+
+#define GI (INT64_C(1) << 30)
+
+static struct host_load load;
+static int changes;
+
+static void read_load(void *data, struct host_load *out_load)
+{
+    (void)data;
+    *out_load = load;
+}
+
+static struct pod_worker *next_pod(void *data, uint32_t *cursor)
+{
+    (void)data;
+    (void)cursor;
+    return NULL;
+}
+
+static void on_pressure_changed(void *data)
+{
+    (void)data;
+    changes++;
+}
+
+static void unused_images_go_before_the_disk_is_full(void **cmocka_state)
+{
+    struct runtime_paper *paper = runtime_paper_create();
+    struct event_recorder *recorder;
+    struct api_client *client;
+    struct pressure pressure = {0};
+    struct eviction_manager *eviction_manager;
+    struct api_rig rig;
+    struct eviction_manager_options options = {.node = "n1",
+        .pressure = &pressure,
+        .on_load_read = read_load,
+        .on_pod_wanted = next_pod,
+        .on_pressure_changed = on_pressure_changed};
+    const char *address;
+
+    (void)cmocka_state;
+    load = (struct host_load){.disk = {.size = 100 * GI, .free = 9 * GI}};
+    api_rig_init(&rig, NULL);
+    address = front_address(rig.front);
+    assert_int_equal(
+        api_client_create(
+            &(struct api_client_options){
+                .env = rig.world.env, .agent = "test", .addresses = &address, .addresses_count = 1},
+            &client),
+        ERR_OK);
+    assert_int_equal(
+        event_recorder_create(rig.world.env, client, "kubelet", "n1", &recorder), ERR_OK);
+    options.env = rig.world.env;
+    options.runtime = runtime_paper_open(paper, rig.world.env);
+    options.recorder = recorder;
+    changes = 0;
+    assert_int_equal(eviction_manager_create(&options, &eviction_manager), ERR_OK);
+    posix_world_run_until(&rig.world, runtime_paper_calls(paper, RUNTIME_PAPER_PRUNE), 1);
+    assert_int_equal(changes, 1);
+    assert_true(pressure.is_short[PRESSURE_DISK]);
+    assert_non_null(strstr(runtime_paper_notes(paper), "images_prune 21474836480\n"));
+    options.runtime->ops->destroy(options.runtime);
+    eviction_manager_destroy(&eviction_manager);
+    event_recorder_destroy(&recorder);
+    api_client_destroy(&client);
+    api_rig_deinit(&rig);
+    runtime_paper_destroy(&paper);
+}
+
+/* -- Pods -------------------------------------------------------------------------------------- */
+
+enum { PODS = 2 };
+
+static struct pod_worker *workers[PODS];
+
+static struct pod_worker *next_worker(void *data, uint32_t *cursor)
+{
+    (void)data;
+    return *cursor < PODS ? workers[(*cursor)++] : NULL;
+}
+
+static void on_gone(void *data, struct pod_worker *worker)
+{
+    (void)data;
+    (void)worker;
+    fail();
+}
+
+static int count_evicted(void)
+{
+    int count = 0;
+
+    for (int i = 0; i < PODS; i++) {
+        count += pod_worker_life(workers[i])->end_reason != NULL;
+    }
+    return count;
+}
+
+/* A node on paper and on virtual time. No API is there: what is told finds no taker. */
+struct site {
+    struct env_sim *sim;
+    struct runtime_paper *paper;
+    struct network_paper *network;
+    struct volumes_paper *volumes;
+    struct list orphans, commands;
+    struct pod_worker_shared shared;
+    struct arena arena;
+};
+
+static void site_init(struct site *site)
+{
+    static const char *const address = "nowhere:1";
+    static const struct resolver_facts resolver;
+    static const struct pod_admission gate;
+    struct api_client_options client = {
+        .agent = "test", .addresses = &address, .addresses_count = 1};
+
+    *site = (struct site){.paper = runtime_paper_create()};
+    arena_init(&site->arena, 1 << 20);
+    list_init(&site->orphans);
+    list_init(&site->commands);
+    assert_int_equal(env_sim_create(1, &site->sim), ERR_OK);
+    client.env = env_sim_host_env(env_sim_host_create(site->sim, "n1"));
+    site->network = network_paper_create(client.env);
+    site->volumes = volumes_paper_create(client.env);
+    snprintf(site->network->cidr, sizeof site->network->cidr, "10.244.1.0/24");
+    site->shared = (struct pod_worker_shared){.env = client.env,
+        .runtime = runtime_paper_open(site->paper, client.env),
+        .network = &site->network->network,
+        .volumes = &site->volumes->volumes,
+        .data_dir = "data",
+        .host_address = "192.0.2.1",
+        .resolver = &resolver,
+        .gate = &gate,
+        .orphans = &site->orphans,
+        .commands = &site->commands,
+        .on_gone = on_gone};
+    assert_int_equal(api_client_create(&client, &site->shared.client), ERR_OK);
+    assert_int_equal(event_recorder_create(
+                         client.env, site->shared.client, "kubelet", "n1", &site->shared.recorder),
+        ERR_OK);
+}
+
+static void site_deinit(struct site *site)
+{
+    for (int i = 0; i < PODS; i++) {
+        pod_worker_destroy(&workers[i]);
+    }
+    pod_worker_drop_orphans(&site->orphans);
+    event_recorder_destroy(&site->shared.recorder);
+    api_client_destroy(&site->shared.client);
+    env_sim_destroy(&site->sim);
+    runtime_paper_destroy(&site->paper);
+    arena_deinit(&site->arena);
+}
+
+static void site_run_for(struct site *site, uint64_t seconds)
+{
+    env_sim_run_until(site->sim, env_sim_now_ns(site->sim) + seconds * ENV_SIM_SECOND);
+}
+
+static void begin_pods(struct site *site)
+{
+    for (int i = 0; i < PODS; i++) {
+        char text[256];
+        struct doc pod;
+
+        snprintf(text, sizeof text,
+            "{\"metadata\":{\"uid\":\"u%d\",\"name\":\"p%d\",\"namespace\":\"one\"},\"spec\":{"
+            "\"containers\":[{\"name\":\"c\",\"image\":\"127.0.0.1/web:1\"}]}}",
+            i, i);
+        pod = wire_vector_json(text, &site->arena);
+        assert_int_equal(pod_worker_create(&site->shared, &pod, &workers[i]), ERR_OK);
+        pod_worker_start(workers[i], false);
+    }
+    site_run_for(site, 5);
+    assert_int_equal(pod_worker_life(workers[0])->stage, POD_RUNNING);
+}
+
+static void a_pod_that_cannot_leave_does_not_keep_the_others(void **cmocka_state)
+{
+    struct pressure pressure = {0};
+    struct eviction_manager *eviction_manager;
+    struct site site;
+
+    (void)cmocka_state;
+    site_init(&site);
+    const struct eviction_manager_options options = {.env = site.shared.env,
+        .runtime = site.shared.runtime,
+        .recorder = site.shared.recorder,
+        .node = "n1",
+        .pressure = &pressure,
+        .on_load_read = read_load,
+        .on_pod_wanted = next_worker,
+        .on_pressure_changed = on_pressure_changed};
+    begin_pods(&site);
+    runtime_paper_refuse(site.paper, RUNTIME_PAPER_SANDBOX_REMOVE, 1000, ERR_IO, "it is stuck");
+    load = (struct host_load){.memory = {.size = 4 * GI, .free = 1}};
+    assert_int_equal(eviction_manager_create(&options, &eviction_manager), ERR_OK);
+    site_run_for(&site, 20);
+    assert_int_equal(count_evicted(), 1);
+    site_run_for(&site, 40);
+    assert_int_equal(count_evicted(), 2);
+    site.shared.runtime->ops->destroy(site.shared.runtime);
+    site.network->network.ops->destroy(&site.network->network);
+    site.volumes->volumes.ops->destroy(&site.volumes->volumes);
+    eviction_manager_destroy(&eviction_manager);
+    site_deinit(&site);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_pod_that_cannot_leave_does_not_keep_the_others),
+        cmocka_unit_test(unused_images_go_before_the_disk_is_full),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/eviction/pressure.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define GI (INT64_C(1) << 30)
+
+static const struct host_load plenty = {.memory = {.size = 4 * GI, .free = 2 * GI},
+    .disk = {.size = 100 * GI, .free = 50 * GI},
+    .inodes = {.size = 1000, .free = 500},
+    .pids = {.size = 1000, .free = 900}};
+
+static void a_shortage_begins_at_once_and_ends_when_it_is_over_for_a_while(void **cmocka_state)
+{
+    struct pressure pressure = {0};
+    struct host_load load = plenty;
+
+    (void)cmocka_state;
+    assert_false(pressure_look(&pressure, &load, 1000));
+    load.memory.free = 99 << 20;
+    assert_true(pressure_look(&pressure, &load, 2000));
+    assert_true(pressure.is_short[PRESSURE_MEMORY]);
+    assert_false(pressure.is_short[PRESSURE_DISK]);
+    load.memory.free = 101 << 20;
+    assert_false(pressure_look(&pressure, &load, 3000));
+    load.memory.free = 99 << 20; /* Not for long: it begins anew. */
+    assert_false(pressure_look(&pressure, &load, 12000));
+    load.memory.free = 101 << 20;
+    assert_false(pressure_look(&pressure, &load, 13000));
+    assert_false(pressure_look(&pressure, &load, 22000));
+    assert_true(pressure_look(&pressure, &load, 23000));
+    assert_false(pressure.is_short[PRESSURE_MEMORY]);
+}
+
+static void disks_are_short_of_bytes_or_files(void **cmocka_state)
+{
+    struct pressure pressure = {0};
+    struct host_load load = plenty;
+
+    (void)cmocka_state;
+    load.disk.free = 10 * GI;
+    assert_false(pressure_look(&pressure, &load, 1));
+    load.disk.free--;
+    assert_true(pressure_look(&pressure, &load, 1));
+    pressure = (struct pressure){0};
+    load = plenty;
+    load.inodes.free = 49;
+    assert_true(pressure_look(&pressure, &load, 1));
+    assert_true(pressure.is_short[PRESSURE_DISK]);
+    load.inodes = (struct host_room){0}; /* Some file systems do not count them. */
+    pressure = (struct pressure){0};
+    assert_false(pressure_look(&pressure, &load, 1));
+    load.pids.free = 49;
+    assert_true(pressure_look(&pressure, &load, 1));
+    assert_true(pressure.is_short[PRESSURE_PIDS]);
+}
+
+static void images_go_between_two_marks(void **cmocka_state)
+{
+    struct host_load load = plenty;
+
+    (void)cmocka_state;
+    assert_int_equal(pressure_wanted_disk(&load), 0);
+    load.disk.free = 15 * GI;
+    assert_int_equal(pressure_wanted_disk(&load), 0);
+    load.disk.free--;
+    assert_int_equal(pressure_wanted_disk(&load), 20 * GI);
+    load.inodes.free = 1;
+    assert_true(pressure_wanted_disk(&load) == UINT64_MAX);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_shortage_begins_at_once_and_ends_when_it_is_over_for_a_while),
+        cmocka_unit_test(disks_are_short_of_bytes_or_files),
+        cmocka_unit_test(images_go_between_two_marks),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

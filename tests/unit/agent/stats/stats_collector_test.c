@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/stats/stats_collector.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "support/stats_rig.h"
+
+#define METRICS "/apis/metrics.k8s.io/v1beta1"
+
+static struct stats_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    stats_rig_init(&rig);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    stats_rig_deinit(&rig);
+    return 0;
+}
+
+/* The text at `at` of the answer to a GET. */
+static void assert_answer(const char *path, const char *at, const char *expected)
+{
+    struct api_answer answer;
+
+    api_rig_request(&rig.api, "GET", path, "", bytes_of(NULL, 0), &answer);
+    if (!text_is(api_answer_text(&answer, at), expected)) {
+        fail_msg("%s: %s is not %s: %.*s", path, at, expected, (int)answer.text.size,
+            (const char *)answer.text.base);
+    }
+    api_answer_deinit(&answer);
+}
+
+static void pods_and_nodes_are_measured_and_shown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    runtime_paper_work(rig.paper, 250);
+    runtime_paper_write(rig.paper, 3 << 20);
+    stats_rig_make_pod(&rig, "p");
+    stats_rig_make_pod(&rig, "q");
+    api_rig_run_for(&rig.api, 3 * STATS_COLLECTOR_MS);
+    assert_answer(METRICS "/nodes/n1", "usage.cpu", "250m");
+    assert_answer(METRICS "/nodes/n1", "usage.memory", "3Mi");
+    assert_answer(METRICS "/nodes", "items.0.metadata.name", "n1");
+    assert_answer(METRICS "/namespaces/one/pods/p", "containers.1.name", "side");
+    assert_answer(METRICS "/namespaces/one/pods/p", "containers.1.usage.cpu", "250m");
+    assert_answer(METRICS "/namespaces/one/pods/p", "window", "10s");
+    assert_answer(METRICS "/pods", "items.1.metadata.name", "q");
+    assert_answer(METRICS "/pods?labelSelector=app%3Dq", "items.0.metadata.name", "q");
+    assert_answer(METRICS "/namespaces/two/pods", "items.0.metadata.name", "");
+}
+
+static void measuring_writes_nothing_to_the_log(void **cmocka_state)
+{
+    unsigned writes, heartbeats;
+
+    (void)cmocka_state;
+    stats_rig_make_pod(&rig, "p");
+    api_rig_run_for(&rig.api, 3 * STATS_COLLECTOR_MS);
+    writes = rig.api.writes;
+    heartbeats = rig.api.heartbeats;
+    api_rig_run_for(&rig.api, 10 * STATS_COLLECTOR_MS);
+    assert_int_equal(rig.api.writes, writes);
+    assert_true(rig.api.heartbeats >= heartbeats + 10);
+}
+
+static void what_a_silent_node_said_is_left_out(void **cmocka_state)
+{
+    struct api_answer answer;
+
+    (void)cmocka_state;
+    stats_rig_make_pod(&rig, "p");
+    api_rig_run_for(&rig.api, 3 * STATS_COLLECTOR_MS);
+    assert_answer(METRICS "/pods", "items.0.metadata.name", "p");
+    stats_rig_end_agent(&rig);
+    api_rig_request(&rig.api, "PATCH", "/api/v1/nodes/n1/status",
+        "Content-Type: application/strategic-merge-patch+json\r\n",
+        bytes_of_string(
+            "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"Unknown\"}]}}"),
+        &answer);
+    assert_int_equal(answer.code, 200);
+    api_answer_deinit(&answer);
+    assert_answer(METRICS "/pods", "items.0.metadata.name", "");
+    assert_answer(METRICS "/nodes", "items.0.metadata.name", "");
+    assert_answer(METRICS "/nodes/n1", "message", "nodes.metrics.k8s.io \"n1\" not found");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(pods_and_nodes_are_measured_and_shown),
+        TEST(measuring_writes_nothing_to_the_log), TEST(what_a_silent_node_said_is_left_out)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/metrics/request_metrics.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+
+#define LIST                                                                                       \
+    "{component=\"apiserver\",dry_run=\"\",group=\"\",resource=\"pods\",scope=\"cluster\","        \
+    "subresource=\"\",verb=\"LIST\",version=\"v1\""
+
+static struct request_metrics *request_metrics;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    return request_metrics_create(&request_metrics) == ERR_OK ? 0 : -1;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    request_metrics_destroy(&request_metrics);
+    return 0;
+}
+
+static struct request_metrics_key key_of(const char *verb, unsigned code)
+{
+    return (struct request_metrics_key){.group = "",
+        .version = "v1",
+        .resource = "pods",
+        .subresource = "",
+        .verb = verb,
+        .scope = "cluster",
+        .code = code};
+}
+
+static const char *write(struct buffer *out)
+{
+    assert_int_equal(request_metrics_write(request_metrics, out), ERR_OK);
+    assert_int_equal(buffer_append(out, "", 1), ERR_OK);
+    return (const char *)out->base;
+}
+
+static void requests_are_counted_by_code_and_timed_without_it(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
+    const struct request_metrics_key good = key_of("LIST", 200), gone = key_of("LIST", 410);
+    const struct request_metrics_key other = key_of("GET", 200);
+    const char *text;
+    (void)cmocka_state;
+
+    request_metrics_note(request_metrics, &good, 5000000);
+    request_metrics_note(request_metrics, &good, 5000001);
+    request_metrics_note(request_metrics, &gone, 61000000000);
+    request_metrics_note(request_metrics, &other, 1);
+    text = write(&out);
+    assert_non_null(strstr(text, "apiserver_request_total{code=\"200\",component=\"apiserver\","
+                                 "dry_run=\"\",group=\"\",resource=\"pods\",scope=\"cluster\","
+                                 "subresource=\"\",verb=\"LIST\",version=\"v1\"} 2\n"));
+    assert_non_null(
+        strstr(text, "apiserver_request_duration_seconds_bucket" LIST ",le=\"0.005\"} 1\n"));
+    assert_non_null(
+        strstr(text, "apiserver_request_duration_seconds_bucket" LIST ",le=\"0.025\"} 2\n"));
+    assert_non_null(
+        strstr(text, "apiserver_request_sli_duration_seconds_bucket" LIST ",le=\"0.05\"} 2\n"));
+    assert_non_null(
+        strstr(text, "apiserver_request_sli_duration_seconds_bucket" LIST ",le=\"60\"} 2\n"));
+    assert_non_null(
+        strstr(text, "apiserver_request_sli_duration_seconds_bucket" LIST ",le=\"+Inf\"} 3\n"));
+    assert_non_null(strstr(text, "apiserver_request_duration_seconds_sum" LIST "} 61.010000001\n"));
+    assert_non_null(strstr(text, "apiserver_request_duration_seconds_count" LIST "} 3\n"));
+    assert_null(strstr(text, "sli_duration_seconds_bucket" LIST ",le=\"0.025\""));
+}
+
+static void an_eviction_that_has_to_wait_is_no_termination(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
+    struct request_metrics_key eviction = key_of("POST", 429);
+    const struct request_metrics_key crowd = key_of("LIST", 429);
+    const char *text;
+    (void)cmocka_state;
+
+    eviction.subresource = "eviction";
+    request_metrics_note(request_metrics, &eviction, 1);
+    request_metrics_note(request_metrics, &crowd, 1);
+    text = strstr(write(&out), "# TYPE apiserver_request_terminations_total counter\n");
+    assert_non_null(text);
+    text = strchr(text, '\n') + 1;
+    assert_ptr_equal(strstr(text, "apiserver_request_terminations_total{code=\"429\""), text);
+    assert_non_null(strstr(text, "verb=\"LIST\",version=\"v1\"} 1\n# HELP"));
+    assert_true(strstr(text, "eviction") > strstr(text, "# HELP"));
+}
+
+/* The value in the line that begins with `name`, whose labels have no blanks. */
+static unsigned long long number_behind(const char *text, const char *name)
+{
+    const char *line = strstr(text, name);
+
+    assert_non_null(line);
+    return strtoull(strchr(line, ' '), NULL, 10);
+}
+
+static void what_finds_no_room_is_counted_as_such(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 64 << 20};
+    struct request_metrics_key key = key_of("LIST", 0);
+    unsigned long long lost, kept;
+    const char *text;
+    (void)cmocka_state;
+
+    for (unsigned i = 0; i < REQUEST_METRICS_SERIES_MAX + 10; i++) {
+        key.code = i;
+        request_metrics_note(request_metrics, &key, 1);
+    }
+    text = write(&out);
+    lost = number_behind(text, "\nreckon_api_requests_without_series_total");
+    kept = number_behind(text, "\napiserver_request_duration_seconds_count");
+    assert_true(lost >= 10);
+    assert_int_equal(lost + kept, REQUEST_METRICS_SERIES_MAX + 10);
+}
+
+static void certificates_are_told_by_how_long_they_last(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
+    const char *text;
+    (void)cmocka_state;
+
+    request_metrics_note_certificate(request_metrics, 3600000);
+    request_metrics_note_certificate(request_metrics, UINT64_C(40000000) * 1000);
+    text = write(&out);
+    assert_non_null(
+        strstr(text, "apiserver_client_certificate_expiration_seconds_bucket{le=\"1800\"} 0\n"
+                     "apiserver_client_certificate_expiration_seconds_bucket{le=\"3600\"} 1\n"));
+    assert_non_null(strstr(text, "apiserver_client_certificate_expiration_seconds_sum 40003600\n"
+                                 "apiserver_client_certificate_expiration_seconds_count 2\n"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(requests_are_counted_by_code_and_timed_without_it),
+        TEST(an_eviction_that_has_to_wait_is_no_termination),
+        TEST(what_finds_no_room_is_counted_as_such),
+        TEST(certificates_are_told_by_how_long_they_last)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

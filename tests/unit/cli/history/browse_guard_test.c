@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/browse_guard.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+
+#define TOKEN "0123456789abcdef0123456789abcdef"
+#define KNOWN "X-Reckon-Token: " TOKEN "\r\n"
+#define PORT ":8001"
+#define HERE "127.0.0.1" PORT
+#define HOST "Host: " HERE "\r\n"
+
+static const struct browse_guard guard = {.token = TOKEN};
+
+/* What becomes of "GET /" with these headers. */
+static struct browse_ruling judge(const char *line, const char *headers)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 16};
+    struct http_head head;
+    struct url url;
+    char text[1024];
+
+    (void)snprintf(text, sizeof text, "%s HTTP/1.1\r\n%s\r\n", line, headers);
+    assert_int_equal(http_head_decode(bytes_of_string(text), &head), ERR_OK);
+    assert_int_equal(url_decode(head.target, &arena, &url), ERR_OK);
+    return browse_guard_judge(&guard, &head, &url);
+}
+
+static void assert_refused(const char *line, const char *headers, unsigned code)
+{
+    struct browse_ruling ruling = judge(line, headers);
+
+    assert_int_equal(ruling.what, BROWSE_REFUSED);
+    assert_int_equal(ruling.code, code);
+    assert_non_null(ruling.reason);
+}
+
+static void the_page_is_for_loopback_alone(void **cmocka_state)
+{
+    static const char *const strangers[] = {"", "Host: reckon.example.org\r\n",
+        "Host: 127.0.0.1.example.org\r\n", "Host: 10.0.0.1" PORT "\r\n",
+        "Host: localhost" PORT "x\r\n", "Host: localhost" PORT ":1\r\n"};
+
+    (void)cmocka_state;
+    assert_int_equal(judge("GET /", HOST).what, BROWSE_FILE);
+    assert_int_equal(judge("GET /app.js", "Host: localhost" PORT "\r\n").what, BROWSE_FILE);
+    for (size_t i = 0; i < sizeof strangers / sizeof strangers[0]; i++) {
+        assert_refused("GET /", strangers[i], 403);
+    }
+    assert_refused("POST /", HOST, 405);
+}
+
+static void the_api_is_for_who_has_the_token(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(judge("GET /record/history?limit=1", HOST KNOWN).what, BROWSE_API);
+    assert_refused("GET /record/history", HOST, 401);
+    assert_refused("GET /record/history", HOST "X-Reckon-Token: " TOKEN "0\r\n", 401);
+    assert_refused(
+        "GET /record/history", HOST "X-Reckon-Token: 0123456789abcdef0123456789abcdee\r\n", 401);
+    assert_refused("GET /record/history", HOST "Cookie: x-reckon-token=" TOKEN "\r\n", 401);
+    assert_refused("GET /record/history?token=" TOKEN, HOST, 401);
+}
+
+static void other_pages_of_the_browser_get_nothing(void **cmocka_state)
+{
+    static const char *const others[] = {"Origin: http://example.org\r\n", "Origin: null\r\n",
+        "Origin: http://" HERE "1\r\n", "Origin: https://" HERE "\r\n",
+        "Sec-Fetch-Site: cross-site\r\n", "Sec-Fetch-Site: same-site\r\n"};
+    char headers[512];
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        (void)snprintf(headers, sizeof headers, HOST KNOWN "%s", others[i]);
+        assert_refused("GET /record/history", headers, 403);
+        assert_refused("POST /record/rollback", headers, 403);
+    }
+    /* Browsers always say where a POST comes from. */
+    assert_refused("POST /record/rollback", HOST KNOWN, 403);
+    assert_int_equal(judge("POST /record/rollback", HOST KNOWN "Origin: http://" HERE "\r\n"
+                                                               "Sec-Fetch-Site: same-origin\r\n")
+                         .what,
+        BROWSE_API);
+}
+
+static void no_more_is_passed_on_than_the_page_needs(void **cmocka_state)
+{
+    static const char *const needed[] = {"GET /version", "GET /api", "GET /apis",
+        "GET /at/4711/api/v1/namespaces/shop/configmaps", "GET /at/-15m/apis/apps/v1/deployments",
+        "GET /api/v1/namespaces/shop/configmaps/settings", "GET /record/why?type=pod&name=web"};
+    static const char *const others[] = {"GET /api/v1/namespaces/shop/pods/web/log",
+        "GET /api/v1/namespaces/shop/pods/web/exec?command=sh",
+        "GET /api/v1/namespaces/shop/services/web/proxy/", "GET /api/v1/nodes/node1/proxy/pods",
+        "GET /at/4711/api/v1/nodes/node1/proxy/pods/more", "GET /api/v1/pods?watch=1",
+        "GET /at/4711", "DELETE /api/v1/namespaces/shop", "PUT /api/v1/namespaces/shop",
+        "POST /api/v1/namespaces", "POST /record/history", "POST /at/4711/record/rollback/x",
+        "HEAD /api/v1/namespaces"};
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
+        assert_int_equal(judge(needed[i], HOST KNOWN).what, BROWSE_API);
+    }
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        assert_refused(others[i], HOST KNOWN "Origin: http://" HERE "\r\n", 403);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_page_is_for_loopback_alone),
+        cmocka_unit_test(the_api_is_for_who_has_the_token),
+        cmocka_unit_test(other_pages_of_the_browser_get_nothing),
+        cmocka_unit_test(no_more_is_passed_on_than_the_page_needs),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/browse_http.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include <cmocka.h>
+
+#include "base/buffer.h"
+#include "support/posix_world.h"
+
+/* An API on paper at the other end, and a browser. */
+static struct {
+    struct posix_world world;
+    struct browse_http *http;
+    struct env_stream *api, *browser;
+    struct buffer asked, answer;
+    char host[64], token[64];
+    int api_ended, answered, connected, asked_count;
+    bool is_gone; /* Nobody passes anything on. */
+} rig;
+
+static void on_written(void *data, enum err result)
+{
+    (void)data;
+    (void)result;
+}
+
+static void say(struct env_stream *stream, const char *text)
+{
+    struct bytes part = bytes_of_string(text);
+
+    assert_int_equal(env_stream_write(stream, &part, 1, on_written, NULL), ERR_OK);
+}
+
+static void on_asked(void *data, enum err result, struct bytes chunk)
+{
+    (void)data;
+    if (result != ERR_OK) {
+        rig.api_ended++;
+        return;
+    }
+    assert_int_equal(buffer_append(&rig.asked, chunk.base, chunk.size), ERR_OK);
+    rig.asked_count++;
+}
+
+static enum err on_connect(void *data, struct env_stream **out_stream)
+{
+    int pair[2];
+
+    (void)data;
+    if (rig.is_gone) {
+        return ERR_CONNECTION;
+    }
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), 0);
+    assert_int_equal(env_adopt(rig.world.env, pair[0], &rig.api), ERR_OK);
+    env_stream_read_start(rig.api, on_asked, NULL);
+    return env_adopt(rig.world.env, pair[1], out_stream);
+}
+
+static int setup(void **cmocka_state)
+{
+    struct browse_http_options options = {.address = "127.0.0.1:0", .connect = on_connect};
+    struct error error = {0};
+
+    (void)cmocka_state;
+    memset(&rig, 0, sizeof rig);
+    posix_world_init(&rig.world);
+    options.env = rig.world.env;
+    buffer_init(&rig.asked, 1 << 20);
+    buffer_init(&rig.answer, 64 << 20);
+    assert_int_equal(browse_http_create(&options, &rig.http, &error), ERR_OK);
+    assert_int_equal(
+        sscanf(browse_http_url(rig.http), "http://%63[^/]/?token=%63s", rig.host, rig.token), 2);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    browse_http_destroy(&rig.http);
+    env_stream_destroy(&rig.api);
+    env_stream_destroy(&rig.browser);
+    posix_world_deinit(&rig.world);
+    buffer_deinit(&rig.asked);
+    buffer_deinit(&rig.answer);
+    return 0;
+}
+
+static void on_connected(void *data, enum err result)
+{
+    (void)data;
+    assert_int_equal(result, ERR_OK);
+    rig.connected++;
+}
+
+static void on_answered(void *data, enum err result, struct bytes chunk)
+{
+    (void)data;
+    if (result != ERR_OK) {
+        rig.answered++;
+        return;
+    }
+    assert_int_equal(buffer_append(&rig.answer, chunk.base, chunk.size), ERR_OK);
+}
+
+/* Send a request with the right Host; the token too where it `is_known`. */
+static void request(const char *line, const char *more, bool is_known)
+{
+    char text[1024], token[128] = "";
+
+    if (is_known) {
+        (void)snprintf(token, sizeof token, "X-Reckon-Token: %s\r\n", rig.token);
+    }
+    (void)snprintf(
+        text, sizeof text, "%s HTTP/1.1\r\nHost: %s\r\n%s%s", line, rig.host, token, more);
+    env_stream_destroy(&rig.browser);
+    rig.connected = rig.answered = 0;
+    buffer_clear(&rig.answer);
+    assert_int_equal(
+        env_connect(rig.world.env, rig.host, on_connected, NULL, &rig.browser, NULL), ERR_OK);
+    posix_world_run_until(&rig.world, &rig.connected, 1);
+    env_stream_read_start(rig.browser, on_answered, NULL);
+    say(rig.browser, text);
+}
+
+static void assert_answer(const char *text)
+{
+    posix_world_run_until(&rig.world, &rig.answered, 1);
+    assert_non_null(memmem(rig.answer.base, rig.answer.size, text, strlen(text)));
+}
+
+static void files_come_with_the_rules_for_scripts(void **cmocka_state)
+{
+    char target[128];
+
+    (void)cmocka_state;
+    (void)snprintf(target, sizeof target, "GET /?token=%s", rig.token);
+    request(target, "\r\n", false);
+    assert_answer("HTTP/1.1 200 OK\r\nContent-Type: text/html; charset=utf-8\r\n");
+    assert_answer("Content-Security-Policy: default-src 'none'; script-src 'self';");
+    assert_null(memmem(rig.answer.base, rig.answer.size, "Set-Cookie", strlen("Set-Cookie")));
+    assert_answer("<script type=\"module\" src=\"app.js\">");
+    request("GET /nothing.js", "\r\n", false);
+    assert_answer("HTTP/1.1 404 ");
+}
+
+static void a_question_goes_on_without_what_the_browser_says_of_itself(void **cmocka_state)
+{
+    (void)cmocka_state;
+    request("GET /record/history?limit=2",
+        "Accept: application/json\r\nAuthorization: Basic eDp5\r\nImpersonate-User: x\r\n\r\n",
+        true);
+    posix_world_run_until(&rig.world, &rig.asked_count, 1);
+    assert_int_equal(buffer_append(&rig.asked, "", 1), ERR_OK);
+    assert_non_null(strstr((char *)rig.asked.base, "GET /record/history?limit=2 HTTP/1.1\r\n"));
+    assert_non_null(strstr((char *)rig.asked.base, "\r\nAccept: application/json\r\n"));
+    assert_null(strstr((char *)rig.asked.base, "Token"));
+    assert_null(strstr((char *)rig.asked.base, "Authorization"));
+    assert_null(strstr((char *)rig.asked.base, "Impersonate"));
+    say(rig.api, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{\"items\":[]}");
+    env_stream_end(rig.api);
+    assert_answer("\r\n\r\n{\"items\":[]}");
+}
+
+static void a_body_goes_on_in_one_piece(void **cmocka_state)
+{
+    char more[256];
+
+    (void)cmocka_state;
+    (void)snprintf(more, sizeof more,
+        "Origin: http://%s\r\nTransfer-Encoding: "
+        "chunked\r\n\r\n3\r\n{\"a\r\n4\r\n\":1}\r\n0\r\n\r\n",
+        rig.host);
+    request("POST /record/rollback", more, true);
+    posix_world_run_until(&rig.world, &rig.asked_count, 1);
+    assert_int_equal(buffer_append(&rig.asked, "", 1), ERR_OK);
+    assert_non_null(strstr((char *)rig.asked.base, "Content-Length: 7\r\n\r\n{\"a\":1}"));
+}
+
+static void a_long_answer_waits_for_the_browser(void **cmocka_state)
+{
+    enum { SIZE = 16 << 20 };
+    char *text = malloc(SIZE + 1);
+
+    (void)cmocka_state;
+    assert_non_null(text);
+    memset(text, 'x', SIZE);
+    text[SIZE] = '\0';
+    request("GET /record/history", "\r\n", true);
+    posix_world_run_until(&rig.world, &rig.asked_count, 1);
+    env_stream_read_stop(rig.browser);
+    say(rig.api, text);
+    env_stream_end(rig.api);
+    posix_world_run_for(&rig.world, 50);
+    assert_true(env_stream_queued(rig.api) > 0);
+    env_stream_read_start(rig.browser, on_answered, NULL);
+    posix_world_run_until(&rig.world, &rig.answered, 1);
+    assert_int_equal(rig.answer.size, SIZE);
+    free(text);
+}
+
+static void who_leaves_ends_the_question(void **cmocka_state)
+{
+    (void)cmocka_state;
+    request("GET /record/history", "\r\n", true);
+    posix_world_run_until(&rig.world, &rig.asked_count, 1);
+    env_stream_destroy(&rig.browser);
+    posix_world_run_until(&rig.world, &rig.api_ended, 1);
+}
+
+static void what_cannot_be_asked_says_why(void **cmocka_state)
+{
+    (void)cmocka_state;
+    request("GET /record/history", "\r\n", false);
+    assert_answer("\"code\":401}");
+    request("GET /record/history", "Content-Length: 1\r\nContent-Length: 2\r\n\r\n", true);
+    assert_answer("HTTP/1.1 400 ");
+    request("GET /record/%zz", "\r\n", true);
+    assert_answer("HTTP/1.1 400 ");
+    rig.is_gone = true;
+    request("GET /record/history", "\r\n", true);
+    assert_answer("HTTP/1.1 502 ");
+    assert_int_equal(rig.asked.size, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(files_come_with_the_rules_for_scripts, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_question_goes_on_without_what_the_browser_says_of_itself, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_body_goes_on_in_one_piece, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_long_answer_waits_for_the_browser, setup, teardown),
+        cmocka_unit_test_setup_teardown(who_leaves_ends_the_question, setup, teardown),
+        cmocka_unit_test_setup_teardown(what_cannot_be_asked_says_why, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/console_entries.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "support/reckon_rig.h"
+
+static enum err stop_at_two(void *data, const struct archive_entry *entry, struct error *error)
+{
+    uint64_t *last = data;
+
+    *last = entry->index;
+    return entry->index == 2 ? error_set(error, ERR_CANCELED, "enough") : ERR_OK;
+}
+
+static void entries_are_read_until_somebody_has_enough(void **cmocka_state)
+{
+    static struct reckon_rig rig;
+    AUTO(console_close) struct console console = {0};
+    struct arguments arguments = {.timeout = 10};
+    struct purge purge = {.indices = {99}, .count = 1};
+    struct console_outcome outcome;
+    struct error error = {0};
+    uint64_t last = 0;
+    bool tells = false;
+
+    (void)cmocka_state;
+    reckon_rig_init(&rig, RECKON);
+    reckon_rig_start_cluster(&rig, 1);
+    arguments.data = rig.servers[1].data;
+    assert_int_equal(console_open(&console, &arguments, &error), ERR_OK);
+    assert_int_equal(
+        console_entries_read(&console, 1, 1, false, stop_at_two, &last, &error), ERR_OK);
+    assert_int_equal(last, 1);
+    assert_int_equal(
+        console_entries_read(&console, 1, 0, false, stop_at_two, &last, &error), ERR_CANCELED);
+    assert_int_equal(last, 2);
+    assert_int_equal(console_entries_tells(&console, &tells, &error), ERR_OK);
+    assert_true(tells);
+    assert_int_equal(console_entries_purge(&console, &purge, &outcome, &error), ERR_INVALID);
+    console_close(&console);
+    console = (struct console){0};
+    reckon_rig_deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(entries_are_read_until_somebody_has_enough),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/console_fork.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "support/reckon_rig.h"
+
+#define DATA "--data", rig.servers[1].data
+
+static struct reckon_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_init(&rig, RECKON);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_deinit(&rig);
+    return 0;
+}
+
+static void everything_that_asks_says_that_it_is_a_fork(void **cmocka_state)
+{
+    static const char words[] = "a fork of shop as of revision 4703, 2023-11-14T22:13:20";
+    char token[4096];
+
+    (void)cmocka_state;
+    reckon_rig_start_cluster(&rig, 1);
+    assert_int_equal(reckon_rig_run(&rig, "status", DATA, NULL), 0);
+    assert_null(strstr(rig.out, "fork"));
+    snprintf(token, sizeof token, "%s", reckon_rig_token(&rig, 1));
+
+    assert_int_equal(
+        reckon_rig_run(&rig, "object", "put", "reckon.dev/forks//origin", "--value",
+            "{\"cluster\":\"shop\",\"revision\":4703,\"time\":1700000000000}", DATA, NULL),
+        0);
+    assert_int_equal(reckon_rig_run(&rig, "status", DATA, NULL), 0);
+    assert_non_null(strstr(rig.out, words));
+    assert_int_equal(reckon_rig_run(&rig, "status", "--json", DATA, NULL), 0);
+    assert_non_null(strstr(rig.out, "\"fork\":\"a fork of shop"));
+    (void)reckon_rig_run(&rig, "doctor", "--server", rig.servers[1].address, DATA, NULL);
+    assert_non_null(strstr(rig.out, words));
+
+    /* Neither a new token nor one from before lets anybody in. */
+    assert_int_equal(reckon_rig_run(&rig, "member", "add", DATA, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "no server and no node joins it"));
+    assert_int_equal(reckon_rig_run(&rig, "token", "create", DATA, NULL), EXIT_CODE_FAILED);
+    assert_int_equal(reckon_rig_start(&rig, 2, token, NULL), EXIT_CODE_FAILED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            everything_that_asks_says_that_it_is_a_fork, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

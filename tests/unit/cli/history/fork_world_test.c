@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/fork_world.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "server/data_dir.h"
+#include "state/fork.h"
+#include "support/history_rig.h"
+#include "support/reckon_rig.h"
+
+#define THEN_MS UINT64_C(1700000000000)
+#define MINUTE_MS 60000
+
+static struct reckon_rig rig;
+
+static void never(void *data, enum err result)
+{
+    (void)data;
+    (void)result;
+}
+
+static void a_fork_knows_only_its_own_time_and_reaches_nobody(void **cmocka_state)
+{
+    const struct fork_origin origin = {bytes_of_string("shop"), 5, THEN_MS};
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = 1000};
+    struct env_stream *stream = NULL;
+    struct error error = {0};
+    bool is_fork = true;
+
+    (void)cmocka_state;
+    reckon_rig_init(&rig, RECKON);
+    assert_int_equal(env_posix_create(&env), ERR_OK);
+    assert_int_equal(fork_world_enter(env, rig.dir, &is_fork, &error), ERR_OK);
+    assert_false(is_fork);
+    assert_true(env_wall_ms(env) > THEN_MS + MINUTE_MS);
+
+    /* It says that it is one, and has no log. */
+    assert_int_equal(fork_encode(&origin, &mark), ERR_OK);
+    assert_int_equal(
+        data_dir_write(env, rig.dir, DATA_FILE_FORK, buffer_bytes(&mark), &error), ERR_OK);
+    assert_int_not_equal(fork_world_enter(env, rig.dir, &is_fork, &error), ERR_OK);
+    assert_false(is_fork);
+    assert_int_equal(env_connect(env, "127.0.0.1:0", never, NULL, &stream, &error), ERR_REFUSED);
+    assert_non_null(strstr(error.text, "connects to nobody"));
+
+    fork_world_begin(env, THEN_MS);
+    assert_in_range(env_wall_ms(env), THEN_MS, THEN_MS + MINUTE_MS);
+    fork_world_begin(env, THEN_MS + MINUTE_MS);
+    assert_in_range(env_wall_ms(env), THEN_MS + MINUTE_MS, THEN_MS + 2 * MINUTE_MS);
+    reckon_rig_deinit(&rig);
+}
+
+static void what_a_backup_of_a_fork_begins_goes_on_where_that_ended(void **cmocka_state)
+{
+    const struct fork_origin origin = {bytes_of_string("shop"), 5, THEN_MS};
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = 1000};
+    AUTO(buffer_deinit) struct buffer kept = {.size_max = 1000};
+    static struct history_rig record;
+    struct operation put = operation_put(FORK_NAME, 0, (struct bytes){0});
+    const char *dir = record.archive.rig.dir;
+    struct error error = {0};
+
+    (void)cmocka_state;
+    history_rig_init(&record);
+    assert_int_equal(env_posix_create(&env), ERR_OK);
+    (void)history_rig_put(&record, "a", "{'k': 1}");
+    history_rig_image(&record);
+    archive_lmdb_ops.close(&record.archive.archive);
+    assert_int_equal(fork_world_restore(env, dir, &error), ERR_OK);
+    assert_int_equal(data_dir_read(env, dir, DATA_FILE_FORK, &kept, &error), ERR_NOT_FOUND);
+
+    assert_int_equal(archive_rig_open(&record.archive), ERR_OK);
+    record.log.archive = record.archive.archive;
+    put.key = object_key_of(FORK_GROUP, FORK_RESOURCE, "", FORK_NAME);
+    assert_int_equal(fork_encode(&origin, &mark), ERR_OK);
+    put.payload = buffer_bytes(&mark);
+    assert_int_equal(history_rig_write(&record, &put, 1), ERR_OK);
+    history_rig_image(&record);
+    record.time_ms = THEN_MS + UINT64_C(10) * MINUTE_MS;
+    (void)history_rig_put(&record, "b", "{'k': 1}");
+    archive_lmdb_ops.close(&record.archive.archive);
+    assert_int_equal(fork_world_restore(env, dir, &error), ERR_OK);
+    assert_int_equal(data_dir_read(env, dir, DATA_FILE_FORK, &kept, &error), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&kept), buffer_bytes(&mark)));
+    assert_in_range(env_wall_ms(env), record.time_ms, record.time_ms + MINUTE_MS);
+    history_rig_deinit(&record);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_fork_knows_only_its_own_time_and_reaches_nobody),
+        cmocka_unit_test(what_a_backup_of_a_fork_begins_goes_on_where_that_ended),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

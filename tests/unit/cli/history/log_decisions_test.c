@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/log_decisions.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+
+static void assert_told(const struct decision_check *decision_check, const char *expected)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 4096};
+
+    assert_int_equal(log_decisions_tell(decision_check, &out), ERR_OK);
+    assert_int_equal(buffer_append(&out, "", 1), ERR_OK);
+    assert_string_equal((const char *)out.base, expected);
+}
+
+static void what_could_not_be_decided_again_is_said(void **cmocka_state)
+{
+    struct decision_check decision_check = {.first = 1,
+        .last = 90,
+        .same = 40,
+        .events = 1,
+        .silent = 2,
+        .early = 3,
+        .purged = 4,
+        .strangers = {{.reactor = "job-controller",
+            .program = "reckon/0.0.9",
+            .version = 1,
+            .decisions = 5}},
+        .strangers_count = 1};
+
+    (void)cmocka_state;
+    assert_told(&decision_check,
+        "entries 1 to 90: 40 decisions made again, all the same\n"
+        "1 more records Events of what took effect\n"
+        "2 more: an older program did not write what it looked at\n"
+        "3 more were made from a state that is no longer kept\n"
+        "4 more depend on what was purged\n"
+        "5 more by job-controller 1, which this program does not have: ask reckon/0.0.9\n");
+    assert_told(&(struct decision_check){0}, "there is no entry\n");
+}
+
+static void a_difference_stands_first_and_moves_no_cursor(void **cmocka_state)
+{
+    static uint8_t text[] = "x 1, looking at entry 8, decides to \x1b[2J";
+    struct decision_check decision_check = {
+        .first = 1, .last = 9, .same = 1, .difference = {.base = text, .size = sizeof text - 1}};
+
+    (void)cmocka_state;
+    assert_told(&decision_check, "entry 9: x 1, looking at entry 8, decides to \\u001b[2J\n"
+                                 "entries 1 to 9: 1 decision made again, the same up to there\n");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_could_not_be_decided_again_is_said),
+        cmocka_unit_test(a_difference_stands_first_and_moves_no_cursor),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

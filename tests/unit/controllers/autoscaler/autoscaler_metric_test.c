@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/autoscaler/autoscaler_metric.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+
+enum { TENTH = AUTOSCALER_NANOS / 10, PODS = 4 };
+
+#define SOME "{\"metric\":{\"name\":\"m\"},\"target\":{"
+#define EXTERNAL(target) "{\"type\":\"External\",\"external\":" SOME target "}}}"
+#define OBJECT(target)                                                                             \
+    "{\"type\":\"Object\",\"object\":{\"describedObject\":{\"kind\":\"Ingress\",\"name\":\"i\"},"  \
+    "\"metric\":{\"name\":\"m\"},\"target\":{" target "}}}"
+#define EACH "{\"type\":\"Pods\",\"pods\":" SOME "\"averageValue\":\"10\"}}}"
+
+/* What `answer` says, packed as it is told. */
+static void pack(struct buffer *out, const struct doc *metric, const char *answer)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct pack_writer writer;
+    struct doc doc;
+
+    arena_init(&arena, 1 << 20);
+    assert_int_equal(doc_json_decode(bytes_of_string(answer), &arena, &doc, NULL), ERR_OK);
+    pack_writer_init(&writer, out);
+    pack_write_map(&writer, 2);
+    pack_write_str(&writer, bytes_of_string("taken"));
+    pack_write_uint(&writer, 1);
+    pack_write_str(&writer, bytes_of_string("metrics"));
+    pack_write_array(&writer, 2);
+    pack_write_nil(&writer);
+    autoscaler_metric_write(&writer, metric, &doc);
+    assert_int_equal(pack_writer_result(&writer), ERR_OK);
+}
+
+/* With `current` pods, all ready; -1: it cannot be told. The text is the value of the status, or
+ * why. */
+static int64_t count(const char *metric_json, const char *answer, int64_t current, char text[200])
+{
+    static const char *const names[PODS] = {"p0", "p1", "p2", "p3"};
+    AUTO(buffer_deinit) struct buffer values = {.size_max = 1 << 16};
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct autoscaler_pod pods[PODS] = {{0}};
+    struct bytes name_texts[PODS];
+    struct autoscaler_metric metric = {.place = 1,
+        .pods = pods,
+        .names = name_texts,
+        .pods_count = (uint32_t)current,
+        .ready = current,
+        .current = current,
+        .more = TENTH,
+        .less = TENTH};
+    struct doc doc, status, cause;
+    const struct doc *value;
+    struct tree tree;
+    int64_t replicas;
+
+    for (int i = 0; i < PODS; i++) {
+        name_texts[i] = bytes_of_string(names[i]);
+    }
+    arena_init(&arena, 1 << 20);
+    tree_init(&tree, &arena);
+    assert_int_equal(doc_json_decode(bytes_of_string(metric_json), &arena, &doc, NULL), ERR_OK);
+    pack(&values, &doc, answer);
+    metric.metric = &doc;
+    metric.values = buffer_bytes(&values);
+    if (autoscaler_metric_count(&metric, &tree, &replicas, &status, &cause) != ERR_OK) {
+        (void)snprintf(text, 200, "%.*s", TEXT_OF(doc_bytes(&cause)));
+        return -1;
+    }
+    value = tree_at(&status, "external.current.value");
+    value = value == NULL ? tree_at(&status, "external.current.averageValue") : value;
+    value = value == NULL ? tree_at(&status, "object.current.value") : value;
+    value = value == NULL ? tree_at(&status, "pods.current.averageValue") : value;
+    assert_non_null(value);
+    (void)snprintf(text, 200, "%.*s", TEXT_OF(doc_bytes(value)));
+    return replicas;
+}
+
+#define ITEMS(items) "{\"items\":[" items "]}"
+#define VALUE(value) "{\"value\":\"" value "\"}"
+#define OF_POD(name, value) "{\"describedObject\":{\"name\":\"" name "\"},\"value\":\"" value "\"}"
+
+static void figures_from_outside_are_added_up(void **cmocka_state)
+{
+    char text[200];
+    (void)cmocka_state;
+
+    assert_int_equal(
+        count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("10") "," VALUE("5")), 2, text), 3);
+    assert_string_equal(text, "15");
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("10500m")), 2, text), 2);
+    assert_int_equal(count(EXTERNAL("\"averageValue\":\"10\""), ITEMS(VALUE("45")), 3, text), 5);
+    assert_string_equal(text, "15");
+    assert_int_equal(count(EXTERNAL("\"averageValue\":\"10\""), ITEMS(VALUE("31")), 3, text), 3);
+    assert_int_equal(count(OBJECT("\"value\":\"100\""), ITEMS(VALUE("50")), 4, text), 2);
+}
+
+static void nothing_to_do_needs_no_pod_and_something_needs_one(void **cmocka_state)
+{
+    char text[200];
+    (void)cmocka_state;
+
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("0")), 2, text), 0);
+    assert_int_equal(count(EXTERNAL("\"averageValue\":\"10\""), ITEMS(VALUE("0")), 1, text), 0);
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("0")), 0, text), 0);
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("1")), 0, text), 1);
+    assert_int_equal(count(EXTERNAL("\"averageValue\":\"10\""), ITEMS(VALUE("21")), 0, text), 3);
+}
+
+static void pods_have_an_average(void **cmocka_state)
+{
+    char text[200];
+    (void)cmocka_state;
+
+    assert_int_equal(
+        count(EACH, ITEMS(OF_POD("p0", "30") "," OF_POD("p1", "10") "," OF_POD("other", "99")), 2,
+            text),
+        4);
+    assert_string_equal(text, "20");
+    /* Growth is careful about a pod that nobody knows of. */
+    assert_int_equal(count(EACH, ITEMS(OF_POD("p0", "20")), 2, text), 2);
+}
+
+static void what_is_missing_is_named(void **cmocka_state)
+{
+    char text[200];
+    (void)cmocka_state;
+
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(""), 2, text), -1);
+    assert_string_equal(text, "unable to get external metric m: no metrics returned");
+    assert_int_equal(count(OBJECT("\"value\":\"10\""), ITEMS(VALUE("much")), 2, text), -1);
+    assert_string_equal(text, "unable to get Ingress metric m: no metrics returned");
+    assert_int_equal(count(EACH, ITEMS(OF_POD("other", "1")), 2, text), -1);
+    assert_string_equal(text, "unable to get pods metric m: no pod has it");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(figures_from_outside_are_added_up),
+        cmocka_unit_test(nothing_to_do_needs_no_pod_and_something_needs_one),
+        cmocka_unit_test(pods_have_an_average), cmocka_unit_test(what_is_missing_is_named)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

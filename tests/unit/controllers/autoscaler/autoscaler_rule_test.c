@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/autoscaler/autoscaler_rule.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+
+enum { TENTH = AUTOSCALER_NANOS / 10 };
+
+static const struct autoscaler_target half = {
+    .is_percent = true, .value = 50, .more = TENTH, .less = TENTH};
+
+/* How many pods it takes where each that counts uses `used` of 1000 thousandths. */
+static int64_t count(unsigned ready, unsigned unready, unsigned missing, int64_t used)
+{
+    struct autoscaler_pod pods[64] = {0};
+    struct autoscaler_outcome outcome;
+    unsigned all = ready + unready + missing;
+
+    for (unsigned i = 0; i < all; i++) {
+        pods[i] = (struct autoscaler_pod){.part = i < ready             ? AUTOSCALER_COUNTS
+                                                  : i < ready + unready ? AUTOSCALER_UNREADY
+                                                                        : AUTOSCALER_MISSING,
+            .used = used,
+            .requested = 1000};
+    }
+    assert_int_equal(autoscaler_rule_count(pods, all, &half, all, &outcome), ERR_OK);
+    return outcome.replicas;
+}
+
+static void pods_follow_what_they_use(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(count(2, 0, 0, 500), 2);
+    assert_int_equal(count(2, 0, 0, 550), 2); /* Within a tenth. */
+    assert_int_equal(count(2, 0, 0, 560), 3);
+    assert_int_equal(count(2, 0, 0, 1000), 4);
+    assert_int_equal(count(4, 0, 0, 100), 1);
+    assert_int_equal(count(4, 0, 0, 0), 0); /* The least is somebody else's. */
+}
+
+static void what_is_not_known_speaks_against_a_change(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(count(2, 2, 0, 1000), 4); /* As if the others used nothing. */
+    assert_int_equal(count(2, 1, 0, 1000), 4);
+    assert_int_equal(count(2, 0, 1, 1000), 4);
+    assert_int_equal(count(2, 0, 2, 100), 4); /* As if the others used all that they request. */
+    assert_int_equal(count(9, 0, 1, 100), 4);
+    assert_int_equal(count(4, 2, 0, 100), 1); /* Those that are not ready do not hold it back. */
+}
+
+static void without_a_figure_there_is_no_number(void **cmocka_state)
+{
+    struct autoscaler_pod pods[] = {{.part = AUTOSCALER_MISSING, .requested = 1}};
+    struct autoscaler_outcome outcome;
+
+    (void)cmocka_state;
+    assert_int_equal(autoscaler_rule_count(pods, 1, &half, 1, &outcome), ERR_NOT_FOUND);
+    pods[0] = (struct autoscaler_pod){.part = AUTOSCALER_COUNTS, .used = 1};
+    assert_int_equal(autoscaler_rule_count(pods, 1, &half, 1, &outcome), ERR_INVALID);
+}
+
+static struct autoscaler_limits limits = {.least = 1, .most = 100, .now_s = 10000};
+
+static void without_rules_it_doubles_and_shrinks_after_five_minutes(void **cmocka_state)
+{
+    struct autoscaler_memory memory;
+
+    (void)cmocka_state;
+    autoscaler_memory_read(bytes_of(NULL, 0), &memory);
+    limits.behavior = NULL;
+    limits.now_s = 10000;
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 1, 50).replicas, 4);
+    autoscaler_memory_note(&memory, 3, limits.now_s);
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 4, 50).replicas, 4);
+    limits.now_s += 15;
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 4, 50).replicas, 8);
+    limits.now_s += 10;
+    assert_string_equal(
+        autoscaler_rule_decide(&memory, &limits, 8, 2).stabilized, "ScaleDownStabilized");
+    limits.now_s += 299;
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 8, 2).replicas, 8);
+    limits.now_s += 1;
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 8, 2).replicas, 2);
+}
+
+/* A behavior of one policy in both directions. */
+static struct doc behavior_of(
+    struct tree *tree, const char *type, int64_t value, const char *selection)
+{
+    struct doc policy = doc_object(), policies = doc_array();
+    struct doc rules = doc_object(), behavior = doc_object();
+
+    tree_set(tree, &policy, "type", doc_text(type));
+    tree_set(tree, &policy, "value", doc_int(value));
+    tree_set(tree, &policy, "periodSeconds", doc_int(60));
+    tree_append(tree, &policies, policy);
+    tree_set(tree, &rules, "policies", policies);
+    tree_set(tree, &rules, "selectPolicy", doc_text(selection));
+    tree_set(tree, &rules, "stabilizationWindowSeconds", doc_int(0));
+    tree_set(tree, &behavior, "scaleUp", rules);
+    tree_set(tree, &behavior, "scaleDown", rules);
+    return behavior;
+}
+
+static void policies_bound_the_change_of_a_period(void **cmocka_state)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct autoscaler_decision decision;
+    struct autoscaler_memory memory;
+    struct doc behavior;
+    struct tree tree;
+
+    (void)cmocka_state;
+    arena_init(&arena, 1 << 16);
+    tree_init(&tree, &arena);
+    autoscaler_memory_read(bytes_of(NULL, 0), &memory);
+    behavior = behavior_of(&tree, "Pods", 2, "Max");
+    limits.behavior = &behavior;
+    decision = autoscaler_rule_decide(&memory, &limits, 3, 50);
+    assert_int_equal(decision.replicas, 5);
+    assert_string_equal(decision.limited, "ScaleUpLimit");
+    autoscaler_memory_note(&memory, 2, limits.now_s);
+    limits.now_s += 59;
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 5, 50).replicas, 5);
+    limits.now_s += 1;
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 5, 50).replicas, 7);
+    behavior = behavior_of(&tree, "Percent", 10, "Max");
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 15, 1).replicas, 13);
+    behavior = behavior_of(&tree, "Percent", 10, "Disabled");
+    assert_int_equal(autoscaler_rule_decide(&memory, &limits, 15, 1).replicas, 15);
+}
+
+static void what_is_remembered_is_a_short_text(void **cmocka_state)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct autoscaler_memory memory;
+    struct tree tree;
+    struct doc text;
+
+    (void)cmocka_state;
+    arena_init(&arena, 1 << 16);
+    tree_init(&tree, &arena);
+    autoscaler_memory_read(
+        bytes_of_string("=3 5<1797819300 x 9 +2@1797819310 -1@1797819320"), &memory);
+    assert_int_equal(memory.recommended, 3);
+    assert_int_equal(memory.past_count, 3);
+    assert_int_equal(memory.past[2].replicas, -1);
+    text = autoscaler_memory_write(&tree, &memory);
+    assert_true(text_is(doc_bytes(&text), "=3 5<1797819300 +2@1797819310 -1@1797819320"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(pods_follow_what_they_use),
+        cmocka_unit_test(what_is_not_known_speaks_against_a_change),
+        cmocka_unit_test(without_a_figure_there_is_no_number),
+        cmocka_unit_test(without_rules_it_doubles_and_shrinks_after_five_minutes),
+        cmocka_unit_test(policies_bound_the_change_of_a_period),
+        cmocka_unit_test(what_is_remembered_is_a_short_text)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

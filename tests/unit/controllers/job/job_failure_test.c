@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "controllers/job/job_failure.h"
+#include "support/wire_vector.h"
+
+static enum job_action judge(const char *rules, const char *status)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct bytes message = bytes_of(NULL, 0);
+    struct doc policy, pod;
+    struct tree tree;
+    enum job_action action;
+    char text[1024];
+
+    arena_init(&arena, 1 << 18);
+    tree_init(&tree, &arena);
+    snprintf(text, sizeof text, "{\"rules\":[%s]}", rules);
+    policy = wire_vector_json(text, &arena);
+    snprintf(text, sizeof text, "{\"metadata\":{\"name\":\"p\",\"namespace\":\"n\"},\"status\":%s}",
+        status);
+    pod = wire_vector_json(text, &arena);
+    action = job_failure_judge(&tree, &policy, &pod, &message);
+    assert_int_equal(message.size > 0, action == JOB_ACTION_FAIL_JOB);
+    return action;
+}
+
+#define ENDED(name, code)                                                                          \
+    "{\"name\":\"" name "\",\"state\":{\"terminated\":{\"exitCode\":" code "}}}"
+
+static void the_first_rule_that_fits_counts(void **cmocka_state)
+{
+    static const char *const rules =
+        "{\"action\":\"Ignore\",\"onPodConditions\":[{\"type\":\"DisruptionTarget\",\"status\":"
+        "\"True\"}]},{\"action\":\"FailJob\",\"onExitCodes\":{\"containerName\":\"a\","
+        "\"operator\":\"In\",\"values\":[3]}},{\"action\":\"FailIndex\",\"onExitCodes\":{"
+        "\"operator\":\"NotIn\",\"values\":[1,3]}}";
+    (void)cmocka_state;
+
+    assert_int_equal(
+        judge(rules, "{\"containerStatuses\":[" ENDED("a", "3") "]}"), JOB_ACTION_FAIL_JOB);
+    assert_int_equal(judge(rules, "{\"conditions\":[{\"type\":\"DisruptionTarget\",\"status\":"
+                                  "\"True\"}],\"containerStatuses\":[" ENDED("a", "3") "]}"),
+        JOB_ACTION_IGNORE);
+    assert_int_equal(
+        judge(rules, "{\"containerStatuses\":[" ENDED("b", "3") "]}"), JOB_ACTION_COUNT);
+    assert_int_equal(
+        judge(rules, "{\"initContainerStatuses\":[" ENDED("b", "2") "]}"), JOB_ACTION_FAIL_INDEX);
+}
+
+static void containers_that_succeeded_fit_no_rule(void **cmocka_state)
+{
+    static const char *const rules =
+        "{\"action\":\"FailJob\",\"onExitCodes\":{\"operator\":\"NotIn\",\"values\":[1]}}";
+    (void)cmocka_state;
+
+    assert_int_equal(
+        judge(rules, "{\"containerStatuses\":[" ENDED("a", "0") "," ENDED("b", "1") "]}"),
+        JOB_ACTION_COUNT);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_rule_that_fits_counts),
+        cmocka_unit_test(containers_that_succeeded_fit_no_rule),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,407 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "controllers/job/job.h"
+#include "schema/builtin.h"
+#include "schema/job_identity.h"
+#include "schema/tree.h"
+#include "support/crew_rig.h"
+#include "support/wire_vector.h"
+
+enum { SECOND = 1000 };
+
+static struct crew_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    static const struct reactor *const reactors[] = {&job_reactor};
+
+    (void)cmocka_state;
+    crew_rig_lead(&rig, reactors, 1);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(rig.failures, 0);
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+/* Put the Job "j" whose spec has `more`, in YAML, keeping the status of the one before. */
+static void put_job(const char *more)
+{
+    struct doc before = crew_rig_get(&rig, "jobs", "j"), job;
+    const struct doc *status = tree_at(&before, "status");
+    struct tree tree;
+    char yaml[1024];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: batch/v1, kind: Job, metadata: {name: j, generation: 1}, spec: {%s "
+        "template: {metadata: {labels: {a: b}}, spec: {restartPolicy: Never, containers: [{name: "
+        "c, image: i}]}}}}",
+        more);
+    crew_rig_put(&rig, yaml);
+    tree_init(&tree, &rig.arena);
+    job = crew_rig_get(&rig, "jobs", "j");
+    job_identity_fill(&tree, &job, bytes_of_string("u"));
+    if (status != NULL) {
+        tree_set(&tree, &job, "status", *status);
+    }
+    assert_int_equal(tree.err, ERR_OK);
+    crew_rig_put_doc(&rig, builtin_kind(KIND_JOB), job);
+    crew_rig_settle(&rig);
+}
+
+static const char *job(const char *path)
+{
+    static char text[4][512];
+    static unsigned next;
+    struct doc doc = crew_rig_get(&rig, "jobs", "j");
+    char *copy = text[next++ % 4];
+
+    (void)snprintf(copy, sizeof text[0], "%s", crew_rig_text(&rig, &doc, path));
+    return copy;
+}
+
+/* Whether the Job has a condition with this status and reason. */
+static bool has_condition(const char *type, const char *status, const char *reason)
+{
+    struct doc doc = crew_rig_get(&rig, "jobs", "j");
+    const struct doc *conditions = tree_at(&doc, "status.conditions");
+
+    for (uint32_t i = 0; i < tree_count(conditions); i++) {
+        const struct doc *condition = &conditions->elements[i];
+
+        if (text_is(tree_text(condition, "type"), type)) {
+            return text_is(tree_text(condition, "status"), status) &&
+                   text_is(tree_text(condition, "reason"), reason);
+        }
+    }
+    return false;
+}
+
+static bool is_open(const struct doc *pod)
+{
+    struct bytes phase = tree_text(tree_at(pod, "status"), "phase");
+
+    return !text_is(phase, "Succeeded") && !text_is(phase, "Failed");
+}
+
+/* End the first pod that runs, of the index where that is not below 0, with an exit code; nobody
+ * has looked at it yet. */
+static void finish_pod(int index, int code)
+{
+    for (uint32_t i = 0; i < crew_rig_count(&rig, "pods"); i++) {
+        struct doc pod = crew_rig_nth(&rig, "pods", i), body;
+        const struct doc *annotations = tree_at(&pod, "metadata.annotations");
+        char yaml[256], wanted[16];
+        struct tree tree;
+
+        (void)snprintf(wanted, sizeof wanted, "%d", index);
+        if (!is_open(&pod) ||
+            (index >= 0 &&
+                !text_is(
+                    tree_text(annotations, "batch.kubernetes.io/job-completion-index"), wanted))) {
+            continue;
+        }
+        (void)snprintf(yaml, sizeof yaml,
+            "{\"phase\":\"%s\",\"containerStatuses\":[{\"name\":\"c\",\"restartCount\":0,\"state\":"
+            "{\"terminated\":{\"exitCode\":%d}}}]}",
+            code == 0 ? "Succeeded" : "Failed", code);
+        body = wire_vector_json(yaml, &rig.arena);
+        tree_init(&tree, &rig.arena);
+        tree_set(&tree, &pod, "status", body);
+        crew_rig_put_doc(&rig, builtin_kind(KIND_POD), pod);
+        return;
+    }
+    fail_msg("no pod runs");
+}
+
+static void end_pod(int index, int code)
+{
+    finish_pod(index, code);
+    crew_rig_settle(&rig);
+}
+
+static uint32_t count_open(void)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < crew_rig_count(&rig, "pods"); i++) {
+        struct doc pod = crew_rig_nth(&rig, "pods", i);
+
+        count += is_open(&pod) && tree_at(&pod, "metadata.deletionTimestamp") == NULL;
+    }
+    return count;
+}
+
+static void a_job_runs_pods_until_enough_have_succeeded(void **cmocka_state)
+{
+    struct doc pod;
+    (void)cmocka_state;
+
+    put_job("parallelism: 2, completions: 3,");
+    assert_int_equal(crew_rig_count(&rig, "pods"), 2);
+    pod = crew_rig_nth(&rig, "pods", 0);
+    assert_string_equal(crew_rig_text(&rig, &pod, "metadata.ownerReferences.0.kind"), "Job");
+    assert_string_equal(
+        crew_rig_text(&rig, &pod, "metadata.finalizers.0"), "batch.kubernetes.io/job-tracking");
+    assert_string_equal(job("status.active"), "2");
+    end_pod(-1, 0);
+    assert_string_equal(job("status.succeeded"), "1");
+    assert_int_equal(count_open(), 2);
+    end_pod(-1, 0);
+    assert_int_equal(count_open(), 1);
+    end_pod(-1, 0);
+    assert_string_equal(job("status.succeeded"), "3");
+    assert_string_equal(job("status.active"), "");
+    assert_true(has_condition("SuccessCriteriaMet", "True", "CompletionsReached"));
+    assert_true(has_condition("Complete", "True", "CompletionsReached"));
+    assert_string_not_equal(job("status.completionTime"), "");
+    for (uint32_t i = 0; i < 3; i++) {
+        pod = crew_rig_nth(&rig, "pods", i);
+        assert_null(tree_at(&pod, "metadata.finalizers"));
+    }
+}
+
+static void fewer_at_a_time_end_those_beyond(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 3, completions: 5,");
+    assert_string_equal(job("status.active"), "3");
+    put_job("parallelism: 1, completions: 5,");
+    assert_string_equal(job("status.active"), "1");
+}
+
+static void a_failed_pod_is_replaced_later_and_later_until_the_limit(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("backoffLimit: 2, parallelism: 1, completions: 1,");
+    end_pod(-1, 1);
+    assert_string_equal(job("status.failed"), "1");
+    assert_int_equal(count_open(), 0);
+    crew_rig_wait(&rig, 9 * SECOND);
+    assert_int_equal(count_open(), 0);
+    crew_rig_wait(&rig, 2 * SECOND);
+    assert_int_equal(count_open(), 1);
+    end_pod(-1, 1);
+    crew_rig_wait(&rig, 12 * SECOND);
+    assert_int_equal(count_open(), 0);
+    crew_rig_wait(&rig, 10 * SECOND);
+    assert_int_equal(count_open(), 1);
+    end_pod(-1, 1);
+    assert_string_equal(job("status.failed"), "3");
+    assert_true(has_condition("Failed", "True", "BackoffLimitExceeded"));
+    crew_rig_wait(&rig, 1000 * SECOND);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 3);
+}
+
+static void a_pod_is_counted_once_whoever_decides(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 1, completions: 2,");
+    finish_pod(-1, 0);
+    crew_rig_turn(&rig);
+    assert_true(rig.pending_count > 0);
+    /* Somebody wrote the Job meanwhile, as the leader before may have. */
+    crew_rig_put_doc(&rig, builtin_kind(KIND_JOB), crew_rig_get(&rig, "jobs", "j"));
+    assert_int_equal(crew_rig_commit(&rig), ERR_CONFLICT);
+    crew_rig_settle(&rig);
+    assert_string_equal(job("status.succeeded"), "1");
+    /* Somebody deletes the pod that was counted. */
+    for (uint32_t i = 0; i < crew_rig_count(&rig, "pods"); i++) {
+        struct doc pod = crew_rig_nth(&rig, "pods", i);
+
+        if (!is_open(&pod)) {
+            crew_rig_drop(&rig, "pods", crew_rig_text(&rig, &pod, "metadata.name"));
+        }
+    }
+    crew_rig_settle(&rig);
+    assert_string_equal(job("status.succeeded"), "1");
+    end_pod(-1, 0);
+    assert_true(has_condition("Complete", "True", "CompletionsReached"));
+}
+
+static void each_index_succeeds_once(void **cmocka_state)
+{
+    struct doc pod;
+    (void)cmocka_state;
+
+    put_job("parallelism: 3, completions: 4, completionMode: Indexed,");
+    assert_int_equal(count_open(), 3);
+    pod = crew_rig_nth(&rig, "pods", 1);
+    assert_memory_equal(crew_rig_text(&rig, &pod, "metadata.name"), "j-1-", 4);
+    assert_string_equal(crew_rig_text(&rig, &pod, "spec.hostname"), "j-1");
+    assert_string_equal(
+        crew_rig_text(&rig, &pod, "spec.containers.0.env.0.name"), "JOB_COMPLETION_INDEX");
+    end_pod(2, 0);
+    assert_string_equal(job("status.completedIndexes"), "2");
+    end_pod(0, 0);
+    assert_string_equal(job("status.completedIndexes"), "0,2");
+    assert_int_equal(count_open(), 2);
+    end_pod(1, 0);
+    end_pod(3, 0);
+    assert_string_equal(job("status.completedIndexes"), "0-3");
+    assert_string_equal(job("status.succeeded"), "4");
+    assert_true(has_condition("Complete", "True", "CompletionsReached"));
+}
+
+static void an_index_that_fails_too_often_is_given_up_alone(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 2, completions: 2, completionMode: Indexed, backoffLimitPerIndex: 1, "
+            "backoffLimit: 1000,");
+    end_pod(0, 1);
+    assert_int_equal(count_open(), 1);
+    crew_rig_wait(&rig, 11 * SECOND);
+    assert_int_equal(count_open(), 2);
+    assert_string_equal(job("status.failed"), "1");
+    assert_string_equal(job("status.failedIndexes"), "");
+    end_pod(0, 1);
+    assert_string_equal(job("status.failedIndexes"), "0");
+    assert_string_equal(job("status.failed"), "2");
+    crew_rig_wait(&rig, 1000 * SECOND);
+    assert_int_equal(count_open(), 1);
+    end_pod(1, 0);
+    assert_string_equal(job("status.completedIndexes"), "1");
+    assert_true(has_condition("Failed", "True", "FailedIndexes"));
+}
+
+static void a_failure_policy_ends_the_job_or_forgives(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("backoffLimit: 0, parallelism: 2, completions: 2, podReplacementPolicy: Failed, "
+            "podFailurePolicy: {rules: [{action: Ignore, onExitCodes: {operator: In, values: "
+            "[7]}}, {action: FailJob, onExitCodes: {operator: In, values: [42]}}]},");
+    end_pod(-1, 7);
+    assert_string_equal(job("status.failed"), "");
+    crew_rig_wait(&rig, 11 * SECOND);
+    assert_int_equal(count_open(), 2);
+    end_pod(-1, 42);
+    assert_true(has_condition("Failed", "True", "PodFailurePolicy"));
+    assert_non_null(strstr(job("status.conditions.0.message"),
+        "failed with exit code 42 matching FailJob rule at index 1"));
+    assert_int_equal(count_open(), 0);
+}
+
+static void a_success_policy_needs_not_all_indexes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 3, completions: 3, completionMode: Indexed, successPolicy: {rules: "
+            "[{succeededIndexes: 0-1, succeededCount: 1}]},");
+    end_pod(2, 0);
+    assert_false(has_condition("SuccessCriteriaMet", "True", "SuccessPolicy"));
+    end_pod(1, 0);
+    assert_true(has_condition("Complete", "True", "SuccessPolicy"));
+    assert_int_equal(count_open(), 0);
+    assert_string_equal(job("status.succeeded"), "2");
+    assert_string_equal(job("status.failed"), "");
+}
+
+static void a_suspended_job_runs_nothing_until_it_goes_on(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 2, completions: 2,");
+    assert_int_equal(count_open(), 2);
+    put_job("parallelism: 2, completions: 2, suspend: true,");
+    assert_int_equal(count_open(), 0);
+    assert_true(has_condition("Suspended", "True", "JobSuspended"));
+    assert_string_equal(job("status.failed"), "");
+    put_job("parallelism: 2, completions: 2, suspend: false,");
+    assert_int_equal(count_open(), 2);
+    assert_true(has_condition("Suspended", "False", "JobResumed"));
+}
+
+static void a_job_ends_at_its_deadline_and_is_deleted_when_its_time_is_over(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 1, completions: 1, activeDeadlineSeconds: 30, "
+            "ttlSecondsAfterFinished: 60,");
+    crew_rig_wait(&rig, 31 * SECOND);
+    assert_true(has_condition("Failed", "True", "DeadlineExceeded"));
+    assert_int_equal(count_open(), 0);
+    crew_rig_wait(&rig, 50 * SECOND);
+    assert_string_equal(job("metadata.deletionTimestamp"), "");
+    assert_string_equal(job("metadata.name"), "j");
+    crew_rig_wait(&rig, 11 * SECOND);
+    assert_true(job("metadata.name")[0] == '\0' || job("metadata.deletionTimestamp")[0] != '\0');
+}
+
+static void a_job_of_another_manager_is_left_alone(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_job("parallelism: 1, completions: 1, managedBy: example.com/queue,");
+    assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+    assert_string_equal(job("status.startTime"), "");
+}
+
+static void pods_that_a_job_leaves_behind_are_not_held(void **cmocka_state)
+{
+    struct doc pod;
+    (void)cmocka_state;
+
+    put_job("parallelism: 1, completions: 1,");
+    crew_rig_drop(&rig, "jobs", "j");
+    crew_rig_settle(&rig);
+    pod = crew_rig_nth(&rig, "pods", 0);
+    assert_null(tree_at(&pod, "metadata.finalizers"));
+}
+
+static void who_cannot_make_its_pods_says_why_until_it_can(void **cmocka_state)
+{
+    static const char why[] =
+        "Error creating: pods \"j-\" is forbidden: error looking up service account default/late: "
+        "serviceaccount \"late\" not found";
+    struct doc doc, *spec;
+    struct tree tree;
+
+    (void)cmocka_state;
+    put_job("parallelism: 0, completions: 2,");
+    doc = crew_rig_get(&rig, "jobs", "j");
+    tree_init(&tree, &rig.arena);
+    spec = tree_member(&doc, "spec");
+    tree_set(&tree, spec, "parallelism", doc_int(2));
+    tree_set(&tree, tree_member(tree_member(spec, "template"), "spec"), "serviceAccountName",
+        doc_text("late"));
+    assert_int_equal(tree.err, ERR_OK);
+    crew_rig_put_doc(&rig, builtin_kind(KIND_JOB), doc);
+    crew_rig_wait(&rig, 60000);
+    crew_rig_assert_refused(&rig, why);
+    assert_string_equal(job("status.active"), "");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: ServiceAccount, metadata: {name: late}}");
+    crew_rig_wait(&rig, 30000);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 2);
+    assert_string_equal(job("status.active"), "2");
+}
+
+int main(void)
+{
+#define A_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        A_TEST(a_job_runs_pods_until_enough_have_succeeded),
+        A_TEST(fewer_at_a_time_end_those_beyond),
+        A_TEST(a_failed_pod_is_replaced_later_and_later_until_the_limit),
+        A_TEST(a_pod_is_counted_once_whoever_decides),
+        A_TEST(each_index_succeeds_once),
+        A_TEST(an_index_that_fails_too_often_is_given_up_alone),
+        A_TEST(a_failure_policy_ends_the_job_or_forgives),
+        A_TEST(a_success_policy_needs_not_all_indexes),
+        A_TEST(a_suspended_job_runs_nothing_until_it_goes_on),
+        A_TEST(a_job_ends_at_its_deadline_and_is_deleted_when_its_time_is_over),
+        A_TEST(a_job_of_another_manager_is_left_alone),
+        A_TEST(pods_that_a_job_leaves_behind_are_not_held),
+        A_TEST(who_cannot_make_its_pods_says_why_until_it_can),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

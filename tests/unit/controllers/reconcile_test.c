@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/reconcile.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "support/crew_rig.h"
+
+enum { COMMANDS_MAX = 8, BODY_MAX = 1 << 20 };
+
+/* What came out of a trial. */
+struct outcome {
+    uint32_t places[COMMANDS_MAX];
+    enum err results[COMMANDS_MAX];
+    uint32_t count;
+    uint32_t decided; /* So often. */
+    struct buffer bodies;
+};
+
+static enum err on_command(void *data, uint32_t place, enum err result, struct buffer *body)
+{
+    struct outcome *outcome = data;
+
+    assert_true(outcome->count < COMMANDS_MAX);
+    outcome->places[outcome->count] = place;
+    outcome->results[outcome->count++] = result;
+    if (result == ERR_OK) {
+        assert_int_equal(buffer_append(&outcome->bodies, body->base, body->size), ERR_OK);
+    }
+    return result;
+}
+
+static void on_decided(void *data, const struct reaction *reaction)
+{
+    (void)reaction;
+    ((struct outcome *)data)->decided++;
+}
+
+static enum err make_map(
+    const struct reactor_input *input, struct reaction *out_reaction, const char *name)
+{
+    struct tree tree;
+    struct doc doc = doc_object(), metadata = doc_object();
+
+    tree_init(&tree, input->arena);
+    tree_set(&tree, &metadata, "name", doc_text(name));
+    tree_set(&tree, &metadata, "namespace", doc_text("default"));
+    tree_set(&tree, &doc, "metadata", metadata);
+    assert_int_equal(tree.err, ERR_OK);
+    return reaction_decide(out_reaction, DECISION_CREATE, builtin_kind(KIND_CONFIG_MAP), doc);
+}
+
+static enum err hold(enum err (*react)(const struct reactor_input *, struct reaction *),
+    struct reconcile *reconcile, struct outcome *outcome)
+{
+    static const uint8_t seed[SEEDED_RANDOM_SEED_SIZE] = {7};
+    const struct reactor reactor = {.name = "tester", .version = 1, .react = react};
+    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(view_release) struct view *view = NULL;
+    struct reaction *reaction = calloc(1, sizeof *reaction);
+    struct crew_rig rig;
+    enum err err;
+
+    assert_non_null(reaction);
+    arena_init(&arena, 64 << 20);
+    buffer_init(&outcome->bodies, BODY_MAX);
+    crew_rig_init(&rig, NULL, 0);
+    view = state_view(rig.state);
+    *reconcile = (struct reconcile){.reactor = &reactor,
+        .input = {.view = view, .now_ms = rig.now_ms, .arena = &arena},
+        .seed = seed,
+        .reaction = reaction,
+        .on_decided = on_decided,
+        .on_command = on_command,
+        .data = outcome};
+    err = reconcile_run(reconcile);
+    assert_int_equal(reaction->decisions_count, 0); /* It can be used again. */
+    free(reaction);
+    crew_rig_deinit(&rig);
+    return err;
+}
+
+static enum err decide_apart(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    out_reaction->is_separate = true;
+    assert_int_equal(make_map(input, out_reaction, "a"), ERR_OK);
+    assert_int_equal(make_map(input, out_reaction, "b"), ERR_OK);
+    out_reaction->decisions[1].is_joined = true;
+    assert_int_equal(make_map(input, out_reaction, "c"), ERR_OK);
+    return make_map(input, out_reaction, "No Name");
+}
+
+static void decisions_that_stand_apart_are_commands_of_their_own(void **cmocka_state)
+{
+    struct outcome outcome = {0};
+    struct reconcile reconcile;
+
+    (void)cmocka_state;
+    assert_int_equal(hold(decide_apart, &reconcile, &outcome), ERR_INVALID);
+    assert_int_equal(reconcile.decisions_count, 4);
+    assert_int_equal(outcome.count, 3);
+    assert_int_equal(outcome.places[0], 1);
+    assert_int_equal(outcome.places[1], 3); /* With the second one. */
+    assert_int_equal(outcome.results[1], ERR_OK);
+    assert_int_equal(outcome.places[2], 4);
+    assert_int_equal(outcome.results[2], ERR_INVALID);
+    assert_false(reconcile.is_refused);
+    buffer_deinit(&outcome.bodies);
+}
+
+static enum err decide_twice(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    return make_map(input, out_reaction, input->refusal.size > 0 ? "other" : "No Name");
+}
+
+static void who_is_refused_decides_once_more_and_knows_why(void **cmocka_state)
+{
+    struct outcome outcome = {0};
+    struct reconcile reconcile;
+
+    (void)cmocka_state;
+    assert_int_equal(hold(decide_twice, &reconcile, &outcome), ERR_OK);
+    assert_true(reconcile.is_refused);
+    assert_int_equal(outcome.decided, 2);
+    assert_int_equal(outcome.count, 2);
+    assert_int_equal(outcome.results[0], ERR_INVALID);
+    assert_int_equal(outcome.results[1], ERR_OK);
+    buffer_deinit(&outcome.bodies);
+}
+
+static void the_same_input_gives_the_same_bytes(void **cmocka_state)
+{
+    struct outcome first = {0}, second = {0};
+    struct reconcile reconcile;
+
+    (void)cmocka_state;
+    (void)!hold(decide_apart, &reconcile, &first);
+    (void)!hold(decide_apart, &reconcile, &second);
+    assert_true(first.bodies.size > 0);
+    assert_int_equal(first.bodies.size, second.bodies.size);
+    assert_memory_equal(first.bodies.base, second.bodies.base, first.bodies.size);
+    buffer_deinit(&first.bodies);
+    buffer_deinit(&second.bodies);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(decisions_that_stand_apart_are_commands_of_their_own),
+        cmocka_unit_test(who_is_refused_decides_once_more_and_knows_why),
+        cmocka_unit_test(the_same_input_gives_the_same_bytes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

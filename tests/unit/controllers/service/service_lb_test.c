@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "controllers/roster.h"
+#include "support/crew_rig.h"
+
+static struct crew_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    static const struct reactor *const reactors[] = {&service_lb_reactor};
+
+    (void)cmocka_state;
+    crew_rig_lead(&rig, reactors, 1);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+static void put_node(const char *name, const char *address, const char *taint)
+{
+    char yaml[512];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: Node, metadata: {name: %s}, spec: {taints: [{key: %s, effect: "
+        "NoSchedule}]}, status: {addresses: [{type: InternalIP, address: %s}]}}",
+        name, taint, address);
+    crew_rig_put(&rig, yaml);
+    crew_rig_settle(&rig);
+}
+
+static void put_service(const char *name, int port, const char *more)
+{
+    char yaml[512];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: Service, metadata: {name: %s, namespace: default}, spec: {type: "
+        "LoadBalancer, ports: [{port: %d, protocol: TCP}]%s}}",
+        name, port, more);
+    crew_rig_put(&rig, yaml);
+    crew_rig_settle(&rig);
+}
+
+static const char *address(const char *service, const char *place)
+{
+    struct doc doc = crew_rig_get(&rig, "services", service);
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "status.loadBalancer.ingress.%s.ip", place);
+    return crew_rig_text(&rig, &doc, path);
+}
+
+static void a_service_gets_the_addresses_of_the_ready_nodes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_node("b", "10.0.0.12", "node.kubernetes.io/not-ready");
+    put_service("web", 80, "");
+    assert_string_equal(address("web", "0"), "10.0.0.11");
+    assert_string_equal(address("web", "1"), "");
+    put_node("b", "10.0.0.12", "own");
+    assert_string_equal(address("web", "1"), "10.0.0.12");
+    crew_rig_drop(&rig, "nodes", "a");
+    crew_rig_settle(&rig);
+    assert_string_equal(address("web", "0"), "10.0.0.12");
+}
+
+static void the_addresses_are_of_the_families_that_the_service_has(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Node, metadata: {name: a}, status: {addresses: [{type: "
+        "InternalIP, address: 10.0.0.11}, {type: InternalIP, address: 'fd00::b'}]}}");
+    put_service("four", 80, ", ipFamilies: [IPv4]");
+    put_service("six", 81, ", ipFamilies: [IPv6]");
+    put_service("both", 82, ", ipFamilies: [IPv4, IPv6]");
+    assert_string_equal(address("four", "0"), "10.0.0.11");
+    assert_string_equal(address("four", "1"), "");
+    assert_string_equal(address("six", "0"), "fd00::b");
+    assert_string_equal(address("six", "1"), "");
+    assert_string_equal(address("both", "0"), "10.0.0.11");
+    assert_string_equal(address("both", "1"), "fd00::b");
+}
+
+static void ports_by_which_machines_are_reached_stay_theirs(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_service("shell", 22, "");
+    put_service("api", 6443, "");
+    assert_string_equal(address("shell", "0"), "");
+    assert_string_equal(address("api", "0"), "10.0.0.11");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Endpoints, metadata: {name: kubernetes, namespace: "
+        "default}, subsets: [{addresses: [{ip: 10.0.0.11}], ports: [{port: 6443}]}]}");
+    crew_rig_settle(&rig);
+    assert_string_equal(address("api", "0"), "");
+}
+
+static void a_port_belongs_to_the_oldest_and_passes_on(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_service("web", 80, "");
+    put_service("app", 80, "");
+    put_service("node", 10250, "");
+    assert_string_equal(address("web", "0"), "10.0.0.11");
+    assert_string_equal(address("app", "0"), "");
+    assert_string_equal(address("node", "0"), "");
+    crew_rig_drop(&rig, "services", "web");
+    crew_rig_settle(&rig);
+    assert_string_equal(address("app", "0"), "10.0.0.11");
+}
+
+static void services_of_others_are_left_alone(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_service("cloud", 80, ", loadBalancerClass: example.com/cloud");
+    assert_string_equal(address("cloud", "0"), "");
+    put_service("other", 81, "}, status: {loadBalancer: {ingress: [{ip: 192.0.2.1}]}");
+    assert_string_equal(address("other", "0"), "192.0.2.1");
+}
+
+static void put_slice(const char *name, const char *service, const char *endpoints)
+{
+    char yaml[512];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: %s, namespace: "
+        "default, labels: {kubernetes.io/service-name: %s}}, addressType: IPv4, endpoints: [%s]}",
+        name, service, endpoints);
+    crew_rig_put(&rig, yaml);
+    crew_rig_settle(&rig);
+}
+
+static void with_a_local_policy_only_nodes_with_a_ready_endpoint_are_given(void **cmocka_state)
+{
+#define READY(node, is_ready)                                                                      \
+    "{addresses: [10.244.0.1], nodeName: " node ", conditions: {ready: " is_ready "}}"
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_node("b", "10.0.0.12", "own");
+    put_node("c", "10.0.0.13", "own");
+    put_service("web", 80, ", externalTrafficPolicy: Local");
+    put_service("app", 81, "");
+    put_slice("app-1", "app", READY("a", "true"));
+    assert_string_equal(address("web", "0"), "");
+    assert_string_equal(address("app", "2"), "10.0.0.13");
+    put_slice("web-1", "web", READY("a", "false") "," READY("b", "true"));
+    put_slice("web-2", "web", READY("gone", "true") "," READY("c", "true"));
+    assert_string_equal(address("web", "0"), "10.0.0.12");
+    assert_string_equal(address("web", "1"), "10.0.0.13");
+    assert_string_equal(address("web", "2"), "");
+    put_slice("web-1", "web", READY("a", "true") "," READY("b", "false"));
+    assert_string_equal(address("web", "0"), "10.0.0.11");
+    put_slice("web-1", "app", READY("a", "true"));
+    assert_string_equal(address("web", "0"), "10.0.0.13");
+    crew_rig_drop(&rig, "endpointslices", "web-2");
+    crew_rig_settle(&rig);
+    assert_string_equal(address("web", "0"), "");
+    put_service("web", 80, "");
+    assert_string_equal(address("web", "0"), "10.0.0.11");
+}
+
+static void more_services_than_one_look_changes_get_their_turn(void **cmocka_state)
+{
+    enum { SERVICES = REACTOR_DECISIONS_MAX + 1 };
+
+    (void)cmocka_state;
+    for (int i = 0; i < SERVICES; i++) {
+        char yaml[256];
+        (void)snprintf(yaml, sizeof yaml,
+            "{apiVersion: v1, kind: Service, metadata: {name: s%d, namespace: default}, spec: "
+            "{type: LoadBalancer, ports: [{port: %d, protocol: TCP}]}}",
+            i, i + 1);
+        crew_rig_put(&rig, yaml);
+    }
+    put_node("a", "10.0.0.11", "own");
+    assert_string_equal(address("s0", "0"), "10.0.0.11");
+    assert_string_equal(address("s1024", "0"), "10.0.0.11");
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(a_service_gets_the_addresses_of_the_ready_nodes),
+        TEST(the_addresses_are_of_the_families_that_the_service_has),
+        TEST(ports_by_which_machines_are_reached_stay_theirs),
+        TEST(a_port_belongs_to_the_oldest_and_passes_on),
+        TEST(services_of_others_are_left_alone),
+        TEST(with_a_local_policy_only_nodes_with_a_ready_endpoint_are_given),
+        TEST(more_services_than_one_look_changes_get_their_turn),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

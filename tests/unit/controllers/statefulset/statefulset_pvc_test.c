@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/statefulset/statefulset_pvc.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "controllers/roster.h"
+#include "support/crew_rig.h"
+
+static struct crew_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    static const struct reactor *const reactors[] = {&statefulset_reactor, &garbage_reactor};
+
+    (void)cmocka_state;
+    crew_rig_lead(&rig, reactors, 2);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(rig.failures, 0);
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+static void put_set(int replicas, const char *policy)
+{
+    char yaml[1024];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, uid: "
+        "11111111-1111-4111-8111-111111111111}, spec: {replicas: %d, podManagementPolicy: "
+        "Parallel, serviceName: d, persistentVolumeClaimRetentionPolicy: {%s}, selector: "
+        "{matchLabels: {app: db}}, template: {metadata: {labels: {app: db}}, spec: {containers: "
+        "[{name: c, image: i}], volumes: [{name: data, emptyDir: {}}, {name: more, emptyDir: "
+        "{}}]}}, volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: "
+        "[ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]}}",
+        replicas, policy);
+    crew_rig_put(&rig, yaml);
+    crew_rig_settle(&rig);
+}
+
+static void each_pod_has_a_claim_that_stays(void **cmocka_state)
+{
+    struct doc pod, claim;
+
+    (void)cmocka_state;
+    put_set(2, "whenDeleted: Retain");
+    pod = crew_rig_get(&rig, "pods", "db-1");
+    claim = crew_rig_get(&rig, "persistentvolumeclaims", "data-db-1");
+    assert_string_equal(
+        crew_rig_text(&rig, &pod, "spec.volumes.0.persistentVolumeClaim.claimName"), "data-db-1");
+    assert_string_equal(crew_rig_text(&rig, &pod, "spec.volumes.1.name"), "more");
+    assert_string_equal(crew_rig_text(&rig, &claim, "metadata.labels.app"), "db");
+    assert_string_equal(crew_rig_text(&rig, &claim, "metadata.ownerReferences.0.name"), "");
+    put_set(0, "whenDeleted: Retain");
+    assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumeclaims"), 2);
+    put_set(1, "whenDeleted: Retain");
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumeclaims"), 2);
+}
+
+static void a_claim_goes_with_the_pod_or_the_set_where_it_is_asked_for(void **cmocka_state)
+{
+    struct doc claim;
+
+    (void)cmocka_state;
+    put_set(2, "whenDeleted: Delete, whenScaled: Delete");
+    claim = crew_rig_get(&rig, "persistentvolumeclaims", "data-db-1");
+    assert_string_equal(
+        crew_rig_text(&rig, &claim, "metadata.ownerReferences.0.kind"), "StatefulSet");
+    put_set(1, "whenDeleted: Delete, whenScaled: Delete");
+    claim = crew_rig_get(&rig, "persistentvolumeclaims", "data-db-1");
+    if (claim.type != DOC_NULL) {
+        assert_string_equal(crew_rig_text(&rig, &claim, "metadata.ownerReferences.0.kind"), "Pod");
+    }
+    claim = crew_rig_get(&rig, "persistentvolumeclaims", "data-db-0");
+    assert_string_equal(
+        crew_rig_text(&rig, &claim, "metadata.ownerReferences.0.kind"), "StatefulSet");
+}
+
+/* A claim went with the pod before, just when the next one was made. */
+static void a_pod_that_waits_for_a_claim_gets_it(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_set(2, "whenDeleted: Retain");
+    crew_rig_drop(&rig, "persistentvolumeclaims", "data-db-1");
+    put_set(2, "whenDeleted: Delete");
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumeclaims"), 2);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(each_pod_has_a_claim_that_stays, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_claim_goes_with_the_pod_or_the_set_where_it_is_asked_for, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pod_that_waits_for_a_claim_gets_it, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/volume/volume_needs.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "schema/tree.h"
+#include "support/volume_rig.h"
+
+#define IN_VAIN " preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling."
+
+static struct crew_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_init(&rig);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(rig.failures, 0);
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+/* Whether it is so in the state as it is now. */
+static bool has(const char *resource, const char *name, const char *path, const char *text)
+{
+    struct doc doc = crew_rig_get(&rig, resource, name);
+
+    return strcmp(crew_rig_text(&rig, &doc, path), text) == 0;
+}
+
+static void a_pod_gets_its_node_and_its_volume_in_one_entry(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_claim(&rig, "data", "local", "1Gi");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Pending");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: [{name: c, image: "
+        "i}], nodeSelector: {kubernetes.io/hostname: n2}, volumes: [{name: v, "
+        "persistentVolumeClaim: {claimName: data}}]}}");
+    while (!has("pods", "p", "spec.nodeName", "n2")) {
+        assert_false(has("persistentvolumeclaims", "data", "status.phase", "Bound"));
+        assert_int_equal(crew_rig_count(&rig, "persistentvolumes"), 0);
+        crew_rig_turn(&rig);
+        if (rig.pending_count > 0) {
+            assert_int_equal(crew_rig_commit(&rig), ERR_OK);
+        }
+    }
+    assert_true(has("persistentvolumeclaims", "data", "status.phase", "Bound"));
+    assert_true(has("persistentvolumeclaims", "data", "status.capacity.storage", "1Gi"));
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumes"), 1);
+}
+
+static void the_next_pod_comes_to_the_data(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_claim(&rig, "data", "local", "1Gi");
+    volume_rig_pod(&rig, "first", "data", ", nodeSelector: {kubernetes.io/hostname: n2}");
+    for (int i = 0; i < 8; i++) {
+        char name[8];
+
+        (void)snprintf(name, sizeof name, "p%d", i);
+        volume_rig_pod(&rig, name, "data", "");
+        volume_rig_assert(&rig, "pods", name, "spec.nodeName", "n2");
+    }
+    volume_rig_pod(&rig, "lost", "data", ", nodeSelector: {kubernetes.io/hostname: n1}");
+    volume_rig_assert(&rig, "pods", "lost", "spec.nodeName", "");
+    volume_rig_assert(&rig, "pods", "lost", "status.conditions.0.message",
+        "0/2 nodes are available: 1 node(s) didn't match PersistentVolume's node affinity, 1 "
+        "node(s) didn't match Pod's node affinity/selector." IN_VAIN);
+}
+
+static void pods_that_come_at_once_share_a_claim_or_have_one_each(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_pod(&rig, "a", "one", "");
+    volume_rig_pod(&rig, "b", "one", "");
+    volume_rig_pod(&rig, "c", "two", "");
+    volume_rig_assert(&rig, "pods", "a", "spec.nodeName", "");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: one}, spec: "
+                       "{accessModes: [ReadWriteOnce], storageClassName: local, resources: "
+                       "{requests: {storage: 1Gi}}}}");
+    volume_rig_claim(&rig, "two", "local", "1Gi");
+    {
+        struct doc a = crew_rig_get(&rig, "pods", "a"), b = crew_rig_get(&rig, "pods", "b");
+
+        assert_string_not_equal(crew_rig_text(&rig, &a, "spec.nodeName"), "");
+        assert_string_equal(
+            crew_rig_text(&rig, &a, "spec.nodeName"), crew_rig_text(&rig, &b, "spec.nodeName"));
+    }
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumes"), 2);
+}
+
+static void a_pod_says_which_claim_keeps_it(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_pod(&rig, "p", "data", "");
+    volume_rig_assert(&rig, "pods", "p", "status.conditions.0.message",
+        "0/2 nodes are available: 2 persistentvolumeclaim \"data\" not found." IN_VAIN);
+    volume_rig_claim(&rig, "data", "shelf", "1Gi");
+    volume_rig_assert(&rig, "pods", "p", "status.conditions.0.message",
+        "0/2 nodes are available: 2 pod has unbound immediate PersistentVolumeClaims." IN_VAIN);
+    volume_rig_volume(&rig, "v", "shelf", "1Gi");
+    volume_rig_assert(&rig, "pods", "p", "status.conditions.0.status", "True");
+}
+
+static void a_claim_of_one_pod_keeps_others_away(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: "
+        "[ReadWriteOncePod], storageClassName: local, resources: {requests: {storage: 1Gi}}}}");
+    volume_rig_pod(&rig, "a", "data", "");
+    volume_rig_pod(&rig, "b", "data", "");
+    volume_rig_assert(&rig, "pods", "b", "spec.nodeName", "");
+    crew_rig_drop(&rig, "pods", "a");
+    crew_rig_settle(&rig);
+    volume_rig_assert(&rig, "pods", "b", "status.conditions.0.status", "True");
+}
+
+static void a_program_is_asked_for_a_volume_that_the_node_can_reach(void **cmocka_state)
+{
+    (void)cmocka_state;
+    volume_rig_claim(&rig, "data", "outside", "1Gi");
+    volume_rig_pod(&rig, "p", "data", "");
+    volume_rig_assert(&rig, "pods", "p", "spec.nodeName", "");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Pending");
+    volume_rig_volume(&rig, "v", "outside", "2Gi");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "spec.volumeName", "v");
+    volume_rig_assert(&rig, "pods", "p", "status.conditions.0.status", "True");
+}
+
+/* Whether the claim's maker was asked for a volume for that node. */
+static bool has_selected(const char *claim, const char *node)
+{
+    struct doc doc = crew_rig_get(&rig, "persistentvolumeclaims", claim);
+    const struct doc *notes = tree_at(&doc, "metadata.annotations");
+
+    return notes != NULL && text_is(tree_text(notes, VOLUME_CLAIM_NODE_NOTE), node);
+}
+
+/* Who makes volumes of the class `disk`, and says how much room there is. */
+static void put_driver(void)
+{
+    crew_rig_put(&rig,
+        "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, "
+        "provisioner: d, volumeBindingMode: WaitForFirstConsumer}");
+    crew_rig_put(&rig, "{apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: d}, "
+                       "spec: {storageCapacity: true}}");
+    crew_rig_put(&rig,
+        "{apiVersion: storage.k8s.io/v1, kind: CSIStorageCapacity, metadata: {name: r}, "
+        "storageClassName: disk, capacity: 1Gi, nodeTopology: {matchLabels: "
+        "{kubernetes.io/hostname: n2}}}");
+}
+
+static void a_new_volume_is_asked_for_where_there_is_room(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_driver();
+    volume_rig_claim(&rig, "large", "disk", "2Gi");
+    volume_rig_pod(&rig, "p", "large", "");
+    volume_rig_assert(&rig, "pods", "p", "status.conditions.0.message",
+        "0/2 nodes are available: 2 node(s) did not have enough free storage." IN_VAIN);
+    volume_rig_claim(&rig, "small", "disk", "1Gi");
+    volume_rig_pod(&rig, "q", "small", "");
+    assert_true(has_selected("small", "n2"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_pod_gets_its_node_and_its_volume_in_one_entry, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_next_pod_comes_to_the_data, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            pods_that_come_at_once_share_a_claim_or_have_one_each, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pod_says_which_claim_keeps_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_claim_of_one_pod_keeps_others_away, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_program_is_asked_for_a_volume_that_the_node_can_reach, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_new_volume_is_asked_for_where_there_is_room, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "history/diff/diff.h"
+#include "schema/builtin.h"
+#include "support/diff_rig.h"
+
+static int set_up(void **cmocka_state)
+{
+    *cmocka_state = diff_rig_create();
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    diff_rig_destroy(*cmocka_state);
+    return 0;
+}
+
+/* What differs, as a list. */
+static void assert_shown(struct diff_rig *rig, enum builtin kind, unsigned flags,
+    const char *before, const char *after, const char *expected)
+{
+    struct doc old = before == NULL ? doc_null() : diff_rig_parse(rig, before);
+    struct doc new = after == NULL ? doc_null() : diff_rig_parse(rig, after);
+    struct diff diff = {0};
+
+    diff_find(&rig->tree, builtin_kind(kind), before == NULL ? NULL : &old,
+        after == NULL ? NULL : &new, flags, &diff);
+    diff_rig_assert_text(rig, &diff, DIFF_LIST, expected);
+}
+
+static void fields_have_the_names_that_people_give_them(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_CONFIG_MAP, 0, "{\"data\":{\"colour\":\"blue\",\"old\":\"x\"}}",
+        "{\"data\":{\"colour\":\"red\",\"extra\":\"1\"}}",
+        "data.colour: blue → red; data.extra: + \"1\"; data.old: -");
+    assert_shown(rig, KIND_CONFIG_MAP, 0,
+        "{\"metadata\":{\"labels\":{\"app.kubernetes.io/"
+        "name\":\"a\"}},\"data\":{\"a.conf\":\"1\"}}",
+        "{\"metadata\":{\"labels\":{\"app.kubernetes.io/"
+        "name\":\"b\"}},\"data\":{\"a.conf\":\"x\"}}",
+        "metadata.labels[app.kubernetes.io/name]: a → b; data[a.conf]: \"1\" → x");
+}
+
+static void elements_are_found_by_their_keys_wherever_they_stand(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_POD, 0,
+        "{\"spec\":{\"containers\":[{\"name\":\"a\",\"image\":\"x:1\"},"
+        "{\"name\":\"b\",\"image\":\"y:1\"}]}}",
+        "{\"spec\":{\"containers\":[{\"name\":\"new\",\"image\":\"z\"},"
+        "{\"name\":\"a\",\"image\":\"x:1\"},{\"name\":\"b\",\"image\":\"y:2\"}]}}",
+        "spec.containers[new]: + {\"name\":\"new\",\"image\":\"z\"}; "
+        "spec.containers[b].image: y:1 → y:2");
+}
+
+static void several_keys_and_defaults_of_keys_count(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_SERVICE, 0,
+        "{\"spec\":{\"ports\":[{\"port\":53,\"protocol\":\"UDP\",\"name\":\"u\"},"
+        "{\"port\":53,\"name\":\"t\"}]}}",
+        "{\"spec\":{\"ports\":[{\"port\":53,\"protocol\":\"UDP\",\"name\":\"u\"},"
+        "{\"port\":53,\"protocol\":\"TCP\",\"name\":\"t2\"}]}}",
+        "spec.ports[53,TCP].protocol: + TCP; spec.ports[53,TCP].name: t → t2");
+}
+
+static void elements_with_the_same_key_are_counted(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_POD, 0,
+        "{\"spec\":{\"containers\":[{\"name\":\"a\",\"image\":\"1\"},"
+        "{\"name\":\"a\",\"image\":\"x\"}]}}",
+        "{\"spec\":{\"containers\":[{\"name\":\"a\",\"image\":\"1\"},"
+        "{\"name\":\"a\",\"image\":\"z\"}]}}",
+        "spec.containers[a#2].image: x → z");
+}
+
+static void another_order_is_a_difference(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_POD, 0,
+        "{\"spec\":{\"containers\":[{\"name\":\"a\"},{\"name\":\"b\"}]}}",
+        "{\"spec\":{\"containers\":[{\"name\":\"b\"},{\"name\":\"a\"}]}}",
+        "spec.containers: order [\"a\",\"b\"] → [\"b\",\"a\"]");
+}
+
+static void lists_without_keys_are_one_value(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_POD, 0,
+        "{\"spec\":{\"containers\":[{\"name\":\"a\",\"args\":[\"x\"]}]}}",
+        "{\"spec\":{\"containers\":[{\"name\":\"a\",\"args\":[\"x\",\"y\"]}]}}",
+        "spec.containers[a].args: [\"x\"] → [\"x\",\"y\"]");
+}
+
+static void what_only_one_has_can_be_taken_apart(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    const char *pod = "{\"spec\":{\"volumes\":[{\"name\":\"v\",\"emptyDir\":{}}],"
+                      "\"containers\":[{\"name\":\"a\",\"image\":\"x\"}]}}";
+
+    assert_shown(rig, KIND_POD, DIFF_LEAVES, NULL, pod,
+        "spec.volumes[v].name: + v; spec.volumes[v].emptyDir: + {}; "
+        "spec.containers[a].name: + a; spec.containers[a].image: + x");
+    assert_shown(rig, KIND_POD, DIFF_LEAVES, pod, "{\"spec\":{}}",
+        "spec: + {}; spec.volumes[v].name: -; spec.volumes[v].emptyDir: -; "
+        "spec.containers[a].name: -; spec.containers[a].image: -");
+}
+
+static void secrets_are_told_by_their_sizes(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    const char *before = "{\"metadata\":{\"annotations\":{"
+                         "\"kubectl.kubernetes.io/last-applied-configuration\":\"hunter2\"}},"
+                         "\"data\":{\"password\":\"aHVudGVyMg==\"},\"type\":\"Opaque\"}";
+    const char *after = "{\"metadata\":{\"annotations\":{}},"
+                        "\"data\":{\"password\":\"aHVudGVyMw==\",\"a\":\"YQ==\"},\"type\":\"x\"}";
+
+    assert_shown(rig, KIND_SECRET, DIFF_NOTES, before, after,
+        "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]: -; "
+        "data.password: 7 bytes → 7 bytes; data.a: + 1 byte; type: Opaque → x");
+    assert_shown(rig, KIND_SECRET, DIFF_SECRETS, before, after,
+        "data.password: aHVudGVyMg== → aHVudGVyMw==; data.a: + YQ==; type: Opaque → x");
+}
+
+static void a_whole_secret_hides_its_data_too(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+
+    assert_shown(rig, KIND_SECRET, DIFF_NOTES, NULL,
+        "{\"metadata\":{\"annotations\":{"
+        "\"kubectl.kubernetes.io/last-applied-configuration\":\"hunter2\"}},"
+        "\"data\":{\"password\":\"aHVudGVyMg==\"}}",
+        "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]: + 7 bytes; "
+        "data.password: + 7 bytes");
+}
+
+static void notes_are_left_out_unless_asked_for(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    const char *before =
+        "{\"metadata\":{\"resourceVersion\":\"1\",\"generation\":1,\"annotations\":{"
+        "\"kubectl.kubernetes.io/last-applied-configuration\":\"a\"}}}";
+    const char *after =
+        "{\"metadata\":{\"resourceVersion\":\"2\",\"generation\":2,\"annotations\":{"
+        "\"kubectl.kubernetes.io/last-applied-configuration\":\"b\"}}}";
+
+    assert_shown(rig, KIND_CONFIG_MAP, 0, before, after, "");
+    assert_shown(rig, KIND_CONFIG_MAP, DIFF_NOTES, before, after,
+        "metadata.resourceVersion: \"1\" → \"2\"; metadata.generation: 1 → 2; "
+        "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]: a → b");
+}
+
+static void a_kind_without_tables_is_compared_by_its_members(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct doc before = diff_rig_parse(rig, "{\"spec\":{\"a\":{\"b\":1,\"[c\":2}}}");
+    struct doc after = diff_rig_parse(rig, "{\"spec\":{\"a\":{\"b\":2,\"[c\":3}}}");
+    struct diff diff = {0};
+
+    diff_find(&rig->tree, NULL, &before, &after, 0, &diff);
+    diff_rig_assert_text(rig, &diff, DIFF_LIST, "spec.a.b: 1 → 2; spec.a[\"[c\"]: 2 → 3");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            fields_have_the_names_that_people_give_them, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            elements_are_found_by_their_keys_wherever_they_stand, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(several_keys_and_defaults_of_keys_count, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(elements_with_the_same_key_are_counted, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(another_order_is_a_difference, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(lists_without_keys_are_one_value, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(what_only_one_has_can_be_taken_apart, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(secrets_are_told_by_their_sizes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_whole_secret_hides_its_data_too, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(notes_are_left_out_unless_asked_for, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_kind_without_tables_is_compared_by_its_members, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

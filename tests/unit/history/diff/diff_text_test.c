@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/utf8.h"
+#include "schema/builtin.h"
+#include "support/diff_rig.h"
+#include "support/wire_vector.h"
+
+static int set_up(void **cmocka_state)
+{
+    *cmocka_state = diff_rig_create();
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    diff_rig_destroy(*cmocka_state);
+    return 0;
+}
+
+static struct diff find(
+    struct diff_rig *rig, enum builtin kind, const char *before, const char *after)
+{
+    struct doc old = diff_rig_parse(rig, before);
+    struct doc new = diff_rig_parse(rig, after);
+    struct diff diff = {0};
+
+    diff_find(&rig->tree, builtin_kind(kind), &old, &new, 0, &diff);
+    return diff;
+}
+
+static void a_sentence_says_what_was_added_and_removed(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct diff diff = find(rig, KIND_CONFIG_MAP, "{\"data\":{\"colour\":\"blue\",\"b\":\"\"}}",
+        "{\"data\":{\"colour\":\"red\",\"extra\":\"1\"}}");
+
+    diff_rig_assert_text(rig, &diff, DIFF_SENTENCE,
+        "data.colour blue → red, data.extra \"1\" added, data.b removed");
+}
+
+static void only_so_many_fields_are_shown(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    AUTO(buffer_deinit) struct buffer text = {0};
+    struct diff diff =
+        find(rig, KIND_CONFIG_MAP, "{}", "{\"data\":{\"a\":\"x\",\"b\":\"x\",\"c\":\"x\"}}");
+
+    buffer_init(&text, 1000);
+    assert_int_equal(diff_write(&diff, DIFF_LIST, 1, &text), ERR_OK);
+    assert_int_equal(buffer_append(&text, "", 1), ERR_OK);
+    assert_string_equal((const char *)text.base, "data.a: + x; 2 more");
+}
+
+static void long_values_are_cut_to_what_differs(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    char before[2000], after[2000], expected[200];
+    struct diff diff;
+
+    snprintf(before, sizeof before, "{\"data\":{\"a\":\"%0*d listen 80; %0*d\"}}", 500, 0, 300, 0);
+    snprintf(after, sizeof after, "{\"data\":{\"a\":\"%0*d listen 81; %0*d\"}}", 500, 0, 300, 0);
+    diff = find(rig, KIND_CONFIG_MAP, before, after);
+    snprintf(expected, sizeof expected, "data.a: …%0*d listen 80; %0*d… → …%0*d listen 81; %0*d…",
+        15, 0, 22, 0, 15, 0, 22, 0);
+    diff_rig_assert_text(rig, &diff, DIFF_LIST, expected);
+}
+
+static void characters_are_never_cut_through(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    AUTO(buffer_deinit) struct buffer json = {0};
+    AUTO(buffer_deinit) struct buffer text = {0};
+    struct diff diff;
+
+    buffer_init(&json, 10000);
+    buffer_init(&text, 10000);
+    assert_int_equal(buffer_append(&json, "{\"data\":{\"a\":\"x", 15), ERR_OK);
+    for (int i = 0; i < 300; i++) {
+        assert_int_equal(buffer_append(&json, "€", 3), ERR_OK);
+    }
+    assert_int_equal(buffer_append(&json, "\"}}", 4), ERR_OK);
+    diff = find(rig, KIND_CONFIG_MAP, "{}", (const char *)json.base);
+    assert_int_equal(diff_write(&diff, DIFF_LIST, 1, &text), ERR_OK);
+    assert_true(text.size < 200);
+    assert_true(utf8_is_valid(buffer_bytes(&text)));
+}
+
+static void documents_have_the_values_and_of_secrets_their_sizes(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct diff plain = find(
+        rig, KIND_CONFIG_MAP, "{\"data\":{\"a\":\"1\",\"b\":\"2\"}}", "{\"data\":{\"a\":\"3\"}}");
+    struct diff secret = find(rig, KIND_SECRET, "{}", "{\"data\":{\"password\":\"aHVudGVyMg==\"}}");
+    struct doc made = diff_doc(&rig->tree, &plain);
+    struct doc expected =
+        diff_rig_parse(rig, "[{\"path\":\"data.a\",\"before\":\"1\",\"after\":\"3\"},"
+                            "{\"path\":\"data.b\",\"before\":\"2\"}]");
+
+    wire_vector_assert_equal(&made, &expected);
+    made = diff_doc(&rig->tree, &secret);
+    expected = diff_rig_parse(
+        rig, "[{\"path\":\"data.password\",\"after\":{\"bytes\":7},\"secret\":true}]");
+    wire_vector_assert_equal(&made, &expected);
+}
+
+static void fields_are_read_back_from_their_documents(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct diff diff = find(rig, KIND_SECRET,
+        "{\"metadata\":{\"labels\":{\"a\":\"b\"}},\"data\":{\"password\":\"aHVudGVyMg==\"}}",
+        "{\"metadata\":{\"labels\":{\"c\":\"d\"}},\"data\":{\"password\":\"YQ==\"}}");
+    struct doc made = diff_doc(&rig->tree, &diff);
+    struct diff again;
+
+    diff_read(&rig->tree, &made, &again);
+    diff_rig_assert_text(rig, &again, DIFF_LIST,
+        "metadata.labels.c: + d; metadata.labels.a: -; data.password: 7 bytes → 1 byte");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_sentence_says_what_was_added_and_removed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_so_many_fields_are_shown, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(long_values_are_cut_to_what_differs, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(characters_are_never_cut_through, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            documents_have_the_values_and_of_secrets_their_sizes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            fields_are_read_back_from_their_documents, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

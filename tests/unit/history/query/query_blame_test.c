@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/sha256.h"
+#include "base/text.h"
+#include "history/query/query_blame.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "support/diff_rig.h"
+#include "support/history_rig.h"
+#include "support/wire_vector.h"
+
+enum { PATCHES = 1000, USERS = 50, ASKED_EVERY = 250, LEAVES_MAX = 4096 };
+
+static struct history_rig past;
+
+static int set_up(void **cmocka_state)
+{
+    history_rig_init(&past);
+    *cmocka_state = diff_rig_create();
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    diff_rig_destroy(*cmocka_state);
+    history_rig_deinit(&past);
+    return 0;
+}
+
+static struct object_key_bytes deployment(void)
+{
+    const struct object_key key = object_key_of("apps", "deployments", "default", "web");
+    struct object_key_bytes encoded;
+
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    return encoded;
+}
+
+/* Make it what `doc` says. */
+static void write(struct diff_rig *rig, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct operation operation = operation_put("web", ANY_REVISION, bytes_of(NULL, 0));
+
+    operation.key = object_key_of("apps", "deployments", "default", "web");
+    assert_int_equal(object_doc_pack(doc, &rig->arena, &body), ERR_OK);
+    operation.payload = buffer_bytes(&body);
+    assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
+}
+
+static struct doc blame(struct diff_rig *rig, unsigned flags)
+{
+    const struct history_query history_query = {.log = &past.log, .flags = flags};
+    struct object_key_bytes key = deployment();
+    struct doc answer;
+
+    assert_int_equal(
+        query_blame_make(&history_query, object_key_bytes_of(&key), 0, &rig->arena, &answer),
+        ERR_OK);
+    return answer;
+}
+
+/* -- Many users -------------------------------------------------------------------------------- */
+
+/* What is known of a single value, kept beside the log. */
+struct leaf {
+    char path[512];
+    uint8_t value[SHA256_SIZE]; /* Of its JSON. */
+    uint64_t revision;          /* That gave it this value. */
+    bool is_there;
+};
+
+static struct leaf leaves[LEAVES_MAX];
+static unsigned leaves_count;
+
+static struct leaf *leaf_at(struct bytes path)
+{
+    for (unsigned i = 0; i < leaves_count; i++) {
+        if (text_is(path, leaves[i].path)) {
+            return &leaves[i];
+        }
+    }
+    assert_true(leaves_count < LEAVES_MAX && path.size < sizeof leaves->path);
+    memcpy(leaves[leaves_count].path, path.base, path.size);
+    return &leaves[leaves_count++];
+}
+
+static void note(struct diff_rig *rig, const struct doc *doc, uint64_t revision)
+{
+    struct diff all = {0};
+
+    diff_find(
+        &rig->tree, builtin_kind(KIND_DEPLOYMENT), NULL, doc, DIFF_LEAVES | DIFF_STATUS, &all);
+    for (unsigned i = 0; i < leaves_count; i++) {
+        leaves[i].is_there = false;
+    }
+    for (uint32_t i = 0; i < all.count; i++) {
+        AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+        uint8_t value[SHA256_SIZE];
+        struct leaf *leaf = leaf_at(all.fields[i].path);
+        assert_int_equal(doc_json_encode(all.fields[i].after, DOC_JSON_CANONICAL, &text), ERR_OK);
+        sha256_of(buffer_bytes(&text), value);
+        if (memcmp(value, leaf->value, sizeof value) != 0 || leaf->revision == 0) {
+            memcpy(leaf->value, value, sizeof value);
+            leaf->revision = revision;
+        }
+        leaf->is_there = true;
+    }
+    for (unsigned i = 0; i < leaves_count; i++) {
+        leaves[i].revision = leaves[i].is_there ? leaves[i].revision : 0;
+    }
+}
+
+static void check(struct diff_rig *rig)
+{
+    struct doc answer = blame(rig, 0);
+    const struct doc *items = doc_get(&answer, bytes_of_string("items"));
+    unsigned there = 0;
+
+    for (uint32_t i = 0; i < items->count; i++) {
+        const struct doc *who = doc_get(&items->elements[i], bytes_of_string("who"));
+        const struct leaf *leaf = leaf_at(tree_text(&items->elements[i], "path"));
+        char user[16];
+        snprintf(user, sizeof user, "user%d", (int)(leaf->revision % USERS));
+        if ((uint64_t)tree_int(who, "revision") != leaf->revision) {
+            fail_msg("%s was set by %llu, not by %lld", leaf->path,
+                (unsigned long long)leaf->revision, (long long)tree_int(who, "revision"));
+        }
+        assert_true(text_is(tree_text(who, "user"), user));
+    }
+    for (unsigned i = 0; i < leaves_count; i++) {
+        there += leaves[i].is_there;
+    }
+    assert_int_equal(items->count, there);
+}
+
+static void no_field_is_blamed_on_who_did_not_set_it(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct dice dice = dice_start("record/lineage_blame", 31);
+    struct wire_vector vector;
+    AUTO(arena_deinit) struct arena kept = {.size_max = 1 << 30};
+    struct doc doc;
+
+    wire_vector_load(&vector, "502-kind-deployment-get", &kept);
+    doc = *vector.response;
+    leaves_count = 0;
+    for (int i = 0; i < PATCHES; i++) {
+        char user[16];
+        struct doc next = diff_rig_change(rig, &dice, &doc, 1 + (unsigned)dice_below(&dice, 3));
+        /* As the state has it: without what a key says. */
+        snprintf(user, sizeof user, "user%d", (int)(past.revision_next % USERS));
+        past.user = user;
+        if (doc_get(&next, bytes_of_string("spec")) == NULL || next.count > 8) {
+            next = *vector.response;
+        }
+        write(rig, &next);
+        note(rig, &next, past.revision_next - 1);
+        assert_int_equal(doc_copy(&next, &kept, &doc), ERR_OK);
+        if (i % ASKED_EVERY == 0) {
+            check(rig);
+        }
+        diff_rig_reset(rig);
+    }
+    check(rig);
+}
+
+/* -- Special cases ----------------------------------------------------------------------------- */
+
+static void assert_who(
+    const struct doc *answer, const char *path, const char *key, const char *expected)
+{
+    const struct doc *items = doc_get(answer, bytes_of_string("items"));
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        if (text_is(tree_text(&items->elements[i], "path"), path)) {
+            struct bytes text =
+                tree_text(doc_get(&items->elements[i], bytes_of_string("who")), key);
+            if (!text_is(text, expected)) {
+                fail_msg("%s: %s is %.*s, not %s", path, key, TEXT_OF(text), expected);
+            }
+            return;
+        }
+    }
+    fail_msg("no %s", path);
+}
+
+static void put(struct diff_rig *rig, const char *user, const char *json)
+{
+    struct doc doc = diff_rig_parse(rig, json);
+
+    past.user = user;
+    write(rig, &doc);
+}
+
+static void the_same_value_set_again_stays_whose_it_was(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct doc answer;
+
+    put(rig, "ann", "{\"spec\":{\"replicas\":1,\"paused\":true}}");
+    put(rig, "bob", "{\"spec\":{\"replicas\":2,\"paused\":true}}");
+    put(rig, "cem", "{\"spec\":{\"replicas\":2,\"paused\":true,\"minReadySeconds\":5}}");
+    answer = blame(rig, 0);
+    assert_who(&answer, "spec.replicas", "user", "bob");
+    assert_who(&answer, "spec.paused", "user", "ann");
+    assert_who(&answer, "spec.minReadySeconds", "user", "cem");
+}
+
+static void what_is_gone_is_told_as_it_was(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct operation operation = operation_delete("web", ANY_REVISION);
+    struct doc answer;
+
+    put(rig, "ann", "{\"spec\":{\"replicas\":1}}");
+    operation.key = object_key_of("apps", "deployments", "default", "web");
+    past.user = "bob";
+    assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
+    answer = blame(rig, 0);
+    assert_who(&answer, "spec.replicas", "user", "ann");
+    assert_true(text_is(tree_text(doc_get(&answer, bytes_of_string("deleted")), "user"), "bob"));
+}
+
+static void what_nobody_kept_has_set_is_its_managers(void **cmocka_state)
+{
+    struct diff_rig *rig = *cmocka_state;
+    struct doc answer;
+
+    put(rig, "ann",
+        "{\"metadata\":{\"managedFields\":[{\"manager\":\"kubectl\",\"operation\":\"Update\","
+        "\"time\":\"2026-01-02T03:04:05Z\",\"fieldsType\":\"FieldsV1\","
+        "\"fieldsV1\":{\"f:spec\":{\"f:replicas\":{}}}}]},"
+        "\"spec\":{\"replicas\":1,\"paused\":true}}");
+    history_rig_image(&past);
+    (void)history_rig_put(&past, "other", "{'k': 1}");
+    history_rig_trim(&past, 2);
+    answer = blame(rig, 0);
+    assert_who(&answer, "spec.replicas", "user", "kubectl");
+    assert_who(&answer, "spec.replicas", "time", "2026-01-02T03:04:05Z");
+    assert_who(&answer, "spec.paused", "user", "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            no_field_is_blamed_on_who_did_not_set_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            the_same_value_set_again_stays_whose_it_was, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(what_is_gone_is_told_as_it_was, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            what_nobody_kept_has_set_is_its_managers, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "history/query/query_question.h"
+#include "support/history_rig.h"
+
+static struct history_rig past;
+static struct arena arena;
+
+static int set_up(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_init(&past);
+    arena_init(&arena, 16 << 20);
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    arena_deinit(&arena);
+    history_rig_deinit(&past);
+    return 0;
+}
+
+static struct query_question question(
+    enum query_verb verb, const char *type, const char *name, const char *namespace)
+{
+    return (struct query_question){.verb = verb,
+        .type = bytes_of_string(type),
+        .name = bytes_of_string(name),
+        .namespace = bytes_of_string(namespace)};
+}
+
+static void a_subject_is_named_as_for_kubectl(void **cmocka_state)
+{
+    const struct query_question object = question(QUERY_BLAME, "deploy", "web", "shop");
+    const struct query_question namespace = question(QUERY_HISTORY, "ns", "shop", "default");
+    const struct query_question itself = question(QUERY_WHY, "ns", "shop", "default");
+    const struct query_question several = question(QUERY_DIFF, "cm", "", "");
+    struct query_subject subject;
+    struct error error = {0};
+    struct object_key key;
+
+    (void)cmocka_state;
+    assert_int_equal(query_question_resolve(&object, &subject, &error), ERR_OK);
+    assert_int_equal(object_key_decode(subject.scope.key, &key), ERR_OK);
+    assert_true(text_is(key.group, "apps") && text_is(key.resource, "deployments"));
+    assert_true(text_is(key.namespace, "shop") && text_is(key.name, "web"));
+    assert_int_equal(query_question_resolve(&namespace, &subject, &error), ERR_OK);
+    assert_true(text_is(subject.scope.namespace, "shop") && subject.scope.key.size == 0);
+    assert_int_equal(query_question_resolve(&itself, &subject, &error), ERR_OK);
+    assert_int_equal(object_key_decode(subject.scope.key, &key), ERR_OK);
+    assert_true(text_is(key.resource, "namespaces") && key.namespace.size == 0);
+    assert_int_equal(query_question_resolve(&several, &subject, &error), ERR_OK);
+    assert_ptr_equal(subject.scope.range, &subject.range);
+}
+
+static void assert_refused(struct query_question asked, const char *expected)
+{
+    const struct history_query history_query = {.log = &past.log};
+    struct error error = {0};
+    struct doc answer;
+
+    assert_int_not_equal(
+        query_question_answer(&asked, &history_query, 1000, &arena, &answer, &error), ERR_OK);
+    assert_string_equal(error.text, expected);
+}
+
+static void what_is_wrong_is_said(void **cmocka_state)
+{
+    struct query_question asked = question(QUERY_HISTORY, "cm", "a", "default");
+
+    (void)cmocka_state;
+    (void)history_rig_put(&past, "a", "{'data': {'x': '1'}}");
+    assert_refused(question(QUERY_WHY, "", "", "default"), "the why of what? TYPE/NAME is missing");
+    assert_refused(question(QUERY_WHY, "xy", "a", ""), "there is no resource type \"xy\"");
+    assert_refused(question(QUERY_WHY, "cm", "a", ""), "in which namespace is configmap/a?");
+    assert_refused(
+        question(QUERY_WHY, "cm", "b", "default"), "nothing that is kept says anything of cm/b");
+    asked.limit = bytes_of_string("0");
+    assert_refused(asked, "limit: \"0\" is no number above 0");
+    asked.from = bytes_of_string("9");
+    assert_refused(asked, "there is no revision 9 yet");
+    asked.from = bytes_of_string("soon");
+    assert_refused(asked, "\"soon\": a revision is expected, a time such as "
+                          "2026-01-02T03:04:05Z, or how long ago, such as -15m");
+}
+
+static void moments_bound_a_history(void **cmocka_state)
+{
+    const struct history_query history_query = {.log = &past.log};
+    struct query_question asked = question(QUERY_HISTORY, "cm", "a", "default");
+    struct error error = {0};
+    struct doc answer;
+
+    (void)cmocka_state;
+    (void)history_rig_put(&past, "a", "{'data': {'x': '1'}}");
+    (void)history_rig_put(&past, "a", "{'data': {'x': '2'}}");
+    (void)history_rig_put(&past, "a", "{'data': {'x': '3'}}");
+    asked.from = bytes_of_string("1");
+    asked.to = bytes_of_string("2");
+    assert_int_equal(
+        query_question_answer(&asked, &history_query, 1000, &arena, &answer, &error), ERR_OK);
+    assert_int_equal(tree_count(doc_get(&answer, bytes_of_string("items"))), 1);
+    assert_int_equal(doc_lookup(&answer, "items.0.who.revision")->integer, 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_subject_is_named_as_for_kubectl, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(what_is_wrong_is_said, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(moments_bound_a_history, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/effects.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+
+static void note_all(struct effects *effects, uint64_t after, uint64_t last)
+{
+    effects_begin(effects, after);
+    for (uint64_t i = after + 1; i <= last; i++) {
+        if (i % 5 != 0 || i == last) { /* Others are no commands. */
+            effects_note(effects, i, i % 3 == 0 && i % 5 != 0);
+        }
+    }
+}
+
+static void assert_knows(const struct effects *effects, uint64_t after, uint64_t last)
+{
+    assert_false(effects_know(effects, after));
+    assert_false(effects_know(effects, last + 1));
+    for (uint64_t i = after + 1; i <= last; i++) {
+        assert_int_equal(effects_has(effects, i), i % 3 == 0 && i % 5 != 0);
+    }
+}
+
+static void what_was_noted_is_known_in_a_copy_too(void **cmocka_state)
+{
+    AUTO(effects_deinit) struct effects effects = {0};
+    AUTO(effects_deinit) struct effects copy = {0};
+
+    (void)cmocka_state;
+    assert_false(effects_know(&effects, 1));
+    note_all(&effects, 13, 100);
+    assert_int_equal(effects_copy(&effects, &copy), ERR_OK);
+    note_all(&effects, 500, 600);
+    assert_knows(&copy, 13, 100);
+    assert_knows(&effects, 500, 600);
+}
+
+static void the_oldest_are_forgotten(void **cmocka_state)
+{
+    AUTO(effects_deinit) struct effects effects = {0};
+
+    (void)cmocka_state;
+    note_all(&effects, 3, EFFECTS_MAX + 100);
+    assert_in_range(effects.after, 100, EFFECTS_MAX / 2 + 100);
+    assert_knows(&effects, effects.after, EFFECTS_MAX + 100);
+    effects_note(&effects, 9 * (uint64_t)EFFECTS_MAX, true);
+    assert_false(effects_know(&effects, EFFECTS_MAX));
+}
+
+static void earlier_ones_count_where_nothing_is_missing_between(void **cmocka_state)
+{
+    AUTO(effects_deinit) struct effects effects = {0};
+    AUTO(effects_deinit) struct effects earlier = {0};
+
+    (void)cmocka_state;
+    note_all(&effects, 50, 100);
+    note_all(&earlier, 7, 49);
+    effects_extend(&effects, &earlier);
+    assert_knows(&effects, 50, 100);
+    note_all(&earlier, 7, 50);
+    effects_extend(&effects, &earlier);
+    assert_knows(&effects, 7, 100);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_was_noted_is_known_in_a_copy_too),
+        cmocka_unit_test(the_oldest_are_forgotten),
+        cmocka_unit_test(earlier_ones_count_where_nothing_is_missing_between),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/log_index.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+
+enum { BEFORE = 2 * LOG_INDEX_ENTRIES, NAMES = 300 };
+
+static uint32_t term_of(unsigned number)
+{
+    char name[16];
+
+    snprintf(name, sizeof name, "name-%u", number);
+    return log_index_term(LOG_INDEX_KEY, bytes_of_string(name));
+}
+
+static uint32_t find(struct bytes log_index, uint32_t term)
+{
+    struct log_index_head head;
+    size_t offset, size;
+
+    assert_int_equal(
+        log_index_head_decode(bytes_of(log_index.base, LOG_INDEX_HEAD_SIZE), &head), ERR_OK);
+    log_index_locate(&head, term, &offset, &size);
+    assert_true(offset + size <= log_index.size);
+    return log_index_find(&head, bytes_of(log_index.base + offset, size), term);
+}
+
+/* What tests/golden/catalog-1.bin has. */
+static void make_example(struct buffer *out)
+{
+    AUTO(log_index_draft_deinit)
+    struct log_index_draft draft = {.head.last = BEFORE + LOG_INDEX_ENTRIES};
+
+    for (unsigned i = 0; i < NAMES; i++) {
+        log_index_draft_add(&draft, BEFORE + 1 + i % 31 * LOG_INDEX_BLOCK, term_of(i));
+        log_index_draft_add(&draft, BEFORE + LOG_INDEX_ENTRIES, term_of(i));
+    }
+    log_index_draft_take_effect(&draft, BEFORE + 10);
+    draft.body.blocks[31] = (struct log_index_block){.revision = 1, .time_ms = 2, .size = 3};
+    assert_int_equal(log_index_draft_encode(&draft, out), ERR_OK);
+}
+
+static void the_golden_log_index_of_format_1_is_read_for_ever(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer made = {.size_max = 1 << 20};
+    FILE *file = fopen(TESTS_DIR "/golden/catalog-1.bin", "rb");
+    static uint8_t bytes[1 << 16];
+    struct log_index_body body;
+    struct bytes golden;
+
+    (void)cmocka_state;
+    assert_non_null(file);
+    golden = bytes_of(bytes, fread(bytes, 1, sizeof bytes, file));
+    assert_int_equal(fclose(file), 0);
+    make_example(&made);
+    assert_true(bytes_are_equal(buffer_bytes(&made), golden));
+    for (unsigned i = 0; i < NAMES; i++) {
+        assert_int_equal(find(golden, term_of(i)), 1u << i % 31 | 1u << 31);
+        assert_int_equal(find(golden, term_of(NAMES + i)), 0);
+    }
+    assert_int_equal(find(golden, log_index_term(LOG_INDEX_ACTOR, bytes_of_string("name-1"))), 0);
+    assert_int_equal(
+        log_index_body_decode(bytes_of(bytes + LOG_INDEX_HEAD_SIZE, LOG_INDEX_BODY_SIZE), &body),
+        ERR_OK);
+    assert_true(log_index_has_effect(&body, BEFORE + 10));
+    assert_false(log_index_has_effect(&body, BEFORE + 9));
+    assert_int_equal(body.blocks[31].time_ms, 2);
+}
+
+static void blocks_whose_terms_have_no_room_may_have_any(void **cmocka_state)
+{
+    AUTO(log_index_draft_deinit) struct log_index_draft draft = {.head.last = LOG_INDEX_ENTRIES};
+    AUTO(buffer_deinit) struct buffer made = {.size_max = 16 << 20};
+
+    (void)cmocka_state;
+    for (uint32_t i = 0; i < LOG_INDEX_TERMS_MAX; i++) {
+        log_index_draft_add(&draft, 1, i * 2654435761u);
+    }
+    log_index_draft_add(&draft, 1 + LOG_INDEX_BLOCK, 0);
+    log_index_draft_add(&draft, 1 + 2 * LOG_INDEX_BLOCK, LOG_INDEX_TERMS_MAX * 2654435761u);
+    assert_int_equal(log_index_draft_encode(&draft, &made), ERR_OK);
+    assert_int_equal(find(buffer_bytes(&made), 0), 7);
+    assert_int_equal(find(buffer_bytes(&made), LOG_INDEX_TERMS_MAX * 2654435761u), 4);
+}
+
+static void terms_that_were_chosen_to_crowd_are_found_all_the_same(void **cmocka_state)
+{
+    AUTO(log_index_draft_deinit) struct log_index_draft draft = {.head.last = LOG_INDEX_ENTRIES};
+    AUTO(buffer_deinit) struct buffer made = {.size_max = 1 << 20};
+
+    (void)cmocka_state;
+    for (uint32_t i = 0; i < 1000; i++) {
+        log_index_draft_add(&draft, 1 + i * 8, i << 22);
+    }
+    assert_int_equal(log_index_draft_encode(&draft, &made), ERR_OK);
+    for (uint32_t i = 0; i < 1000; i++) {
+        assert_true(find(buffer_bytes(&made), i << 22) >> log_index_block(1 + i * 8) & 1);
+    }
+}
+
+static void what_is_no_log_index_is_refused(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer made = {.size_max = 1 << 20};
+    struct log_index_head head;
+    struct bytes encoded;
+
+    (void)cmocka_state;
+    make_example(&made);
+    encoded = bytes_of(made.base, LOG_INDEX_HEAD_SIZE);
+    assert_int_equal(log_index_head_decode(bytes_of(made.base, 16), &head), ERR_MALFORMED);
+    made.base[17] = 9; /* The first bucket ends behind the second. */
+    assert_int_equal(log_index_head_decode(encoded, &head), ERR_MALFORMED);
+    made.base[0] = 2;
+    assert_int_equal(log_index_head_decode(encoded, &head), ERR_VERSION);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_golden_log_index_of_format_1_is_read_for_ever),
+        cmocka_unit_test(blocks_whose_terms_have_no_room_may_have_any),
+        cmocka_unit_test(terms_that_were_chosen_to_crowd_are_found_all_the_same),
+        cmocka_unit_test(what_is_no_log_index_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

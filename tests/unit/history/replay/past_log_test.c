@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past_log.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "support/history_rig.h"
+
+static struct history_rig rig;
+
+static int begin(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_init(&rig);
+    for (unsigned i = 0; i < 6; i++) {
+        rig.is_tail = i >= 3;
+        (void)history_rig_put(&rig, "a", "{'k': 1}");
+    }
+    return 0;
+}
+
+static int end(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_deinit(&rig);
+    return 0;
+}
+
+static enum err count(void *data, const struct archive_entry *entry)
+{
+    uint64_t *next = data;
+
+    assert_int_equal(entry->index, *next);
+    assert_int_equal(entry->revision, *next);
+    assert_int_equal(entry->operations, 1);
+    (*next)++;
+    return ERR_OK;
+}
+
+static void what_is_not_archived_follows_with_its_revisions(void **cmocka_state)
+{
+    uint64_t next = 2;
+
+    (void)cmocka_state;
+    assert_int_equal(past_log_read(&rig.log, 2, count, &next), ERR_OK);
+    assert_int_equal(next, 7);
+    next = 5;
+    assert_int_equal(past_log_read(&rig.log, 5, count, &next), ERR_OK);
+    assert_int_equal(next, 7);
+}
+
+static void entries_that_do_not_count_yet_are_left_out(void **cmocka_state)
+{
+    uint64_t next = 1;
+
+    (void)cmocka_state;
+    rig.log.last_index = 4;
+    assert_int_equal(past_log_read(&rig.log, 1, count, &next), ERR_OK);
+    assert_int_equal(next, 5);
+    next = 1;
+    rig.log.last_index = 2;
+    assert_int_equal(past_log_read(&rig.log, 1, count, &next), ERR_OK);
+    assert_int_equal(next, 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            what_is_not_archived_follows_with_its_revisions, begin, end),
+        cmocka_unit_test_setup_teardown(entries_that_do_not_count_yet_are_left_out, begin, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past.h"
+
+#include <malloc.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/pack.h"
+#include "support/dice.h"
+#include "support/history_rig.h"
+#include "support/packed.h"
+
+static struct history_rig rig;
+
+static int begin(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_init(&rig);
+    return 0;
+}
+
+static int end(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_deinit(&rig);
+    return 0;
+}
+
+static struct when as_of(uint64_t revision)
+{
+    return (struct when){.revision = revision};
+}
+
+static void assert_same_state(const struct view *view, const struct view *expected)
+{
+    assert_int_equal(view_stat(view)->count, view_stat(expected)->count);
+    assert_memory_equal(
+        &view_stat(view)->digest, &view_stat(expected)->digest, sizeof(struct digest));
+}
+
+/* The digest of the state as of `when` is that of `expected`. */
+static void assert_recalls(struct when when, const struct view *expected)
+{
+    AUTO(view_release) struct view *view = NULL;
+    struct past_scope all = {0};
+    struct past_point point;
+
+    assert_int_equal(past_view(&rig.log, &when, &all, &view, &point), ERR_OK);
+    assert_same_state(view, expected);
+}
+
+/* -- States ------------------------------------------------------------------------------------ */
+
+static void every_revision_gives_the_state_that_there_was(void **cmocka_state)
+{
+    static const struct origin origin = {.back = 7};
+    struct dice dice = dice_start("recall", 7);
+    struct view *views[200];
+    uint64_t revisions[200];
+    char name[2] = "a";
+
+    (void)cmocka_state;
+    for (unsigned i = 0; i < 200; i++) {
+        struct operation operation = operation_delete(name, ANY_REVISION);
+        AUTO(buffer_deinit) struct buffer payload = {.size_max = 1024};
+
+        name[0] = (char)('a' + dice_below(&dice, 8));
+        if (dice_below(&dice, 4) > 0) {
+            operation = operation_put(name, ANY_REVISION,
+                packed(&payload, dice_below(&dice, 2) == 0 ? "{'k': 1}" : "{'k': 2}"));
+        }
+        rig.is_packed = dice_below(&dice, 4) == 0;
+        rig.origin = rig.is_packed ? &origin : NULL;
+        (void)history_rig_write(&rig, &operation, 1); /* Some are refused. */
+        views[i] = history_rig_view(&rig);
+        revisions[i] = rig.revision_next - 1;
+        if (i == 120) {
+            history_rig_image(&rig);
+        }
+        rig.is_tail = i >= 150;
+    }
+    for (unsigned i = 0; i < 200; i++) {
+        assert_recalls(as_of(revisions[i]), views[i]);
+        view_unref(views[i]);
+    }
+}
+
+static void a_revision_stands_for_the_whole_entry_that_took_it(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = 1024};
+    struct operation both[] = {operation_put("a", 0, packed(&payload, "{'k': 1}")),
+        operation_put("b", 0, buffer_bytes(&payload))};
+    AUTO(view_release) struct view *expected = NULL;
+
+    (void)cmocka_state;
+    assert_int_equal(history_rig_write(&rig, both, 2), ERR_OK);
+    expected = history_rig_view(&rig);
+    (void)history_rig_put(&rig, "c", "{'k': 1}");
+    assert_recalls(as_of(1), expected);
+    assert_recalls(as_of(2), expected);
+}
+
+static void a_time_ends_before_the_first_entry_that_is_later(void **cmocka_state)
+{
+    struct when when = {.time_ms = 2500};
+    struct past_point point;
+
+    (void)cmocka_state;
+    rig.time_ms = 1000;
+    (void)history_rig_put(&rig, "a", "{'k': 1}");
+    rig.time_ms = 3000; /* A leader whose clock is ahead, */
+    (void)history_rig_put(&rig, "b", "{'k': 1}");
+    rig.time_ms = 2000; /* and the next one. */
+    (void)history_rig_put(&rig, "c", "{'k': 1}");
+    assert_int_equal(past_find(&rig.log, &when, &point), ERR_OK);
+    assert_int_equal(point.revision, 1);
+    assert_int_equal(point.time_ms, 1000);
+    when.time_ms = 3000;
+    assert_int_equal(past_find(&rig.log, &when, &point), ERR_OK);
+    assert_int_equal(point.revision, 3);
+    assert_int_equal(point.time_ms, 3000);
+    when.time_ms = 999;
+    assert_int_equal(past_find(&rig.log, &when, &point), ERR_GONE);
+}
+
+static void a_command_that_was_proposed_twice_took_effect_once(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = 1024};
+    struct operation put = operation_put("a", ANY_REVISION, packed(&payload, "{'k': 1}"));
+    AUTO(view_release) struct view *expected = NULL;
+
+    (void)cmocka_state;
+    assert_int_equal(history_rig_write(&rig, &put, 1), ERR_OK);
+    rig.is_repeated = true;
+    assert_int_equal(history_rig_write(&rig, &put, 1), ERR_DUPLICATE);
+    rig.is_repeated = false;
+    expected = history_rig_view(&rig);
+    assert_recalls(as_of(2), expected);
+}
+
+static void what_was_cut_off_is_gone_and_the_oldest_that_is_kept_answers(void **cmocka_state)
+{
+    struct past_point point;
+    struct when when = as_of(100);
+
+    (void)cmocka_state;
+    assert_int_equal(past_oldest(&rig.log, &point), ERR_NOT_FOUND);
+    for (unsigned i = 0; i < 400; i++) {
+        rig.time_ms += 1000;
+        (void)history_rig_put(&rig, "a", "{'k': 1}");
+        if (i == 299) {
+            history_rig_image(&rig);
+        }
+    }
+    assert_int_equal(past_oldest(&rig.log, &point), ERR_OK);
+    assert_int_equal(point.revision, 1);
+    history_rig_trim(&rig, 300);
+    assert_int_equal(past_oldest(&rig.log, &point), ERR_OK);
+    assert_int_equal(point.revision, 300);
+    assert_int_equal(point.time_ms, 301000);
+    assert_int_equal(past_find(&rig.log, &when, &point), ERR_GONE);
+    when = as_of(300);
+    assert_int_equal(past_find(&rig.log, &when, &point), ERR_OK);
+    assert_int_equal(point.index, 300);
+    when = as_of(401);
+    assert_int_equal(past_find(&rig.log, &when, &point), ERR_NOT_FOUND);
+}
+
+/* -- Changes ----------------------------------------------------------------------------------- */
+
+struct told {
+    uint64_t revisions[16];
+    unsigned count;
+    unsigned stop_at; /* 0: never. */
+    char who[16][8];
+    bool has_before[16];
+    bool has_after[16];
+    char verb[16][8];
+};
+
+static enum err note(void *data, const struct past_change *change)
+{
+    struct told *told = data;
+    unsigned at = told->count++;
+
+    assert_true(at < 16);
+    told->revisions[at] = change->revision;
+    memcpy(told->who[at], change->header->actor.user.base, change->header->actor.user.size);
+    told->has_before[at] = change->before != NULL;
+    told->has_after[at] = change->after != NULL;
+    if (change->origin != NULL) {
+        memcpy(
+            told->verb[at], change->origin->request.verb.base, change->origin->request.verb.size);
+    }
+    return told->count == told->stop_at ? ERR_CANCELED : ERR_OK;
+}
+
+/* The life of "a", with others' changes between. */
+static void live(void)
+{
+    struct origin origin = {.has_request = true, .request.verb = bytes_of_string("patch")};
+
+    (void)history_rig_put(&rig, "a", "{'k': 1}");
+    (void)history_rig_put(&rig, "b", "{'k': 1}");
+    rig.user = "bob";
+    rig.origin = &origin;
+    (void)history_rig_edit(&rig, "a", "{'k': [1, 2]}");
+    rig.origin = NULL;
+    (void)history_rig_delete(&rig, "b");
+    (void)history_rig_delete(&rig, "a");
+}
+
+static void the_changes_of_an_object_come_with_who_made_them(void **cmocka_state)
+{
+    struct object_key key = object_key_of("", "configmaps", "default", "a");
+    struct object_key_bytes encoded;
+    struct told told = {0};
+    struct past_walk walk = {.on_change = note, .data = &told};
+
+    (void)cmocka_state;
+    live();
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    walk.scope.key = object_key_bytes_of(&encoded);
+    assert_int_equal(past_changes(&rig.log, &walk), ERR_OK);
+    assert_int_equal(told.count, 3);
+    assert_int_equal(told.revisions[0], 1);
+    assert_int_equal(told.revisions[1], 3);
+    assert_int_equal(told.revisions[2], 5);
+    assert_string_equal(told.who[0], "ann");
+    assert_string_equal(told.who[1], "bob");
+    assert_string_equal(told.verb[0], "");
+    assert_string_equal(told.verb[1], "patch");
+    assert_false(told.has_before[0]);
+    assert_true(told.has_before[1] && told.has_after[1]);
+    assert_false(told.has_after[2]);
+}
+
+static void changes_come_backwards_as_well_and_end_where_they_are_asked_to(void **cmocka_state)
+{
+    struct told told = {.stop_at = 2};
+    struct past_walk walk = {
+        .after = 1, .to = 4, .is_newest_first = true, .on_change = note, .data = &told};
+
+    (void)cmocka_state;
+    live();
+    assert_int_equal(past_changes(&rig.log, &walk), ERR_CANCELED);
+    assert_int_equal(told.count, 2);
+    assert_int_equal(told.revisions[0], 4);
+    assert_int_equal(told.revisions[1], 3);
+    assert_string_equal(told.verb[1], "patch");
+    told = (struct told){0};
+    assert_int_equal(past_changes(&rig.log, &walk), ERR_OK);
+    assert_int_equal(told.count, 3);
+    assert_int_equal(told.revisions[2], 2);
+}
+
+/* Sanitizers allocate by themselves, and say how much. */
+__attribute__((weak)) size_t __sanitizer_get_current_allocated_bytes(void);
+
+static size_t allocated(void)
+{
+    return __sanitizer_get_current_allocated_bytes != NULL
+               ? __sanitizer_get_current_allocated_bytes()
+               : mallinfo2().uordblks + mallinfo2().hblkhd;
+}
+
+static enum err note_memory(void *data, const struct past_change *change)
+{
+    (void)change;
+    *(size_t *)data = allocated();
+    return ERR_CANCELED;
+}
+
+/* As ways back leave them, each of which changed all there is. */
+static void what_large_entries_did_to_others_is_not_kept_for_one_object(void **cmocka_state)
+{
+    enum { ENTRIES = 40, OBJECTS = 16, SIZE = 64 << 10 };
+    static const struct origin origin = {.back = 7};
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = 2 * SIZE};
+    const struct object_key key = object_key_of("", "configmaps", "default", "a");
+    struct operation operations[OBJECTS];
+    struct object_key_bytes encoded;
+    size_t before, during = 0;
+    struct past_walk walk = {.is_newest_first = true, .on_change = note_memory, .data = &during};
+    char names[OBJECTS][2];
+    struct pack_writer writer;
+    static char value[SIZE];
+
+    (void)cmocka_state;
+    rig.is_packed = true;
+    rig.origin = &origin;
+    for (int i = 0; i < ENTRIES; i++) {
+        memset(value, '0' + i, sizeof value);
+        buffer_clear(&payload);
+        pack_writer_init(&writer, &payload);
+        pack_write_map(&writer, 1);
+        pack_write_str(&writer, bytes_of_string("k"));
+        pack_write_str(&writer, bytes_of(value, sizeof value));
+        for (int j = 0; j < OBJECTS; j++) {
+            (void)snprintf(names[j], sizeof names[j], "%c", 'a' + j);
+            operations[j] = operation_put(names[j], ANY_REVISION, buffer_bytes(&payload));
+        }
+        assert_int_equal(history_rig_write(&rig, operations, OBJECTS), ERR_OK);
+    }
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    walk.scope.key = object_key_bytes_of(&encoded);
+    before = allocated();
+    assert_int_equal(past_changes(&rig.log, &walk), ERR_CANCELED);
+    assert_true(during > before);
+    assert_true(during - before < (size_t)ENTRIES * OBJECTS * SIZE / 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(every_revision_gives_the_state_that_there_was, begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_revision_stands_for_the_whole_entry_that_took_it, begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_time_ends_before_the_first_entry_that_is_later, begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_command_that_was_proposed_twice_took_effect_once, begin, end),
+        cmocka_unit_test_setup_teardown(
+            what_was_cut_off_is_gone_and_the_oldest_that_is_kept_answers, begin, end),
+        cmocka_unit_test_setup_teardown(
+            the_changes_of_an_object_come_with_who_made_them, begin, end),
+        cmocka_unit_test_setup_teardown(
+            changes_come_backwards_as_well_and_end_where_they_are_asked_to, begin, end),
+        cmocka_unit_test_setup_teardown(
+            what_large_entries_did_to_others_is_not_kept_for_one_object, begin, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

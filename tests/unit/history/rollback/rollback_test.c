@@ -1,0 +1,697 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "support/crew_rig.h"
+
+#define POD_SPEC "spec: {containers: [{name: c, image: i}]}"
+
+static struct crew_rig rig;
+
+/* The views, and the course that was found last. */
+static struct {
+    struct arena arena;
+    struct view *then, *after, *now;
+    struct rollback_scope scope;
+    struct rollback_options options;
+    struct rollback rollback;
+} one;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_init(&rig, NULL, 0);
+    memset(&one, 0, sizeof one);
+    arena_init(&one.arena, 64 << 20);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    view_release(&one.then);
+    view_release(&one.after);
+    view_release(&one.now);
+    arena_deinit(&one.arena);
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+static void put(const char *yaml)
+{
+    (void)crew_rig_put(&rig, yaml);
+}
+
+/* From here on everything is new. */
+static void look_back(void)
+{
+    view_release(&one.then);
+    one.then = state_view(rig.state);
+}
+
+/* The steps as one text: "restore configmaps/a, delete secrets/b". */
+static const char *plot(void)
+{
+    static char text[4096];
+    struct rollback_source source = {.then = one.then,
+        .after = one.after,
+        .arena = &one.arena,
+        .now_text = bytes_of_string("2026-12-21T02:06:05Z")};
+    size_t size = 0;
+
+    view_release(&one.now);
+    source.now = one.now = state_view(rig.state);
+    assert_int_equal(rollback_plan(&one.rollback, &source, &one.scope, &one.options), ERR_OK);
+    text[0] = '\0';
+    for (uint32_t i = 0; i < one.rollback.count; i++) {
+        const struct rollback_step *step = &one.rollback.steps[i];
+        size += (size_t)snprintf(text + size, sizeof text - size, "%s%s %.*s/%.*s",
+            i > 0 ? ", " : "", rollback_verb_name(step->verb), TEXT_OF(step->key.resource),
+            TEXT_OF(step->key.name));
+    }
+    return text;
+}
+
+static const char *wanted(const char *path)
+{
+    return crew_rig_text(&rig, &one.rollback.steps[0].wanted, path);
+}
+
+static const char *why(void)
+{
+    static char text[1024];
+
+    (void)snprintf(text, sizeof text, "%.*s", TEXT_OF(one.rollback.steps[0].why));
+    return text;
+}
+
+/* -- There then and now ------------------------------------------------------------------------ */
+
+static void what_changed_becomes_what_it_was(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, labels: {l: "
+        "old}, annotations: {kubectl.kubernetes.io/last-applied-configuration: first}, "
+        "managedFields: [{manager: kubectl, operation: Apply}]}, data: {colour: blue}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: b, namespace: default}}");
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, finalizers: "
+        "[x/y], annotations: {kubectl.kubernetes.io/last-applied-configuration: second}}, data: "
+        "{colour: red, extra: '1'}}");
+    assert_string_equal(plot(), "restore configmaps/a");
+    assert_string_equal(wanted("data.colour"), "blue");
+    assert_string_equal(wanted("data.extra"), "");
+    assert_string_equal(wanted("metadata.labels.l"), "old");
+    assert_string_equal(wanted("metadata.finalizers.0"), "x/y");
+    assert_true(
+        text_is(doc_bytes(doc_get(doc_lookup(&one.rollback.steps[0].wanted, "metadata.annotations"),
+                    bytes_of_string("kubectl.kubernetes.io/last-applied-configuration"))),
+            "first"));
+    assert_int_equal(one.rollback.steps[0].managers.count, 1);
+}
+
+static const char *managers = "";
+
+static void put_deployment(const char *annotations, const char *restarted, const char *image,
+    int replicas, const char *status)
+{
+    char yaml[2048];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: apps/v1, kind: Deployment, metadata: {name: d, namespace: default, "
+        "annotations: {%s}, managedFields: [%s]}, spec: {replicas: %d, selector: {matchLabels: {a: "
+        "b}}, template: "
+        "{metadata: {labels: {a: b}, annotations: {%s}}, spec: {containers: [{name: c, image: "
+        "%s}]}}}, status: {%s}}",
+        annotations, managers, replicas, restarted, image, status);
+    put(yaml);
+}
+
+static void status_and_count_of_rollouts_stay(void **cmocka_state)
+{
+    const struct doc *metadata;
+
+    (void)cmocka_state;
+    put_deployment("deployment.kubernetes.io/revision: '1'", "", "i:1", 1, "replicas: 1");
+    look_back();
+    put_deployment("deployment.kubernetes.io/revision: '2'", "", "i:2", 1, "replicas: 9");
+    assert_string_equal(plot(), "restore deployments/d");
+    assert_string_equal(wanted("spec.template.spec.containers.0.image"), "i:1");
+    assert_string_equal(wanted("status.replicas"), "9");
+    metadata = doc_lookup(&one.rollback.steps[0].wanted, "metadata.annotations");
+    assert_true(text_is(tree_text(metadata, "deployment.kubernetes.io/revision"), "2"));
+}
+
+static void what_says_the_same_needs_nothing(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_deployment("", "", "i", 1, "replicas: 1");
+    look_back();
+    put_deployment("deployment.kubernetes.io/revision: '2'",
+        "kubectl.kubernetes.io/restartedAt: now", "i", 1, "replicas: 0");
+    assert_string_equal(plot(), "");
+}
+
+static void pods_are_not_restarted_for_another_field(void **cmocka_state)
+{
+    const struct doc *annotations;
+
+    (void)cmocka_state;
+    put_deployment("", "", "i", 1, "");
+    look_back();
+    put_deployment("", "kubectl.kubernetes.io/restartedAt: now", "i", 3, "");
+    assert_string_equal(plot(), "restore deployments/d");
+    annotations = doc_lookup(&one.rollback.steps[0].wanted, "spec.template.metadata.annotations");
+    assert_true(text_is(tree_text(annotations, "kubectl.kubernetes.io/restartedAt"), "now"));
+    assert_string_equal(wanted("spec.replicas"), "1");
+}
+
+static void what_an_autoscaler_set_stays(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_deployment("", "", "i:1", 1, "");
+    look_back();
+    managers = "{manager: keda, subresource: scale, fieldsV1: {'f:spec': {'f:replicas': {}}}}";
+    put_deployment("", "", "i:2", 7, "");
+    assert_string_equal(plot(), "restore deployments/d");
+    assert_string_equal(wanted("spec.replicas"), "7");
+    assert_string_equal(why(), "keda sets how many pods there are");
+    put_deployment("", "", "i:1", 7, "");
+    managers = "";
+    assert_string_equal(plot(), "");
+}
+
+static void what_reactors_and_servers_write_is_theirs(void **cmocka_state)
+{
+    (void)cmocka_state;
+    look_back();
+    put("{apiVersion: v1, kind: Event, metadata: {name: e, namespace: default}}");
+    put("{apiVersion: v1, kind: Node, metadata: {name: node1}}");
+    put("{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: l, namespace: "
+        "default}}");
+    put("{apiVersion: reckon.dev/v1, kind: Revocation, metadata: {name: r}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: kube-root-ca.crt, namespace: "
+        "default}}");
+    put("{apiVersion: v1, kind: Endpoints, metadata: {name: s, namespace: default, labels: "
+        "{endpoints.kubernetes.io/managed-by: endpoint-controller}}}");
+    put("{apiVersion: v1, kind: Pod, metadata: {name: p, namespace: default, ownerReferences: "
+        "[{apiVersion: apps/v1, kind: ReplicaSet, name: r, uid: "
+        "11111111-1111-4111-9111-111111111111, controller: true}]}, " POD_SPEC "}");
+    assert_string_equal(plot(), "");
+}
+
+/* -- Gone, or new ------------------------------------------------------------------------------ */
+
+static void what_was_made_since_goes_unless_it_is_to_stay(void **cmocka_state)
+{
+    (void)cmocka_state;
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: junk, namespace: default}}");
+    put("{apiVersion: v1, kind: Namespace, metadata: {name: new}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: in, namespace: new}}");
+    assert_string_equal(plot(), "delete namespaces/new, delete configmaps/junk");
+    one.options.keeps_new = true;
+    assert_string_equal(plot(), "");
+}
+
+static void claims_stay_with_their_data(void **cmocka_state)
+{
+    static const char claim[] =
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: %s, namespace: default}, "
+        "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}%s}}";
+    char yaml[512];
+
+    (void)cmocka_state;
+    (void)snprintf(yaml, sizeof yaml, claim, "old", "");
+    put(yaml);
+    look_back();
+    (void)snprintf(yaml, sizeof yaml, claim, "old", ", volumeName: v");
+    put(yaml);
+    (void)snprintf(yaml, sizeof yaml, claim, "new", "");
+    put(yaml);
+    assert_string_equal(plot(), "");
+    one.scope = (struct rollback_scope){.kind = builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM),
+        .namespace = bytes_of_string("default"),
+        .name = bytes_of_string("new")};
+    assert_string_equal(plot(), "delete persistentvolumeclaims/new");
+}
+
+static void put_shop(void)
+{
+    put("{apiVersion: v1, kind: Namespace, metadata: {name: default, uid: "
+        "22222222-2222-4222-9222-222222222222}, spec: {finalizers: [kubernetes]}, status: {phase: "
+        "Active}}");
+    put("{apiVersion: v1, kind: ServiceAccount, metadata: {name: a, namespace: default}}");
+    put_deployment("deployment.kubernetes.io/revision: '4'", "", "i", 1, "replicas: 1");
+}
+
+static void put_owned(const char *kind, const char *name, const char *owner, const char *more)
+{
+    char yaml[2048];
+    struct doc doc = crew_rig_get(&rig, owner, "d");
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: default, ownerReferences: "
+        "[{apiVersion: apps/v1, kind: Deployment, name: d, uid: %s, controller: true}]}, %s}",
+        text_is(bytes_of_string(kind), "Pod") ? "v1" : "apps/v1", kind, name,
+        crew_rig_text(&rig, &doc, "metadata.uid"), more);
+    put(yaml);
+}
+
+static void drop_shop(void)
+{
+    crew_rig_drop(&rig, "namespaces", "default");
+    crew_rig_drop(&rig, "serviceaccounts", "a");
+    crew_rig_drop(&rig, "deployments", "d");
+    crew_rig_drop(&rig, "replicasets", "r");
+    crew_rig_drop(&rig, "pods", "p");
+}
+
+static void a_namespace_comes_back_with_what_reactors_cannot_make(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_shop();
+    put_owned("ReplicaSet", "r", "deployments",
+        "spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, " POD_SPEC
+        "}}");
+    put_owned("Pod", "p", "deployments", POD_SPEC);
+    look_back();
+    drop_shop();
+    one.scope = (struct rollback_scope){
+        .kind = builtin_kind(KIND_NAMESPACE), .name = bytes_of_string("default")};
+    assert_string_equal(plot(), "undelete namespaces/default, undelete serviceaccounts/a, "
+                                "undelete deployments/d, undelete replicasets/r");
+    assert_true(one.rollback.steps[0].keeps_uid);
+    assert_false(one.rollback.steps[1].keeps_uid);
+    assert_true(one.rollback.steps[2].keeps_uid);
+    assert_false(one.rollback.steps[2].keeps_status);
+    assert_int_equal(
+        tree_count(tree_at(&one.rollback.steps[3].wanted, "metadata.ownerReferences")), 1);
+    one.scope = (struct rollback_scope){.kind = builtin_kind(KIND_DEPLOYMENT),
+        .namespace = bytes_of_string("default"),
+        .name = bytes_of_string("d")};
+    assert_string_equal(plot(), "undelete deployments/d, undelete replicasets/r");
+}
+
+#define OWNED_SET                                                                                  \
+    "spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, " POD_SPEC "}" \
+    "}"
+
+/* The garbage collector, which saw no owner, expects what was there before. */
+static void what_still_waits_for_the_collector_is_written_again(void **cmocka_state)
+{
+    struct bytes early, late;
+
+    (void)cmocka_state;
+    put_shop();
+    put_owned("ReplicaSet", "r", "deployments", OWNED_SET);
+    put_owned("ControllerRevision", "c", "deployments", "revision: 1");
+    look_back();
+    assert_string_equal(plot(), "");
+    crew_rig_drop(&rig, "deployments", "d");
+    one.scope = (struct rollback_scope){.kind = builtin_kind(KIND_DEPLOYMENT),
+        .namespace = bytes_of_string("default"),
+        .name = bytes_of_string("d")};
+    one.options.only_gone = true;
+    assert_string_equal(
+        plot(), "undelete deployments/d, undelete controllerrevisions/c, undelete replicasets/r");
+    assert_non_null(one.rollback.steps[2].now);
+    assert_int_equal(rollback_plan_id(&one.rollback, 1, &early), ERR_OK);
+    crew_rig_drop(&rig, "replicasets", "r");
+    crew_rig_drop(&rig, "controllerrevisions", "c");
+    assert_string_equal(
+        plot(), "undelete deployments/d, undelete controllerrevisions/c, undelete replicasets/r");
+    assert_null(one.rollback.steps[2].now);
+    assert_int_equal(rollback_plan_id(&one.rollback, 1, &late), ERR_OK);
+    assert_true(bytes_are_equal(early, late));
+}
+
+/* People's objects may have owners, too; those that are marked already are lost for now. */
+static void whatever_its_owner_would_take_along_stays(void **cmocka_state)
+{
+    static const char map[] =
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: m, namespace: default%s, "
+        "ownerReferences: [{apiVersion: apps/v1, kind: Deployment, name: d, uid: %s}]}}";
+    char yaml[512], uid[64];
+    struct doc deployment;
+
+    (void)cmocka_state;
+    put_shop();
+    deployment = crew_rig_get(&rig, "deployments", "d");
+    (void)snprintf(uid, sizeof uid, "%s", crew_rig_text(&rig, &deployment, "metadata.uid"));
+    (void)snprintf(yaml, sizeof yaml, map, "", uid);
+    put(yaml);
+    look_back();
+    crew_rig_drop(&rig, "deployments", "d");
+    assert_string_equal(plot(), "undelete configmaps/m, undelete deployments/d");
+    (void)snprintf(yaml, sizeof yaml, map, ", labels: {}", uid);
+    put(yaml);
+    assert_string_equal(plot(), "undelete configmaps/m, undelete deployments/d");
+    (void)snprintf(yaml, sizeof yaml, map, ", deletionTimestamp: '2026-01-01T00:00:00Z'", uid);
+    put(yaml);
+    assert_string_equal(plot(), "refuse configmaps/m, undelete deployments/d");
+}
+
+/* persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}, and no pod has them any more. */
+static void claims_that_a_set_would_take_along_stay_with_it(void **cmocka_state)
+{
+    static const char claim[] =
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: %s, namespace: default, "
+        "ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: s, uid: %s, controller: "
+        "true}]}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
+    char yaml[512], uid[64];
+    struct doc set;
+
+    (void)cmocka_state;
+    put("{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: s, namespace: default}, spec: "
+        "{serviceName: s, selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: "
+        "b}}, " POD_SPEC "}}}");
+    set = crew_rig_get(&rig, "statefulsets", "s");
+    (void)snprintf(uid, sizeof uid, "%s", crew_rig_text(&rig, &set, "metadata.uid"));
+    (void)snprintf(yaml, sizeof yaml, claim, "old", uid);
+    put(yaml);
+    look_back();
+    (void)snprintf(yaml, sizeof yaml, claim, "since", uid);
+    put(yaml);
+    assert_string_equal(plot(), "");
+    crew_rig_drop(&rig, "statefulsets", "s");
+    one.scope = (struct rollback_scope){.kind = builtin_kind(KIND_STATEFUL_SET),
+        .namespace = bytes_of_string("default"),
+        .name = bytes_of_string("s")};
+    assert_string_equal(plot(), "undelete statefulsets/s, undelete persistentvolumeclaims/old, "
+                                "undelete persistentvolumeclaims/since");
+    assert_non_null(one.rollback.steps[1].now);
+    crew_rig_drop(&rig, "persistentvolumeclaims", "old");
+    crew_rig_drop(&rig, "persistentvolumeclaims", "since");
+    assert_string_equal(plot(), "undelete statefulsets/s, undelete persistentvolumeclaims/old");
+}
+
+/* As `kubectl delete -f` names the namespace and what is in it. */
+static void what_is_named_twice_comes_back_once(void **cmocka_state)
+{
+    struct rollback_scope inside[] = {
+        {.kind = builtin_kind(KIND_DEPLOYMENT), .name = bytes_of_string("d")},
+        {.kind = builtin_kind(KIND_SERVICE_ACCOUNT), .name = bytes_of_string("a")}};
+
+    (void)cmocka_state;
+    put_shop();
+    look_back();
+    crew_rig_drop(&rig, "namespaces", "default");
+    crew_rig_drop(&rig, "serviceaccounts", "a");
+    crew_rig_drop(&rig, "deployments", "d");
+    inside[0].namespace = inside[1].namespace = bytes_of_string("default");
+    inside[0].also = &inside[1];
+    one.scope = (struct rollback_scope){.kind = builtin_kind(KIND_NAMESPACE),
+        .name = bytes_of_string("default"),
+        .also = &inside[0]};
+    assert_string_equal(plot(), "undelete namespaces/default, undelete serviceaccounts/a, "
+                                "undelete deployments/d");
+}
+
+static void an_owner_that_is_gone_takes_nothing_along(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, "
+        "ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: gone, uid: "
+        "11111111-1111-4111-9111-111111111111}]}}");
+    look_back();
+    crew_rig_drop(&rig, "configmaps", "a");
+    assert_string_equal(plot(), "undelete configmaps/a");
+    assert_null(tree_at(&one.rollback.steps[0].wanted, "metadata.ownerReferences"));
+}
+
+static void what_has_finished_does_not_run_twice(void **cmocka_state)
+{
+    static const char job[] =
+        "{apiVersion: batch/v1, kind: Job, metadata: {name: %s, namespace: default}, spec: "
+        "{template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}, status: "
+        "{conditions: [{type: Complete, status: '%s'}]}}";
+    char yaml[1024];
+
+    (void)cmocka_state;
+    (void)snprintf(yaml, sizeof yaml, job, "done", "True");
+    put(yaml);
+    (void)snprintf(yaml, sizeof yaml, job, "open", "False");
+    put(yaml);
+    put("{apiVersion: v1, kind: Pod, metadata: {name: done, namespace: default}, " POD_SPEC
+        ", status: {phase: Succeeded}}");
+    put("{apiVersion: v1, kind: Pod, metadata: {name: open, namespace: default}, spec: {nodeName: "
+        "node1, containers: [{name: c, image: i}]}, status: {phase: Running}}");
+    look_back();
+    crew_rig_drop(&rig, "jobs", "done");
+    crew_rig_drop(&rig, "jobs", "open");
+    crew_rig_drop(&rig, "pods", "done");
+    crew_rig_drop(&rig, "pods", "open");
+    assert_string_equal(plot(), "undelete pods/open, undelete jobs/done, undelete jobs/open");
+    assert_string_equal(wanted("spec.nodeName"), "");
+    assert_true(one.rollback.steps[1].keeps_status);
+    assert_false(one.rollback.steps[2].keeps_status);
+}
+
+/* -- Refused ----------------------------------------------------------------------------------- */
+
+static void what_is_being_deleted_comes_back_later(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}}");
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, "
+        "deletionTimestamp: '2026-01-01T00:00:00Z'}}");
+    assert_string_equal(plot(), "refuse configmaps/a");
+    assert_string_equal(why(), "is being deleted: it can come back when it is gone");
+    look_back();
+    crew_rig_drop(&rig, "configmaps", "a");
+    assert_string_equal(plot(), "");
+}
+
+static void what_cannot_change_is_refused_or_replaced(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: b}}");
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: c}, "
+        "immutable: true}");
+    assert_string_equal(plot(), "refuse configmaps/a");
+    assert_non_null(strstr(why(), "immutable"));
+    assert_int_equal(one.rollback.refused, 1);
+    one.options.replaces = true;
+    assert_string_equal(plot(), "replace configmaps/a");
+    assert_int_equal(one.rollback.refused, 0);
+}
+
+static void what_was_redacted_does_not_come_back_empty(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, "
+        "annotations: {reckon.dev/redacted: \"true\"}}}");
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: c}}");
+    assert_string_equal(plot(), "refuse configmaps/a");
+    assert_string_equal(why(), "its data of then was redacted");
+}
+
+static void what_somebody_looks_after_is_refused_by_name(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_deployment("", "", "i", 1, "");
+    look_back();
+    put_owned("Pod", "p", "deployments", POD_SPEC);
+    one.scope = (struct rollback_scope){.kind = builtin_kind(KIND_POD),
+        .namespace = bytes_of_string("default"),
+        .name = bytes_of_string("p")};
+    assert_string_equal(plot(), "refuse pods/p");
+    assert_string_equal(why(), "Deployment d looks after it: take that back");
+}
+
+/* -- Who reads it ------------------------------------------------------------------------------ */
+
+static void put_readers(void)
+{
+    static const char *const specs[] = {
+        "{containers: [{name: c, image: i, envFrom: [{configMapRef: {name: a}}]}]}",
+        "{containers: [{name: c, image: i, env: [{name: E, valueFrom: {configMapKeyRef: {name: a, "
+        "key: k}}}]}]}",
+        "{containers: [{name: c, image: i, volumeMounts: [{name: v, mountPath: /v, subPath: k}]}], "
+        "volumes: [{name: v, configMap: {name: a}}]}",
+        "{containers: [{name: c, image: i, volumeMounts: [{name: v, mountPath: /v}]}], volumes: "
+        "[{name: v, configMap: {name: a}}]}",
+        "{containers: [{name: c, image: i, envFrom: [{secretRef: {name: a}}]}]}",
+    };
+
+    for (size_t i = 0; i < sizeof specs / sizeof specs[0]; i++) {
+        char name[8], spec[512];
+        (void)snprintf(name, sizeof name, "p%zu", i);
+        (void)snprintf(spec, sizeof spec, "spec: %s", specs[i]);
+        put_owned("Pod", name, "deployments", spec);
+    }
+}
+
+static void who_keeps_what_it_began_with_is_named_or_restarted(void **cmocka_state)
+{
+    const struct doc *readers;
+
+    (void)cmocka_state;
+    put_deployment("", "", "i", 1, "");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {k: a}}");
+    put_readers();
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {k: b}}");
+    assert_string_equal(plot(), "restore configmaps/a");
+    readers = &one.rollback.steps[0].readers;
+    assert_int_equal(tree_count(readers), 3);
+    assert_true(text_is(doc_bytes(&readers->elements[2]), "p2"));
+    one.options.restarts = true;
+    assert_string_equal(plot(), "restore configmaps/a, restart deployments/d");
+    assert_true(text_is(
+        tree_text(doc_lookup(&one.rollback.steps[1].wanted, "spec.template.metadata.annotations"),
+            "kubectl.kubernetes.io/restartedAt"),
+        "2026-12-21T02:06:05Z"));
+}
+
+/* Objects that are named come in whichever order people changed them. */
+static void they_are_named_whatever_else_is_taken_back(void **cmocka_state)
+{
+    static const char map[] =
+        "{apiVersion: v1, kind: %s, metadata: {name: %s, namespace: default}, data: {k: %s}}";
+    static const char *const objects[][2] = {
+        {"ConfigMap", "b"}, {"Secret", "b"}, {"ConfigMap", "a"}};
+    static const enum builtin kinds[] = {KIND_CONFIG_MAP, KIND_SECRET, KIND_CONFIG_MAP};
+    struct rollback_scope scopes[3];
+    char yaml[256];
+
+    (void)cmocka_state;
+    put_deployment("", "", "i", 1, "");
+    for (int i = 0; i < 6; i++) {
+        (void)snprintf(
+            yaml, sizeof yaml, map, objects[i % 3][0], objects[i % 3][1], i < 3 ? "YQ==" : "Yg==");
+        put(yaml);
+        if (i == 2) {
+            put_readers();
+            look_back();
+        }
+        scopes[i % 3] = (struct rollback_scope){.kind = builtin_kind(kinds[i % 3]),
+            .namespace = bytes_of_string("default"),
+            .name = bytes_of_string(objects[i % 3][1]),
+            .also = i % 3 < 2 ? &scopes[i % 3 + 1] : NULL};
+    }
+    one.scope = scopes[0];
+    assert_string_equal(plot(), "restore configmaps/a, restore configmaps/b, restore secrets/b");
+    assert_int_equal(tree_count(&one.rollback.steps[0].readers), 3);
+}
+
+/* -- One act ----------------------------------------------------------------------------------- */
+
+static void one_act_is_taken_back_where_nobody_came_after(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: "
+        "old, b: old}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: b, namespace: default}, data: {a: "
+        "old}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: gone, namespace: default}}");
+    look_back();
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: "
+        "new, b: new}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: default}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: d, namespace: default}}");
+    crew_rig_drop(&rig, "configmaps", "gone");
+    one.after = state_view(rig.state);
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: "
+        "new, b: newer}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: b, namespace: default}, data: {a: "
+        "new}}");
+    put("{apiVersion: v1, kind: ConfigMap, metadata: {name: d, namespace: default}, data: {a: "
+        "theirs}}");
+    assert_string_equal(
+        plot(), "restore configmaps/a, delete configmaps/c, undelete configmaps/gone");
+    assert_string_equal(wanted("data.a"), "old");
+    assert_string_equal(wanted("data.b"), "newer");
+}
+
+static void what_went_because_of_the_act_comes_back(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_shop();
+    put_owned("ReplicaSet", "r", "deployments",
+        "spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, " POD_SPEC
+        "}}");
+    look_back();
+    put("{apiVersion: v1, kind: Namespace, metadata: {name: default, deletionTimestamp: "
+        "'2026-01-01T00:00:00Z'}}");
+    one.after = state_view(rig.state);
+    crew_rig_drop(&rig, "namespaces", "default");
+    crew_rig_drop(&rig, "serviceaccounts", "a");
+    crew_rig_drop(&rig, "deployments", "d");
+    crew_rig_drop(&rig, "replicasets", "r");
+    one.scope = (struct rollback_scope){
+        .kind = builtin_kind(KIND_NAMESPACE), .name = bytes_of_string("default")};
+    assert_string_equal(plot(), "undelete namespaces/default, undelete serviceaccounts/a, "
+                                "undelete deployments/d, undelete replicasets/r");
+}
+
+/* -- Its name ---------------------------------------------------------------------------------- */
+
+static void a_name_says_what_happens_and_nothing_else(void **cmocka_state)
+{
+    struct bytes first, same, other;
+
+    (void)cmocka_state;
+    put_deployment("", "", "i:1", 1, "");
+    look_back();
+    put_deployment("", "", "i:2", 1, "");
+    (void)plot();
+    assert_int_equal(rollback_plan_id(&one.rollback, 4710, &first), ERR_OK);
+    assert_int_equal(first.size, strlen("4710-9f3c01ab"));
+    put_deployment("", "", "i:2", 1, "replicas: 5");
+    (void)plot();
+    assert_int_equal(rollback_plan_id(&one.rollback, 4710, &same), ERR_OK);
+    assert_true(bytes_are_equal(first, same));
+    put_deployment("", "", "i:3", 1, "replicas: 5");
+    (void)plot();
+    assert_int_equal(rollback_plan_id(&one.rollback, 4710, &other), ERR_OK);
+    assert_false(bytes_are_equal(first, other));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        TEST(what_changed_becomes_what_it_was),
+        TEST(status_and_count_of_rollouts_stay),
+        TEST(what_says_the_same_needs_nothing),
+        TEST(pods_are_not_restarted_for_another_field),
+        TEST(what_an_autoscaler_set_stays),
+        TEST(what_reactors_and_servers_write_is_theirs),
+        TEST(what_was_made_since_goes_unless_it_is_to_stay),
+        TEST(claims_stay_with_their_data),
+        TEST(a_namespace_comes_back_with_what_reactors_cannot_make),
+        TEST(what_still_waits_for_the_collector_is_written_again),
+        TEST(whatever_its_owner_would_take_along_stays),
+        TEST(claims_that_a_set_would_take_along_stay_with_it),
+        TEST(what_is_named_twice_comes_back_once),
+        TEST(an_owner_that_is_gone_takes_nothing_along),
+        TEST(what_has_finished_does_not_run_twice),
+        TEST(what_is_being_deleted_comes_back_later),
+        TEST(what_cannot_change_is_refused_or_replaced),
+        TEST(what_was_redacted_does_not_come_back_empty),
+        TEST(what_somebody_looks_after_is_refused_by_name),
+        TEST(who_keeps_what_it_began_with_is_named_or_restarted),
+        TEST(they_are_named_whatever_else_is_taken_back),
+        TEST(one_act_is_taken_back_where_nobody_came_after),
+        TEST(what_went_because_of_the_act_comes_back),
+        TEST(a_name_says_what_happens_and_nothing_else),
+#undef TEST
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

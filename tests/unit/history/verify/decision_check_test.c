@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/verify/decision_check.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "controllers/roster.h"
+#include "history/replay/marker.h"
+#include "state/image.h"
+#include "support/crew_rig.h"
+#include "support/history_rig.h"
+
+#define WEB                                                                                        \
+    "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: default}, spec: "    \
+    "{replicas: 3, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: "      \
+    "web}}, spec: {containers: [{name: c, image: i}]}}}}"
+
+/* A crew with all reactors, whose entries are written into a log. */
+struct court {
+    struct crew_rig crew;
+    struct history_rig record;
+    /* How the log is to differ from what was decided. */
+    const char *lie; /* The first decision with these bytes has another one behind them. */
+    uint64_t lied;   /* That entry. */
+    uint32_t version_ahead;
+};
+
+static void on_entry(void *data, const struct crew_rig_proposal *proposal, struct bytes body)
+{
+    struct court *court = data;
+    struct history_rig *record = &court->record;
+    uint8_t *found = NULL;
+
+    record->causes = (struct causes){0};
+    record->time_ms = court->crew.now_ms;
+    if (proposal == NULL) {
+        (void)history_rig_write_body(record, COMMAND_OBJECTS, body);
+        return;
+    }
+    record->causes.reactor = bytes_of_string(proposal->reactor->name);
+    record->causes.reactor_version = proposal->reactor->version + court->version_ahead;
+    record->causes.count = proposal->causes_count;
+    memcpy(record->causes.indices, proposal->causes,
+        proposal->causes_count * sizeof proposal->causes[0]);
+    if (court->lie != NULL && court->lied == 0) {
+        found = memmem(body.base, body.size, court->lie, strlen(court->lie));
+    }
+    if (found != NULL) {
+        found[strlen(court->lie)]++; /* The crew has its own copy. */
+        court->lied = record->index_next;
+    }
+    (void)history_rig_write_body(
+        record, proposal->has_look ? COMMAND_ORIGIN : COMMAND_OBJECTS, body);
+    if (found != NULL) {
+        found[strlen(court->lie)]--;
+    }
+}
+
+static void court_init(struct court *court)
+{
+    uint32_t count;
+    const struct reactor *const *reactors = roster_reactors(&count);
+
+    history_rig_init(&court->record);
+    crew_rig_init_told(&court->crew, reactors, count, on_entry, court);
+    crew_mail_begin(&court->crew.mail);
+    crew_rig_settle(&court->crew);
+}
+
+static void court_deinit(struct court *court)
+{
+    crew_rig_deinit(&court->crew);
+    history_rig_deinit(&court->record);
+}
+
+static void try_all(struct court *court, struct decision_check *out_decision_check)
+{
+    const struct decision_check_task task = {.log = &court->record.log};
+
+    *out_decision_check = (struct decision_check){0};
+    assert_int_equal(decision_check_run(&task, out_decision_check), ERR_OK);
+}
+
+static void what_was_decided_comes_out_again(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {0};
+
+    (void)cmocka_state;
+    court_init(&court);
+    crew_rig_put(&court.crew, WEB);
+    crew_rig_wait(&court.crew, 5000);
+    assert_int_equal(crew_rig_count(&court.crew, "pods"), 3);
+    try_all(&court, &decision_check);
+    assert_int_equal(decision_check.difference.size, 0);
+    assert_int_equal(decision_check.first, 1);
+    assert_int_equal(decision_check.last, court.record.index_next - 1);
+    assert_true(decision_check.same >= 5); /* Account, certificate, set, pods, status. */
+    assert_true(decision_check.events >= 1);
+    assert_int_equal(decision_check.same + decision_check.events, court.crew.entries);
+    court_deinit(&court);
+}
+
+static void the_first_decision_that_is_another_is_named(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {.lie = "\xa8replicas"};
+    char text[512];
+
+    (void)cmocka_state;
+    court_init(&court);
+    crew_rig_put(&court.crew, WEB);
+    crew_rig_wait(&court.crew, 5000);
+    assert_true(court.lied > 0);
+    try_all(&court, &decision_check);
+    assert_int_equal(decision_check.last, court.lied);
+    snprintf(text, sizeof text, "%.*s", (int)decision_check.difference.size,
+        (const char *)decision_check.difference.base);
+    assert_non_null(strstr(text, "deployment-controller 2, looking at entry "));
+    assert_non_null(strstr(text, "decides spec.replicas 3 of replicasets default/web-"));
+    assert_non_null(strstr(text, "; the log has 4"));
+    court_deinit(&court);
+}
+
+static void other_versions_of_reactors_are_counted(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {.version_ahead = 1};
+
+    (void)cmocka_state;
+    court_init(&court);
+    crew_rig_put(&court.crew, WEB);
+    crew_rig_wait(&court.crew, 5000);
+    try_all(&court, &decision_check);
+    assert_int_equal(decision_check.difference.size, 0);
+    assert_int_equal(decision_check.same, 0);
+    assert_true(decision_check.strangers_count >= 3);
+    assert_true(decision_check.strangers[0].decisions > 0);
+    assert_true(decision_check.strangers[0].version > 1);
+    court_deinit(&court);
+}
+
+static void what_depends_on_purged_data_is_no_difference(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {0};
+    uint64_t web;
+
+    (void)cmocka_state;
+    court_init(&court);
+    web = court.record.index_next;
+    crew_rig_put(&court.crew, WEB);
+    crew_rig_wait(&court.crew, 5000);
+    history_rig_redact(&court.record, web);
+    try_all(&court, &decision_check);
+    assert_int_equal(decision_check.difference.size, 0);
+    assert_true(decision_check.purged > 0); /* Whoever saw the Deployment without its spec. */
+    assert_true(decision_check.same > 0);
+    court_deinit(&court);
+}
+
+/* Entries without a state before them are not tried. */
+static void a_log_without_its_beginning_is_tried_from_its_oldest_state(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {0};
+    uint64_t image;
+
+    (void)cmocka_state;
+    court_init(&court);
+    crew_rig_put(&court.crew, WEB);
+    crew_rig_wait(&court.crew, 5000);
+    image = court.record.index_next - 1;
+    history_rig_image(&court.record);
+    crew_rig_put(&court.crew, "{apiVersion: v1, kind: Namespace, metadata: {name: other}}");
+    crew_rig_wait(&court.crew, 5000);
+    history_rig_trim(&court.record, image);
+    try_all(&court, &decision_check);
+    assert_int_equal(decision_check.difference.size, 0);
+    assert_int_equal(decision_check.first, image + 1);
+    assert_int_equal(decision_check.last, court.record.index_next - 1);
+    assert_true(decision_check.same >= 2); /* The namespace's account and certificate. */
+    assert_int_equal(decision_check.early, 0);
+    court_deinit(&court);
+}
+
+/* What the state is now, or something else, as `user` says. */
+static void state_hash(struct history_rig *record, const char *user, bool is_true)
+{
+    AUTO(view_release) struct view *view = history_rig_view(record);
+    struct origin origin = {.state_hash.index = view_stat(view)->index};
+
+    assert_int_equal(image_hash(view, origin.state_hash.hash), ERR_OK);
+    origin.state_hash.hash[0] ^= !is_true;
+    (void)history_rig_put(record, "later", "{}");
+    record->user = user;
+    record->origin = &origin;
+    assert_int_equal(history_rig_write(record, NULL, 0), ERR_OK);
+    record->origin = NULL;
+}
+
+static void a_state_that_is_not_what_a_leader_said_is_named(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {0};
+
+    (void)cmocka_state;
+    history_rig_init(&court.record);
+    (void)history_rig_put(&court.record, "a", "{'k': 1}");
+    state_hash(&court.record, MARKER_SERVER, true);
+    state_hash(&court.record, "ann", false); /* Hers does not count. */
+    state_hash(&court.record, MARKER_SERVER, false);
+    try_all(&court, &decision_check);
+    assert_int_equal(decision_check.fixes, 1);
+    assert_int_equal(decision_check.last, court.record.index_next - 1);
+    assert_non_null(memmem(
+        decision_check.difference.base, decision_check.difference.size, "behind entry 5 ", 15));
+    history_rig_deinit(&court.record);
+}
+
+/* Where this fails a reactor decides otherwise than those that wrote the log: its version has to
+ * count up. The log is made anew, with realm_run --log, where too few of its decisions are left. */
+static void the_decisions_of_a_kept_log_are_the_same_in_every_build(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {0};
+
+    (void)cmocka_state;
+    history_rig_init(&court.record);
+    history_rig_load(&court.record, TESTS_DIR "/golden/decisions-1.bin");
+    try_all(&court, &decision_check);
+    if (decision_check.difference.size > 0) {
+        fail_msg("entry %llu: %.*s", (unsigned long long)decision_check.last,
+            (int)decision_check.difference.size, (const char *)decision_check.difference.base);
+    }
+    assert_int_equal(decision_check.silent + decision_check.early + decision_check.purged, 0);
+    assert_true(decision_check.same >= 100);
+    history_rig_deinit(&court.record);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_depends_on_purged_data_is_no_difference),
+        cmocka_unit_test(a_log_without_its_beginning_is_tried_from_its_oldest_state),
+        cmocka_unit_test(the_decisions_of_a_kept_log_are_the_same_in_every_build),
+        cmocka_unit_test(a_state_that_is_not_what_a_leader_said_is_named),
+        cmocka_unit_test(what_was_decided_comes_out_again),
+        cmocka_unit_test(the_first_decision_that_is_another_is_named),
+        cmocka_unit_test(other_versions_of_reactors_are_counted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

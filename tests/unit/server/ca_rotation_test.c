@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/ca_rotation.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "security/jwt.h"
+#include "support/posix_world.h"
+
+static const uint8_t cluster_id[16] = {0xab};
+
+static struct posix_world world;
+static struct authority authority;
+static struct arena arena;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    posix_world_init(&world);
+    arena_init(&arena, 1 << 20);
+    authority_init(&authority, cluster_id);
+    assert_int_equal(authority_make(world.env, &authority, NULL), ERR_OK);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    authority_deinit(&authority);
+    arena_deinit(&arena);
+    posix_world_deinit(&world);
+    return 0;
+}
+
+static void issue(const struct authority *by, struct buffer *out_certificate)
+{
+    AUTO(pki_secret_deinit) struct buffer key = {.size_max = PKI_PEM_SIZE_MAX};
+
+    buffer_clear(out_certificate);
+    assert_int_equal(
+        authority_issue_server(world.env, by, 1, "10.0.0.1:1", out_certificate, &key, NULL),
+        ERR_OK);
+}
+
+static bool does_trust(const struct authority *who, const struct buffer *certificate)
+{
+    return pki_certificate_verify(buffer_bytes(&who->certificate), buffer_bytes(certificate),
+               env_wall_ms(world.env), NULL) == ERR_OK;
+}
+
+static void follow(struct authority *who, struct ca_rotation *ca_rotation, bool is_change)
+{
+    bool is_changed = false;
+
+    assert_int_equal(ca_rotation_follow(who, ca_rotation, &is_changed, NULL), ERR_OK);
+    assert_int_equal(is_changed, is_change);
+    assert_int_equal(ca_rotation_follow(who, ca_rotation, &is_changed, NULL), ERR_OK);
+    assert_false(is_changed); /* Once more is nothing. */
+}
+
+static void one_authority_follows_another_in_three_steps(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer first = {.size_max = PKI_PEM_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer second = {.size_max = PKI_PEM_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
+    AUTO(jwt_key_destroy) struct jwt_key *before = NULL;
+    AUTO(jwt_key_destroy) struct jwt_key *after = NULL;
+    AUTO(authority_deinit) struct authority away = {0};
+    struct ca_rotation made, ca_rotation;
+
+    (void)cmocka_state;
+    authority_init(&away, cluster_id);
+    assert_int_equal(authority_copy(&authority, &away), ERR_OK);
+    issue(&authority, &first);
+    assert_int_equal(jwt_key_derive(buffer_bytes(&authority.key), &before, NULL), ERR_OK);
+    assert_int_equal(ca_rotation_make(world.env, &authority, &arena, &made, NULL), ERR_OK);
+    assert_int_equal(ca_rotation_encode(env_wall_ms(world.env), &made, &body), ERR_OK);
+    assert_int_equal(ca_rotation_decode(buffer_bytes(&body), &arena, &ca_rotation), ERR_OK);
+
+    assert_int_equal(ca_rotation.phase, CA_ROTATION_TRUSTED);
+    follow(&authority, &ca_rotation, true);
+    issue(&authority, &second);
+    assert_true(does_trust(&away, &second)); /* The first one signs yet. */
+
+    ca_rotation.phase = CA_ROTATION_SIGNING;
+    follow(&authority, &ca_rotation, true);
+    issue(&authority, &second);
+    assert_false(does_trust(&away, &second));
+    assert_true(does_trust(&authority, &second));
+    assert_true(does_trust(&authority, &first));
+
+    ca_rotation.phase = CA_ROTATION_ALONE;
+    follow(&authority, &ca_rotation, true);
+    assert_true(does_trust(&authority, &second));
+    assert_false(does_trust(&authority, &first));
+    follow(&away, &ca_rotation, true); /* Who was away gets there at once. */
+    assert_true(does_trust(&away, &second));
+
+    /* Tokens of service accounts stay good. */
+    assert_int_equal(jwt_key_derive(buffer_bytes(&authority.key), &after, NULL), ERR_OK);
+    assert_string_equal(jwt_key_id(after), jwt_key_id(before));
+}
+
+static void an_authority_is_followed_more_than_once(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer certificate = {.size_max = PKI_PEM_SIZE_MAX};
+    struct ca_rotation ca_rotation;
+
+    (void)cmocka_state;
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(
+            ca_rotation_make(world.env, &authority, &arena, &ca_rotation, NULL), ERR_OK);
+        for (unsigned phase = 0; phase < CA_ROTATION_PHASES; phase++) {
+            ca_rotation.phase = phase;
+            follow(&authority, &ca_rotation, true);
+            issue(&authority, &certificate);
+            assert_true(does_trust(&authority, &certificate));
+        }
+    }
+}
+
+static void what_another_cluster_sealed_is_not_followed(void **cmocka_state)
+{
+    AUTO(authority_deinit) struct authority other = {0};
+    struct ca_rotation ca_rotation;
+    bool is_changed = true;
+
+    (void)cmocka_state;
+    authority_init(&other, cluster_id);
+    assert_int_equal(authority_make(world.env, &other, NULL), ERR_OK);
+    assert_int_equal(ca_rotation_make(world.env, &other, &arena, &ca_rotation, NULL), ERR_OK);
+    assert_int_equal(
+        ca_rotation_follow(&authority, &ca_rotation, &is_changed, NULL), ERR_UNAUTHORIZED);
+    assert_false(is_changed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            one_authority_follows_another_in_three_steps, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_authority_is_followed_more_than_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            what_another_cluster_sealed_is_not_followed, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

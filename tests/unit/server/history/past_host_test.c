@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/history/past_host.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "support/store_rig.h"
+
+struct counting {
+    struct past_job job;
+    uint64_t last; /* Entry that was seen. */
+    int done;
+    enum err result;
+};
+
+static struct store_rig rig;
+static struct past_host *host;
+
+static int begin(void **cmocka_state)
+{
+    (void)cmocka_state;
+    store_rig_init(&rig);
+    store_rig_open(&rig);
+    assert_int_equal(past_host_create(rig.store, &host), ERR_OK);
+    return 0;
+}
+
+static int end(void **cmocka_state)
+{
+    (void)cmocka_state;
+    past_host_stop(host);
+    store_rig_close(&rig);
+    past_host_destroy(&host);
+    store_rig_deinit(&rig);
+    return 0;
+}
+
+static enum err see(void *data, const struct archive_entry *entry)
+{
+    struct counting *counting = data;
+
+    assert_int_equal(entry->index, counting->last + 1);
+    counting->last = entry->index;
+    return ERR_OK;
+}
+
+static enum err count(struct past_job *job, const struct past_log *log)
+{
+    return past_log_read(log, 1, see, LIST_ITEM(job, struct counting, job));
+}
+
+static void on_counted(struct past_job *job, enum err result)
+{
+    struct counting *counting = LIST_ITEM(job, struct counting, job);
+
+    counting->done++;
+    counting->result = result;
+}
+
+static void a_job_sees_all_that_was_applied_and_nothing_else(void **cmocka_state)
+{
+    struct counting counting = {.job = {.run = count, .on_done = on_counted}};
+
+    (void)cmocka_state;
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    store_rig_write(&rig, 11, 1, 10, 100);
+    store_rig_write(&rig, 21, 1, 10, 100);
+    store_rig_commit(&rig, 25);
+    assert_int_equal(past_host_submit(host, &counting.job), ERR_OK);
+    assert_int_equal(counting.done, 0);
+    posix_world_run_until(&rig.world, &counting.done, 1);
+    assert_int_equal(counting.result, ERR_OK);
+    assert_int_equal(counting.last, 25);
+}
+
+static void nobody_waits_for_a_host_that_was_stopped(void **cmocka_state)
+{
+    struct counting counting = {.job = {.run = count, .on_done = on_counted}};
+    struct counting late = counting;
+
+    (void)cmocka_state;
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    assert_int_equal(past_host_submit(host, &counting.job), ERR_OK);
+    past_host_stop(host);
+    assert_int_equal(past_host_submit(host, &late.job), ERR_SHUTDOWN);
+    posix_world_run_until(&rig.world, &counting.done, 1);
+    assert_true(counting.result == ERR_SHUTDOWN || counting.last == 10);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_job_sees_all_that_was_applied_and_nothing_else, begin, end),
+        cmocka_unit_test_setup_teardown(nobody_waits_for_a_host_that_was_stopped, begin, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

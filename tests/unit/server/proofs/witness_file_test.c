@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/witness_file.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "support/credentials.h"
+#include "support/posix_world.h"
+
+enum { ENTRIES = 20 };
+
+static struct posix_world world;
+static struct credentials credentials;
+static struct note_key *key;
+static char path[] = "/tmp/witness-XXXXXX";
+
+/* A log whose entry i is the byte i, or with another seed something else. */
+struct paper_log {
+    uint8_t seed;
+};
+
+static enum err read_leaves(
+    void *data, unsigned level, uint64_t tile, uint32_t count, struct merkle_hash *out_hashes)
+{
+    const struct paper_log *log = data;
+
+    assert_int_equal(level, 0);
+    assert_int_equal(tile, 0);
+    for (uint32_t i = 0; i < count; i++) {
+        uint8_t content[] = {log->seed, (uint8_t)i};
+        out_hashes[i] = merkle_leaf_of(bytes_of(content, sizeof content));
+    }
+    return ERR_OK;
+}
+
+/* Hand over a checkpoint of `size` entries to a file that is said to have one of `old`. */
+static struct witness_answer hand(uint8_t seed, uint64_t old, uint64_t size)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = NOTE_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer note = {.size_max = NOTE_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer encoded = {.size_max = WITNESS_REQUEST_MAX};
+    struct paper_log log = {seed};
+    struct merkle tree = {.size = size, .read = read_leaves, .data = &log};
+    struct checkpoint checkpoint = {.origin = bytes_of_string(note_key_name(key)), .size = size};
+    struct witness_request request = {.old = old};
+    struct witness_answer answer;
+
+    assert_int_equal(merkle_root(&tree, &checkpoint.root), ERR_OK);
+    assert_int_equal(checkpoint_encode(&checkpoint, &text), ERR_OK);
+    assert_int_equal(note_sign(key, buffer_bytes(&text), &note), ERR_OK);
+    if (old > 0) {
+        assert_int_equal(merkle_prove_prefix(&tree, old, &request.proof), ERR_OK);
+    }
+    request.note = buffer_bytes(&note);
+    assert_int_equal(witness_request_encode(&request, &encoded), ERR_OK);
+    witness_file_take(world.env, path, key, buffer_bytes(&encoded), &answer);
+    return answer;
+}
+
+static long size_of_file(void)
+{
+    FILE *file = fopen(path, "r");
+    long size;
+
+    assert_non_null(file);
+    assert_int_equal(fseek(file, 0, SEEK_END), 0);
+    size = ftell(file);
+    assert_int_equal(fclose(file), 0);
+    return size;
+}
+
+static void write_behind(const char *text)
+{
+    FILE *file = fopen(path, "a");
+
+    assert_non_null(file);
+    assert_true(fputs(text, file) >= 0);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void a_log_that_goes_on_is_taken(void **cmocka_state)
+{
+    struct witness_answer answer;
+    long size;
+
+    (void)cmocka_state;
+    assert_int_equal(hand(0, 0, 5).verdict, WITNESS_TOOK);
+    assert_int_equal(hand(0, 5, 12).verdict, WITNESS_TOOK);
+    answer = hand(0, 5, 13);
+    assert_int_equal(answer.verdict, WITNESS_HAS);
+    assert_int_equal(answer.size, 12);
+    size = size_of_file();
+    assert_int_equal(hand(0, 12, 12).verdict, WITNESS_TOOK); /* It is there already. */
+    assert_int_equal(size_of_file(), size);
+    assert_int_equal(hand(0, 12, ENTRIES).verdict, WITNESS_TOOK);
+}
+
+static void another_log_is_not_written_behind_it(void **cmocka_state)
+{
+    struct witness_answer answer;
+    long size;
+
+    (void)cmocka_state;
+    assert_int_equal(hand(0, 0, 12).verdict, WITNESS_TOOK);
+    size = size_of_file();
+    answer = hand(1, 12, ENTRIES);
+    assert_int_equal(answer.verdict, WITNESS_CONTRADICTS);
+    assert_non_null(strstr(answer.error.text, "somebody wrote another log"));
+    assert_int_equal(hand(1, 12, 12).verdict, WITNESS_CONTRADICTS);
+    assert_int_equal(hand(1, 0, ENTRIES).verdict, WITNESS_HAS);
+    assert_int_equal(size_of_file(), size);
+}
+
+static void what_was_not_written_to_its_end_does_not_count(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(hand(0, 0, 5).verdict, WITNESS_TOOK);
+    write_behind("\nreckon.dev/x\n7\nAAAA\n\n\xe2\x80\x94 reckon.dev/x AA");
+    assert_int_equal(hand(0, 5, 12).verdict, WITNESS_TOOK);
+    assert_int_equal(hand(0, 12, ENTRIES).verdict, WITNESS_TOOK);
+}
+
+static void a_checkpoint_of_somebody_else_is_a_contradiction(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(hand(0, 0, 5).verdict, WITNESS_TOOK);
+    write_behind("\nreckon.dev/x\n7\nAAAA\n\n\xe2\x80\x94 reckon.dev/x AAAA\n");
+    assert_int_equal(hand(0, 5, 12).verdict, WITNESS_CONTRADICTS);
+}
+
+static void a_file_that_cannot_be_written_is_away(void **cmocka_state)
+{
+    struct witness_answer answer;
+
+    (void)cmocka_state;
+    witness_file_take(world.env, "/nowhere/file", key, bytes_of_string("old 0\n\nx\n"), &answer);
+    assert_int_equal(answer.verdict, WITNESS_AWAY);
+    assert_int_not_equal(answer.error.code, ERR_OK);
+}
+
+static int set_up(void **cmocka_state)
+{
+    struct error error = {0};
+
+    (void)cmocka_state;
+    posix_world_init(&world);
+    credentials_make_authority(&credentials);
+    assert_int_equal(
+        note_key_derive(buffer_bytes(&credentials.key), "reckon.dev/x", &key, &error), ERR_OK);
+    memcpy(path + strlen(path) - 6, "XXXXXX", 6);
+    assert_int_equal(close(mkstemp(path)), 0);
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(unlink(path), 0);
+    note_key_destroy(&key);
+    credentials_deinit(&credentials);
+    posix_world_deinit(&world);
+    return 0;
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_log_that_goes_on_is_taken),
+        TEST(another_log_is_not_written_behind_it),
+        TEST(what_was_not_written_to_its_end_does_not_count),
+        TEST(a_checkpoint_of_somebody_else_is_a_contradiction),
+        TEST(a_file_that_cannot_be_written_is_away),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

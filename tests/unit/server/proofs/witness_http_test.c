@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/proofs/witness_http.h"
+
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <netinet/in.h>
+
+#include <cmocka.h>
+
+#define REQUEST "old 0\n\nreckon.dev/x\n1\nroot\n"
+
+static char url[64];
+static pid_t server;
+
+/* One answer to whoever sends that request to the right place; none to others. */
+static void serve(int listener, const char *answer)
+{
+    char request[4096] = "";
+    int fd = accept(listener, NULL, NULL);
+    size_t size = 0;
+    ssize_t got = 1;
+
+    while (got > 0 && strstr(request, REQUEST) == NULL && size < sizeof request - 1) {
+        got = read(fd, request + size, sizeof request - 1 - size);
+        size += got > 0 ? (size_t)got : 0;
+    }
+    if (answer == NULL || strncmp(request, "POST /log/add-checkpoint ", 25) != 0) {
+        pause();
+    }
+    dprintf(fd, "HTTP/1.1 %s", answer);
+    _exit(0);
+}
+
+static void begin(const char *answer)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+    (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/log", ntohs(address.sin_port));
+    server = fork();
+    assert_true(server >= 0);
+    if (server == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        serve(listener, answer);
+    }
+    assert_int_equal(close(listener), 0);
+}
+
+static struct witness_answer ask(uint64_t stop)
+{
+    struct witness_answer answer;
+    struct beacon beacon = {stop};
+
+    witness_http_take(url, bytes_of(REQUEST, strlen(REQUEST)), &beacon, &answer);
+    (void)kill(server, SIGKILL);
+    assert_int_equal(waitpid(server, NULL, 0), server);
+    return answer;
+}
+
+static void it_hears_what_the_witness_says(void **cmocka_state)
+{
+    (void)cmocka_state;
+    begin("200 OK\r\nContent-Length: 4\r\n\r\nsig\n");
+    assert_int_equal(ask(0).verdict, WITNESS_TOOK);
+    begin("409 Conflict\r\nContent-Type: text/x.tlog.size\r\nContent-Length: 3\r\n\r\n12\n");
+    assert_int_equal(ask(0).size, 12);
+    begin("302 Found\r\nLocation: http://127.0.0.1/\r\nContent-Length: 0\r\n\r\n");
+    assert_int_equal(ask(0).verdict, WITNESS_AWAY);
+}
+
+static void an_endless_answer_is_none(void **cmocka_state)
+{
+    static char answer[2 * WITNESS_ANSWER_MAX] = "200 OK\r\n\r\n";
+    size_t size = strlen(answer);
+
+    (void)cmocka_state;
+    memset(answer + size, 'x', sizeof answer - size - 1);
+    begin(answer);
+    assert_int_equal(ask(0).verdict, WITNESS_AWAY);
+}
+
+static void nobody_waits_for_a_silent_one_at_the_end(void **cmocka_state)
+{
+    struct witness_answer answer;
+
+    (void)cmocka_state;
+    begin(NULL);
+    answer = ask(1);
+    assert_int_equal(answer.verdict, WITNESS_AWAY);
+    assert_int_equal(answer.error.code, ERR_CONNECTION);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_hears_what_the_witness_says),
+        cmocka_unit_test(an_endless_answer_is_none),
+        cmocka_unit_test(nobody_waits_for_a_silent_one_at_the_end),
+    };
+
+    assert_int_equal(setenv("no_proxy", "127.0.0.1", 1), 0);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* With a real server and a file. */
+#include "server/proofs/witness_keeper.h"
+
+#include <fcntl.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "support/reckon_rig.h"
+
+#define DATA "--data", rig.servers[1].data
+
+static struct reckon_rig rig;
+static char path[96];
+
+static int set_up(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_init(&rig, RECKON);
+    (void)snprintf(path, sizeof path, "%s/witness", rig.dir);
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_deinit(&rig);
+    return 0;
+}
+
+static void start(void)
+{
+    assert_int_equal(
+        reckon_rig_start(&rig, 1, NULL, "--witness", path, "--witness-entries", "1", NULL),
+        RECKON_RIG_SERVING);
+}
+
+static void put(int count)
+{
+    for (int i = 0; i < count; i++) {
+        assert_int_equal(
+            reckon_rig_run(&rig, "object", "put", "/configmaps/default/a", DATA, NULL), 0);
+    }
+}
+
+static void copy(const char *from, const char *to)
+{
+    char command[512];
+
+    (void)snprintf(command, sizeof command, "rm -rf %s && cp -a %s %s", to, from, to);
+    assert_int_equal(system(command), 0);
+}
+
+/* The last checkpoint that the witness took has all entries. */
+static void await_all(void)
+{
+    while (
+        reckon_rig_figure(&rig, 1, "witnessIndex") != reckon_rig_figure(&rig, 1, "appliedIndex")) {
+    }
+}
+
+static void checkpoints_are_handed_out_and_prove_the_log(void **cmocka_state)
+{
+    (void)cmocka_state;
+    start();
+    await_all();
+    put(3);
+    await_all();
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    start();
+    put(3);
+    await_all();
+    assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--since", path, DATA, NULL), 0);
+    assert_non_null(strstr(rig.out, "they begin with those of "));
+    assert_int_equal(reckon_rig_run(&rig, "log", "prove", "4", "--since", path, DATA, NULL), 0);
+}
+
+static void a_log_that_lost_entries_or_has_others_is_contradicted(void **cmocka_state)
+{
+    char before[128];
+    uint64_t last;
+
+    (void)cmocka_state;
+    (void)snprintf(before, sizeof before, "%s/before", rig.dir);
+    start();
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    copy(rig.servers[1].data, before);
+    start();
+    put(20);
+    await_all();
+    last = reckon_rig_figure(&rig, 1, "witnessIndex");
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    copy(before, rig.servers[1].data);
+
+    start();
+    reckon_rig_wait(&rig, "contradicts", "status", DATA, NULL);
+    assert_true(reckon_rig_figure(&rig, 1, "appliedIndex") < last);
+    put(40); /* Others. */
+    reckon_rig_wait(&rig, "contradicts", "status", DATA, NULL);
+    assert_non_null(strstr(rig.err, "does not go on from what its witness has"));
+    assert_int_equal(reckon_rig_figure(&rig, 1, "witnessIndex"), 0);
+    assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--since", path, DATA, NULL), 4);
+}
+
+/* Nobody signs how many entries it says that it has: what it said once is no reason not to ask. */
+static void a_witness_that_was_set_right_is_asked_again(void **cmocka_state)
+{
+    char before[128];
+
+    (void)cmocka_state;
+    (void)snprintf(before, sizeof before, "%s/before", rig.dir);
+    start();
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    copy(rig.servers[1].data, before);
+    start();
+    put(20);
+    await_all();
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    copy(before, rig.servers[1].data);
+    start();
+    reckon_rig_wait(&rig, "contradicts", "status", DATA, NULL);
+    assert_int_equal(unlink(path), 0);
+    await_all();
+}
+
+/* A lease keeps others from opening the file for as long as it is not given back. */
+static void a_witness_whose_disk_hangs_is_away_until_it_goes_on(void **cmocka_state)
+{
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+    (void)cmocka_state;
+    assert_true(fd >= 0);
+    assert_ptr_not_equal(signal(SIGIO, SIG_IGN), SIG_ERR); /* Somebody else wants to open it. */
+    assert_int_equal(fcntl(fd, F_SETLEASE, F_WRLCK), 0);
+    start();
+    reckon_rig_wait(&rig, "away", "status", DATA, NULL);
+    assert_int_equal(fcntl(fd, F_SETLEASE, F_UNLCK), 0);
+    assert_int_equal(close(fd), 0);
+    await_all();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            checkpoints_are_handed_out_and_prove_the_log, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_log_that_lost_entries_or_has_others_is_contradicted, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_witness_that_was_set_right_is_asked_again, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_witness_whose_disk_hangs_is_away_until_it_goes_on, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

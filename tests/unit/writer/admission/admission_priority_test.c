@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_priority.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "support/api_rig.h"
+
+static struct api_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    api_rig_make_namespace(&rig, "one");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_deinit(&rig);
+    return 0;
+}
+
+/* Send it; the answer has to hold `expected`. */
+static void ask(
+    const char *method, const char *target, const char *body, unsigned code, const char *expected)
+{
+    const char *type = strcmp(method, "PATCH") == 0
+                           ? "Content-Type: application/merge-patch+json\r\n"
+                           : "Content-Type: application/json\r\n";
+    struct api_answer answer;
+
+    api_rig_request(&rig, method, target, type, bytes_of_string(body), &answer);
+    assert_int_equal(buffer_append(&answer.text, "", 1), ERR_OK);
+    if (answer.code != code || strstr((const char *)answer.text.base, expected) == NULL) {
+        fail_msg(
+            "%s %s %s\n%u %s", method, target, body, answer.code, (const char *)answer.text.base);
+    }
+    api_answer_deinit(&answer);
+}
+
+static void post(const char *target, const char *body, unsigned code, const char *expected)
+{
+    ask("POST", target, body, code, expected);
+}
+
+#define CLASSES "/apis/scheduling.k8s.io/v1/priorityclasses"
+#define PODS "/api/v1/namespaces/one/pods"
+#define CONTAINERS "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]"
+
+static void pods_get_the_priority_of_their_class(void **cmocka_state)
+{
+    (void)cmocka_state;
+    post(CLASSES,
+        "{\"metadata\":{\"name\":\"high\"},\"value\":1000,\"preemptionPolicy\":\"Never\"}", 201,
+        "\"value\":1000");
+    post(PODS,
+        "{\"metadata\":{\"name\":\"a\"},\"spec\":{\"priorityClassName\":\"high\"," CONTAINERS "}}",
+        201, "\"priority\":1000,");
+    post(PODS,
+        "{\"metadata\":{\"name\":\"b\"},\"spec\":{\"priorityClassName\":\"high\"," CONTAINERS "}}",
+        201, "\"preemptionPolicy\":\"Never\"");
+    post(PODS,
+        "{\"metadata\":{\"name\":\"c\"},\"spec\":{\"priorityClassName\":\"system-node-"
+        "critical\"," CONTAINERS "}}",
+        201, "\"priority\":2000001000,");
+    post(PODS, "{\"metadata\":{\"name\":\"d\"},\"spec\":{" CONTAINERS "}}", 201, "\"priority\":0,");
+}
+
+static void a_pod_that_says_otherwise_than_its_class_is_refused(void **cmocka_state)
+{
+    (void)cmocka_state;
+    post(CLASSES, "{\"metadata\":{\"name\":\"high\"},\"value\":1000}", 201,
+        "\"preemptionPolicy\":\"PreemptLowerPriority\"");
+    post(PODS,
+        "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"priorityClassName\":\"nope\"," CONTAINERS "}}",
+        403, "pods \\\"p\\\" is forbidden: no PriorityClass with name nope was found");
+    post(PODS,
+        "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"priorityClassName\":\"high\",\"priority\":"
+        "7," CONTAINERS "}}",
+        403,
+        "pods \\\"p\\\" is forbidden: the integer value of priority (7) must not be provided in "
+        "pod "
+        "spec; priority admission controller computed 1000 from the given PriorityClass name");
+    post(PODS,
+        "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"priorityClassName\":\"high\","
+        "\"preemptionPolicy\":"
+        "\"Never\"," CONTAINERS "}}",
+        403,
+        "the string value of PreemptionPolicy (Never) must not be provided in pod spec; priority "
+        "admission controller computed PreemptLowerPriority from the given PriorityClass name");
+}
+
+static void one_class_is_for_all_pods_that_name_none(void **cmocka_state)
+{
+    (void)cmocka_state;
+    post(CLASSES, "{\"metadata\":{\"name\":\"usual\"},\"value\":5,\"globalDefault\":true}", 201,
+        "\"globalDefault\":true");
+    post(PODS, "{\"metadata\":{\"name\":\"p\"},\"spec\":{" CONTAINERS "}}", 201,
+        "\"priorityClassName\":\"usual\",\"priority\":5,");
+    post(CLASSES, "{\"metadata\":{\"name\":\"other\"},\"value\":6,\"globalDefault\":true}", 403,
+        "priorityclasses.scheduling.k8s.io \\\"other\\\" is forbidden: PriorityClass usual is "
+        "already "
+        "marked as default. Only one default can exist");
+    post(CLASSES, "{\"metadata\":{\"name\":\"other\"},\"value\":6}", 201, "\"value\":6");
+    ask("PATCH", CLASSES "/other", "{\"globalDefault\":true}", 403, "already marked as default");
+    ask("PATCH", CLASSES "/usual", "{\"description\":\"d\"}", 200, "\"globalDefault\":true");
+}
+
+static void the_clusters_own_classes_stay(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_make_cluster(&rig);
+    ask("DELETE", CLASSES "/system-node-critical", "", 403,
+        "priorityclasses.scheduling.k8s.io \\\"system-node-critical\\\" is forbidden: this is a "
+        "system "
+        "priority class and cannot be deleted");
+    post(CLASSES, "{\"metadata\":{\"name\":\"mine\"},\"value\":6}", 201, "\"value\":6");
+    ask("DELETE", CLASSES, "", 200, "\"name\":\"mine\"");
+    ask("GET", CLASSES "/mine", "", 404, "not found");
+    ask("GET", CLASSES "/system-node-critical", "", 200, "\"value\":2000001000");
+    ask("GET", CLASSES "/system-cluster-critical", "", 200, "\"value\":2000000000");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(pods_get_the_priority_of_their_class, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_pod_that_says_otherwise_than_its_class_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(one_class_is_for_all_pods_that_name_none, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_clusters_own_classes_stay, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_quota.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/schema_decode.h"
+#include "state/object_doc.h"
+#include "support/crew_rig.h"
+#include "writer/writing.h"
+
+enum { SALT_SIZE = 16 };
+
+static struct crew_rig rig;
+
+/* A command in the making, from one view. */
+struct making {
+    struct arena arena;
+    struct view *view;
+    struct writing writing;
+};
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_init(&rig, NULL, 0);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    crew_rig_deinit(&rig);
+    return 0;
+}
+
+static void fill_chance(void *data, void *base, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        ((uint8_t *)base)[i] = (uint8_t)dice_next(data);
+    }
+}
+
+static void making_deinit(struct making *making)
+{
+    view_release(&making->view);
+    arena_deinit(&making->arena);
+}
+
+static void begin(struct making *making)
+{
+    struct writing_source source = {.now_ms = rig.now_ms,
+        .on_chance_wanted = fill_chance,
+        .data = &rig.dice,
+        .arena = &making->arena};
+
+    arena_init(&making->arena, 16 << 20);
+    making->view = state_view(rig.state);
+    source.view = making->view;
+    writing_init(&making->writing, &source);
+}
+
+static enum err create(struct making *making, enum builtin kind, const char *yaml)
+{
+    struct doc raw, object;
+
+    assert_int_equal(doc_yaml_decode(bytes_of_string(yaml), &making->arena, &raw, NULL), ERR_OK);
+    assert_int_equal(
+        schema_decode(builtin_kind(kind)->object, &raw, &making->arena, &object, NULL, NULL),
+        ERR_OK);
+    return writing_create(&making->writing, builtin_kind(kind), &object);
+}
+
+static enum err remove_named(struct making *making, enum builtin builtin, const char *name)
+{
+    const struct schema_kind *kind = builtin_kind(builtin);
+    struct object_key key = object_key_of(kind->group, kind->plural, "default", name);
+    struct object *object = view_get(making->view, &key);
+    struct removal_options options = {0};
+    enum removal_outcome outcome;
+    struct doc doc;
+
+    assert_non_null(object);
+    assert_int_equal(object_doc_of(object, kind, 0, &making->arena, &doc), ERR_OK);
+    return writing_remove(&making->writing, kind, object, &options, &doc, &outcome);
+}
+
+/* The outcome of the command in the log. */
+static enum err commit(struct making *making)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = COMMAND_SIZE_MAX + SALT_SIZE};
+
+    assert_int_equal(writing_encode(&making->writing, &body), ERR_OK);
+    return crew_rig_apply(&rig, buffer_bytes(&body));
+}
+
+static void assert_used(const char *path, const char *expected)
+{
+    struct doc quota = crew_rig_get(&rig, "resourcequotas", "q");
+
+    assert_string_equal(crew_rig_text(&rig, tree_at(&quota, "status.used"), path), expected);
+}
+
+static void limit(const char *hard)
+{
+    char yaml[256];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: default}, spec: "
+        "{hard: %s}}",
+        hard);
+    (void)crew_rig_put(&rig, yaml);
+}
+
+static void the_entry_itself_counts(void **cmocka_state)
+{
+    AUTO(making_deinit) struct making first = {0}, second = {0};
+
+    (void)cmocka_state;
+    crew_rig_put(
+        &rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}}");
+    limit("{configmaps: '3'}");
+    begin(&first);
+    assert_int_equal(
+        create(&first, KIND_CONFIG_MAP, "{metadata: {name: b, namespace: default}}"), ERR_OK);
+    assert_int_equal(
+        create(&first, KIND_CONFIG_MAP, "{metadata: {name: c, namespace: default}}"), ERR_OK);
+    assert_int_equal(first.writing.count, 3);
+    assert_int_equal(commit(&first), ERR_OK);
+    assert_used("configmaps", "3");
+    begin(&second);
+    assert_int_equal(remove_named(&second, KIND_CONFIG_MAP, "a"), ERR_OK);
+    assert_int_equal(remove_named(&second, KIND_CONFIG_MAP, "c"), ERR_OK);
+    assert_int_equal(commit(&second), ERR_OK);
+    assert_used("configmaps", "1");
+}
+
+static void of_two_that_count_on_the_same_rest_one_fails(void **cmocka_state)
+{
+    AUTO(making_deinit) struct making first = {0}, second = {0}, again = {0};
+
+    (void)cmocka_state;
+    limit("{configmaps: '1'}");
+    begin(&first);
+    begin(&second);
+    assert_int_equal(
+        create(&first, KIND_CONFIG_MAP, "{metadata: {name: a, namespace: default}}"), ERR_OK);
+    assert_int_equal(
+        create(&second, KIND_CONFIG_MAP, "{metadata: {name: b, namespace: default}}"), ERR_OK);
+    assert_int_equal(commit(&first), ERR_OK);
+    assert_int_equal(commit(&second), ERR_CONFLICT);
+    begin(&again);
+    assert_int_equal(create(&again, KIND_CONFIG_MAP, "{metadata: {name: b, namespace: default}}"),
+        ERR_FORBIDDEN);
+    assert_true(text_is(again.writing.failure.message,
+        "configmaps \"b\" is forbidden: exceeded quota: q, requested: configmaps=1, used: "
+        "configmaps=1, limited: configmaps=1"));
+    assert_used("configmaps", "1");
+}
+
+static void a_pod_says_what_is_counted_of_it(void **cmocka_state)
+{
+    AUTO(making_deinit) struct making making = {0}, other = {0};
+
+    (void)cmocka_state;
+    limit("{requests.cpu: '1', pods: '5'}");
+    begin(&making);
+    assert_int_equal(create(&making, KIND_POD,
+                         "{metadata: {name: a, namespace: default}, spec: {containers: [{name: c, "
+                         "image: i}]}}"),
+        ERR_FORBIDDEN);
+    assert_true(text_is(making.writing.failure.message,
+        "pods \"a\" is forbidden: failed quota: q: must specify requests.cpu for: c"));
+    begin(&other);
+    assert_int_equal(create(&other, KIND_POD,
+                         "{metadata: {name: a, namespace: default}, spec: {containers: [{name: c, "
+                         "image: i, resources: {requests: {cpu: 1100m}}}]}}"),
+        ERR_FORBIDDEN);
+    assert_true(text_is(other.writing.failure.message,
+        "pods \"a\" is forbidden: exceeded quota: q, requested: requests.cpu=1100m, used: "
+        "requests.cpu=0, limited: requests.cpu=1"));
+}
+
+static void a_quota_can_go_with_what_it_counts(void **cmocka_state)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    (void)cmocka_state;
+    crew_rig_put(
+        &rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}}");
+    crew_rig_put(
+        &rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: b, namespace: default}}");
+    limit("{configmaps: '3'}");
+    begin(&making);
+    assert_int_equal(remove_named(&making, KIND_CONFIG_MAP, "a"), ERR_OK);
+    assert_int_equal(remove_named(&making, KIND_RESOURCE_QUOTA, "q"), ERR_OK);
+    assert_int_equal(remove_named(&making, KIND_CONFIG_MAP, "b"), ERR_OK);
+    assert_int_equal(making.writing.count, 3);
+    assert_int_equal(commit(&making), ERR_OK);
+    assert_int_equal(crew_rig_count(&rig, "resourcequotas"), 0);
+}
+
+static void nothing_is_counted_in_a_namespace_that_ends(void **cmocka_state)
+{
+    AUTO(making_deinit) struct making making = {0};
+
+    (void)cmocka_state;
+    crew_rig_put(
+        &rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}}");
+    limit("{configmaps: '3'}");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Namespace, metadata: {name: default, "
+                       "deletionTimestamp: '2026-01-01T00:00:00Z'}}");
+    begin(&making);
+    assert_int_equal(remove_named(&making, KIND_CONFIG_MAP, "a"), ERR_OK);
+    assert_int_equal(making.writing.count, 1);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(the_entry_itself_counts),
+        TEST(of_two_that_count_on_the_same_rest_one_fails),
+        TEST(a_pod_says_what_is_counted_of_it),
+        TEST(a_quota_can_go_with_what_it_counts),
+        TEST(nothing_is_counted_in_a_namespace_that_ends),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

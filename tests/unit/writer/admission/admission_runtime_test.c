@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_runtime.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "support/api_rig.h"
+
+static struct api_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    api_rig_make_namespace(&rig, "one");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_deinit(&rig);
+    return 0;
+}
+
+/* Post it; the answer has to hold `expected`. */
+static void post(const char *target, const char *body, unsigned code, const char *expected)
+{
+    struct api_answer answer;
+
+    api_rig_request(
+        &rig, "POST", target, "Content-Type: application/json\r\n", bytes_of_string(body), &answer);
+    assert_int_equal(buffer_append(&answer.text, "", 1), ERR_OK);
+    if (answer.code != code || strstr((const char *)answer.text.base, expected) == NULL) {
+        fail_msg("%s\n%u %s", body, answer.code, (const char *)answer.text.base);
+    }
+    api_answer_deinit(&answer);
+}
+
+static void pods_get_what_their_class_says(void **cmocka_state)
+{
+    static const char *const classes = "/apis/node.k8s.io/v1/runtimeclasses";
+    static const char *const pods = "/api/v1/namespaces/one/pods";
+
+    (void)cmocka_state;
+    post(classes,
+        "{\"metadata\":{\"name\":\"sandboxed\"},\"handler\":\"runsc\",\"overhead\":{\"podFixed\":{"
+        "\"cpu\":\"10m\"}},\"scheduling\":{\"nodeSelector\":{\"a\":\"b\"},\"tolerations\":[{"
+        "\"key\":\"k\",\"operator\":\"Exists\"}]}}",
+        201, "\"handler\":\"runsc\"");
+    post(classes, "{\"metadata\":{\"name\":\"bad\"},\"handler\":\"A_B\"}", 422,
+        "a lowercase RFC 1123 label");
+    post(pods,
+        "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"runtimeClassName\":\"sandboxed\","
+        "\"nodeSelector\":{\"c\":\"d\"},\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        201, "\"overhead\":{\"cpu\":\"10m\"}");
+    post(pods,
+        "{\"metadata\":{\"name\":\"q\"},\"spec\":{\"runtimeClassName\":\"sandboxed\","
+        "\"overhead\":{\"cpu\":\"0.01\"},\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        201, "{\"key\":\"k\",\"operator\":\"Exists\"}");
+    post(pods,
+        "{\"metadata\":{\"name\":\"r\"},\"spec\":{\"runtimeClassName\":\"sandboxed\","
+        "\"nodeSelector\":{\"a\":\"x\"},\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        403,
+        "pods \\\"r\\\" is forbidden: pod rejected: conflict: "
+        "runtimeClass.scheduling.nodeSelector[a] = b; pod.spec.nodeSelector[a] = x");
+    post(pods,
+        "{\"metadata\":{\"name\":\"r\"},\"spec\":{\"runtimeClassName\":\"gvisor\","
+        "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        403, "pod rejected: RuntimeClass \\\"gvisor\\\" not found");
+    post(pods,
+        "{\"metadata\":{\"name\":\"r\"},\"spec\":{\"overhead\":{\"cpu\":\"1\"},"
+        "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        403, "Pod Overhead set without corresponding RuntimeClass defined Overhead");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(pods_get_what_their_class_says, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/buffer.h"
+#include "base/text.h"
+#include "schema/schema_default.h"
+#include "state/object_doc.h"
+#include "support/crew_rig.h"
+#include "support/wire_vector.h"
+#include "writer/admission/service_alloc.h"
+
+/* A Service that is asked for, and what came of it. */
+struct asked {
+    struct service_alloc grant;
+    struct issues issues;
+    struct doc service;
+    enum err err;
+};
+
+static void init(struct crew_rig *rig, const char *network)
+{
+    char yaml[200];
+
+    crew_rig_init(rig, NULL, 0);
+    snprintf(yaml, sizeof yaml,
+        "{apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, metadata: {name: kubernetes}, "
+        "spec: {cidrs: [%s]}}",
+        network);
+    crew_rig_put(rig, yaml);
+}
+
+/* Ask as of `view` for a Service with this spec, in place of `old` (NULL: a new one). */
+static struct asked ask(struct crew_rig *rig, const struct view *view, const char *name,
+    const char *spec, const struct doc *old)
+{
+    const struct schema_struct *structure = schema_struct_find("io.k8s.api.core.v1.Service");
+    struct asked asked = {.grant = {.view = view,
+                              .namespace = bytes_of_string("default"),
+                              .name = bytes_of_string(name),
+                              .old = old,
+                              .now = bytes_of_string("2026-01-01T00:00:00Z"),
+                              .seed = "chance"}};
+    struct doc service = doc_object(), metadata = doc_object();
+    struct tree tree;
+
+    tree_init(&tree, &rig->arena);
+    issues_init(&asked.issues, &rig->arena);
+    tree_set(&tree, &metadata, "name", doc_text(name));
+    tree_set(&tree, &metadata, "namespace", doc_text("default"));
+    tree_set(&tree, &service, "metadata", metadata);
+    tree_set(&tree, &service, "spec", wire_vector_json(spec, &rig->arena));
+    assert_int_equal(schema_default(structure, &service, &rig->arena), ERR_OK);
+    asked.err = service_alloc_make(&asked.grant, &tree, &service, &asked.issues, &asked.service);
+    return asked;
+}
+
+/* Write the Service and what it got as one entry. */
+static enum err commit(struct crew_rig *rig, struct asked *asked, bool is_new)
+{
+    AUTO(buffer_deinit) struct buffer body = {0}, payload = {0};
+    struct operation operations[16];
+    struct object_key key = {.resource = bytes_of_string("services"),
+        .namespace = asked->grant.namespace,
+        .name = asked->grant.name};
+    const struct object *before = state_get(rig->state, &key);
+    struct view_stat stat = state_stat(rig->state);
+    struct state_entry entry = {.index = stat.index + 1, .first_revision = stat.revision + 1};
+    struct change_list changes = {0};
+    uint32_t failed;
+    enum err err;
+
+    assert_int_equal(asked->err, ERR_OK);
+    assert_true(asked->grant.count < 16);
+    buffer_init(&payload, 1 << 16);
+    buffer_init(&body, 1 << 20);
+    assert_int_equal(object_doc_pack(&asked->service, &rig->arena, &payload), ERR_OK);
+    operations[0] = (struct operation){.kind = OPERATION_PUT,
+        .key = key,
+        .uid = before == NULL ? (const uint8_t *)"0123456789abcdef" : object_uid(before),
+        .is_expecting = is_new,
+        .payload = buffer_bytes(&payload)};
+    for (uint32_t i = 0; i < asked->grant.count; i++) {
+        operations[i + 1] = asked->grant.operations[i];
+    }
+    entry.operations = asked->grant.count + 1;
+    assert_int_equal(command_encode(operations, entry.operations, &body), ERR_OK);
+    entry.body = buffer_bytes(&body);
+    err = state_apply(rig->state, &entry, &changes, &failed);
+    change_list_deinit(&changes);
+    rig->index = entry.index;
+    return err;
+}
+
+/* Ask as of now, and write it. */
+static struct doc make(struct crew_rig *rig, const char *name, const char *spec)
+{
+    AUTO(view_release) struct view *view = state_view(rig->state);
+    struct asked asked = ask(rig, view, name, spec, NULL);
+
+    assert_int_equal(commit(rig, &asked, true), ERR_OK);
+    return asked.service;
+}
+
+static struct doc change(struct crew_rig *rig, const char *name, const char *spec)
+{
+    AUTO(view_release) struct view *view = state_view(rig->state);
+    struct doc old = crew_rig_get(rig, "services", name);
+    struct asked asked = ask(rig, view, name, spec, &old);
+
+    assert_int_equal(commit(rig, &asked, false), ERR_OK);
+    return asked.service;
+}
+
+/* What is wrong with what was asked for. */
+static void assert_refused(
+    struct crew_rig *rig, const char *spec, const char *field, const char *message)
+{
+    AUTO(view_release) struct view *view = state_view(rig->state);
+    struct asked asked = ask(rig, view, "refused", spec, NULL);
+
+    assert_int_equal(asked.err, ERR_INVALID);
+    if (!text_is(asked.issues.items[0].field, field) ||
+        !text_is(asked.issues.items[0].message, message)) {
+        fail_msg("%.*s: %.*s", TEXT_OF(asked.issues.items[0].field),
+            TEXT_OF(asked.issues.items[0].message));
+    }
+}
+
+static int64_t node_port(const struct doc *service, uint32_t place)
+{
+    return tree_int(&tree_at(service, "spec.ports")->elements[place], "nodePort");
+}
+
+static bool is_first(const struct doc *service, const char *list, const char *text)
+{
+    return tree_is_word(doc_bytes(&tree_at(service, list)->elements[0]), text);
+}
+
+static void a_service_gets_an_address_and_ports_of_the_nodes(void **cmocka_state)
+{
+    struct crew_rig rig;
+    struct doc service, address;
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/24");
+    service = make(&rig, "a",
+        "{\"type\":\"NodePort\",\"ports\":[{\"port\":53},{\"port\":53,\"protocol\":\"UDP\"}]}");
+    assert_true(text_begins(tree_text(tree_at(&service, "spec"), "clusterIP"), "10.96.0."));
+    assert_true(is_first(&service, "spec.ipFamilies", "IPv4"));
+    assert_string_equal(crew_rig_text(&rig, &service, "spec.ipFamilyPolicy"), "SingleStack");
+    assert_in_range(node_port(&service, 0), 30000, 32767);
+    assert_int_equal(node_port(&service, 0), node_port(&service, 1));
+    address = crew_rig_nth(&rig, "ipaddresses", 0);
+    assert_string_equal(crew_rig_text(&rig, &address, "metadata.name"),
+        crew_rig_text(&rig, &service, "spec.clusterIP"));
+    assert_string_equal(crew_rig_text(&rig, &address, "spec.parentRef.name"), "a");
+    service = make(&rig, "headless", "{\"clusterIP\":\"None\",\"selector\":{\"a\":\"b\"}}");
+    assert_true(is_first(&service, "spec.clusterIPs", "None"));
+    assert_int_equal(crew_rig_count(&rig, "ipaddresses"), 1);
+    crew_rig_deinit(&rig);
+}
+
+static void of_two_who_take_the_same_one_fails(void **cmocka_state)
+{
+    static const char *const spec = "{\"type\":\"NodePort\",\"ports\":[{\"port\":80}]}";
+    struct crew_rig rig;
+    struct asked one, other;
+    struct view *view;
+    struct doc again;
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/24");
+    view = state_view(rig.state);
+    one = ask(&rig, view, "one", spec, NULL);
+    other = ask(&rig, view, "other", spec, NULL);
+    assert_string_equal(crew_rig_text(&rig, &one.service, "spec.clusterIP"),
+        crew_rig_text(&rig, &other.service, "spec.clusterIP"));
+    assert_int_equal(commit(&rig, &one, true), ERR_OK);
+    assert_int_equal(commit(&rig, &other, true), ERR_EXISTS);
+    view_release(&view);
+    again = make(&rig, "other", spec);
+    assert_string_not_equal(crew_rig_text(&rig, &one.service, "spec.clusterIP"),
+        crew_rig_text(&rig, &again, "spec.clusterIP"));
+    assert_int_not_equal(node_port(&again, 0), node_port(&one.service, 0));
+    crew_rig_deinit(&rig);
+}
+
+static void what_is_taken_or_outside_is_refused(void **cmocka_state)
+{
+    struct crew_rig rig;
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/24");
+    (void)make(&rig, "a",
+        "{\"clusterIP\":\"10.96.0.7\",\"type\":\"NodePort\",\"ports\":[{\"port\":80,"
+        "\"nodePort\":30080}]}");
+    assert_refused(&rig, "{\"clusterIP\":\"10.96.0.7\",\"ports\":[{\"port\":80}]}",
+        "spec.clusterIPs",
+        "Invalid value: [\"10.96.0.7\"]: failed to allocate IP 10.96.0.7: provided IP is already "
+        "allocated");
+    assert_refused(&rig, "{\"clusterIP\":\"1.2.3.4\",\"ports\":[{\"port\":80}]}", "spec.clusterIPs",
+        "Invalid value: [\"1.2.3.4\"]: failed to allocate IP 1.2.3.4: the provided network does "
+        "not match the current range");
+    assert_refused(&rig, "{\"type\":\"NodePort\",\"ports\":[{\"port\":80,\"nodePort\":30080}]}",
+        "spec.ports[0].nodePort", "Invalid value: 30080: provided port is already allocated");
+    assert_refused(&rig, "{\"type\":\"NodePort\",\"ports\":[{\"port\":80,\"nodePort\":80}]}",
+        "spec.ports[0].nodePort",
+        "Invalid value: 80: provided port is not in the valid range. The range of valid ports is "
+        "30000-32767");
+    crew_rig_deinit(&rig);
+}
+
+static void what_a_service_had_is_free_when_it_is_gone(void **cmocka_state)
+{
+    static const char *const spec = "{\"clusterIP\":\"10.96.0.7\",\"type\":\"NodePort\","
+                                    "\"ports\":[{\"port\":80,\"nodePort\":30080}]}";
+    struct crew_rig rig;
+    struct doc service;
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/24");
+    (void)make(&rig, "a", spec);
+    crew_rig_drop(&rig, "services", "a");
+    (void)make(&rig, "b", spec);
+    service = change(&rig, "b", "{\"type\":\"ExternalName\",\"externalName\":\"a.example\"}");
+    assert_null(tree_at(&service, "spec.clusterIP"));
+    assert_int_equal(crew_rig_count(&rig, "ipaddresses"), 0);
+    (void)make(&rig, "c", spec);
+    crew_rig_deinit(&rig);
+}
+
+static void a_change_keeps_what_the_client_leaves_out(void **cmocka_state)
+{
+    struct crew_rig rig;
+    struct doc before, after;
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/24");
+    before = make(&rig, "a", "{\"type\":\"NodePort\",\"ports\":[{\"port\":80}]}");
+    after = change(&rig, "a", "{\"type\":\"NodePort\",\"ports\":[{\"port\":81}]}");
+    assert_string_equal(crew_rig_text(&rig, &before, "spec.clusterIP"),
+        crew_rig_text(&rig, &after, "spec.clusterIP"));
+    assert_int_equal(node_port(&before, 0), node_port(&after, 0));
+    after = change(&rig, "a", "{\"type\":\"ClusterIP\",\"ports\":[{\"port\":81}]}");
+    assert_int_equal(node_port(&after, 0), 0);
+    after = change(&rig, "a",
+        "{\"type\":\"LoadBalancer\",\"externalTrafficPolicy\":\"Local\",\"ports\":[{\"port\":81}]"
+        "}");
+    assert_in_range(tree_int(tree_at(&after, "spec"), "healthCheckNodePort"), 30000, 32767);
+    assert_int_not_equal(
+        tree_int(tree_at(&after, "spec"), "healthCheckNodePort"), node_port(&after, 0));
+    crew_rig_deinit(&rig);
+}
+
+static void two_families_come_where_the_cluster_has_them(void **cmocka_state)
+{
+    static const char *const both =
+        "{\"ipFamilyPolicy\":\"PreferDualStack\",\"ports\":[{\"port\":80}]}";
+    struct crew_rig rig;
+    struct doc service;
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/24");
+    service = make(&rig, "a", both);
+    assert_int_equal(tree_count(tree_at(&service, "spec.clusterIPs")), 1);
+    assert_refused(&rig, "{\"ipFamilyPolicy\":\"RequireDualStack\",\"ports\":[{\"port\":80}]}",
+        "spec.ipFamilyPolicy",
+        "Invalid value: \"RequireDualStack\": this cluster is not configured for dual-stack "
+        "services");
+    assert_refused(&rig, "{\"ipFamilies\":[\"IPv6\"],\"ports\":[{\"port\":80}]}",
+        "spec.ipFamilies[0]", "Invalid value: \"IPv6\": not configured on this cluster");
+    service = make(&rig, "free", "{\"clusterIP\":\"None\"}");
+    assert_int_equal(tree_count(tree_at(&service, "spec.ipFamilies")), 2);
+    crew_rig_put(&rig,
+        "{apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, metadata: {name: more}, "
+        "spec: {cidrs: ['fd00::/112']}}");
+    service = make(&rig, "b", both);
+    assert_true(
+        text_begins(doc_bytes(&tree_at(&service, "spec.clusterIPs")->elements[1]), "fd00::"));
+    crew_rig_deinit(&rig);
+}
+
+static void a_full_range_says_so(void **cmocka_state)
+{
+    struct crew_rig rig;
+    struct asked asked;
+    struct view *view;
+    char name[8];
+    (void)cmocka_state;
+
+    init(&rig, "10.96.0.0/29");
+    for (int i = 0; i < 6; i++) {
+        snprintf(name, sizeof name, "s%d", i);
+        (void)make(&rig, name, "{\"ports\":[{\"port\":80}]}");
+    }
+    view = state_view(rig.state);
+    asked = ask(&rig, view, "more", "{\"ports\":[{\"port\":80}]}", NULL);
+    assert_int_equal(asked.err, ERR_TOO_MANY);
+    assert_string_equal(asked.grant.exhausted, "serviceIP");
+    view_release(&view);
+    crew_rig_deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_service_gets_an_address_and_ports_of_the_nodes),
+        cmocka_unit_test(of_two_who_take_the_same_one_fails),
+        cmocka_unit_test(what_is_taken_or_outside_is_refused),
+        cmocka_unit_test(what_a_service_had_is_free_when_it_is_gone),
+        cmocka_unit_test(a_change_keeps_what_the_client_leaves_out),
+        cmocka_unit_test(two_families_come_where_the_cluster_has_them),
+        cmocka_unit_test(a_full_range_says_so),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
