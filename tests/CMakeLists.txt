@@ -130,10 +130,10 @@ foreach(part tidy lint raft sim power nemesis e2e history)
     endif()
 endforeach()
 
-# docs/KINDS.md is what the tables say.
+# docs/reference/api-resources.md is what the tables say.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 file(GLOB schema_tables CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/schema/tables/*.def)
 add_test(NAME schema/kinds-page COMMAND ${Python3_EXECUTABLE}
-    ${PROJECT_SOURCE_DIR}/tools/schema_tables.py --check ${PROJECT_SOURCE_DIR}/docs/KINDS.md
+    ${PROJECT_SOURCE_DIR}/tools/schema_tables.py --check ${PROJECT_SOURCE_DIR}/docs/reference/api-resources.md
     ${schema_tables})
 set_tests_properties(schema/kinds-page PROPERTIES LABELS unit)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Which series of Prometheus' rules does docs/METRICS.md not name?
+"""Which series of Prometheus' rules does docs/reference/metrics.md not name?
 
     rule_series.py RULES.yaml...
 
@@ -17,7 +17,7 @@ from collections.abc import Iterator
 
 import yaml
 
-MANUAL = pathlib.Path(__file__).resolve().parent.parent / "docs/METRICS.md"
+MANUAL = pathlib.Path(__file__).resolve().parent.parent / "docs/reference/metrics.md"
 PARTS = re.compile(r"_(bucket|sum|count)$")
 LISTS = re.compile(r"\b(by|on|ignoring|without|group_left|group_right)\s*\([^)]*\)", re.IGNORECASE)
 NOT_NAMES = re.compile(r'"[^"]*"|\'[^\']*\'|\{[^}]*\}|\[[^\]]*\]')

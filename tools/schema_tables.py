@@ -3,11 +3,11 @@
 """Turn the tables of kinds, src/schema/tables/*.def, into C constants.
 
     schema_tables.py OUTPUT TABLE...           write the C file, and schema/builtin.def beside it
-    schema_tables.py --kinds OUTPUT TABLE...   write docs/KINDS.md instead
-    schema_tables.py --check OUTPUT TABLE...   is docs/KINDS.md what the tables say?
+    schema_tables.py --kinds OUTPUT TABLE...   write docs/reference/api-resources.md instead
+    schema_tables.py --check OUTPUT TABLE...   is that page what the tables say?
 
-The form of the tables is described in docs/formats/tables.md. What does not fit it is an error
-with its file and line.
+The form of the tables is described in docs/internals/formats/tables.md. What does not fit it is
+an error with its file and line.
 """
 
 import collections

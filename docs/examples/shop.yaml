@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The shop of docs/AUDIT.md: a page from a ConfigMap, a password, and an account that may change both.
+# The shop of docs/getting-started/tutorial-audit.md: a page from a ConfigMap, a password, and an account that may change both.
 apiVersion: v1
 kind: Namespace
 metadata:

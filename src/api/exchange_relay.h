@@ -54,8 +54,8 @@ void exchange_relay_begin(
     struct exchange *exchange, const struct exchange_peer *peer, struct bytes target);
 
 /* The same once the log has the route and `options`, a map that says with what (an access,
- * docs/formats/entry.md): who is let into a container, a port or a node stands there before it
- * happens. Where the log takes nothing nobody is let in. */
+ * docs/internals/formats/entry.md): who is let into a container, a port or a node stands there
+ * before it happens. Where the log takes nothing nobody is let in. */
 void exchange_relay_recorded(struct exchange *exchange, const struct exchange_peer *peer,
     struct bytes target, const struct doc *options);
 

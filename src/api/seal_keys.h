@@ -5,7 +5,7 @@
  * They are objects `reckon.dev/sealkeys/ID` of the state. What such a key is made of is itself
  * sealed with a root key, which follows from the authority's: every server has all keys, and none
  * can be read from the log. The newest is the one to seal with. An object without a key asks the
- * leader to make one (docs/formats/sealed.md).
+ * leader to make one (docs/internals/formats/sealed.md).
  *
  * Owner    init/deinit; the caller's storage.
  * Thread   one; as the base of others, any, while nothing is added.

@@ -3,7 +3,7 @@
  * Checks: for our own mistakes, on in every build.
  *
  * What a disk, a peer or a user can cause gets an error instead. One condition each, so that the
- * message names the one that failed. Invariants are numbered in docs/INVARIANTS.md.
+ * message names the one that failed. Invariants are numbered in docs/internals/invariants.md.
  */
 #ifndef BASE_CHECK_H
 #define BASE_CHECK_H

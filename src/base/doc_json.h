@@ -11,7 +11,7 @@
  * Promise  decoding what was encoded gives an equal document, but for binaries, which become
  *          their base64 text; equal documents have the same canonical text.
  *
- * Why our own code: docs/decisions/0010-json.md.
+ * Why our own code: docs/internals/decisions/0010-json.md.
  */
 #ifndef BASE_DOC_JSON_H
 #define BASE_DOC_JSON_H

@@ -3,7 +3,8 @@
  * SHA-256 (FIPS 180-4) of a few runs of bytes, without any set-up per call.
  *
  * The hash chain takes one per entry. OpenSSL 3's EVP interface looks its algorithm up on every
- * call, which costs more than hashing an entry's header does (docs/decisions/0021-sha256.md).
+ * call, which costs more than hashing an entry's header does
+ * (docs/internals/decisions/0021-sha256.md).
  *
  * Thread   any: pure functions.
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The seal at the end of a backup's file, by which a changed bit is found
- * (docs/formats/archive.md).
+ * (docs/internals/formats/archive.md).
  *
  * Bytes are added in their order, in pieces of any size; hashed are whole blocks, each behind the
  * hash of those before.

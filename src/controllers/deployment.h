@@ -5,7 +5,7 @@
  * A key is that of a Deployment. All that one look decides (a new ReplicaSet, new sizes, the
  * Deployment's own status and revision) is one command. Sizes come from rolling.h; the annotations,
  * conditions, reasons, messages and Events are those that kubectl reads and Kubernetes writes
- * (docs/decisions/0070-rollouts.md names where we differ).
+ * (docs/internals/decisions/0070-rollouts.md names where we differ).
  *
  * Owner    nobody: a constant.
  */

@@ -2,8 +2,8 @@
 /*
  * All chance of a reactor's look, from a seed that its entry keeps: so the look can be had again.
  *
- * The bytes are a promise (docs/formats/body.md): those of a stream are SHA-256 of seed, stream and
- * number of the block, one block behind the other.
+ * The bytes are a promise (docs/internals/formats/body.md): those of a stream are SHA-256 of seed,
+ * stream and number of the block, one block behind the other.
  *
  * Owner    the caller's storage.
  * Thread   any: pure functions.

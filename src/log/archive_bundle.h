@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A bundle: some hundred entries that lie far enough back, packed together as one record of the
- * archive. Layout: docs/formats/archive.md.
+ * archive. Layout: docs/internals/formats/archive.md.
  *
  * Thread   any: pure functions.
  * Promise  what is read is what was written: the checksum covers all of it.

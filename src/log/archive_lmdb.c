@@ -217,7 +217,7 @@ static enum err open_environment(struct archive *archive, unsigned flags, uint64
     }
     if (code == 0) {
         /* The kernel reads ahead: without it a cold replay takes ten times as long, and single
-         * groups are read no faster (docs/formats/archive.md). */
+         * groups are read no faster (docs/internals/formats/archive.md). */
         code = mdb_env_open(archive->mdb, archive->path, MDB_NOSUBDIR | MDB_NOTLS | flags, 0600);
     }
     if (code == 0) {

@@ -3,8 +3,8 @@
  * The production archive: one LMDB environment in the files `archive` and `archive-lock` of the
  * data directory.
  *
- * Tables, keys and values: docs/formats/archive.md. Commits are fully synced. The map is sparse and
- * grows by itself.
+ * Tables, keys and values: docs/internals/formats/archive.md. Commits are fully synced. The map is
+ * sparse and grows by itself.
  */
 #ifndef LOG_ARCHIVE_LMDB_H
 #define LOG_ARCHIVE_LMDB_H

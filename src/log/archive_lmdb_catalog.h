@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The catalogs of the LMDB archive: see archive.h. Each is one record, checked in pieces, so that a
- * few bytes of it are read without a look at the rest. Layout: docs/formats/archive.md.
+ * few bytes of it are read without a look at the rest. Layout: docs/internals/formats/archive.md.
  *
  * Thread   as archive.h says.
  */

@@ -3,7 +3,7 @@
  * The bytes of the archive's records: groups of entries, cut into headers and bodies.
  *
  * Every record begins with a checksum over its key and the rest of it, so that damage is found and
- * named instead of being believed. Layout: docs/formats/archive.md.
+ * named instead of being believed. Layout: docs/internals/formats/archive.md.
  *
  * Owner    groups point to the entries put into them, views into the bytes they were opened on.
  * Thread   any: pure functions.

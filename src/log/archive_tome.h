@@ -4,7 +4,7 @@
  *
  * A slot file of the journal that is full of committed entries becomes a tome of the archive:
  * its bytes are not written a second time. The archive keeps a reference for each record in it.
- * Layout: docs/formats/archive.md.
+ * Layout: docs/internals/formats/archive.md.
  *
  * Owner    references are values; views point into the payload they were opened on.
  * Thread   any: pure functions.

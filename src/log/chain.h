@@ -3,7 +3,7 @@
  * The hash chain: c(i) = SHA-256(c(i-1) || header(i)), computed when an entry is committed.
  *
  * c(0) is 32 zero bytes. Barriers and configurations have no header; theirs is made of their type
- * and body, so that membership is part of what the chain proves (docs/formats/entry.md).
+ * and body, so that membership is part of what the chain proves (docs/internals/formats/entry.md).
  *
  * Thread   any: pure functions.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Consensus: libraft's pure core behind the guards that it needs (docs/decisions/0005).
+ * Consensus: libraft's pure core behind the guards that it needs (docs/internals/decisions/0005).
  *
  *   an input ──▶ guards ──▶ raft_step() ──▶ guards ──▶ on_updated: what the replica has to do
  *      ▲                                                   │

@@ -10,8 +10,8 @@
 
 #define INFLIGHT_MAX 16384 /* Entries under way to one follower. */
 
-/* Who owns the memory in an input changed right behind 0.22.1 (docs/decisions/0005): whoever links
- * another version has to go through that list first. */
+/* Who owns the memory in an input changed right behind 0.22.1 (docs/internals/decisions/0005):
+ * whoever links another version has to go through that list first. */
 _Static_assert(
     RAFT_VERSION_NUMBER == 2201, "the shell follows libraft 0.22.1's rules of ownership");
 

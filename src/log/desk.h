@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The desk: what a server does for its clients. Proposals go into the log, requests are answered
- * by one or more replies (verb.def, docs/formats/client.md).
+ * by one or more replies (verb.def, docs/internals/formats/client.md).
  *
  * What needs to know what the state means, letting servers in, is handed to the server that owns
  * the desk.

@@ -6,7 +6,7 @@
 #include "base/sha256.h"
 #include "base/utf8.h"
 
-/* Values in the arrays that make up a header; docs/formats/entry.md. */
+/* Values in the arrays that make up a header; docs/internals/formats/entry.md. */
 enum {
     HEADER_VALUES = 8, /* format, kind, time, id, actor, causes, operations, body hash */
     ACTOR_VALUES = 7,  /* user, groups, method, credential, source, agent, command */

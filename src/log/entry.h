@@ -4,7 +4,7 @@
  *
  * A command becomes an entry when the leader gives it a place in the log. Header and body are kept
  * apart so that a body can be purged while the chain of headers still verifies. The bytes are
- * described in docs/formats/entry.md and frozen by tests/golden.
+ * described in docs/internals/formats/entry.md and frozen by tests/golden.
  *
  * Owner    decoded structs point into the bytes they were decoded from.
  * Thread   any: pure functions.

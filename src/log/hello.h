@@ -2,7 +2,7 @@
 /*
  * The first frame in each direction: who speaks and to what end, and whether that may be believed.
  *
- * Layout: docs/formats/frames.md.
+ * Layout: docs/internals/formats/frames.md.
  *
  * Thread   any: pure functions.
  * Limit    HELLO_SIZE_MAX bytes written, frame.def's bound read.

@@ -2,7 +2,7 @@
 /*
  * The bytes of the journal: the head of a slot file, the head of a record, the heads of its items.
  *
- * All numbers are little-endian. Layout and reasons: docs/formats/journal.md.
+ * All numbers are little-endian. Layout and reasons: docs/internals/formats/journal.md.
  *
  * Thread   any: pure functions.
  * Promise  decoding reads no byte beyond the fixed sizes below and believes nothing before its

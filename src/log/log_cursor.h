@@ -50,8 +50,8 @@ void log_cursor_deinit(struct log_cursor *cursor);
 void log_cursor_read(
     struct log_cursor *cursor, uint64_t limit, uint32_t count_max, log_cursor_fn on_read);
 
-/* One entry as it travels in replies: a MessagePack array (docs/formats/client.md). ERR_TOO_BIG,
- * ERR_NO_MEMORY. */
+/* One entry as it travels in replies: a MessagePack array (docs/internals/formats/client.md).
+ * ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err log_cursor_encode(
     const struct archive_entry *entry, bool has_body, struct buffer *out);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The servers of a cluster, as an entry and an image name them (docs/formats/entry.md).
+ * The servers of a cluster, as an entry and an image name them (docs/internals/formats/entry.md).
  *
  * Thread   any: pure functions.
  * Limit    PEERS_MAX members.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The tree over the log: a Merkle tree (RFC 6962, 2.1) whose leaf number i - 1 is what the chain
- * hashes of entry i (docs/formats/tree.md).
+ * hashes of entry i (docs/internals/formats/tree.md).
  *
  * Its root stands for all entries, and a few hashes prove that an entry is among them, or that one
  * log is the beginning of another.

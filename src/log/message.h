@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Payloads of the frames between servers, encoded and decoded (docs/formats/frames.md).
+ * Payloads of the frames between servers, encoded and decoded (docs/internals/formats/frames.md).
  *
  * Small payloads are fixed little-endian records; an APPEND is its record followed by packed
  * entries (run.h), which are adopted from the frame without copying.

@@ -4,7 +4,7 @@
  *
  * An image names the chain value at its index. A chain value stands for everything before it, so
  * entries that lead to it from a value the other server names are the ones that were committed, and
- * that value is the right one too (docs/formats/entry.md).
+ * that value is the right one too (docs/internals/formats/entry.md).
  *
  * Thread   any: pure functions.
  */

@@ -3,8 +3,8 @@
  * The body of an entry of kind 2 or 6: which entries' bodies every server removes for good.
  *
  * An empty list of operations, since nothing in the state changes and no revision is taken, then an
- * array of indices, ascending (docs/formats/entry.md). In kind 6 each stands with what the entry
- * did, without the data: so the log can still be played from before it.
+ * array of indices, ascending (docs/internals/formats/entry.md). In kind 6 each stands with what
+ * the entry did, without the data: so the log can still be played from before it.
  *
  * Thread   any: pure functions.
  * Limit    PURGE_MAX entries.

@@ -64,7 +64,7 @@ uint32_t recent_count(const struct recent *recent);
 MUST_USE enum err recent_image_create(const struct recent *recent, struct recent_image **out_image);
 void recent_image_destroy(struct recent_image **image);
 
-/* On any one thread: how many bytes it has (docs/formats/recent.md), */
+/* On any one thread: how many bytes it has (docs/internals/formats/recent.md), */
 uint64_t recent_image_size(const struct recent_image *image);
 /* and the next of them, appended to `out`; none appended means the end. ERR_TOO_BIG,
  * ERR_NO_MEMORY; nothing is appended then. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Requests of clients and the replies to them, encoded and decoded (docs/formats/client.md).
+ * Requests of clients and the replies to them, encoded and decoded
+ * (docs/internals/formats/client.md).
  *
  * A request names a verb of verb.def; one or more replies answer it, the last of them marked.
  *

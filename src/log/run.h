@@ -4,7 +4,7 @@
  *
  * The packed form is the same on the wire, in the journal and in memory, so the frame that a
  * follower received is what its journal writes and what its memory keeps: no entry is copied in
- * between. Layout: docs/formats/entry.md.
+ * between. Layout: docs/internals/formats/entry.md.
  *
  * Owner    reference-counted; immutable once shared.
  * Thread   reference counts on the loop thread only; the bytes may be read by a worker while

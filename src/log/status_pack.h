@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What a server says of itself: its replica's figures and those of its store, as they travel in the
- * reply to STATUS (docs/formats/client.md).
+ * reply to STATUS (docs/internals/formats/client.md).
  *
  * Thread   any: pure functions.
  * Limit    PEERS_MAX members.

@@ -2,8 +2,8 @@
 /*
  * The kinds that code speaks of by name. A kind that users define is none of them.
  *
- * What holds for a kind stands in its table (docs/formats/tables.md); only what is the matter of a
- * single kind asks for its name: kind->builtin == KIND_POD.
+ * What holds for a kind stands in its table (docs/internals/formats/tables.md); only what is the
+ * matter of a single kind asks for its name: kind->builtin == KIND_POD.
  *
  * Owner    nobody: constants for the life of the process.
  * Thread   any.

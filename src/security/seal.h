@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Sealed values: what only the holder of a key can read, and what opens at no other place than the
- * one it was sealed for (AES-256 in SIV mode, RFC 5297; docs/formats/sealed.md).
+ * one it was sealed for (AES-256 in SIV mode, RFC 5297; docs/internals/formats/sealed.md).
  *
  * The same text under the same key at the same place is the same sealed value: no chance is needed,
  * and what is written once more without a change is no change.

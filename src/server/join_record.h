@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What is kept and said about servers that join: the objects of the group `reckon.dev` in the
- * replicated state, and the JOIN request with its reply (docs/formats/client.md).
+ * replicated state, and the JOIN request with its reply (docs/internals/formats/client.md).
  *
  *   jointokens/<id>    a token that may still be used: hash of its secret, expiry
  *   servers/<number>   a server that was ever let in; a number is never given twice

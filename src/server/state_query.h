@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Questions about the state and their answers, as they travel in a QUERY (docs/formats/client.md).
+ * Questions about the state and their answers, as they travel in a QUERY
+ * (docs/internals/formats/client.md).
  *
  * Owner    decoded structs point into the bytes they were decoded from.
  * Thread   any: pure functions.

@@ -2,7 +2,7 @@
 /*
  * The body of an entry of kind 1, 5 or 7: object operations that are applied all or none.
  *
- * The bytes are in docs/formats/body.md; tests/golden/body-*.bin are decoded for ever.
+ * The bytes are in docs/internals/formats/body.md; tests/golden/body-*.bin are decoded for ever.
  *
  * Owner    nobody: what a reader returns points into the bytes it was given.
  * Thread   any: pure functions.

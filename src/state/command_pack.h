@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The body of an entry of kind 7: that of kind 5, packed. So far more objects than otherwise change
- * in one entry, all of them or none (docs/formats/body.md).
+ * in one entry, all of them or none (docs/internals/formats/body.md).
  *
  * Thread   any: pure functions.
  * Limit    COMMAND_WHOLE_MAX bytes before they are packed.

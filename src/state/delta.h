@@ -3,8 +3,8 @@
  * A small change of an object's packed body, applied without unpacking it.
  *
  * A delta is a MessagePack map that follows the body's maps and arrays down to what changes
- * (docs/formats/body.md has the grammar). It is like a JSON merge patch (RFC 7386), but says
- * explicitly what is removed, can set nil, and reaches into arrays.
+ * (docs/internals/formats/body.md has the grammar). It is like a JSON merge patch (RFC 7386), but
+ * says explicitly what is removed, can set nil, and reaches into arrays.
  *
  * Thread   any: pure functions.
  * Limit    DELTA_EDITS_MAX edits open at once, DELTA_DEPTH_MAX levels; OBJECT_BODY_MAX bytes of

@@ -11,7 +11,7 @@ enum { LEVELS = 8, FEW = 8 };
 
 _Static_assert(LEVELS < DELTA_DEPTH_MAX, "what is made can be applied");
 
-/* Numbers of the format (docs/formats/body.md). */
+/* Numbers of the format (docs/internals/formats/body.md). */
 enum edit_code { EDIT_REMOVE = 0, EDIT_SET = 1, EDIT_MAP = 2, EDIT_ARRAY = 3 };
 
 /* A member of a map or an item of an array, packed. */

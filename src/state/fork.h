@@ -3,8 +3,8 @@
  * A fork: a cluster that began with the state that another one had, and is there to try things.
  *
  * The state of a fork has one object that no other cluster has, `reckon.dev/forks/origin`, which
- * says whose state it was and as of when (docs/formats/fork.md). What only forks do, and what they
- * must not do, follows from it.
+ * says whose state it was and as of when (docs/internals/formats/fork.md). What only forks do, and
+ * what they must not do, follows from it.
  *
  * Owner    decoded texts point into the bytes they were decoded from.
  * Thread   any: pure functions.

@@ -2,7 +2,7 @@
 /*
  * An image: the whole state as one stream of bytes, written from a view and read back into a map.
  *
- * The format is in docs/formats/image.md. The same state gives the same bytes.
+ * The format is in docs/internals/formats/image.md. The same state gives the same bytes.
  *
  * Owner    the creator of a writer or a reader.
  * Thread   one at a time; any, since a view never changes: a worker writes while the core applies.

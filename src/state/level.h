@@ -5,7 +5,7 @@
  * Who writes something that an earlier release cannot read asks view_level() first. Each server
  * records which version it runs and up to which level it reads; the leader raises the cluster's
  * level when all members have got there (src/server/level_keeper.h). The objects lie in the group
- * `reckon.dev` (docs/formats/level.md):
+ * `reckon.dev` (docs/internals/formats/level.md):
  *
  *   levels/cluster    the level that was reached, and the first version that reads it
  *   levels/<number>   what that server runs and reads; one without it has the first release's level

@@ -4,7 +4,7 @@
  *
  * The bytes are the four parts with a zero byte between them. No part holds one, and zero sorts
  * before everything else, so the bytes sort as the four parts do, one after the other; all objects
- * of a resource, and of a namespace in it, stand together (docs/formats/body.md).
+ * of a resource, and of a namespace in it, stand together (docs/internals/formats/body.md).
  *
  * Owner    the caller: parts point into bytes that somebody else keeps.
  * Limit    OBJECT_KEY_*_MAX bytes per part. Group and name are DNS subdomains at most, resource and

@@ -3,7 +3,7 @@
  * The bytes of one object as a whole: what an image holds and what the digest is made of.
  *
  * A record is a head of fixed size, then the key, then the body; there is one encoding of every
- * object (docs/formats/image.md).
+ * object (docs/internals/formats/image.md).
  *
  * Thread   any: pure functions.
  */

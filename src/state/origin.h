@@ -4,7 +4,8 @@
  *
  * A reactor says what it looked at, so that its decision can be made again from the log; the API
  * says which request it was, so that what was one act stands together. The bytes are in
- * docs/formats/body.md; tests/golden/body-5-*.bin are decoded for ever. No state depends on them.
+ * docs/internals/formats/body.md; tests/golden/body-5-*.bin are decoded for ever. No state depends
+ * on them.
  *
  * Owner    decoded structs point into the bytes they were decoded from.
  * Thread   any: pure functions.

@@ -6,9 +6,9 @@
 
 With real containers and kubectl: a web server grows from one pod to five under the load of clients
 and shrinks again, while each of them gets an answer; a queue that somebody outside measures has as
-many workers as it needs, none while it is empty; and each series of docs/METRICS.md is where that
-says. Prints how long it took from the beginning of the load to the first new pod. Exits 77 (ctest:
-skipped) where something is missing.
+many workers as it needs, none while it is empty; and each series of docs/reference/metrics.md is
+where that says. Prints how long it took from the beginning of the load to the first new pod.
+Exits 77 (ctest: skipped) where something is missing.
 """
 
 import base64
@@ -192,13 +192,13 @@ def families(text):
 
 
 def each_series_is_where_the_manual_says(here):
-    """docs/METRICS.md: `NAME` in a line that begins with `PATH`."""
+    """docs/reference/metrics.md: `NAME` in a line that begins with `PATH`."""
     node = here.get("nodes")[0]
     proxy = "/api/v1/nodes/%s/proxy" % node["metadata"]["name"]
-    with open(os.path.join(machine.TOP, "docs/METRICS.md"), encoding="utf-8") as file:
+    with open(os.path.join(machine.TOP, "docs/reference/metrics.md"), encoding="utf-8") as file:
         lines = re.findall(r"^\| `(/metrics\S*)` of (\w+) \| (.*) \|$", file.read(), re.MULTILINE)
     if len(lines) < 4:
-        raise SystemExit("docs/METRICS.md has no table")
+        raise SystemExit("docs/reference/metrics.md has no table")
     for path, whose, names in lines:
         target = path if whose == "servers" else proxy + path
         if path == "/metrics/state":

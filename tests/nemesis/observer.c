@@ -14,7 +14,7 @@
 enum {
     STATUS_TIMEOUT_MS = 500,
     READ_TIMEOUT_MS = 60000,
-    ENTRIES_BODIES = 2, /* docs/formats/client.md */
+    ENTRIES_BODIES = 2, /* docs/internals/formats/client.md */
     ARGUMENTS_MAX = 1024,
 };
 

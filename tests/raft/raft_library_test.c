@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The linked libraft by itself: the faults of older versions are gone, and those of this one that
- * the replica guards against are still what the guards expect (docs/decisions/0005).
+ * the replica guards against are still what the guards expect (docs/internals/decisions/0005).
  */
 #include <setjmp.h>
 #include <stdarg.h>

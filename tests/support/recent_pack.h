@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A table of recent command ids as the bytes that it has in an image
- * (docs/formats/recent.md).
+ * (docs/internals/formats/recent.md).
  *
  * Owner    table, image and buffer are the caller's.
  */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The rules of docs/STYLE.md, one test each; tidy/self shows that each rule can fail.
+# The rules of docs/internals/style.md, one test each; tidy/self shows that each rule can fail.
 find_program(PYTHON3 python3 REQUIRED)
 
 set(tidy ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py)

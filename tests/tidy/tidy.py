@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The rules of docs/STYLE.md that a script can check.
+"""The rules of docs/internals/style.md that a script can check.
 
     tidy.py --list                      print the names of the rules
     tidy.py [--root DIR] [--build DIR] [RULE ...]
@@ -233,7 +233,7 @@ def include_directions(tree):
 
 @rule
 def one_owner(tree):
-    """Only the files of consensus know libraft (docs/decisions/0005)."""
+    """Only the files of consensus know libraft (docs/internals/decisions/0005)."""
     for source in tree.c_files("src"):
         for match in INCLUDE.finditer(source.text):
             if match.group(2) == "raft.h" and source.path != "src/log/consensus_impl.h":
@@ -669,8 +669,8 @@ def line_width(tree):
 
 @rule
 def invariants(tree):
-    """Each invariant is numbered once, in docs/INVARIANTS.md, and code names only those."""
-    path = "docs/INVARIANTS.md"
+    """Each invariant is numbered once, in the invariants page, and code names only those."""
+    path = "docs/internals/invariants.md"
     numbers = {}
     if path in tree.names:
         source = tree.source(path)
@@ -743,7 +743,7 @@ def check(tree, name, exceptions):
 
 def main():
     here = pathlib.Path(__file__).resolve()
-    parser = argparse.ArgumentParser(description="Check the rules of docs/STYLE.md.")
+    parser = argparse.ArgumentParser(description="Check the rules of docs/internals/style.md.")
     parser.add_argument("--list", action="store_true", help="print the names of the rules")
     parser.add_argument("--root", default=here.parents[2], help="the tree to check")
     parser.add_argument("--build", help="a build folder with compile_commands.json")

@@ -140,7 +140,7 @@ static int sync_now(int file)
     "tests/unit/state/thing_decoded_test.c": SPDX + "int y;\n",
     "tests/fuzz/thing_fuzz.c": SPDX + "int fuzz(void)\n{\n    return thing_decode(0, 1);\n}\n",
     "tests/CMakeLists.txt": "# SPDX-License-Identifier: Apache-2.0\n",
-    "docs/INVARIANTS.md": "- **I-01 Things are counted.** See [run](../tools/run).\n",
+    "docs/internals/invariants.md": "- **I-01 Things are counted.** See [run](../tools/run).\n",
     "README.md": "Run `tools/run`, or ./tools/run --help.\n",
     "tools/run": "#!/bin/sh\n# SPDX-License-Identifier: Apache-2.0\n",
 }
@@ -227,7 +227,7 @@ BAD = [
     ("no-fixed-ports", "tests/unit/base/new_test.c", 'x = "127.0.0.1:6443";\n', "port 6443"),
     ("no-fixed-ports", "tests/unit/base/new_test.c", "x = htons(80);\n", "port 80"),
     ("invariants", "src/log/new.c", "CHECK(x); /* I-99 */\n", "I-99 is not in"),
-    ("invariants", "docs/INVARIANTS.md", "- **I-01 One.**\n- **I-01 Two.**\n", "twice"),
+    ("invariants", "docs/internals/invariants.md", "- **I-01 One.**\n- **I-01 Two.**\n", "twice"),
     ("documents", "docs/new.md", "See [this](gone.md).\n", "no gone.md"),
     ("documents", "README.md", "Run `./gone` now.\n", "no ./gone"),
     ("documents", "docs/new.md", "    bench/gone NAME\n", "no bench/gone"),

@@ -6,7 +6,7 @@
  *                                                    written anew once most of it is outdated
  *
  * The file is a copy: where it is missing, damaged or of another format the cluster tells all
- * again. docs/formats/names.md has its bytes.
+ * again. docs/internals/formats/names.md has its bytes.
  *
  * Owner    create/destroy; the table stays the caller's, and outlives it.
  * Thread   loop thread; the file is written on a worker.

@@ -9,7 +9,7 @@
  * what a pass counted is what there is. A pod that fits nowhere may take the place of less
  * important ones (preemption.h): it waits for them to end, and the room is kept for it.
  *
- * Why it is as it is: docs/decisions/0071-scheduler.md.
+ * Why it is as it is: docs/internals/decisions/0071-scheduler.md.
  *
  * Owner    nobody: a constant.
  * Limit    SCHEDULER_BATCH_MAX pods a pass, fewer in a large cluster (SCHEDULER_WORK_MAX), so that

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What a cluster hands out for a fork: where it comes from, the keys of its Secrets, and then an
- * image of the state (state/image.h). The bytes are in docs/formats/fork.md.
+ * image of the state (state/image.h). The bytes are in docs/internals/formats/fork.md.
  *
  * Owner    decoded structs point into the bytes they were decoded from.
  * Thread   any: pure functions.

@@ -10,7 +10,7 @@
 
 enum {
     MEMBERS_MAX = 1 << 20,
-    EDIT_SET = 1, /* docs/formats/body.md */
+    EDIT_SET = 1, /* docs/internals/formats/body.md */
     EDIT_MAP = 2,
     EDIT_VALUES = 3
 };

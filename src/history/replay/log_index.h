@@ -7,7 +7,7 @@
  * Places are told by blocks, a bit for each; what is looked for by a hash. So a catalog may name a
  * block that has nothing, and never leaves one out that has.
  *
- * The bytes are in docs/formats/catalog.md; tests/golden/catalog-1.bin is read for ever.
+ * The bytes are in docs/internals/formats/catalog.md; tests/golden/catalog-1.bin is read for ever.
  *
  * Owner    the caller's storage; deinit accepts a zeroed draft.
  * Thread   any: pure functions.

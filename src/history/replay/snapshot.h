@@ -3,7 +3,7 @@
  * Chapters: where in the log a replay can begin. Each is the whole state behind one entry, on the
  * archive's shelf (log/archive.h).
  *
- * The bytes are in docs/formats/chapter.md; tests/golden/chapter-1.bin is read for ever.
+ * The bytes are in docs/internals/formats/chapter.md; tests/golden/chapter-1.bin is read for ever.
  *
  * Thread   any: pure functions.
  * Limit    SNAPSHOT_PIECE bytes of image in a piece, SNAPSHOT_PIECES_MAX pieces.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A chapter's guide: in which of its pieces an object stands. A section is one piece or several,
- * and has whole records. The bytes are in docs/formats/chapter.md.
+ * and has whole records. The bytes are in docs/internals/formats/chapter.md.
  *
  * Owner    the caller's storage; deinit accepts a zeroed one.
  * Thread   any: pure functions.

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Fetches the state with which the kept log begins. A server that began with an image gets older
- * entries from the others (docs/decisions/0006-history-is-fetched.md); where these have dropped the
- * log's beginning, it can play them only from a chapter of theirs.
+ * entries from the others (docs/internals/decisions/0006-history-is-fetched.md); where these have
+ * dropped the log's beginning, it can play them only from a chapter of theirs.
  *
  *   resting ──▶ looking ──▶ asking ──▶ resting
  *      where the log and its oldest state begin      one server: head, pieces, guide, head again

@@ -2,7 +2,7 @@
 /*
  * Evidence that an entry is in a cluster's log, and that this log is still the one of an earlier
  * checkpoint: a JSON text that anybody can check who has the cluster's public key
- * (docs/formats/tree.md).
+ * (docs/internals/formats/tree.md).
  *
  * Owner    what is decoded belongs to the arena.
  * Thread   any: pure functions.

@@ -143,7 +143,8 @@ static enum err get_form(struct archive *archive, MDB_txn *txn, void *data)
     return err;
 }
 
-/* docs/formats/archive.md: version 0.1.0 wrote 1 and 2, and must not open what we have written. */
+/* docs/internals/formats/archive.md: version 0.1.0 wrote 1 and 2, and must not open what we have
+ * written. */
 static void an_archive_of_every_format_is_opened_and_goes_on_in_the_newest(void **cmocka_state)
 {
     static const struct state_form forms[] = {{1, 120}, {2, 128}, {3, 128}};

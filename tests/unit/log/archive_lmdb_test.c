@@ -195,7 +195,7 @@ static uint64_t file_size(struct archive_rig *rig)
 }
 
 /* Only pages that hold records of ours: LMDB trusts its own pages and may not survive damage
- * there (docs/formats/archive.md). */
+ * there (docs/internals/formats/archive.md). */
 static void a_flipped_byte_in_a_record_is_corruption_and_no_crash(void **cmocka_state)
 {
     struct archive_rig *rig = *cmocka_state;
