@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fate: what takes the place of chance in a fork (state/fork.h). Forks of one state in which the
- * same is done decide the same, so whoever tries two changes sees what the changes make, not what
- * chance does.
+ * Deterministic random seeds for controllers in a fork (state/fork.h). Forks of the same state that
+ * receive the same changes make the same decisions, so a comparison of two changes shows their
+ * effects and no random noise.
  *
- * A seed follows from who looks at what, how often that failed in a row, how many objects the same
- * reactor has made for the same key, and the term, as a server that begins anew knows of none: two
- * objects never get the same names and uids.
+ * A seed is derived from the controller and the key it reconciles, the number of consecutive
+ * failures, the number of objects that this controller has created for this key, and the Raft term
+ * (a restarted server has lost that count). Two objects therefore never get the same name and UID.
  *
- * Owner    the crew; deinit accepts a zeroed one.
- * Thread   the crew's.
- * Limit    FORK_RANDOM_KEYS_MAX keys; those behind them are left to chance.
+ * Owner    the controller manager (crew.h); deinit accepts a zeroed struct.
+ * Thread   the controller manager's.
+ * Limit    FORK_RANDOM_KEYS_MAX keys; further keys get random seeds.
  */
 #ifndef CONTROLLERS_FORK_RANDOM_H
 #define CONTROLLERS_FORK_RANDOM_H

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A trial: one look of a reactor, from its input to the bodies of the commands that carry out what
- * it decides.
+ * One reconcile run of a controller (reactor.h): from its input to the bodies of the commands that
+ * carry out its decisions.
  *
- * The crew (crew.h) has it on the leader, and proposes what comes out. Whoever has the same input
- * from the log (history/verify/decision_check.h) has it again.
+ * The controller manager (crew.h) runs it on the leader and proposes the result. The decision check
+ * (history/verify/decision_check.h) repeats it with the same input, rebuilt from the log.
  *
  * Owner    the caller's storage.
  * Thread   any: a pure function of its input.
@@ -16,7 +16,7 @@
 #include "controllers/reactor.h"
 #include "controllers/seeded_random.h"
 
-/* The reactor has decided: what it decided before, in the same trial, does not count any more. */
+/* The controller has decided. This replaces any earlier decision of the same reconcile run. */
 typedef void (*reconcile_decided_fn)(void *data, const struct reaction *reaction);
 
 /* What carries out all decisions (`place` 0), or those up to number `place`, counted from 1, since

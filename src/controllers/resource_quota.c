@@ -21,7 +21,7 @@ static bool is_same(
         object_peek_value(a, first, second), object_peek_value(b, first, second));
 }
 
-/* Counts are written all the time, by the tally and here. */
+/* The usage counts are written all the time, by quota admission and by this controller. */
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {

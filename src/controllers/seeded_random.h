@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * All chance of a reactor's look, from a seed that its entry keeps: so the look can be had again.
+ * The random numbers of a reconcile run. They are derived from a seed that is stored in the log
+ * entry, so the run can be repeated.
  *
- * The bytes are a promise (docs/internals/formats/body.md): those of a stream are SHA-256 of seed,
- * stream and number of the block, one block behind the other.
+ * The output is a stable format (docs/internals/formats/body.md): a stream is a sequence of blocks,
+ * each the SHA-256 of the seed, the stream and the block number.
  *
  * Owner    the caller's storage.
  * Thread   any: pure functions.

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The autoscaler: gives what a HorizontalPodAutoscaler names as many pods as its load needs.
+ * The HorizontalPodAutoscaler (HPA) controller: scales the target to the number of replicas that
+ * its load requires.
  *
- * What pods use is heard and stands in no log: measure() writes down what it is of the pods that
- * count, and the decision's entry has it (state/origin.h). What has to be remembered between two
- * looks, the recommendations and changes of some minutes, stands in an annotation of the object.
+ * Pod resource metrics are not stored in the log. measure() records the metrics of the pods that
+ * count, and the log entry of the decision carries them (state/origin.h). The state needed between
+ * two reconcile runs, the recommendations and scale events of the last few minutes, is stored in an
+ * annotation of the HPA.
  */
 #include <stdio.h>
 

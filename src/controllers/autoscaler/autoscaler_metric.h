@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An autoscaler's metrics that others serve: Pods and Object from custom.metrics.k8s.io, External
- * from external.metrics.k8s.io. What an answer says, and how many pods it wants; the server's
- * metric_reader.h asks.
+ * Custom and external metrics of a HorizontalPodAutoscaler: Pods and Object metrics from
+ * custom.metrics.k8s.io, External metrics from external.metrics.k8s.io. This file parses a response
+ * and computes the desired replica count; the server's metric_reader.h sends the requests.
  *
- * The values of all metrics of an autoscaler stand in one packed map, "taken" with the time and
- * "metrics" with a value for each metric in its place: nil where nobody else serves it, a text that
- * says why there is none, thousandths, or a map of them by the pods' names.
+ * The values of all metrics of an HPA are stored in one MessagePack map. "taken" is the time and
+ * "metrics" has one value per metric, by position: nil if no other API serves the metric, a string
+ * that explains why there is no value, a number in thousandths, or a map of such numbers by pod
+ * name.
  *
  * Thread   any: pure functions.
  */

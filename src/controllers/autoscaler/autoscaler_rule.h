@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The arithmetic of the autoscaler: from what pods use to how many there are to be, as Kubernetes
- * documents it ("Horizontal Pod Autoscaling", "Algorithm details").
+ * The HorizontalPodAutoscaler algorithm: computes the desired replica count from pod metrics, as
+ * Kubernetes documents it ("Horizontal Pod Autoscaling", "Algorithm details").
  *
- * Thread   any: pure functions, in whole numbers.
+ * Thread   any: pure functions, integer arithmetic only.
  */
 #ifndef CONTROLLERS_AUTOSCALER_AUTOSCALER_RULE_H
 #define CONTROLLERS_AUTOSCALER_AUTOSCALER_RULE_H

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The DaemonSet reactor: one pod on every node that may have one.
+ * The DaemonSet controller: runs one pod on every eligible node.
  *
- * A pod is meant for its node from the beginning, by an affinity that names it; the scheduler sees
- * to the rest. Which node a pod is for can be read off the pod, so nothing else remembers it. All
- * that one look decides is one command, which expects the DaemonSet as it was seen: no node gets
- * two.
+ * Each pod is created with a node affinity that names its node, and the scheduler binds it. The
+ * target node can be read from the pod, so it is stored nowhere else. All decisions of one
+ * reconcile run form one command, which requires the DaemonSet to be unchanged, so no node gets two
+ * pods.
  */
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The CronJob reactor: a Job whenever the schedule says so.
+ * The CronJob controller: creates a Job at each scheduled time.
  *
- * The name of a Job tells for which time it is, and it comes with the CronJob's new
- * lastScheduleTime in one command: for each time there is one Job at most.
+ * The name of a Job encodes its scheduled time, and one command both creates the Job and updates
+ * the CronJob's lastScheduleTime. There is at most one Job for each scheduled time.
  */
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The Job reactor: pods that run until enough of them have succeeded.
+ * The Job controller: runs pods until enough of them have succeeded.
  *
- * A key is that of a Job, or of a pod that a Job left behind. All that one look decides is one
- * command: pods that are counted, made and deleted, and the Job's status.
+ * A key names a Job, or a pod that a Job left behind. All decisions of one reconcile run form one
+ * command: the pods that are counted, created and deleted, and the Job's status.
  *
  * Owner    nobody: a constant.
  */

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Job controller: counts succeeded and failed pods and removes their tracking finalizers.
+ */
 #include "controllers/job/job_impl.h"
 
 #include "base/doc_msgpack.h"

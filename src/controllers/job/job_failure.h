@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a failed pod means for its Job: spec.podFailurePolicy.
+ * Evaluates a Job's spec.podFailurePolicy for a failed pod.
  *
  * Owner    the message belongs to the tree's arena.
  * Thread   any: pure functions.

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One look at a Job: what its parts (job.c, job_count.c, job_pods.c, job_status.c) share.
+ * The state of one reconcile run of a Job, shared by job.c, job_count.c, job_pods.c and
+ * job_status.c.
  *
- * Each pod of a Job has a finalizer until it is counted. Counting it, taking the finalizer off and
- * making its replacement are one command: whatever dies, a pod is counted once.
+ * Each pod of a Job has a finalizer until it is counted. One command counts the pod, removes the
+ * finalizer and creates the replacement, so a pod is counted exactly once even after a crash.
  *
  * Owner    react()'s stack; documents belong to the arena of the input.
  */

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Job controller: creates and deletes pods, with back-off after failures and with completion
+ * indexes for an Indexed Job.
+ */
 #include "controllers/job/job_impl.h"
 
 #include <stdlib.h>

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Job controller: decides whether a Job is suspended, complete or failed, and writes its status and
+ * conditions.
+ */
 #include "controllers/job/job_impl.h"
 
 #include "base/auto.h"

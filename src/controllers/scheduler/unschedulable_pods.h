@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Pods that fit nowhere, remembered from one pass of the scheduler to the next: nobody looks for
- * their node again before something has changed that could give them one.
+ * The scheduler's set of unschedulable pods, kept from one pass to the next. Such a pod is not
+ * retried until something changes that could make it fit on a node.
  *
- * Where changes never cease and there are more such pods than a pass can look at, all of them have
- * their turn (a round) before the first one is looked at again, and new pods wait for none of them.
+ * If changes never stop and there are more such pods than one pass can try, every pod gets its turn
+ * (a round) before the first is retried. New pods do not wait for any of them.
  *
  * Owner    the caller's storage. Holds references to the pods.
  * Thread   one at a time.
- * Limit    UNSCHEDULABLE_PODS_MAX pods; those beyond are looked at in each pass.
+ * Limit    UNSCHEDULABLE_PODS_MAX pods; further pods are retried in every pass.
  */
 #ifndef CONTROLLERS_SCHEDULER_UNSCHEDULABLE_PODS_H
 #define CONTROLLERS_SCHEDULER_UNSCHEDULABLE_PODS_H

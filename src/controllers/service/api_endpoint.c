@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor that leads default/kubernetes to the servers of the API: an EndpointSlice for each
- * port on which they serve it, and Endpoints for old clients.
+ * The controller that points the Service default/kubernetes at the API servers. It writes one
+ * EndpointSlice for each port on which they serve the API, and an Endpoints object for old clients.
  *
- * Where servers are stands in objects that are none of the API's (reckon.dev/apiservers; the leader
- * notes there who is away), so it is looked at again and again.
+ * The server addresses are stored in internal objects that the API does not serve
+ * (reckon.dev/apiservers, where the leader also marks unreachable servers), so the controller
+ * reconciles periodically.
  */
 #include <stdio.h>
 

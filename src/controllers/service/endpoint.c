@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor that says where Services lead that select pods: in EndpointSlices, and in Endpoints
- * for old clients. Its key is that of the Service, so what happens to many pods at once is written
- * once.
+ * The endpoints controller: for each Service with a selector, writes EndpointSlices, and an
+ * Endpoints object for old clients. It reconciles by Service key, so simultaneous changes of many
+ * pods cause one write.
  */
 #include "controllers/service/endpoint.h"
 

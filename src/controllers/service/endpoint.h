@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Inside the reactor of endpoints: all places that a Service leads to, as its pods are now, which
- * is what EndpointSlices and Endpoints say.
+ * Internals of the endpoints controller: the set of all endpoints of a Service, computed from its
+ * current pods. EndpointSlices and Endpoints are written from this set.
  *
  *   pods ──▶ endpoints, in groups with the same ports ──▶ endpoint_slices.c ──▶ EndpointSlices
  *                                                    └──▶ endpoint_object.c ──▶ Endpoints

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor that repeats Endpoints, which somebody keeps for a Service without a selector, as
- * EndpointSlices: whoever leads somewhere reads those alone.
+ * The EndpointSlice mirroring controller: copies the user-managed Endpoints of a Service without a
+ * selector to EndpointSlices, because the components that route traffic read only EndpointSlices.
  */
 #include "base/text.h"
 #include "controllers/lookup.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Endpoints of a Service that selects pods: what old clients read in place of EndpointSlices.
+ * Writes the Endpoints object of a Service with a selector. Old clients read it instead of
+ * EndpointSlices.
  */
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"

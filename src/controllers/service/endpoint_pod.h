@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What of a pod matters to those who want to reach it, read from the stored object in place.
+ * The fields of a pod that its endpoints depend on, read in place from the stored object.
  *
- * Owner    what is read points into the object.
+ * Owner    the results point into the object.
  * Thread   any: pure functions.
  */
 #ifndef CONTROLLERS_SERVICE_ENDPOINT_POD_H

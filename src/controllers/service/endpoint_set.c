@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Endpoints controller: collects the endpoints of a Service from its pods, resolves named target
+ * ports and groups the endpoints by ports.
+ */
 #include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * EndpointSlices of a Service that selects pods.
+ * Writes the EndpointSlices of a Service with a selector.
  *
- * What a slice has stays in it, so that a change of one pod writes one slice. New endpoints fill
- * those that are written anyway, then the fullest with room for all of them, then new ones.
+ * An endpoint stays in its slice, so a change of one pod rewrites one slice. New endpoints go first
+ * into slices that are being written anyway, then into the fullest slice with room for all of them,
+ * then into new slices.
  */
 #include "base/text.h"
 #include "controllers/lookup.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Zones that share the endpoints of a Service, where its annotation
- * service.kubernetes.io/topology-mode asks for that (Kubernetes, "Topology Aware Routing").
+ * Topology hints: distributes the endpoints of a Service among zones if its annotation
+ * service.kubernetes.io/topology-mode requests it (Kubernetes, "Topology Aware Routing").
  *
- * Clients of a zone use the endpoints in it. A zone that has too few for the processors of its
- * nodes, by more than a fifth, gets some of others. Where that cannot be, as with fewer endpoints
- * than zones, everybody uses all.
+ * Clients use the endpoints in their own zone. A zone that has too few endpoints for the CPUs of
+ * its nodes, by more than 20%, gets some from other zones. If that is impossible, for example with
+ * fewer endpoints than zones, all clients use all endpoints.
  */
 #include "base/auto.h"
 #include "base/doc_msgpack.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Two reactors for the addresses of Services: one takes back those whose Service is gone, the other
- * keeps ranges until nothing is left in them.
+ * Two controllers for ClusterIPs. One releases the IPAddress objects whose Service is gone. The
+ * other delays the deletion of a ServiceCIDR until none of its addresses is in use.
  */
 #include "base/ip.h"
 #include "base/text.h"

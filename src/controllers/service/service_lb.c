@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor that gives a Service of type LoadBalancer the addresses of the ready nodes, where
- * nobody else serves it: it names no class, and no other program has given it an address. With
- * `externalTrafficPolicy: Local` these are the nodes that have a ready endpoint of it.
+ * The built-in LoadBalancer controller: gives a Service of type LoadBalancer the addresses of the
+ * ready nodes, unless another implementation serves it (it has a loadBalancerClass, or another
+ * program has assigned an address). With `externalTrafficPolicy: Local` only nodes with a ready
+ * endpoint of the Service are listed.
  *
- * Every node balances these addresses itself. A port has one Service: the oldest that asks for it;
- * those at which machines are looked after, and their servers serve the API, have none. What we
- * have given is known by an annotation.
+ * Every node load-balances these addresses itself. A port belongs to the oldest Service that
+ * requests it. The ports used to administer the machines (own_ports) and to serve the API are never
+ * assigned. An annotation marks the addresses that this controller assigned.
  */
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which pods a Service selects, and which Services a pod.
+ * Service selector look-ups: the pods that a Service selects, and the Services that select a pod.
  *
  * Owner    the caller's storage; objects belong to the view.
  * Thread   any: pure functions.
- * Promise  what is read does not grow with the cluster (state/index.h), but for Services that
- *          select by the revision of a workload alone: they look through their namespace.
+ * Promise  the amount read does not grow with the cluster (state/index.h). The exception is a
+ *          Service that selects only by a workload's revision label: its namespace is scanned.
  */
 #ifndef CONTROLLERS_SERVICE_SERVICE_PODS_H
 #define CONTROLLERS_SERVICE_SERVICE_PODS_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Labels of EndpointSlices: whose they are, and who keeps them.
+ * The labels of an EndpointSlice that name its Service and the controller that manages it.
  *
  * Thread   any: pure functions.
  */

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The StatefulSet reactor: pods with numbers, each of which keeps its name.
+ * The StatefulSet controller: manages pods with ordinals and stable names.
  *
- * A pod is made again under its name only when the one before is gone, so there are never two. In
- * order, the default, one pod is begun or ended at a time, when all before it are available.
+ * A pod is recreated under its name only after its predecessor is gone, so there are never two.
+ * With the default policy, OrderedReady, one pod is created or deleted at a time, once all pods
+ * before it are available.
  */
 #include <stdlib.h>
 

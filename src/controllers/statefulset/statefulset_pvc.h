@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The storage of a StatefulSet's pods: a claim for each pod and each of its templates, which stays
- * when the pod goes, unless spec.persistentVolumeClaimRetentionPolicy says otherwise.
+ * The PersistentVolumeClaims (PVCs) of a StatefulSet: one for each pod and volumeClaimTemplate. A
+ * PVC outlives its pod unless spec.persistentVolumeClaimRetentionPolicy says otherwise.
  *
- * Claims are called TEMPLATE-POD. One that is to go is owned by the set, or by the pod that is no
- * longer wanted, and goes with it.
+ * PVCs are named TEMPLATE-POD. A PVC that is to be deleted is owned by the StatefulSet, or by the
+ * pod that is scaled down, and is garbage-collected with its owner.
  *
- * Owner    what is made belongs to the tree's arena.
+ * Owner    results belong to the tree's arena.
  * Thread   any: pure functions.
  */
 #ifndef CONTROLLERS_STATEFULSET_STATEFULSET_PVC_H

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor that has CSI volumes attached to the nodes whose pods use them, and taken away behind
- * them. It asks for it by VolumeAttachments, which the driver's external-attacher carries out.
+ * The attach/detach controller: attaches CSI volumes to the nodes whose pods use them, and detaches
+ * them afterwards. It does so through VolumeAttachments, which the driver's external-attacher
+ * carries out.
  *
- * A key is that of a node. A volume leaves it when no pod there uses it and the node says that it
- * is unmounted (status.volumesInUse). Of a node that says nothing any more it is taken after
- * FORCED_MS, or at once where somebody vouches by the out-of-service taint that it is off
+ * A key names a node. A volume is detached when no pod on the node uses it and the node reports it
+ * as unmounted (status.volumesInUse). It is force-detached from a node that has stopped reporting
+ * after FORCED_MS, or immediately if the out-of-service taint confirms that the node is off
  * (Kubernetes, "Node Shutdowns").
  */
 #include <string.h>

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Giving a claim its volume: both say so in one entry, so no half-bound pair exists.
+ * Binds a PersistentVolumeClaim to a PersistentVolume. One log entry updates both, so a half-bound
+ * pair never exists.
  *
- * Owner    what is decided belongs to the arena of the input.
+ * Owner    decisions belong to the arena of the input.
  * Thread   any: pure functions.
  */
 #ifndef CONTROLLERS_VOLUME_VOLUME_BINDING_H

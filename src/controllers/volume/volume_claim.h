@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A PersistentVolumeClaim as binding sees it, and the volumes that would do for it.
+ * The fields of a PersistentVolumeClaim that binding needs, and the search for matching
+ * PersistentVolumes.
  *
  * Owner    documents belong to the arena; objects to the view.
  * Thread   any: pure functions of the view.
- * Limit    to look for a volume reads all that nobody has.
+ * Limit    a search reads all unbound volumes.
  */
 #ifndef CONTROLLERS_VOLUME_VOLUME_CLAIM_H
 #define CONTROLLERS_VOLUME_VOLUME_CLAIM_H

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor of PersistentVolumeClaims: each gets a volume, keeps it, and does not go while a pod
- * uses it.
+ * The PersistentVolumeClaim (PVC) controller: binds each claim to a volume, keeps it bound, and
+ * delays its deletion while a pod uses it.
  *
- * A claim whose class waits for a pod gets its volume in the entry that gives the pod its node
- * (volume_needs.h). Here it gets one where the pod came to its node without the scheduler.
+ * A claim whose StorageClass has WaitForFirstConsumer is bound in the log entry that binds its pod
+ * to a node (volume_needs.h). This controller binds such a claim only if the pod was assigned to
+ * its node without the scheduler.
  */
 #include "base/pick.h"
 #include "base/text.h"

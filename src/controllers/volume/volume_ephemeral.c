@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor of generic ephemeral volumes: each has a claim of its own, POD-VOLUME, which goes
- * with its pod.
+ * The controller for generic ephemeral volumes: creates a PersistentVolumeClaim named POD-VOLUME
+ * for each, which is deleted with its pod.
  */
 #include "base/text.h"
 #include "controllers/lookup.h"

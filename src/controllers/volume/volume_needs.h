@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the claims of a pod that waits ask of its node, and what they get with it.
+ * Volume-aware scheduling: what the PersistentVolumeClaims of a pending pod require of a node, and
+ * how they are bound once the node is chosen.
  *
  * Owner    the arena.
  * Thread   any: pure functions.
- * Limit    VOLUME_NEEDS_MAX claims of a pod.
+ * Limit    VOLUME_NEEDS_MAX claims per pod.
  */
 #ifndef CONTROLLERS_VOLUME_VOLUME_NEEDS_H
 #define CONTROLLERS_VOLUME_VOLUME_NEEDS_H

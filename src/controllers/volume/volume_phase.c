@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor of PersistentVolumes: in which phase each is, and what becomes of one whose claim is
- * gone.
+ * The PersistentVolume controller: sets the phase of each volume and applies its reclaim policy
+ * when its claim is gone.
  *
- * The folder of a node is removed by the node, which says so in the volume's status; then the
- * volume goes. Where the node itself is gone there is nothing to wait for.
+ * A directory on a node is removed by that node, which reports this in the volume's status. The
+ * volume is deleted after that, or without waiting if the node itself is gone.
  */
 #include "base/text.h"
 #include "controllers/lookup.h"
