@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Who writes an object, and which of its fields are theirs from then on (metadata.managedFields).
+ * The field manager: records who writes an object and which fields that writer owns from then on
+ * (metadata.managedFields).
  *
  * Owner    documents belong to the tree's arena.
  * Thread   any: pure functions.

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A command in the making: what it means to write an object.
+ * A command under construction: the steps of writing an object.
  *
- *   a document ──▶ defaults ──▶ authorship ──▶ admission ──▶ validation ──▶ operations
+ *   a document ──▶ defaults ──▶ field manager ──▶ admission ──▶ validation ──▶ operations
  *
- * Everybody who writes objects comes here: the API for its clients, reactors, and who makes what
- * every cluster begins with. All of them are held to the same rules. What one kind needs beyond its
- * table is a row of the table in admission_rules.c; its function may add operations of its own,
- * such as the object that holds the address of a new Service: all operations take effect together
- * or none does. Each expects what the view shows, so that of two commands that were made from the
- * same view and write the same object the second fails, and is made again.
+ * Every writer of objects uses this: the API for its clients, controllers, and the code that
+ * creates the bootstrap objects. The same rules apply to all of them. What a kind needs beyond its
+ * schema table is a row in admission_rules.c. That row's function may add operations, such as the
+ * IPAddress of a new Service; all operations take effect together or not at all. Each operation
+ * requires the object to be as the view shows it. If two commands built from the same view write
+ * the same object, the second fails and is rebuilt.
  *
- * Owner    the caller's storage; everything that is made belongs to the arena.
- * Thread   any: pure functions of their input, chance included.
+ * Owner    the caller's storage; all results belong to the arena.
+ * Thread   any: pure functions of their input, which includes the random seed.
  * Limit    COMMAND_OPERATIONS_MAX operations and COMMAND_SIZE_MAX bytes.
- * Promise  after an error what was made is of no use.
+ * Promise  after an error the results must not be used.
  */
 #ifndef WRITER_WRITING_H
 #define WRITER_WRITING_H

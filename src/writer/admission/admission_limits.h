@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Admission by the LimitRanges of a namespace: what containers get that ask for nothing, and what
- * containers, pods and claims may ask for (Kubernetes' admission plugin LimitRanger).
+ * LimitRange admission: applies a namespace's default requests and limits to containers, and
+ * enforces its bounds on containers, pods and PersistentVolumeClaims (Kubernetes' admission plugin
+ * LimitRanger).
  *
- * Owner    what is made belongs to the tree's arena.
+ * Owner    results belong to the tree's arena.
  * Thread   any: functions of their input.
  */
 #ifndef WRITER_ADMISSION_ADMISSION_LIMITS_H

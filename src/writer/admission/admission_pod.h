@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Admission of pods: what a new pod gets beyond its own defaults.
+ * Pod admission: what a new pod gets in addition to its schema defaults.
  *
- * Its priority, its service account with the volume that holds the account's token, the pull
- * secrets of the account, the tolerations of nodes that are gone for a while, and the status that
- * it begins with (Kubernetes' admission plugins Priority, ServiceAccount and
- * DefaultTolerationSeconds, and its pod strategy). Its containers get what the limits of its
- * namespace say (admission_limits.h). A pod that does not keep to these, or to the standard that
- * its namespace enforces, is refused (LimitRanger, PodSecurity).
+ * It gets its priority, its service account with the token volume, the account's image pull
+ * secrets, the default tolerations for temporarily unavailable nodes, and its initial status
+ * (Kubernetes' admission plugins Priority, ServiceAccount and DefaultTolerationSeconds, and its pod
+ * strategy). Its containers get the defaults of the namespace's LimitRanges (admission_limits.h). A
+ * pod that violates a LimitRange, or the Pod Security Standard that its namespace enforces, is
+ * rejected (LimitRanger, PodSecurity).
  *
- * Owner    what is added belongs to the tree's arena.
+ * Owner    added values belong to the tree's arena.
  * Thread   any: a function of its input.
  */
 #ifndef WRITER_ADMISSION_ADMISSION_POD_H

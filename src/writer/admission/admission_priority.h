@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Admission of priorities: a pod gets the number and the policy of the PriorityClass that it names,
- * or of the one for all others; and of the latter there is one (Kubernetes' admission plugin
- * Priority).
+ * Priority admission: a pod gets the priority and preemption policy of the PriorityClass that it
+ * names, or of the global default. Only one PriorityClass may be the global default (Kubernetes'
+ * admission plugin Priority).
  *
- * Owner    what is added belongs to the tree's arena.
+ * Owner    added values belong to the tree's arena.
  * Thread   any: functions of their input.
  */
 #ifndef WRITER_ADMISSION_ADMISSION_PRIORITY_H

@@ -433,7 +433,7 @@ enum err admission_quota_charge(struct writing *writing, const struct schema_kin
     return err;
 }
 
-/* Take the operation out, which others of the tally may stand behind. */
+/* Remove the operation, and adjust the positions of the quota operations after it. */
 static void withdraw(struct writing *writing, uint32_t place)
 {
     memmove(writing->operations + place - 1, writing->operations + place,

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The tally of a command: what it takes of the quotas of namespaces, and gives back.
+ * ResourceQuota admission: tracks the quota that a command consumes and releases.
  *
- * A command that makes, changes or deletes what a ResourceQuota counts also writes the quota with
- * its new count, and expects it as the view shows it: of two commands that count on the same rest
- * the second fails, and is made again from a newer view. So no quota is ever exceeded, and its
- * status is right with the entry itself. Nothing is counted in a namespace that is being deleted.
+ * A command that creates, updates or deletes an object counted by a ResourceQuota also writes the
+ * quota's new usage, on condition that the quota is still as the view shows it. If two commands
+ * rely on the same remaining quota, the second fails and is rebuilt from a newer view. A quota is
+ * therefore never exceeded, and its status is updated in the same log entry. Nothing is counted in
+ * a terminating namespace.
  *
- * Owner    the command (writing.h); what is noted belongs to its arena.
+ * Owner    the command (writing.h); recorded usage belongs to its arena.
  * Thread   any: a function of its input.
  */
 #ifndef WRITER_ADMISSION_ADMISSION_QUOTA_H
@@ -42,7 +43,7 @@ struct admission_quota_page {
     uint32_t count;
 };
 
-/* A zeroed tally is empty. */
+/* A zeroed struct is empty. */
 struct admission_quota {
     struct admission_quota_page *pages; /* The one that was asked for last comes first. */
 };

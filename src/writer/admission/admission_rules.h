@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Admission: what a kind needs beyond what its table says, one row for each such kind.
+ * The admission table: one row for each kind that needs more than its schema table provides.
  *
- * The function of a kind fills in what depends on more than the object (the account of a pod), may
- * refuse it, and adds what belongs into the same command: writing_add() and writing_put(). It runs
- * behind the defaults and before validation, whoever writes.
+ * A kind's function fills in values that depend on other objects (such as a pod's service account),
+ * may reject the object, and adds related operations to the same command with writing_add() and
+ * writing_put(). It runs after defaulting and before validation, for every writer.
  *
- * Owner    what is filled in belongs to the arena of the writing.
+ * Owner    filled-in values belong to the arena of the writing.
  * Thread   any: functions of their input.
  */
 #ifndef WRITER_ADMISSION_ADMISSION_RULES_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Admission of pods that name a RuntimeClass: they get its overhead, its nodes and its tolerations
- * (Kubernetes' admission plugin RuntimeClass).
+ * RuntimeClass admission: a pod that names a RuntimeClass gets its overhead, node selector and
+ * tolerations (Kubernetes' admission plugin RuntimeClass).
  *
- * Owner    what is added belongs to the tree's arena.
+ * Owner    added values belong to the tree's arena.
  * Thread   any: a function of its input.
  */
 #ifndef WRITER_ADMISSION_ADMISSION_RUNTIME_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What storage that outlives pods gets when it is made: who keeps it from going while it is in use,
- * and the class of a claim that names none.
+ * Admission of new persistent storage objects: adds the protection finalizer that delays deletion
+ * while the object is in use, and gives the default StorageClass to a PersistentVolumeClaim that
+ * names none.
  *
  * Thread   any: functions of their input.
  */

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Gives cluster addresses and ports of the nodes to a Service, in the entry that writes it.
+ * The ClusterIP and NodePort allocator: assigns them to a Service in the log entry that writes the
+ * Service.
  *
- * What is given out has an object of its own: an IPAddress, or a reservation of a port
- * (reckon.dev/nodeports). The entry creates it with the expectation that there is none, so an
- * address or port is never given twice, whoever else asks at the same time: of two entries one
- * fails, and is made again from a newer view. An object whose Service is gone, or has given back
- * what it says, is taken over.
+ * Each allocation has its own object: an IPAddress, or a port reservation (reckon.dev/nodeports).
+ * The entry creates it on condition that it does not exist, so concurrent requests never get the
+ * same address or port: one of the two entries fails and is rebuilt from a newer view. An
+ * allocation whose Service is gone, or no longer uses it, is taken over.
  *
  * Owner    the caller's storage; documents and operations belong to the tree's arena.
- * Thread   any: a pure function of its input, with the chance in `seed`.
- * Promise  the Service that is passed in stays as it is.
+ * Thread   any: a pure function of its input; randomness comes from `seed`.
+ * Promise  the Service that is passed in is not modified.
  */
 #ifndef WRITER_ADMISSION_SERVICE_ALLOC_H
 #define WRITER_ADMISSION_SERVICE_ALLOC_H

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ClusterIP allocation: chooses the IP families of a Service, then allocates and releases its
+ * addresses in the Service IP ranges.
+ */
 #include "writer/admission/service_alloc_impl.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Inside the giving out of addresses and ports: one call of service_alloc_make().
+ * Internals of the ClusterIP and NodePort allocator: the state of one service_alloc_make() call.
  *
  * Owner    service_alloc.c; only the files service_alloc*.c include this.
  */

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * NodePort allocation: allocates and releases the node ports of a Service, including its
+ * healthCheckNodePort.
+ */
 #include "writer/admission/service_alloc_impl.h"
 
 #include <stdio.h>
