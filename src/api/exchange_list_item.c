@@ -18,7 +18,7 @@ enum {
     TEXT_MAX = 32 << 20
 };
 
-/* An object on its way aside, and its text on its way back. */
+/* An object sent to the offload thread, and the serialized text that comes back. */
 struct list_item {
     struct env_job job;
     struct exchange *exchange;

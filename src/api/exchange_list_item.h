@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An object as a list shows it. That of a large one takes long to make, and cannot be
- * interrupted: it is made aside, on the thread of the front without connections, so that nobody
- * else on this one waits for it.
+ * Serializes an object as an item of a list response. For a large object this is slow and cannot be
+ * interrupted, so it is offloaded to the API I/O thread (front) that has no connections. Other
+ * requests on this thread then do not wait for it.
  *
- *   this front                                 aside
+ *   this front                                   offload thread
  *   exchange_list_item_begin() ── env_post() ──▶ exchange_list_item_write()
- *   flow.portrait, on_step    ◀── env_post() ── its text
+ *   flow.list_item, on_step    ◀── env_post() ── serialized item
  *
- * Owner    the exchange, which waits meanwhile: what it asked for is read there and changes
- * nowhere. Thread   the front's thread.
+ * Owner    the exchange, which waits meanwhile: the offload thread reads its request, and nothing
+ *          modifies it.
+ * Thread   the front's thread.
  */
 #ifndef API_EXCHANGE_LIST_ITEM_H
 #define API_EXCHANGE_LIST_ITEM_H
@@ -29,9 +30,11 @@ MUST_USE enum err exchange_list_item_message(struct exchange *exchange, struct o
 /* Whether it is worth the way, and there is another place for it. */
 bool exchange_list_item_takes_long(const struct exchange *exchange, const struct object *object);
 
-/* Have it written there, and go on with `on_step`: its text or message is in
- * exchange->flow.portrait, but for a message that is kept with the object. ERR_NO_MEMORY: then
- * `on_step` is not called. */
+/*
+ * Serialize the item on the offload thread, then continue with `on_step`. The text or message is in
+ * exchange->flow.list_item, except for a message that is cached with the object. ERR_NO_MEMORY:
+ * `on_step` is not called.
+ */
 MUST_USE enum err exchange_list_item_begin(
     struct exchange *exchange, struct object *object, exchange_step_fn on_step);
 

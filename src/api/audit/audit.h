@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The witness: what people read and what somebody was refused, on its way to the log.
+ * The audit log recorder: writes reads by users, and denied requests, to the log.
  *
- * Nobody waits for it. What is seen for the first time is proposed at once; the same again is
- * counted, and the count follows when AUDIT_PAUSE_MS have passed.
+ * No request waits for it. The first occurrence of an event is proposed immediately. Repeats are
+ * counted, and the count is written after AUDIT_PAUSE_MS.
  *
  *   audit_see() ──▶ memo, known? ──no──▶ core_write() ──▶ kept for AUDIT_PAUSE_MS ──▶ forgotten
  *                            └──yes──▶ counted ──▶ audit_tick() ──▶ core_write() ──┘
  *
- * Owner    one per front, create/destroy.
+ * Owner    one per API I/O thread (front), create/destroy.
  * Thread   the front's thread.
- * Limit    AUDIT_MEMOS_MAX at a time, AUDIT_SHARE_MAX of one user: whoever asks for ever new
- *          names is told of by resource alone. So nobody fills the log by reading.
- * Promise  the core's answers are waited for: `waiting` of the front counts them.
+ * Limit    AUDIT_MEMOS_MAX memos at a time, AUDIT_SHARE_MAX per user. If a user requests many
+ *          different names, only the resource type is recorded, so reads cannot flood the log.
+ * Promise  replies from the core are awaited: the front's `waiting` counts them.
  */
 #ifndef API_AUDIT_AUDIT_H
 #define API_AUDIT_AUDIT_H

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the log keeps of a request beside what it changes: which one it was, and that it read or was
- * refused something.
+ * The audit log data of a request, apart from its changes: which request it was, and whether it
+ * read something or was denied.
  *
  * Owner    exchange_audit.c; only the files exchange*.c include this.
- * Thread   the front's thread.
+ * Thread   the API I/O thread (front).
  */
 #ifndef API_AUDIT_EXCHANGE_AUDIT_H
 #define API_AUDIT_EXCHANGE_AUDIT_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What became of a client's requests, counted for Prometheus as Kubernetes' clients do.
+ * Counts the results of an API client's requests for Prometheus, as Kubernetes' clients do.
  *
- * Owner    the caller's storage; a zeroed one has counted nothing.
- * Limit    REQUEST_COUNTER_MAX pairs of method and code; others are not counted.
+ * Owner    the caller's storage; a zeroed struct has counted nothing.
+ * Limit    REQUEST_COUNTER_MAX pairs of method and status code; further pairs are not counted.
  */
 #ifndef API_CLIENT_REQUEST_COUNTER_H
 #define API_CLIENT_REQUEST_COUNTER_H

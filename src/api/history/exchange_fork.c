@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * GET /record/fork: the whole state as of a moment, for a cluster that begins with it (reckon
- * fork). Only who may read everything asks for that, and the log says who did.
+ * GET /record/fork: streams the whole cluster state at a point in time, as the initial state of a
+ * fork (reckon fork). It requires permission to read everything, and is recorded in the audit log.
  */
 #include "api/exchange_impl.h"
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Requests below /at/WHEN: the cluster as it was then, for who may read it now.
+ * Point-in-time reads: requests below /at/WHEN return the cluster as it was then. They are
+ * authorized with the user's current permissions.
  *
- * Owner    stands in each exchange.
- * Thread   the front's thread.
+ * Owner    embedded in each exchange.
+ * Thread   the API I/O thread (front).
  */
 #ifndef API_HISTORY_EXCHANGE_PAST_H
 #define API_HISTORY_EXCHANGE_PAST_H
@@ -33,7 +34,7 @@ bool exchange_past_allow(struct exchange *exchange);
 /* As exchange_read() with the state as of past.when. */
 void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchange *exchange));
 
-/* Fill in what is to be recalled; then, with the state as exchange->view, take the next step. */
+/* Fill in the point-in-time read; then take the next step, with that state as exchange->view. */
 MUST_USE enum err exchange_past_ask(struct exchange *exchange);
 void exchange_past_recalled(struct exchange *exchange);
 

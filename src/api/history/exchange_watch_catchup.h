@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Watches that begin before what their server has seen since it started: the log has the rest.
+ * Watch catch-up: if a watch starts at a resourceVersion older than the changes this server has
+ * seen since it started, the missing events are read from the log.
  *
- * Owner    stands in each watch.
- * Thread   the front's thread.
+ * Owner    embedded in each watch.
+ * Thread   the API I/O thread (front).
  */
 #ifndef API_HISTORY_EXCHANGE_WATCH_CATCHUP_H
 #define API_HISTORY_EXCHANGE_WATCH_CATCHUP_H

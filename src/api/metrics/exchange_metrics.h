@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The group metrics.k8s.io: what nodes and pods use, made for each answer of their own objects and
- * of what the agents measured last (Measurement, schema/measurement.h).
+ * The resource metrics API, metrics.k8s.io (`kubectl top`). Each response is built from the Node
+ * and Pod objects and the agents' latest measurements (Measurement, schema/measurement.h).
  *
  * Owner    only the files exchange*.c include this.
- * Thread   the front's thread.
+ * Thread   the API I/O thread (front).
  */
 #ifndef API_METRICS_EXCHANGE_METRICS_H
 #define API_METRICS_EXCHANGE_METRICS_H

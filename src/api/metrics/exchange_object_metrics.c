@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /metrics/state: what objects say to Prometheus, written while it is sent. */
+/*
+ * GET /metrics/state: Prometheus metrics about objects, generated while the response is streamed.
+ */
 #include "api/exchange_impl.h"
 
 #include "api/exchange_access.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Figures for Prometheus: each request is counted as it ends, and /metrics tells them. */
+/* API request metrics for Prometheus: counts each request when it ends, and serves /metrics. */
 #include "api/exchange_impl.h"
 
 #include "api/exchange_registered.h"

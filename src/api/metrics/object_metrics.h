@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What objects say to Prometheus, under the names that kube-state-metrics has for it
- * (object_metrics.def): a cluster needs no component for it.
+ * Prometheus metrics about objects, with the names that kube-state-metrics uses
+ * (object_metrics.def), so a cluster does not need that component.
  *
- * The series stand in a list, those of a kind behind each other. Who writes them all goes through
- * the objects of the kind once for each series, as the format wants all samples of one together;
- * only the part of the object that the series is about is read.
+ * The series form a list, grouped by kind. The text format requires all samples of a series to be
+ * adjacent, so the caller iterates over the objects of a kind once per series. Only the part of the
+ * object that the series needs is read.
  *
  * Thread   any: pure functions.
  */

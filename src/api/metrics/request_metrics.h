@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How many requests the API has answered, and how long that took, for Prometheus: under the names
- * that Kubernetes' API server has for it, by which dashboards and alert rules find it.
+ * Prometheus metrics for the count and latency of API requests. They have the same names as in
+ * kube-apiserver, so existing dashboards and alert rules work.
  *
- * Owner    create/destroy; the core has one for all fronts.
+ * Owner    create/destroy; the core has one for all API I/O threads (fronts).
  * Thread   any.
- * Limit    REQUEST_METRICS_SERIES_MAX different series; requests beyond them are only counted as
- * such.
+ * Limit    REQUEST_METRICS_SERIES_MAX distinct series; requests that need more are counted only in
+ *          an overflow counter.
  */
 #ifndef API_METRICS_REQUEST_METRICS_H
 #define API_METRICS_REQUEST_METRICS_H
