@@ -5,8 +5,10 @@
 
 #include "state/level.h"
 
-/* The leader says in the log what the state was; and what a chapter had that was made anew must go
- * from the archive's free pages, too. */
+/*
+ * The leader records the state hash in the log. If a snapshot was rewritten, its old data must also
+ * be erased from the archive's free pages.
+ */
 static void on_shelved(void *data, const struct snapshot_writer_draft *draft)
 {
     struct history_hosts *hosts = data;

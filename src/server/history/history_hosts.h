@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a server does with its record beside all other work: it recalls the past, writes chapters,
- * proves the log, and hands its checkpoints to a witness.
+ * Groups a server's background history services: point-in-time reads, writing historical snapshots,
+ * Merkle proofs of the log, and sending checkpoints to a transparency-log witness.
  *
- * Owner    the caller's storage; closed before the store is, deinit after it.
+ * Owner    the caller's storage; closed before the store, deinit after it.
  * Thread   loop thread.
  */
 #ifndef SERVER_HISTORY_HISTORY_HOSTS_H
@@ -26,7 +26,7 @@ struct history_hosts {
     struct snapshot_fetcher *fetcher;
     struct prover_host *prover;
     struct witness_keeper *witness; /* NULL: nobody is to have checkpoints. */
-    struct record_writer writer;    /* Of fixes. */
+    struct record_writer writer;    /* Writes state-hash records. */
     struct purger *purger;
 };
 

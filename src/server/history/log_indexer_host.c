@@ -21,7 +21,7 @@ struct log_indexer_host {
     struct log_indexer log_indexer;
     struct past_job drafting;
     struct store_job shelving;
-    uint64_t due;  /* Entry that ends the next catalog. */
+    uint64_t due;  /* Last entry of the next log index. */
     unsigned rest; /* Ticks in which nothing else is begun. */
     bool is_busy;
     bool is_spoiled;

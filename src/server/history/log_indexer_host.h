@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Has catalogs made while the server serves: one a second while much is written, else one after the
- * other until none is missing.
+ * Runs the log indexer in the background of a server. Under write load it builds one log index per
+ * second; otherwise it builds them back to back until none is missing.
  *
- * Owner    create/destroy; closed before the store is, destroyed after it.
- * Thread   loop thread; the work is done on workers of the store.
+ * Owner    create/destroy; closed before the store, destroyed after it.
+ * Thread   loop thread; the work runs on the store's workers.
  */
 #ifndef SERVER_HISTORY_LOG_INDEXER_HOST_H
 #define SERVER_HISTORY_LOG_INDEXER_HOST_H

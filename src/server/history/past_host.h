@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Questions about the past, answered beside the server's other work.
+ * Runs point-in-time reads and history queries as background jobs of a server.
  *
  * Owner    create/destroy; ended before the store is closed.
- * Thread   loop thread; jobs run on workers of the store.
- * Limit    PAST_JOBS_MAX at a time; the next gets ERR_TOO_MANY.
+ * Thread   loop thread; jobs run on the store's workers.
+ * Limit    PAST_JOBS_MAX jobs at a time; further jobs get ERR_TOO_MANY.
  * Promise  each accepted job is answered exactly once, and never before the call that accepted it
  *          has returned. It sees every entry that this server had applied by then.
  */
@@ -44,11 +44,16 @@ bool past_host_learn(struct past_host *host, const struct effects *earlier);
 /* ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN: on_done never runs. */
 MUST_USE enum err past_host_submit(struct past_host *host, struct past_job *job);
 
-/* The states that were recalled last. Who has a copy keeps what was made from it only while
- * past_host_purges() is as before. */
+/*
+ * The cache of recently read past states. Data derived from a copy may be kept only while
+ * past_host_purges() is unchanged.
+ */
 struct past_views *past_host_views(struct past_host *host);
 
-/* A purge was applied: what was recalled before may have the data. How many were. */
+/*
+ * Call when a purge was applied: past states read earlier may contain the purged data.
+ * past_host_purges() counts these calls.
+ */
 void past_host_forget(struct past_host *host);
 uint64_t past_host_purges(const struct past_host *host);
 

@@ -7,7 +7,7 @@
 #include "history/fork/fork_view.h"
 #include "history/query/last_seen.h"
 
-/* Of one recount: the rest is asked for when these were told. */
+/* Per catch-up batch: the next batch is requested after these changes were sent. */
 enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20 };
 
 struct reading {

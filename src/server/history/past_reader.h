@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * States of the past for the API's requests, and changes for its watches.
+ * Reads past states for the API's point-in-time requests, and past changes for watch catch-up.
  *
  * Thread   loop thread.
  */

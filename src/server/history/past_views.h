@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The states that were recalled last: clients ask for one moment again and again, once a resource.
+ * A cache of recently read past states. Clients request the same point in time repeatedly, once per
+ * resource type.
  *
- * Owner    the caller's storage; a zeroed one is empty.
+ * Owner    the caller's storage; a zeroed struct is empty.
  * Thread   one at a time.
- * Limit    PAST_VIEWS_MAX states, one of them with more than PAST_VIEWS_OBJECTS_MAX objects;
- *          PAST_VIEWS_TICKS long.
+ * Limit    PAST_VIEWS_MAX states, at most one of them with more than PAST_VIEWS_OBJECTS_MAX
+ *          objects; each is kept for PAST_VIEWS_TICKS.
  */
 #ifndef SERVER_HISTORY_PAST_VIEWS_H
 #define SERVER_HISTORY_PAST_VIEWS_H

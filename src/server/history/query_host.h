@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Questions of the API's clients about the past: history, diff, blame and why.
+ * Runs the history queries of API clients on the server: history, diff, blame and why.
  *
  * Thread   loop thread.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Objects of the past with their Secrets open, for questions about it (history/query/query.h).
+ * Decrypts past versions of Secrets for history queries (history/query/query.h).
  *
  * Owner    init/deinit; the caller's storage.
  * Thread   one.

@@ -91,7 +91,7 @@ static void on_reply(struct client_request *request, const struct reply *reply)
     }
     fetcher->is_busy = false; /* The client goes when the timer next expires. */
     if (reply->result == ERR_NOT_FOUND && fetcher->part > fetcher->draft.head.pieces) {
-        take_part(fetcher, bytes_of(NULL, 0)); /* Earlier versions wrote no guide. */
+        take_part(fetcher, bytes_of(NULL, 0)); /* Older versions wrote no table of contents. */
     }
     if (reply->result != ERR_OK) {
         return;
@@ -134,7 +134,7 @@ static enum err look(struct past_job *job, const struct past_log *log)
     return err == ERR_OK ? replay_find_base(log, &fetcher->base) : err;
 }
 
-/* Once no more entries come: until then the next chapter would soon be of no use. */
+/* Fetch only once no more old entries arrive: until then a snapshot would soon be useless. */
 static void on_looked(struct past_job *job, enum err result)
 {
     struct snapshot_fetcher *fetcher = LIST_ITEM(job, struct snapshot_fetcher, looking);
@@ -147,7 +147,7 @@ static void on_looked(struct past_job *job, enum err result)
     }
 }
 
-/* Where the scribe has other work, it gets it later. */
+/* If the snapshot writer is busy, it gets the snapshot later. */
 static void hand_over(struct snapshot_fetcher *fetcher)
 {
     uint64_t index = fetcher->draft.head.index;

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fetches the state with which the kept log begins. A server that began with an image gets older
- * entries from the others (docs/internals/decisions/0006-history-is-fetched.md); where these have
- * dropped the log's beginning, it can play them only from a chapter of theirs.
+ * Fetches the historical snapshot at which the retained log begins. A server that started from a
+ * Raft snapshot (image) gets older entries from its peers
+ * (docs/internals/decisions/0006-history-is-fetched.md). If the peers have dropped the start of the
+ * log, it can replay these entries only from one of their historical snapshots.
  *
  *   resting ──▶ looking ──▶ asking ──▶ resting
- *      where the log and its oldest state begin      one server: head, pieces, guide, head again
  *
- * Owner    create/destroy; closed before the store is, destroyed after it.
+ * "looking" finds where the log and its oldest state begin. "asking" requests from one server the
+ * head, the pieces, the table of contents, and the head again.
+ *
+ * Owner    create/destroy; closed before the store, destroyed after it.
  * Thread   loop thread.
- * Limit    one chapter, packed.
+ * Limit    one compressed snapshot.
  */
 #ifndef SERVER_HISTORY_SNAPSHOT_FETCHER_H
 #define SERVER_HISTORY_SNAPSHOT_FETCHER_H

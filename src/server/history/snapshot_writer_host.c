@@ -23,9 +23,9 @@ struct snapshot_writer_host {
     struct snapshot_writer_draft draft;
     enum errand errand;
     struct view *view;  /* Of the present, for the draft. */
-    uint64_t censored;  /* Entry up to which no chapter has what was redacted, */
+    uint64_t censored;  /* Entry up to which no snapshot has redacted data, */
     bool is_censored;   /* and none behind it has. */
-    unsigned rest;      /* Ticks until the censor tries again what failed. */
+    unsigned rest;      /* Ticks until a failed snapshot redaction is retried. */
     unsigned rushed;    /* Ticks of a rush since the last draft. */
     uint64_t filled;    /* Entry up to which there are no gaps. */
     uint64_t filling;   /* The same when a gap was last looked for, */
@@ -33,7 +33,7 @@ struct snapshot_writer_host {
     bool is_busy;       /* A draft is under way. */
     bool is_bundling;   /* So is the packing of old entries; */
     bool is_bundled;    /* all are packed that can be. */
-    uint64_t revision;  /* Of the last chapter. */
+    uint64_t revision;  /* Of the latest snapshot. */
     uint64_t looked_at; /* Revision of the last view that was drafted, */
     uint64_t written;   /* and bytes that the journal had written by then. */
     bool is_spoiled;
@@ -142,7 +142,7 @@ static void on_bundled(struct store_job *job, enum err result)
 
     host->is_bundling = false;
     if (result != ERR_OK && result != ERR_SHUTDOWN) {
-        host->is_bundled = true; /* Until there is another chapter. */
+        host->is_bundled = true; /* Until there is another snapshot. */
         trace(TRACE_WARNING, "record", "old entries stay as they are, unpacked: %s",
             err_text(result));
     }
@@ -175,7 +175,7 @@ static void on_timer(void *data)
     bundle_some(host);
     store_stat(host->options.store, &stat);
     if (host->is_spoiled && !host->is_busy) {
-        /* Chapters have gone with what was purged. */
+        /* The purge has deleted snapshots. */
         host->censored = host->filled = host->filling = host->revision = host->looked_at = 0;
         host->is_censored = host->is_filled = host->is_spoiled = false;
     }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Has chapters written while the server serves: now and then, of the state as it is. Has those made
- * that are missing, and those anew that have what was redacted.
+ * Runs the snapshot writer in the background of a server. It periodically writes a historical
+ * snapshot of the current state, creates missing snapshots, and rewrites those that contain
+ * redacted data.
  *
- * Owner    create/destroy; closed before the store is, destroyed after it.
- * Thread   loop thread; the work is done on workers of the store.
+ * Owner    create/destroy; closed before the store, destroyed after it.
+ * Thread   loop thread; the work runs on the store's workers.
  */
 #ifndef SERVER_HISTORY_SNAPSHOT_WRITER_HOST_H
 #define SERVER_HISTORY_SNAPSHOT_WRITER_HOST_H
@@ -20,7 +21,7 @@ struct snapshot_writer_host_options {
     struct store *store;
     struct past_host *past_read;
     const struct state_machine *machine;
-    /* A chapter stands on the shelf; may be NULL. */
+    /* Called when a snapshot has been stored; may be NULL. */
     void (*on_shelved)(void *data, const struct snapshot_writer_draft *draft);
     void *data;
 };
@@ -29,15 +30,17 @@ struct snapshot_writer_host_options {
 MUST_USE enum err snapshot_writer_host_create(
     const struct snapshot_writer_host_options *options, struct snapshot_writer_host **out_host);
 
-/* Bodies were purged: a chapter that is being written may have them, and is given up; those that
- * went with them are made again. */
+/*
+ * Call when entry bodies were purged. A snapshot in progress may contain their data and is
+ * abandoned. Snapshots that the purge deleted are recreated.
+ */
 void snapshot_writer_host_spoil(struct snapshot_writer_host *host);
 
-/* Put a chapter on the shelf that is older than all others: `draft` is emptied. False: not now. */
+/* Store a snapshot that is older than all others, and empty `draft`. False: busy, try later. */
 bool snapshot_writer_host_take(
     struct snapshot_writer_host *host, struct snapshot_writer_draft *draft);
 
-/* Revision of the last chapter that is known of; 0: none. */
+/* Revision of the latest known snapshot; 0: none. */
 uint64_t snapshot_writer_host_revision(const struct snapshot_writer_host *host);
 
 /* No more work is begun. Accepts NULL. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A lull: so little is written that work in the background need not leave time for it. A rush: so
- * much that only what cannot wait is done.
+ * Detects the write load. Under low load, background work need not yield to writes. Under high
+ * load, only urgent background work runs.
  *
- * Owner    the caller's storage; a zeroed one is ready.
+ * Owner    the caller's storage; a zeroed struct is ready.
  * Thread   loop thread.
  */
 #ifndef SERVER_HISTORY_WRITE_LOAD_H
