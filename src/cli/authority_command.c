@@ -26,7 +26,7 @@ struct rotation {
     struct authority authority; /* As the data directory has it. */
     struct arena arena;
     struct console_object known;
-    bool is_there; /* Some succession of this cluster was begun, and may be over. */
+    bool is_there; /* A CA rotation of this cluster was started, and may have finished. */
     struct ca_rotation ca_rotation;
     struct tls_context *tls; /* Of probes. */
     struct bytes after;      /* Where the next page of nodes begins. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The seal at the end of a backup's file, by which a changed bit is found
+ * The checksum trailer of a backup file, which detects corruption
  * (docs/internals/formats/archive.md).
  *
- * Bytes are added in their order, in pieces of any size; hashed are whole blocks, each behind the
- * hash of those before.
+ * Bytes are added in order, in pieces of any size. They are hashed in whole blocks, each chained to
+ * the hash of the blocks before it.
  *
  * Owner    init/deinit; the caller's storage.
  * Thread   one.

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon browse: serve the page that shows the record to the user's own browser, until it is told
- * to stop.
+ * reckon browse: serves the history web UI to the user's own browser until it is stopped.
  */
 #include <signal.h>
 #include <stdio.h>

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Who may ask `reckon browse` for what: its own page alone, and no more than that needs.
+ * Access control for the web UI (`reckon browse`): only its own page may send requests, and only
+ * those that the page needs.
  *
- * Every page in the same browser can send requests to loopback, and a name of somebody else's may
- * lead there. So the name that was asked for has to be that of loopback, a request that says where
- * it comes from has to come from this page, and the API is only for who names the token of the
- * address that `reckon browse` prints. The page keeps it and says it with each question. A cookie
- * would go to every port of loopback, where others may listen.
+ * Any page in the same browser can send requests to loopback, and a foreign host name may resolve
+ * to loopback (DNS rebinding). Therefore the Host must be a loopback name, a request that states
+ * its origin must come from this page, and API requests must carry the token from the URL that
+ * `reckon browse` prints. The page stores the token and sends it with each request. A cookie would
+ * be sent to every loopback port, where other programs may listen.
  *
- * Owner    texts are borrowed.
+ * Owner    strings are borrowed.
  * Thread   any: pure functions.
  */
 #ifndef CLI_HISTORY_BROWSE_GUARD_H

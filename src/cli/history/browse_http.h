@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The HTTP/1.1 server of `reckon browse`: the page's files, and behind the guard the API.
+ * The HTTP/1.1 server of the web UI (`reckon browse`): serves the static files, and proxies the API
+ * requests that browse_guard allows.
  *
  *   browser ──▶ browse_guard ──▶ kubectl proxy ──▶ API
- *   browser ◀────────── as it comes ──────────────┘
+ *   browser ◀─────────── streamed ────────────────┘
  *
- * What is handed on is written anew: of the browser's own headers none but the form that is wanted
- * reaches the API.
+ * A forwarded request is rebuilt: of the browser's headers only Accept reaches the API.
  *
  * Owner    create/destroy.
  * Thread   loop thread.
- * Limit    BROWSE_HTTP_VISITS_MAX connections, each for one request of BROWSE_HTTP_BODY_MAX bytes,
- *          which has BROWSE_HTTP_TIMEOUT_MS to arrive. A piece of an answer is taken when the
- *          browser has the one before.
+ * Limit    BROWSE_HTTP_VISITS_MAX connections, each for one request of at most BROWSE_HTTP_BODY_MAX
+ *          bytes that must arrive within BROWSE_HTTP_TIMEOUT_MS. The next piece of a response is
+ *          read only after the browser has received the previous one.
  */
 #ifndef CLI_HISTORY_BROWSE_HTTP_H
 #define CLI_HISTORY_BROWSE_HTTP_H

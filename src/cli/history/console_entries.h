@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The log of a live cluster for subcommands: reading its entries, and having bodies removed from
- * it.
+ * Access to the log of a running cluster for subcommands: reads entries and purges entry bodies.
  */
 #ifndef CLI_HISTORY_CONSOLE_ENTRIES_H
 #define CLI_HISTORY_CONSOLE_ENTRIES_H

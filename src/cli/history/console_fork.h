@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Whether the cluster that is asked is a fork, in words for people: nobody may take one for the
- * other.
+ * Tells the user when the connected cluster is a fork, so that a fork and the real cluster are not
+ * confused.
  *
- * Thread   that of the console.
+ * Thread   the console's.
  */
 #ifndef CLI_HISTORY_CONSOLE_FORK_H
 #define CLI_HISTORY_CONSOLE_FORK_H

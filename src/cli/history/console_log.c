@@ -134,7 +134,7 @@ static enum err shelf_get(
     return ask_shelf(archive, index, part, &found, out_content);
 }
 
-/* Servers keep a chapter wherever entries before it are gone. */
+/* Servers keep a historical snapshot wherever the entries before it are gone. */
 static enum err image_get(
     struct archive *archive, struct archive_image *out_image, struct buffer *out_configuration)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The log of a live cluster for who goes through the past (history/replay/past_log.h): the server
- * that is connected is asked for entries, and for the states where a replay can begin.
+ * Presents the log of a running cluster as a past_log (history/replay/past_log.h). Entries, and the
+ * snapshots from which a replay can start, are requested from the connected server.
  *
  * Owner    open/close; the console outlives it.
  * Thread   one; blocking.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon fork: a new cluster that begins with the state that a running one had, for what nobody
- * wants to try there.
+ * reckon fork: creates a new cluster from a state of a running one, to test changes that are too
+ * risky to try there.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The world in which a fork is served: a process that connects to nobody, and whose wall clock
- * goes on where the fork's log ends. So time stands still while nobody serves it.
+ * The environment in which a fork is served. The process makes no outgoing connections, and its
+ * wall clock resumes where the fork's log ends, so time stands still while the fork is not running.
  *
  * Thread   one; blocking, before anything else is opened.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon history: who changed what, the newest first.
+ * reckon history: lists who changed what, newest first.
  */
 #include "cli/history/history_command.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What `reckon history`, `diff`, `blame` and `why` share: the question that the arguments mean,
- * asked offline or by the user's own kubectl, and parts of the answer for people.
+ * Code shared by `reckon history`, `diff`, `blame` and `why`: builds the query from the arguments,
+ * runs it offline or through the user's kubectl, and formats parts of the result.
  *
  * Thread   one.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon blame: who set each field of an object.
+ * reckon blame: shows who set each field of an object.
  */
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon diff: what is different between two moments, and who made it so.
+ * reckon diff: shows the differences between two points in time, and who made them.
  */
 #include "base/text.h"
 #include "cli/history/history_command.h"

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Runs a history, diff, blame or why query offline, directly on a stored log.
+ */
 #include "cli/history/history_command.h"
 
 #include "base/auto.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon why: the entries that led to an object as it is.
+ * reckon why: shows the chain of log entries that led to an object's state.
  */
 #include "base/text.h"
 #include "cli/history/history_command.h"

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The API by the user's own kubectl: whatever way to log in its kubeconfig has, works.
+ * Calls the API through the user's own kubectl, so every authentication method in the kubeconfig
+ * works.
  *
- * What kubectl has to complain of it says itself, on standard error.
+ * kubectl prints its own error messages to standard error.
  *
- * Thread   loop thread, which waits meanwhile.
- * Limit    KUBECTL_CALL_ANSWER_MAX bytes of an answer.
+ * Thread   loop thread, which blocks meanwhile.
+ * Limit    KUBECTL_CALL_ANSWER_MAX bytes per response.
  */
 #ifndef CLI_HISTORY_KUBECTL_CALL_H
 #define CLI_HISTORY_KUBECTL_CALL_H

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The API by the user's own kubectl for as long as it is wanted: `kubectl proxy` on a socket in a
- * folder that is only ours. Whatever way to log in the kubeconfig has, works.
+ * Long-lived API access through the user's own kubectl: runs `kubectl proxy` on a Unix socket in a
+ * private directory. Every authentication method in the kubeconfig works.
  *
- * Owner    create/destroy; destroy ends kubectl and removes the folder. So does, but for the
- * folder, our own end, also by SIGKILL. Thread   loop thread. Promise  each callback runs at most
- * once, and not after kubectl_proxy_destroy(), which it may call.
+ * Owner    create/destroy; destroy stops kubectl and removes the directory. kubectl also stops when
+ *          this process exits, even by SIGKILL, but the directory then remains.
+ * Thread   loop thread.
+ * Promise  each callback runs at most once, and never after kubectl_proxy_destroy(), which it may
+ *          call.
  */
 #ifndef CLI_HISTORY_KUBECTL_PROXY_H
 #define CLI_HISTORY_KUBECTL_PROXY_H

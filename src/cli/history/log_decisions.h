@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon log verify --decisions: what reactors decided is decided again
- * (history/verify/decision_check.h), and what came of it is said.
+ * reckon log verify --decisions: replays the controllers' decisions
+ * (history/verify/decision_check.h) and reports the result.
  *
  * Thread   one; blocking.
  */
@@ -15,7 +15,7 @@
  * EXIT_CODE_DAMAGED: a decision is another one. */
 enum exit_code log_decisions_verify(const struct arguments *arguments);
 
-/* Append what a retrial found, a line for each thing worth saying. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* Append the findings of a decision check, one per line. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err log_decisions_tell(
     const struct decision_check *decision_check, struct buffer *out);
 

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What became of an entry, worked out from the log itself: it stays as evidence where it was
- * refused, and its header does not say so.
+ * Derives from the log itself whether an entry was applied or rejected. A rejected entry stays in
+ * the log as evidence, and its header does not mark it.
  *
- * Each operation names the revision that it expects, and the entries before it tell which one the
- * object had. So this holds for logs of every version. An entry is called refused only where that
- * is certain from the entries that were shown: those before them, and purged ones, may have done
- * anything.
+ * Each operation names the revision that it expects, and the earlier entries show which revision
+ * the object had, so this works for logs of every version. An entry is reported as rejected only if
+ * the entries seen so far prove it: older and purged entries may have done anything.
  *
  * Owner    create/destroy.
  * Thread   one.
- * Limit    LOG_OUTCOME_KEYS_MAX objects are remembered; those that changed last are.
+ * Limit    the LOG_OUTCOME_KEYS_MAX most recently changed objects are remembered.
  */
 #ifndef CLI_HISTORY_LOG_OUTCOME_H
 #define CLI_HISTORY_LOG_OUTCOME_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The files of `reckon browse`'s page, which stand in src/cli/history/page and are built into the
- * program.
+ * The static files of the web UI (`reckon browse`). Their sources are in src/cli/history/page, and
+ * they are embedded in the binary.
  */
 #ifndef CLI_HISTORY_PAGE_FILE_H
 #define CLI_HISTORY_PAGE_FILE_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon log checkpoint, key, prove and check: what the log proves, also to who has no part in the
- * cluster.
+ * reckon log checkpoint, key, prove and check: signed checkpoints and Merkle inclusion proofs of
+ * the log, which can also be verified outside the cluster.
  */
 #include <inttypes.h>
 #include <stdio.h>

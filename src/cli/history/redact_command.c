@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon redact: what an object once said is taken out of the log of every server.
+ * reckon redact: erases old versions of an object from the log on every server.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -193,7 +193,7 @@ static enum err redact_some(struct redacting *redacting, uint32_t *inout_next, s
     return err;
 }
 
-/* Each server has chapters of its own, and takes it out of them. */
+/* Each server has its own historical snapshots, and erases the data from them. */
 static enum err tombstone(struct redacting *redacting, struct error *error)
 {
     const struct redaction *redaction = &redacting->redaction;
@@ -215,7 +215,7 @@ static enum err tombstone(struct redacting *redacting, struct error *error)
         console_propose(&redacting->console, COMMAND_ORIGIN, buffer_bytes(&body), &outcome, error);
     if (err == ERR_UNSUPPORTED && redaction->oldest == 0) {
         *error = (struct error){0};
-        return ERR_OK; /* A server of an earlier version: its chapters went with the entries. */
+        return ERR_OK; /* An older server: its snapshots were deleted with the entries. */
     }
     if (err == ERR_OK && redaction->oldest != 0) {
         printf("entry %" PRIu64 " has it that every server takes it out of the oldest state\n",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a log was once: a file with a checkpoint, or with many, as a witness has them. Signatures
- * are not looked at here: the file is the reader's own.
+ * Reads earlier checkpoints of a log from a file that holds one, or many as a witness file does.
+ * Signatures are not verified here, because the file is the user's own.
  *
  * Owner    the caller's storage; read/deinit.
  * Limit    SINCE_FILE_SIZE_MAX bytes.
