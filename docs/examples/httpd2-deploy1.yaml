@@ -3,7 +3,7 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: httpd-devploy1
+  name: httpd-deploy1
 spec:
   replicas: 3
   revisionHistoryLimit: 5

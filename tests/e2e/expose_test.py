@@ -21,7 +21,7 @@ import urllib.request
 
 import machine
 
-NAME = "httpd-devploy1"
+NAME = "httpd-deploy1"
 SERVICES = "/api/v1/namespaces/default/services"
 CREATES = 90
 

@@ -17,7 +17,7 @@ import tempfile
 import machine
 import traces
 
-NAME = "deployment/httpd-devploy1"
+NAME = "deployment/httpd-deploy1"
 
 
 def on(here, node):

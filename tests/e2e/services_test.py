@@ -23,7 +23,7 @@ import tempfile
 import machine
 import packet_filter
 
-NAME = "deployment/httpd-devploy1"
+NAME = "deployment/httpd-deploy1"
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
 FAMILIES = ("IPv4", "IPv6")
 RANGES = "10.96.0.0/12,fd00:10:96::/112"

@@ -19,7 +19,7 @@ import threading
 import machine
 
 MANIFEST = machine.MANIFEST
-NAME = "deployment/httpd-devploy1"
+NAME = "deployment/httpd-deploy1"
 PODS = "/api/v1/namespaces/default/pods?labelSelector=app%3Dhttpd"
 
 
@@ -42,7 +42,7 @@ def tell_all(here):
     here.k("set", "image", NAME, "httpd=%s:2" % repository, "--record", expect="image updated")
     expect_rollout(here, "v2")
     here.k("rollout", "history", NAME,
-           expect=r"1 +kubectl.* apply .*\n2 +kubectl.* set image deployment/httpd-devploy1")
+           expect=r"1 +kubectl.* apply .*\n2 +kubectl.* set image deployment/httpd-deploy1")
     here.k("rollout", "undo", NAME, "--to-revision=1", expect="rolled back")
     expect_rollout(here, "v1")
     here.k("explain", "deploy.spec.strategy.rollingUpdate", expect="maxSurge.*maxUnavailable")
