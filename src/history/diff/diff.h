@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What is different between two versions of an object, field by field.
+ * The field-level diff between two versions of an object.
  *
- * A field has the name that people give it: "spec.template.spec.containers[httpd].image". Elements
- * of lists are told apart by their keys in the schema's tables; lists without keys are one value.
- * What a name or a user's key has of other characters than these stands as a JSON string in it, so
- * no two fields of an object have the same name.
+ * A field is named by a readable path: "spec.template.spec.containers[httpd].image". List elements
+ * are identified by their keys from the schema tables; a list without keys is a single value. A
+ * name or user-defined key that contains special characters is written as a JSON string in the
+ * path, so no two fields of an object have the same path.
  *
- * Owner    fields and texts belong to the arena, values to the documents.
+ * Owner    fields and strings belong to the arena, values to the documents.
  * Thread   any: pure functions.
  * Limit    the arena's.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What makes one version of an object of another, as a JSON patch (RFC 6902).
+ * Computes the JSON patch (RFC 6902) that turns one version of an object into another.
  *
  * Owner    the patch belongs to the tree's arena, its values to the documents.
  * Thread   any: pure functions.

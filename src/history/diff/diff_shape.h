@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How the values of an object are taken apart to be compared, and how their parts are told apart.
+ * How a diff splits the values of an object into parts, and how it identifies each part.
  *
- * As schema/field_set.h, but down to single values: who manages a field is asked of an atomic
- * structure as a whole, what somebody changed in it is not.
+ * This is like schema/field_set.h, but goes down to scalar values: field ownership treats an atomic
+ * structure as a whole, whereas a diff shows what changed inside it.
  *
- * Owner    texts and arrays belong to the tree's arena.
+ * Owner    strings and arrays belong to the tree's arena.
  * Thread   any: pure functions.
  */
 #ifndef HISTORY_DIFF_DIFF_SHAPE_H

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Formats a field-level diff as readable text, and converts it to and from a document.
+ */
 #include <stdio.h>
 
 #include "base/auto.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a cluster hands out for a fork: where it comes from, the keys of its Secrets, and then an
- * image of the state (state/image.h). The bytes are in docs/internals/formats/fork.md.
+ * The stream that a cluster exports for a fork: the fork's origin, the encryption keys of its
+ * Secrets, and then the state in the Raft snapshot format (image, state/image.h).
+ * docs/internals/formats/fork.md describes the encoding.
  *
  * Owner    decoded structs point into the bytes they were decoded from.
  * Thread   any: pure functions.

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state that a fork begins with (state/fork.h), made of one of another cluster.
+ * Builds the initial state of a fork (state/fork.h) from a state of the source cluster.
  *
- * All objects are there as they were, with their uids and revisions, but for what belongs to that
- * cluster's own servers and authority: their records, tokens to join with, revocations. Secrets
- * have all keys, and other values where theirs are not asked for.
+ * All objects are copied unchanged, with their UIDs and revisions, except those that belong to the
+ * source cluster's servers and CA: their records, join tokens and revocations. Secrets keep all
+ * their keys, but their values are replaced unless the real ones were requested.
  *
  * Thread   any.
- * Limit    memory: beside `view`, what was changed.
+ * Limit    memory: `view`, plus the objects that were changed.
  */
 #ifndef HISTORY_FORK_FORK_VIEW_H
 #define HISTORY_FORK_FORK_VIEW_H

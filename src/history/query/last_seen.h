@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When an object that is gone was there for the last time.
+ * Finds the last point in time at which a deleted object still existed.
  *
  * Thread   as past.h.
  */

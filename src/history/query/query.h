@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the log says of objects: what happened to them, who set what, and why.
+ * History queries (history, diff, blame, why): what happened to objects, who set which field, and
+ * why.
  *
- * The answers are documents, the same wherever they are made: on a server or offline. Who did
- * something stands in them as "who", an object with "revision", "entry", "time", "user", "with"
- * (the command or program), and where there are some "session", "reason", "because" (the entry and
- * revision that a reactor's decision follows) and "reactor".
+ * Results are documents, and are the same on a server and offline. The author of a change is given
+ * as "who", an object with "revision", "entry", "time", "user", "with" (the command or program)
+ * and, if present, "session", "reason", "because" (the entry and revision that caused a
+ * controller's decision) and "reactor" (the controller).
  *
- * Owner    answers belong to the arena they are made in.
- * Thread   that of the recall (history/replay/past.h).
+ * Owner    results belong to the arena they are allocated in.
+ * Thread   as for point-in-time reads (history/replay/past.h).
  */
 #ifndef HISTORY_QUERY_QUERY_H
 #define HISTORY_QUERY_QUERY_H

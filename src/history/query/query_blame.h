@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Who set each field of an object: the newest version that gave it the value which it has.
+ * The blame query: finds who set each field of an object, that is, the newest version that gave the
+ * field its current value.
  *
  *   {"object": {...}, "items": [{"path": "spec.replicas", "value": 2, "who": {...}}]}
  *
- * Of what was set before the oldest kept entry "who" has "before", that entry's revision, and
- * "user" and "time" as managedFields say them. An object that is gone is told as it was, with who
- * deleted it as "deleted".
+ * For a field that was set before the oldest retained entry, "who" has "before" (that entry's
+ * revision), and "user" and "time" from managedFields. A deleted object is shown as it last was,
+ * and "deleted" says who deleted it.
  */
 #ifndef HISTORY_QUERY_QUERY_BLAME_H
 #define HISTORY_QUERY_QUERY_BLAME_H

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What is different between two moments, and who made it so.
+ * The diff query: the differences between two points in time, and who made them.
  *
  *   {"items": [{"object": {...}, "change": "created" | "changed" | "deleted" | "replaced",
  *     "fields": [{"path": ..., "before": ..., "after": ..., "who": {...}}], "patch": [...]}]}
  *
- * As a plan, for another cluster that was the same at the first moment (docs/API.md), it has
- * "from", that revision, and of each object what it became as "document", null where it is gone.
- * Only what people and their tools have changed stands there.
+ * The result can also be a plan for another cluster that had the same state at the first point in
+ * time (docs/API.md). A plan has "from", that revision, and each object's new version as "document"
+ * (null if it was deleted). It contains only changes made by users and their tools.
  *
- * Objects stand in the order of their keys. One that was deleted and made again is "replaced". What
- * reactors make of others is left out without QUERY_ALL, and so is all status.
+ * Objects are sorted by key. An object that was deleted and recreated is "replaced". Without
+ * QUERY_ALL, the objects that controllers derive from others and all status fields are omitted.
  */
 #ifndef HISTORY_QUERY_QUERY_DIFF_H
 #define HISTORY_QUERY_QUERY_DIFF_H

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What happened to an object, or to those of a namespace: who changed what, the newest first.
+ * The history query: who changed what in an object or a namespace, newest first.
  *
  *   {"items": [{"object": {...}, "change": "created" | "changed" | "deleted", "fields": [...],
  *     "who": {...}}], "more": true}
  *
- * The parts are those of query.h and diff_doc(). "more" says that there are older ones.
+ * query.h and diff_doc() describe the parts. "more" means that older changes exist.
  */
 #ifndef HISTORY_QUERY_QUERY_HISTORY_H
 #define HISTORY_QUERY_QUERY_HISTORY_H

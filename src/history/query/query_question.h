@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A question about the past as people ask it, and its answer: the same for the API's paths below
- * /record/ and for commands that read the log offline.
+ * Parses a history query as a user states it, and runs it. The API routes below /record/ and the
+ * commands that read the log offline share this code.
  *
- * Owner    texts are borrowed.
- * Thread   reading a question: any; answering it: that of the recall (history/replay/past.h).
+ * Owner    strings are borrowed.
+ * Thread   parsing: any; running: as for point-in-time reads (history/replay/past.h).
  */
 #ifndef HISTORY_QUERY_QUERY_QUESTION_H
 #define HISTORY_QUERY_QUERY_QUESTION_H

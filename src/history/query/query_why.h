@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Why an object is as it is: the entry that made it so, the one that led to that, and so on.
+ * The why query: the causal chain of an object's state. It lists the entry that produced the state,
+ * the entry that caused that one, and so on.
  *
  *   {"steps": [{"object": {...}, "change": "created", "fields": [...], "who": {...},
  *     "end": "request"}]}
  *
- * A reactor's decision leads on to the entries that it names as its causes; where a new leader
- * looked at everything, and where a node reports, to the version that was there before. The chain
- * ends with the request of a person or program ("request"), with what a node or a reactor did by
- * itself ("report", "time"), where nothing older is kept ("kept"), or where the asker may not know
- * of it ("hidden").
+ * A controller's decision leads to the entries that it names as its causes. A new leader's full
+ * resync, or a node's report, leads to the object's previous version. The chain ends at the request
+ * of a user or program ("request"), at something a node or controller did on its own ("report",
+ * "time"), where nothing older is retained ("kept"), or where the user is not authorized to see
+ * more ("hidden").
  *
  * Promise  every chain ends: each step is older than the one before.
  */

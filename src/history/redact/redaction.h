@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What is to go where an object's data is redacted: the entries up to a revision that have a
- * version of it or a part of one, found by going through the log once.
+ * Finds what must be erased to redact an object's data: the entries up to a revision that contain a
+ * version of the object or part of one. It scans the log once.
  *
- * The values that go are remembered on the way: whoever still has one would keep what was to be
- * forgotten.
+ * The erased values are collected during the scan, because any other object that still contains one
+ * would preserve the data.
  *
  * Owner    init/deinit; the caller's storage.
  * Thread   one at a time.

@@ -11,7 +11,7 @@ enum { TOMBSTONES_MAX = 1 << 18 };
 struct tombstone {
     struct object_key_bytes key;
     uint64_t to;
-    uint64_t index; /* Of its entry: later chapters never had it. */
+    uint64_t index; /* Of its entry: later snapshots never had the data. */
 };
 
 static enum err collect(void *data, const struct archive_entry *entry)
@@ -35,7 +35,7 @@ static bool is_hit(const struct tombstone *tombstone, const struct object_map *m
     return object != NULL && object_revision(object) <= tombstone->to && !redacted_is_bare(object);
 }
 
-/* Of the chapter the objects of `scope`. */
+/* Load the snapshot's objects that are in `scope`. */
 static enum err read_snapshot(struct partial_replay *partial_replay, const struct past_log *log,
     const struct snapshot_head *head, const struct past_scope *scope)
 {

@@ -1,21 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The censor takes out of chapters what was redacted. A purge takes those along that stand behind
- * its entry; but a version of an object may be older than every entry that is kept, and the oldest
- * chapter cannot be made again. What is to go stands in the log, as blots (state/origin.h): a
- * server that was away finds it there.
+ * Removes redacted data from historical snapshots. A purge deletes the snapshots after its entry.
+ * But a version of an object may be older than every retained entry, and the oldest snapshot cannot
+ * be rebuilt from the log. The versions to erase are recorded in the log as redaction tombstones
+ * (state/origin.h), so a server that was offline also finds them.
  *
- * Thread   any that may call the archive's R functions; takes long: never the loop thread.
- * Limit    one whole state while a chapter is made anew.
+ * Thread   any that may call the archive's R functions; slow, so never the loop thread.
+ * Limit    one whole state in memory while a snapshot is rewritten.
  */
 #ifndef HISTORY_REDACT_SNAPSHOT_REDACTOR_H
 #define HISTORY_REDACT_SNAPSHOT_REDACTOR_H
 
 #include "history/replay/snapshot_writer.h"
 
-/* Make anew the next chapter behind entry `*seen`, 0 at first, that has a version which is blotted
- * out: the object is what is left of a purged one there (redacted.h). `*seen` moves to it; where
- * there is none the draft's index is 0. Errors as snapshot_writer_draft(), and ERR_GONE. */
+/*
+ * Rewrite the next snapshot after entry `*seen` (initially 0) that contains a version covered by a
+ * tombstone. The object is replaced by the stub of a purged object (redacted.h). `*seen` advances
+ * to that snapshot; if there is none, the draft's index is 0. Errors as snapshot_writer_draft(),
+ * and ERR_GONE.
+ */
 MUST_USE enum err snapshot_redactor_draft(
     struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t *seen);
 

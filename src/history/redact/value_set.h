@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Values that are to be forgotten, and whether a text still has one of them.
+ * A set of values to redact, with a test of whether a text still contains one of them.
  *
- * A text is looked through once for each size that values have, by a hash that rolls along: with
- * many values it takes no longer than with one.
+ * The text is scanned with a rolling hash, once for each distinct value length. More values of the
+ * same length do not make the scan slower.
  *
- * Owner    init/deinit; texts are copied.
+ * Owner    init/deinit; values are copied.
  * Thread   one at a time.
- * Limit    the bytes given at init.
+ * Limit    the byte count passed to init.
  */
 #ifndef HISTORY_REDACT_VALUE_SET_H
 #define HISTORY_REDACT_VALUE_SET_H

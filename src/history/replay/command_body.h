@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What an entry does to objects, in whichever kind of body it stands (log/entry.h).
+ * Reads the operations of a log entry, for every kind of entry body (log/entry.h).
  *
- * Owner    the caller's storage; what is read points into the entry, or into memory that deinit
- *          gives back.
+ * Owner    the caller's storage; results point into the entry, or into memory that deinit frees.
  * Thread   any: pure functions.
- * Limit    COMMAND_WHOLE_MAX bytes; without memory for that much the process ends.
+ * Limit    COMMAND_WHOLE_MAX bytes; the process exits if it cannot allocate that much.
  */
 #ifndef HISTORY_REPLAY_COMMAND_BODY_H
 #define HISTORY_REPLAY_COMMAND_BODY_H

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which of some consecutive entries changed objects. No entry says so itself: it is known where it
- * is applied to the whole state, and who knows it can apply the entry to a part of that.
+ * Records which entries of a consecutive range changed objects. An entry does not store this; it is
+ * known only after the entry is applied to the whole state. With this knowledge, the entry can be
+ * applied to a part of the state.
  *
- * Owner    the caller's storage; a zeroed one knows of none.
+ * Owner    the caller's storage; a zeroed struct is empty.
  * Thread   one at a time: pure functions.
- * Limit    EFFECTS_MAX entries: beyond, or without memory, older ones are forgotten.
+ * Limit    EFFECTS_MAX entries; beyond that, or without memory, older entries are dropped.
  */
 #ifndef HISTORY_REPLAY_EFFECTS_H
 #define HISTORY_REPLAY_EFFECTS_H

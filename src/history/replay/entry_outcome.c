@@ -38,7 +38,7 @@ static enum err play(void *data, const struct archive_entry *entry)
     return err;
 }
 
-/* A replay goes on unless a chapter lies nearer. */
+/* Continue the current replay unless a snapshot is closer. */
 static bool can_go_on(
     const struct entry_outcome *entry_outcome, const struct past_log *log, uint64_t first)
 {

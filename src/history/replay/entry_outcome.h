@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Hindsight: what entries do not say of themselves. Whether one changed objects is in its catalog,
- * or the server has noted it; else the log is played up to it. What a purged one did stands behind
- * it.
+ * The outcome of a log entry (applied or rejected), which the entry itself does not store. It comes
+ * from the log index, from the effects that the server recorded, or else from a replay up to the
+ * entry. The effect of a purged entry is recorded in a later entry.
  *
- * Owner    the caller's storage; a zeroed one knows nothing yet. It may serve one log after the
- *          other, each a later look at the same, as long as nothing is purged.
+ * Owner    the caller's storage; a zeroed struct knows nothing yet. It can be reused for later
+ *          views of the same log as long as nothing is purged.
  * Thread   one at a time, any that may call the archive's R functions.
- * Limit    one whole state, where the log has to be played.
+ * Limit    one whole state in memory if a replay is needed.
  */
 #ifndef HISTORY_REPLAY_ENTRY_OUTCOME_H
 #define HISTORY_REPLAY_ENTRY_OUTCOME_H
@@ -30,8 +30,10 @@ void entry_outcome_deinit(struct entry_outcome *entry_outcome);
 MUST_USE enum err entry_outcome_effect(struct entry_outcome *entry_outcome,
     const struct past_log *log, uint64_t index, bool *out_has_effect);
 
-/* Have `played` know of the entry at `index`, and of all since the last chapter before `first`.
- * Errors as above. */
+/*
+ * Make `played` cover the entry at `index`, and all entries since the last snapshot before `first`.
+ * Errors as above.
+ */
 MUST_USE enum err entry_outcome_play(struct entry_outcome *entry_outcome,
     const struct past_log *log, uint64_t first, uint64_t index);
 

@@ -89,7 +89,7 @@ static enum err find_blocks(struct log_filter *log_filter)
     return err;
 }
 
-/* Have `blocks` be those of the catalog of entry `index`. */
+/* Load `blocks` from the log index that covers entry `index`. */
 static enum err turn_to(struct log_filter *log_filter, uint64_t index)
 {
     enum err err;

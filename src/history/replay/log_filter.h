@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A sieve: of the log only the operations that changed objects of a scope, by somebody. Entries of
- * which catalogs say that they have none are not read.
+ * A log filter: yields only the operations that changed objects in a given scope and have a given
+ * author. Entries that the log index rules out are not read.
  *
- * Owner    the caller's storage; deinit accepts a zeroed one. Log, hindsight, scope and who are
- *          borrowed, and stay as they are.
+ * Owner    the caller's storage; deinit accepts a zeroed struct. The log, entry_outcome, scope and
+ *          who are borrowed and must not change.
  * Thread   one at a time, any that may call the archive's R functions.
  * Errors   as entry_outcome_effect().
  */
@@ -20,7 +20,7 @@ struct log_filter {
     const struct past_scope *scope;
     const struct past_who *who;   /* NULL: everybody. */
     struct log_index_store shelf; /* Private. */
-    uint32_t blocks;              /* Private: of its catalog. */
+    uint32_t blocks;              /* Private: from its log index. */
     struct buffer caught;         /* Private. */
 };
 

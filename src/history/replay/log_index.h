@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A catalog: of LOG_INDEX_ENTRIES entries, which of them changed anything, and where those stand
- * that are about an object, a namespace or a resource, or by somebody. With it a question about the
- * past takes as long as its answer is, however long the log is.
+ * The log index. Each index covers LOG_INDEX_ENTRIES entries. It records which of them changed
+ * anything, and where the entries for an object, namespace, resource or author are. With it, the
+ * time of a history query depends on the size of the result, not on the length of the log.
  *
- * Places are told by blocks, a bit for each; what is looked for by a hash. So a catalog may name a
- * block that has nothing, and never leaves one out that has.
+ * Positions are bitmaps with one bit per block of entries, and search terms are hashed. An index
+ * may therefore list a block without a match, but never omits a block that has one.
  *
- * The bytes are in docs/internals/formats/catalog.md; tests/golden/catalog-1.bin is read for ever.
+ * docs/internals/formats/catalog.md describes the encoding; tests/golden/catalog-1.bin must stay
+ * readable.
  *
  * Owner    the caller's storage; deinit accepts a zeroed draft.
  * Thread   any: pure functions.
- * Limit    LOG_INDEX_TERMS_MAX terms: blocks whose terms have no room are named for all.
+ * Limit    LOG_INDEX_TERMS_MAX terms; a block whose terms do not fit matches every term.
  */
 #ifndef HISTORY_REPLAY_LOG_INDEX_H
 #define HISTORY_REPLAY_LOG_INDEX_H
@@ -38,7 +39,7 @@ enum log_index_word {
     LOG_INDEX_DEED = 4,      /* The same, or empty, where somebody asked for more than noise. */
     LOG_INDEX_ACTOR = 5,     /* A user, or a reactor. */
     LOG_INDEX_SESSION = 6,   /* Of kubectl. */
-    LOG_INDEX_REDACTION = 7  /* Empty: an entry of kind 6, or a blot. */
+    LOG_INDEX_REDACTION = 7  /* Empty: an entry of kind 6, or a tombstone. */
 };
 
 /* What finds terms. */
@@ -69,7 +70,7 @@ struct log_index_draft {
     uint32_t count;    /* of them in use. */
 };
 
-/* The last entry of the catalog that has the one at `index`, which is not 0. */
+/* The last entry of the log index that covers entry `index`, which must not be 0. */
 static inline uint64_t catalog_last(uint64_t index)
 {
     return (index - 1) / LOG_INDEX_ENTRIES * LOG_INDEX_ENTRIES + LOG_INDEX_ENTRIES;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The catalogs that the archive has (log_index.h), one at a time: of each only what is asked for is
- * read. Entries that have none, as the newest ones, may have anything.
+ * Reads the log indexes (log_index.h) stored in the archive, one at a time, and only the requested
+ * parts. Entries without an index, such as the newest, may match anything.
  *
- * Owner    the caller's storage: a zeroed one with its log, which outlives it.
+ * Owner    the caller's storage: zeroed except for its log, which outlives it.
  * Thread   one at a time, any that may call the archive's R functions.
- * Errors   ERR_IO, ERR_NO_MEMORY. A catalog that is damaged, or of a newer format, is none.
+ * Errors   ERR_IO, ERR_NO_MEMORY. A damaged index, or one in a newer format, counts as missing.
  */
 #ifndef HISTORY_REPLAY_LOG_INDEX_STORE_H
 #define HISTORY_REPLAY_LOG_INDEX_STORE_H
@@ -15,7 +15,7 @@
 
 struct log_index_store {
     const struct past_log *log;
-    uint64_t last; /* Of the catalog at hand; 0: none was looked for. */
+    uint64_t last; /* Of the current log index; 0: none was looked up. */
     bool is_there;
     bool has_body;
     struct log_index_head head;
@@ -33,24 +33,28 @@ struct log_index_stretch {
 
 void log_index_store_deinit(struct log_index_store *shelf);
 
-/* Turn to the catalog of entry `index`: `is_there` tells whether it has one. */
+/* Select the log index that covers entry `index`; `is_there` says whether it exists. */
 MUST_USE enum err log_index_store_open(struct log_index_store *shelf, uint64_t index);
 
-/* The blocks of the catalog at hand that may have a term. */
+/* The blocks of the current log index that may contain a term. */
 MUST_USE enum err log_index_store_find(struct log_index_store *shelf, enum log_index_word word,
     struct bytes text, uint32_t *out_blocks);
 
-/* Whether the entry at `index` changed objects. ERR_NOT_FOUND: it has no catalog. */
+/* Whether the entry at `index` changed objects. ERR_NOT_FOUND: no log index covers it. */
 MUST_USE enum err log_index_store_effect(
     struct log_index_store *shelf, uint64_t index, bool *out_has_effect);
 
-/* As past_log_read_to(), but for entries of which catalogs say that they lack `word`, one whose
- * text is empty. */
+/*
+ * As past_log_read_to(), but skips the entries that the log index rules out for `word`, a term with
+ * an empty text.
+ */
 MUST_USE enum err log_index_store_read(const struct past_log *log, enum log_index_word word,
     uint64_t first, uint64_t last, archive_entry_fn on_entry, void *data);
 
-/* Have `stretch` take in the blocks behind it, without a look at their entries, as long as there
- * are catalogs and neither its index, its revision nor its time goes beyond those of `bound`. */
+/*
+ * Extend `stretch` over the following blocks without reading their entries, as long as they are
+ * indexed and its entry index, revision and time stay within those of `bound`.
+ */
 MUST_USE enum err log_index_store_pass(const struct past_log *log,
     const struct log_index_stretch *bound, struct log_index_stretch *stretch);
 

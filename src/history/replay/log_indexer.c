@@ -6,7 +6,7 @@
 #include "history/replay/marker.h"
 #include "history/replay/past_scope.h"
 
-/* -- One catalog ------------------------------------------------------------------------------- */
+/* -- One log index ----------------------------------------------------------------------------- */
 
 struct listing {
     const struct past_log *log;
@@ -125,8 +125,10 @@ static enum err make(struct log_indexer *log_indexer, const struct past_log *log
 
 /* -- Which ------------------------------------------------------------------------------------- */
 
-/* Move `*done` over the entries up to `after`, and those behind that have a catalog, as long as the
- * next one ends up to entry `end`. `out_is_missing`: that one is not there. */
+/*
+ * Advance `*done` past the entries up to `after`, and past the following indexed entries, as long
+ * as the next log index ends at or before entry `end`. `out_is_missing`: that index does not exist.
+ */
 static enum err find_missing(
     const struct past_log *log, uint64_t after, uint64_t end, uint64_t *done, bool *out_is_missing)
 {
@@ -142,7 +144,10 @@ static enum err find_missing(
     return err;
 }
 
-/* A server that has begun between two catalogs has not seen what the entries before did. */
+/*
+ * A server that started in the middle of an index's range has not seen the effects of the earlier
+ * entries.
+ */
 static enum err learn(struct log_indexer *log_indexer, const struct past_log *log, uint64_t noted)
 {
     AUTO(entry_outcome_deinit) struct entry_outcome entry_outcome = {0};

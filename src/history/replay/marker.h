@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A remark: an entry of kind 5 without operations, whose origin says something about states of the
- * past: a fix or a blot (state/origin.h). Servers of earlier versions pass over it.
+ * Marker entries: entries of kind 5 without operations, whose origin holds a state-hash record or a
+ * redaction tombstone for past states (state/origin.h). Older servers skip them.
  *
- * Owner    what is read points into the body.
+ * Owner    results point into the body.
  * Thread   any: pure functions.
  */
 #ifndef HISTORY_REPLAY_MARKER_H
@@ -12,9 +12,8 @@
 #include "log/archive.h"
 #include "state/origin.h"
 
-#define MARKER_SERVER                                                                              \
-    "system:reckon" /* The user as which servers write: fixes are theirs alone.                    \
-                     */
+/* The user name under which servers write. Only their state-hash records count. */
+#define MARKER_SERVER "system:reckon"
 
 /* Append its body, without the log's salt. Errors as origin_encode(). */
 MUST_USE enum err marker_encode(const struct origin *origin, struct buffer *out);

@@ -12,7 +12,7 @@
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-/* Without a chapter there is the image, or nothing yet. */
+/* Without a historical snapshot, start from the Raft snapshot (image) or the empty state. */
 static enum err begin_whole(struct partial_replay *partial_replay, uint64_t index)
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
@@ -92,7 +92,7 @@ static enum err take_records(struct partial_replay *partial_replay, size_t *at)
     return ERR_OK;
 }
 
-/* A chapter that is made anew (snapshot_redactor.h) has other sections. */
+/* A rewritten snapshot (snapshot_redactor.h) has different sections. */
 static bool is_unchanged(const struct partial_replay *partial_replay)
 {
     struct snapshot_head head;

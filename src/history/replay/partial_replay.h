@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An excerpt: the objects of a scope, as they were behind one entry after the other. It begins with
- * a chapter, of which only the sections are read that it needs, when it needs them.
+ * Partial replay: the objects in a scope, as they were after each successive entry. It starts from
+ * a historical snapshot and reads only the sections that it needs, on demand.
  *
- * Owner    the caller's storage; deinit accepts a zeroed one. Log and scope are borrowed.
+ * Owner    the caller's storage; deinit accepts a zeroed struct. The log and scope are borrowed.
  * Thread   one at a time, any that may call the archive's R functions.
- * Errors   ERR_GONE: what it began with is no longer kept; ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY.
- * Promise  each object of the scope is that which every server had behind the same entry; one whose
- *          data was purged is what is left of it (redacted.h).
+ * Errors   ERR_GONE: its starting point is no longer retained; ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY.
+ * Promise  each object in the scope is the one that every server had after the same entry. An
+ *          object whose data was purged is a stub (redacted.h).
  */
 #ifndef HISTORY_REPLAY_PARTIAL_REPLAY_H
 #define HISTORY_REPLAY_PARTIAL_REPLAY_H

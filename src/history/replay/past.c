@@ -43,7 +43,7 @@ static enum err look(void *data, const struct archive_entry *entry)
     return search->is_found ? ERR_CANCELED : ERR_OK;
 }
 
-/* The last chapter from which the search has to look no further back. */
+/* The latest snapshot from which the search need not look further back. */
 static enum err find_snapshot(
     const struct past_log *log, const struct when *when, struct snapshot_head *out_head)
 {
@@ -61,7 +61,7 @@ static enum err find_snapshot(
     return err == ERR_OK ? snapshot_store_last(log, index, out_head) : err;
 }
 
-/* Over the entries of which catalogs say that the moment is behind them. */
+/* Skip the entries that, according to the log index, precede the point in time. */
 static enum err pass(const struct past_log *log, struct search *search)
 {
     const struct when *when = search->when;

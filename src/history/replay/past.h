@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Recall: any state of the past that the kept log leads to, and what changed on the way.
+ * Point-in-time reads: any past state that the retained log can reproduce, and the changes between
+ * states.
  *
- * A moment is always one between two entries. Entries that were refused changed nothing, and do not
- * show. An object whose data was purged or redacted has what is left of it until its next whole
- * version.
+ * A point in time always lies between two entries. Rejected entries changed nothing and are not
+ * shown. An object whose data was purged or redacted is a stub until its next complete version.
  *
  * Owner    the caller's storage; the log outlives every call (past_log.h).
- * Thread   any that may call the archive's R functions; takes long: never the loop thread.
- * Limit    time grows with what happened to the objects that are asked for, and with the entries
- *          that have no catalog yet (log_index.h).
- * Promise  a state is that which every server had behind the same entry.
+ * Thread   any that may call the archive's R functions; slow, so never the loop thread.
+ * Limit    time grows with the number of changes to the requested objects, and with the number of
+ *          entries that are not yet indexed (log_index.h).
+ * Promise  a state is the one that every server had after the same entry.
  */
 #ifndef HISTORY_REPLAY_PAST_H
 #define HISTORY_REPLAY_PAST_H
@@ -51,7 +51,7 @@ struct past_walk {
     void *data;
 };
 
-/* The oldest moment that can be recalled. ERR_NOT_FOUND: there is no entry. */
+/* The oldest point in time that can be read. ERR_NOT_FOUND: the log is empty. */
 MUST_USE enum err past_oldest(const struct past_log *log, struct past_point *out_point);
 
 /* The moment that `when` means. ERR_GONE: it is older than what is kept; ERR_NOT_FOUND: no entry

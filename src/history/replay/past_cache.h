@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The archived entries that one question has read last, unpacked: it comes back to them again and
- * again. Who is handed one of them is outside of the archive, and may ask it for more.
+ * A cache of the archived entries that one query read last, decompressed, because a query revisits
+ * them often. A callback that receives a cached entry runs outside the archive, so it may read more
+ * from the archive.
  *
- * Owner    the caller's storage; a zeroed one is empty.
+ * Owner    the caller's storage; a zeroed struct is empty.
  * Thread   one at a time, any that may call the archive's R functions.
- * Limit    PAST_CACHE_GROUPS groups of entries, as the archive has them together.
+ * Limit    PAST_CACHE_GROUPS groups of entries, grouped as in the archive.
  */
 #ifndef HISTORY_REPLAY_PAST_CACHE_H
 #define HISTORY_REPLAY_PAST_CACHE_H

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The changes of the past, forwards or backwards.
+ * Iterates over past changes, forwards or backwards.
  *
- * Objects can only be played forwards. So who walks back first gathers which objects the newest of
- * the wanted changes are about, plays these alone from the chapter before them, and tells what they
- * went through the other way round; then the next ones, four times as many.
+ * Objects can only be replayed forwards. A backward walk therefore first collects the objects
+ * affected by the newest requested changes, replays only those from the preceding snapshot, and
+ * reports their changes in reverse order. It then repeats this with a batch four times as large.
  */
 #include <stdlib.h>
 
@@ -202,7 +202,7 @@ static enum err on_gathered(void *data, const struct log_filter_match *caught)
     return err;
 }
 
-/* Behind the last chapter before entry `index`, and `first` at least. */
+/* The entry after the last snapshot before entry `index`, but at least `first`. */
 static enum err find_bound(
     const struct past_log *log, uint64_t index, uint64_t first, uint64_t *out_first)
 {
@@ -213,8 +213,10 @@ static enum err find_bound(
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Go back from entry `*last`, which moves on, a block at a time: until there are `wanted` changes,
- * or some and a chapter, or entry `first` was seen. */
+/*
+ * Go back from entry `*last` one block at a time, updating it. Stop at `wanted` changes, at a
+ * snapshot once there are some changes, or at entry `first`.
+ */
 static enum err gather(struct log_filter *log_filter, uint64_t first, uint64_t *last,
     uint32_t wanted, struct round *round)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The kept log as recalls read it: what is archived, and behind it what the journal alone has.
+ * The retained log as point-in-time reads see it: the archived entries, followed by those that are
+ * only in the journal.
  *
- * Owner    borrowed: archive and runs outlive every call.
+ * Owner    borrowed: the archive and runs outlive every call.
  * Thread   any that may call the archive's R functions.
  */
 #ifndef HISTORY_REPLAY_PAST_LOG_H

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which objects a question about the past is about, and whose changes.
+ * The scope of a history query: which objects it covers, and whose changes.
  *
- * Owner    what is pointed to is borrowed.
+ * Owner    all pointers are borrowed.
  * Thread   any: pure functions.
  */
 #ifndef HISTORY_REPLAY_PAST_SCOPE_H

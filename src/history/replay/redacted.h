@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What is left of purged bodies: which objects their operations were about, in entries behind them.
+ * What remains of purged entry bodies: later entries record which objects their operations
+ * affected.
  *
- * An object that got data by such an operation is there without it, annotated reckon.dev/redacted,
- * until its next whole version.
+ * An object that got its data from such an operation appears as a stub without the data, annotated
+ * reckon.dev/redacted, until its next complete version.
  *
- * Owner    the caller's storage; deinit accepts a zeroed one.
+ * Owner    the caller's storage; deinit accepts a zeroed struct.
  * Thread   one at a time, any that may call the archive's R functions.
  */
 #ifndef HISTORY_REPLAY_REDACTED_H

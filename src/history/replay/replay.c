@@ -158,7 +158,7 @@ enum err replay_load_image(struct replay *replay, const struct past_log *log)
     return err;
 }
 
-/* A chapter that was made from the log has what was left there. */
+/* A snapshot that was rebuilt from the log contains the stubs of redacted objects. */
 static bool has_redacted(const struct replay *replay)
 {
     AUTO(view_release) struct view *view = state_view(replay->state);

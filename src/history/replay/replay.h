@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A replay: the state made again from kept entries, one after the other.
+ * Log replay: rebuilds the cluster state by applying retained entries in order.
  *
  * Owner    create/destroy.
  * Thread   one at a time, any.
- * Promise  behind each entry the state is that which every server had there.
+ * Promise  after each entry the state is the one that every server had at that entry.
  */
 #ifndef HISTORY_REPLAY_REPLAY_H
 #define HISTORY_REPLAY_REPLAY_H
@@ -30,12 +30,14 @@ void replay_destroy(struct replay **replay);
 /* Begin behind the archive's image instead. ERR_NOT_FOUND: there is none. */
 MUST_USE enum err replay_load_image(struct replay *replay, const struct past_log *log);
 
-/* Begin behind that chapter instead. ERR_GONE: it is no longer there. */
+/* Start from that historical snapshot instead. ERR_GONE: it no longer exists. */
 MUST_USE enum err replay_load_snapshot(
     struct replay *replay, const struct past_log *log, const struct snapshot_head *head);
 
-/* The oldest place where a replay can begin: before the first entry (0), behind a chapter, or at
- * least behind the image. */
+/*
+ * The oldest place where a replay can start: before the first entry (0), at a historical snapshot,
+ * or failing that at the Raft snapshot (image).
+ */
 MUST_USE enum err replay_find_base(const struct past_log *log, uint64_t *out_index);
 
 /* One without an index that begins at or before entry `index`, as near to it as there is a state.

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Chapters: where in the log a replay can begin. Each is the whole state behind one entry, on the
- * archive's shelf (log/archive.h).
+ * Historical snapshots: the points in the log from which a replay can start. Each holds the whole
+ * state after one entry, in the archive's snapshot table (the shelf, log/archive.h). They are
+ * separate from the Raft snapshot (image), but use its encoding.
  *
- * The bytes are in docs/internals/formats/chapter.md; tests/golden/chapter-1.bin is read for ever.
+ * docs/internals/formats/chapter.md describes the format; tests/golden/chapter-1.bin must stay
+ * readable.
  *
  * Thread   any: pure functions.
- * Limit    SNAPSHOT_PIECE bytes of image in a piece, SNAPSHOT_PIECES_MAX pieces.
+ * Limit    SNAPSHOT_PIECE bytes of encoded state per piece, SNAPSHOT_PIECES_MAX pieces.
  */
 #ifndef HISTORY_REPLAY_SNAPSHOT_H
 #define HISTORY_REPLAY_SNAPSHOT_H

@@ -14,7 +14,7 @@ static enum err get_head(const struct past_log *log, uint64_t index, struct snap
     return err == ERR_OK && out_head->index != index ? ERR_CORRUPT : err;
 }
 
-/* A chapter before this one leads to entries that are gone. */
+/* The entries that follow a snapshot before this index are no longer retained. */
 static enum err find_floor(const struct past_log *log, uint64_t *out_index)
 {
     struct archive_floor floor;
@@ -61,7 +61,7 @@ enum err snapshot_store_as_of(
     const struct past_log *log, uint64_t time_ms, struct snapshot_head *out_head)
 {
     struct snapshot_head head;
-    uint64_t end; /* Chapters from here on are too late. */
+    uint64_t end; /* Snapshots from here on are too late. */
     enum err err = snapshot_store_first(log, out_head);
 
     if (err == ERR_OK && out_head->time_ms > time_ms) {

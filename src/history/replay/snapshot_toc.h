@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A chapter's guide: in which of its pieces an object stands. A section is one piece or several,
- * and has whole records. The bytes are in docs/internals/formats/chapter.md.
+ * The table of contents of a historical snapshot: which of its pieces contain an object. A section
+ * consists of one or more pieces and holds whole records. docs/internals/formats/chapter.md
+ * describes the encoding.
  *
- * Owner    the caller's storage; deinit accepts a zeroed one.
+ * Owner    the caller's storage; deinit accepts a zeroed struct.
  * Thread   any: pure functions.
  */
 #ifndef HISTORY_REPLAY_SNAPSHOT_TOC_H
@@ -28,8 +29,10 @@ void snapshot_toc_deinit(struct snapshot_toc *toc);
  * ERR_NO_MEMORY. */
 MUST_USE enum err snapshot_toc_add(struct buffer *out, const struct snapshot_section *section);
 
-/* Find the sections in `encoded`, of a chapter with so many pieces: one where that is empty.
- * ERR_MALFORMED, ERR_NO_MEMORY. */
+/*
+ * Decode the sections of a snapshot with the given number of pieces. An empty `encoded` means one
+ * section. ERR_MALFORMED, ERR_NO_MEMORY.
+ */
 MUST_USE enum err snapshot_toc_decode(struct snapshot_toc *toc, uint32_t pieces);
 
 /* The number of the section in which `key` stands, if it is there. */

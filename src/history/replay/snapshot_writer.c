@@ -12,10 +12,9 @@
 #include "state/object_record.h"
 
 enum {
-    FAR =
-        4 * SNAPSHOT_WRITER_CHANGES, /* Apart are two chapters between which another is missing, */
-    CHANGE_SIZE = 128,               /* where changes of so many bytes would have paid for it. */
-    ENTRIES_MAX = 1 << 18, /* That are looked at: a log may have grown for long without catalogs. */
+    FAR = 4 * SNAPSHOT_WRITER_CHANGES, /* Snapshots this far apart need another between them, */
+    CHANGE_SIZE = 128,                 /* where changes of so many bytes would have paid for it. */
+    ENTRIES_MAX = 1 << 18, /* Most entries examined: a log may have long had no indexes. */
     SECTION = 256 << 10,   /* A section ends with the record that makes it so long. */
     SHELVED = 32           /* Pieces at a time. */
 };
@@ -109,7 +108,7 @@ static enum err add_section(struct snapshot_writer_draft *draft, struct image_wr
     return err;
 }
 
-/* Where the guide is full, the last section that it tells of has all the rest. */
+/* If the table of contents is full, its last section holds all remaining records. */
 static enum err toc_to(struct snapshot_writer_draft *draft, const struct object *object)
 {
     const struct snapshot_section section = {
@@ -119,7 +118,7 @@ static enum err toc_to(struct snapshot_writer_draft *draft, const struct object 
                                                     : snapshot_toc_add(&draft->toc, &section);
 }
 
-/* `size_max` bytes may be written: a chapter that is larger has to wait for more entries. */
+/* At most `size_max` bytes may be written: a larger snapshot has to wait for more entries. */
 static enum err pack_view(struct snapshot_writer_draft *draft, const struct past_log *log,
     struct view *view, uint64_t size_max)
 {
@@ -211,8 +210,10 @@ static bool is_gap(const struct snapshot_head *here, const struct snapshot_head 
     return changes > FAR && changes * CHANGE_SIZE > here->size_packed * SNAPSHOT_WRITER_SHARE;
 }
 
-/* The next two chapters with a gap between them, or the first one and the log's beginning.
- * ERR_NOT_FOUND: there are no more. */
+/*
+ * The next gap: between two snapshots, or between the start of the log and the first snapshot.
+ * ERR_NOT_FOUND: there are no more.
+ */
 static enum err find_gap(const struct past_log *log, uint64_t from, struct snapshot_head *out_here,
     struct snapshot_head *out_next)
 {
@@ -259,7 +260,7 @@ static enum err play(void *data, const struct archive_entry *entry)
                : err;
 }
 
-/* Play from one chapter on, until another is worth its bytes: ERR_EXISTS. */
+/* Replay from one snapshot until another is worth its size, then return ERR_EXISTS. */
 static enum err play_gap(
     const struct snapshot_head *here, const struct snapshot_head *next, struct filling *filling)
 {

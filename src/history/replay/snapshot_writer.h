@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The scribe writes chapters (snapshot.h): a draft of one is made beside all other work, then put
- * on the shelf piece by piece.
+ * Writes historical snapshots (snapshot.h). A draft is built in the background, then stored in the
+ * archive piece by piece.
  *
- * Owner    the caller embeds a draft; deinit accepts a zeroed one.
- * Thread   one at a time: snapshot_writer_draft() any that may call the archive's R functions,
- *          snapshot_writer_store() the archive worker.
- * Limit    a chapter takes at most one in SNAPSHOT_WRITER_SHARE of the bytes of the entries since
- * the one before it, which pack to a fifth.
+ * Owner    the caller embeds a draft; deinit accepts a zeroed draft.
+ * Thread   one at a time: snapshot_writer_draft() on any thread that may call the archive's R
+ *          functions, snapshot_writer_store() on the archive worker.
+ * Limit    a snapshot takes at most 1/SNAPSHOT_WRITER_SHARE of the bytes of the entries since the
+ *          previous snapshot. Those entries compress to about a fifth.
  */
 #ifndef HISTORY_REPLAY_SNAPSHOT_WRITER_H
 #define HISTORY_REPLAY_SNAPSHOT_WRITER_H
@@ -17,35 +17,37 @@
 #include "state/origin.h"
 #include "state/view.h"
 
-#define SNAPSHOT_WRITER_CHANGES 16384u    /* Least between two chapters, */
+#define SNAPSHOT_WRITER_CHANGES 16384u    /* Minimum between two snapshots, */
 #define SNAPSHOT_WRITER_BYTES (16u << 20) /* or so many bytes of entries. */
 #define SNAPSHOT_WRITER_SHARE 12u
 
 struct snapshot_writer_draft {
     struct snapshot_head head;           /* index 0: none is due yet. */
-    uint64_t before;                     /* Revision of the last chapter there is; 0: none. */
+    uint64_t before;                     /* Revision of the latest snapshot; 0: none. */
     struct buffer pieces;                /* u32 size and bytes of each, packed. */
     struct buffer toc;                   /* Encoded. */
-    struct origin_state_hash state_hash; /* Of a chapter of the present. */
+    struct origin_state_hash state_hash; /* Set for a snapshot of the current state. */
     uint32_t replaced; /* Pieces of the one whose place it takes; 0: there is none. */
     uint32_t next;     /* Piece to be put on the shelf. */
     size_t at;         /* It stands there. */
 };
 
-/* Make a chapter of `view`, if one is due there: everything up to it stands in `log`. ERR_CORRUPT,
- * ERR_IO, ERR_NO_MEMORY, ERR_SHUTDOWN. */
+/*
+ * Build a snapshot of `view` if one is due. `log` must contain all entries up to `view`.
+ * ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY, ERR_SHUTDOWN.
+ */
 MUST_USE enum err snapshot_writer_draft(
     struct snapshot_writer_draft *draft, const struct past_log *log, struct view *view);
 
-/* Make the chapter of `view`, behind which a log begins that has no entries before it.
- * ERR_NO_MEMORY.
- */
+/* Build the snapshot of `view` as the start of a log that has no earlier entries. ERR_NO_MEMORY. */
 MUST_USE enum err snapshot_writer_begin(
     struct snapshot_writer_draft *draft, struct view *view, uint64_t time_ms);
 
-/* Make a chapter where two are far apart, as they are in logs that had none for long, or came from
- * another server. All up to entry `filled`, 0 at first, was seen to: it moves on, or nothing is
- * left to do. Errors as snapshot_writer_draft(). */
+/*
+ * Build a snapshot in a large gap between two others. Such gaps occur in logs that had no snapshots
+ * for a long time or came from another server. Gaps up to entry `filled` (initially 0) are already
+ * handled; it advances unless nothing is left to do. Errors as snapshot_writer_draft().
+ */
 MUST_USE enum err snapshot_writer_fill(
     struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t *filled);
 
@@ -61,8 +63,10 @@ MUST_USE enum err snapshot_writer_take_toc(
 MUST_USE enum err snapshot_writer_store(struct snapshot_writer_draft *draft,
     const struct archive_ops *ops, struct archive *archive, bool *out_done);
 
-/* Have some of the entries packed that lie before the last chapter: nobody reads them but who asks
- * for the past. `out_done`: all are. Archive worker. */
+/*
+ * Compress some of the entries before the latest snapshot; only history queries read them.
+ * `out_done`: all are compressed. Archive worker.
+ */
 MUST_USE enum err snapshot_writer_bundle(
     const struct archive_ops *ops, struct archive *archive, bool *out_done);
 

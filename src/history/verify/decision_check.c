@@ -49,7 +49,7 @@ struct waiting {
     uint8_t bytes[];         /* Header, then body. */
 };
 
-/* A command that a trial made. */
+/* A command that a reconcile run produced. */
 struct made {
     uint32_t place;
     enum err result;
@@ -69,7 +69,7 @@ struct running {
     uint8_t *effects;  /* Of the last EFFECTS entries: enum effect. */
     struct arena arena;
     struct reaction *reaction;
-    /* The last trial: its commands are entries of their own. */
+    /* The last reconcile run. Each of its commands is a separate entry. */
     const struct reactor *tried;
     uint8_t seed[ORIGIN_SEED_SIZE];
     struct made made[REACTOR_DECISIONS_MAX + 1];
@@ -524,7 +524,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-/* The last chapter from which the looks at `from` can be had, or the oldest. */
+/* The latest snapshot from which the reconcile runs at `from` can be repeated, or the oldest. */
 static enum err find_snapshot(
     const struct past_log *log, uint64_t from, struct snapshot_head *out_head)
 {
@@ -541,7 +541,9 @@ static enum err find_snapshot(
     return err;
 }
 
-/* Before the first entry, behind a chapter, or at least the image. */
+/*
+ * Before the first entry, at a historical snapshot, or failing that at the Raft snapshot (image).
+ */
 static enum err begin(struct running *running)
 {
     const struct past_log *log = running->task->log;

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A retrial: what reactors decided is made again from what they looked at, by the same functions
- * that decided it, and compared with what the log has.
+ * The decision check (`reckon log verify --decisions`): repeats the controllers' decisions from the
+ * same inputs, with the same functions, and compares the results with the log.
  *
- *   log ──▶ entries that wait ──▶ replay ──▶ the states that they looked at ──▶ trial (reconcile.h)
- *              └── which of them tell what they looked at
+ *   log ──▶ queued entries ──▶ replay ──▶ the states that controllers read ──▶ reconcile.h
+ *              └── which of them name the state that was read
  *
- * Entries are read some way ahead of the replay, so that it keeps those states alone that a
- * decision behind them was made from, and each only as long as it is needed.
+ * Entries are read some distance ahead of the replay. The replay therefore keeps only the states on
+ * which a later decision was based, and each only as long as it is needed.
  *
- * Where a leader has said what the whole state was (a fix, state/origin.h), the replay must have
- * come to the same: that vouches for the state with which it began, too.
+ * Where a leader recorded a hash of the whole state (a state-hash record, state/origin.h), the
+ * replayed state must match it. This also verifies the state from which the replay started.
  *
- * Of Events only the cause is checked: it is an entry before them that took effect.
+ * For Events only the cause is checked: it must be an earlier entry that took effect.
  *
- * Owner    the caller's storage; deinit accepts a zeroed one.
- * Thread   any that may call the archive's R functions; takes long: never the loop thread.
- * Limit    DECISION_CHECK_AHEAD entries and DECISION_CHECK_AHEAD_SIZE bytes of them wait.
+ * Owner    the caller's storage; deinit accepts a zeroed struct.
+ * Thread   any that may call the archive's R functions; slow, so never the loop thread.
+ * Limit    at most DECISION_CHECK_AHEAD entries and DECISION_CHECK_AHEAD_SIZE bytes are queued.
  */
 #ifndef HISTORY_VERIFY_DECISION_CHECK_H
 #define HISTORY_VERIFY_DECISION_CHECK_H

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Where two commands differ that were to be the same: what a reactor decides, and what the log has.
+ * Describes where two commands that should be equal differ: the one from a controller's repeated
+ * decision, and the one in the log.
  *
  * Thread   any: pure functions.
  */
