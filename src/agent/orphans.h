@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What an earlier agent left on the node: containers, networks and volumes of pods. Workers take
- * over those of pods that the API still knows; the rest is removed.
+ * Orphan clean-up: finds the containers, networks and volumes of pods that an earlier agent left on
+ * the node. Pod workers adopt those whose pods still exist in the API; the rest are removed.
  *
  *   orphans_create() ─▶ on_listed ─▶ orphans_hand_over(worker)... ─▶ orphans_clean()
  *

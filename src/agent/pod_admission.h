@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which pods a node turns away before it has begun with them, as the kubelet does: such a pod has
- * failed, and its owner makes another one.
+ * Kubelet admission: decides which pods a node rejects before it starts them. A rejected pod has
+ * failed, and its owner creates a replacement.
  *
  * Owner    nobody.
  * Thread   any: pure functions.

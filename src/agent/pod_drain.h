@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Pods that are to end, while Services still lead to them: first they leave the balancers, then
- * they are told to stop.
+ * Connection draining for terminating pods that are still Service endpoints: they are first removed
+ * from the load balancers, and only then told to stop.
  *
- *   deleted ──▶ SERVED ──(no Service leads there from here)──▶ LEFT
- *   LEFT ──(nobody comes from other nodes any more)──▶ due
+ *   deleted ──▶ SERVED ──(no Service on this node routes to it)──▶ LEFT
+ *   LEFT ──(no more clients arrive from other nodes)──▶ due
  *
- * Nodes need not tell one another how far they are: the last one to follow is heard by the clients
- * that it still sends, however many nodes there are.
+ * Nodes do not report their progress to each other. A node that lags is detected by the clients
+ * that it still sends, whatever the number of nodes.
  *
  * Owner    create/destroy.
  * Thread   loop thread.
- * Promise  every pod that is held becomes due once, unless the departures are destroyed before.
+ * Promise  every held pod becomes due exactly once, unless the pod_drain is destroyed first.
  */
 #ifndef AGENT_POD_DRAIN_H
 #define AGENT_POD_DRAIN_H

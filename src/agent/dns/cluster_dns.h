@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cluster's DNS on a node, with all that belongs to it.
+ * Cluster DNS on a node: connects the record table, the DNS server, the forwarder and the on-disk
+ * copy.
  *
  *   Services, slices ──▶ table ──▶ server at the cluster's DNS address ◀── pods, node
  *                          │              └──▶ the node's resolvers
  *                          └──▶ DATA/names, for a start without an API server
  *
- * The address is that of the Service kube-system/kube-dns. The node gets it once it is known, and
- * the server listens there.
+ * The address is the ClusterIP of the Service kube-system/kube-dns. Once it is known, it is
+ * assigned to the node and the server listens on it.
  *
  * Owner    create/destroy, before the feed.
  * Thread   loop thread.
- * Promise  on_known is called at most once, and never before cluster_dns_create() has returned:
- *          the cluster has told of all its Services, or an earlier start has left the address.
+ * Promise  on_known is called at most once, and never before cluster_dns_create() has returned. It
+ *          means that all Services have been listed, or that an earlier run saved the address.
  */
 #ifndef AGENT_DNS_CLUSTER_DNS_H
 #define AGENT_DNS_CLUSTER_DNS_H

@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the cluster's names answer to a question.
+ * Answers a DNS query from the cluster's records.
  *
- *   question ──▶ ours? ──no──▶ the node's resolvers
- *                  │yes
- *                  └──▶ code, answers, additional records, and what is left to ask elsewhere
+ *   query ──▶ ours? ──no──▶ the node's resolvers
+ *               │yes
+ *               └──▶ code, answers, additional records, and what remains to be resolved upstream
  *
- * Ours is everything below NAME_DOMAIN, and the way back from an address of a Service or endpoint.
- * A name that is there without such a record has no answers (NODATA); one that is not there has the
- * code NAME_UNKNOWN; both come with the zone's SOA record (RFC 2308).
+ * The server is authoritative for everything below NAME_DOMAIN, and for reverse look-ups (PTR) of
+ * Service and endpoint addresses. A name that exists without a record of the requested type gets no
+ * answers (NODATA). A name that does not exist gets NAME_UNKNOWN (NXDOMAIN). Both replies include
+ * the zone's SOA record (RFC 2308).
  *
- * Owner    the arena and the table, which must not change as long as the answer is in use.
+ * Owner    the arena and the table, which must not change while the answer is in use.
  * Thread   any: a pure function.
- * Limit    DNS_ANSWER_LINES_MAX answers: more do not fit into any message.
+ * Limit    DNS_ANSWER_LINES_MAX answers: no message has room for more.
  */
 #ifndef AGENT_DNS_DNS_ANSWER_H
 #define AGENT_DNS_DNS_ANSWER_H

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What upstreams have said lately, for as long as it holds.
+ * The DNS cache: keeps recent replies from upstream resolvers until their TTL expires.
  *
  * Owner    create/destroy; messages are copied.
- * Thread   any, one at a time: the time is the caller's.
- * Limit    DNS_CACHE_COUNT_MAX answers of DNS_CACHE_SIZE_MAX bytes together: beyond, those go
- *          that were not asked for the longest. Nothing is kept for more than DNS_CACHE_TTL_MAX_S.
+ * Thread   any, one at a time; the caller supplies the time.
+ * Limit    DNS_CACHE_COUNT_MAX replies and DNS_CACHE_SIZE_MAX bytes in total; beyond that, the
+ *          least recently used are evicted. Nothing is kept longer than DNS_CACHE_TTL_MAX_S.
  */
 #ifndef AGENT_DNS_DNS_CACHE_H
 #define AGENT_DNS_DNS_CACHE_H

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Asks the node's own resolvers for what is not the cluster's, and remembers what they say.
+ * The DNS forwarder: sends queries for names outside the cluster to the node's upstream resolvers,
+ * and caches the replies.
  *
- *   ask ──▶ cache ──▶ over UDP ──truncated──▶ over TCP ──▶ answer ──▶ cache, all who have asked
- *                        │  no answer in NAME_TRY_MS, or a failure: the next resolver
- *                        └──▶ after NAME_TRIES_MAX: nothing
+ *   query ──▶ cache ──▶ UDP ──truncated──▶ TCP ──▶ reply ──▶ cache, all waiting clients
+ *                        │  no reply in NAME_TRY_MS, or a failure: the next resolver
+ *                        └──▶ after NAME_TRIES_MAX: no reply
  *
- * The resolver that has answered last is asked first. Questions that are alike are sent once. Each
- * goes from a port of its own with a random id, and only the resolver's reply to it counts.
+ * The resolver that replied last is tried first. Identical queries are sent once. Each query uses
+ * its own source port and a random ID, and only the resolver's matching reply is accepted.
  *
- * Owner    create/destroy; what is open then is not answered any more.
+ * Owner    create/destroy; queries still pending at destroy are not answered.
  * Thread   loop thread.
- * Limit    NAME_ERRANDS_MAX questions at a time, NAME_RESOLVERS_MAX resolvers.
- * Promise  an accepted question is answered exactly once, and never before dns_forwarder_ask() has
- *          returned, unless it is taken back.
+ * Limit    NAME_ERRANDS_MAX queries at a time, NAME_RESOLVERS_MAX resolvers.
+ * Promise  unless it is cancelled, an accepted query is answered exactly once, and never before
+ *          dns_forwarder_ask() has returned.
  */
 #ifndef AGENT_DNS_DNS_FORWARDER_H
 #define AGENT_DNS_DNS_FORWARDER_H

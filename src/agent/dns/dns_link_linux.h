@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Gives the node the address of the cluster's DNS, on a link of its own that leads nowhere, so that
- * pods and the node itself reach the server there.
+ * Assigns the cluster DNS address to the node, on a dedicated network interface that is connected
+ * to nothing, so that pods and the node itself can reach the DNS server.
  *
- * Thread   any; blocks for the kernel's answers.
+ * Thread   any; blocks for the kernel's replies.
  * Limit    IPv4. Needs CAP_NET_ADMIN.
- * Promise  the link outlives the process: what an earlier one made is taken over.
+ * Promise  the interface outlives the process; one that an earlier process created is reused.
  */
 #ifndef AGENT_DNS_DNS_LINK_LINUX_H
 #define AGENT_DNS_DNS_LINK_LINUX_H

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Messages of the DNS (RFC 1035, 6891), read and written by libldns.
+ * DNS messages (RFC 1035, 6891), parsed and written with libldns.
  *
  *   client ──▶ dns_message_decode() ──▶ query ──▶ ... ──▶ dns_message_write() ──▶ client
- *   dns_message_ask() ──▶ upstream ──▶ dns_message_check()    (kept as it came)
+ *   dns_message_ask() ──▶ upstream ──▶ dns_message_check()    (kept as received)
  *
  * Owner    a query belongs to its caller until name_query_deinit().
  * Thread   any: pure functions.
- * Limit    one question a message, of class IN; DNS_MESSAGE_MAX bytes.
+ * Limit    one question per message, of class IN; DNS_MESSAGE_MAX bytes.
  */
 #ifndef AGENT_DNS_DNS_MESSAGE_H
 #define AGENT_DNS_DNS_MESSAGE_H

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cluster's DNS server on a node, over UDP and TCP.
+ * The cluster DNS server on a node, over UDP and TCP.
  *
- *   datagram, stream ──▶ question ──▶ the cluster's names ──▶ reply
- *                                          │ not ours, or an alias that leads out
- *                                          └──▶ the node's resolvers ──▶ reply
+ *   datagram, stream ──▶ query ──▶ the cluster's records ──▶ reply
+ *                                       │ not ours, or a CNAME to an external name
+ *                                       └──▶ the node's resolvers ──▶ reply
  *
- * Owner    create/destroy. Table and forwarder stay the caller's, and outlive it.
+ * Owner    create/destroy. The table and forwarder belong to the caller and outlive the server.
  * Thread   loop thread.
- * Limit    DNS_SERVER_WAITING_MAX questions that wait for resolvers; further ones fail at once.
- *          DNS_SERVER_STREAMS_MAX connections, of which the one that was silent for longest makes
- *          room; each is closed after DNS_SERVER_SILENCE_MS without a question.
+ * Limit    DNS_SERVER_WAITING_MAX queries waiting for resolvers; further ones fail immediately.
+ *          DNS_SERVER_STREAMS_MAX connections; the longest idle one is closed to make room. A
+ *          connection is closed after DNS_SERVER_SILENCE_MS without a query.
  */
 #ifndef AGENT_DNS_DNS_SERVER_H
 #define AGENT_DNS_DNS_SERVER_H

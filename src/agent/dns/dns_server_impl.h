@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the files of the DNS server share; private to dns_server*.c.
+ * Declarations shared by the files of the DNS server; private to dns_server*.c.
  *
- * Owner    dns_server.c: questions; dns_server_stream.c: connections.
+ * Owner    dns_server.c: queries; dns_server_stream.c: TCP connections.
  * Thread   loop thread.
  */
 #ifndef AGENT_DNS_DNS_SERVER_IMPL_H

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * DNS over TCP: accepts the DNS server's connections, reads queries, writes replies and closes idle
+ * connections.
+ */
 #include "agent/dns/dns_server_impl.h"
 
 #include <stdlib.h>

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cluster's names in a file, for an agent that starts while no server of the API is reachable.
+ * Saves the cluster's DNS records in a file, for an agent that starts while no API server is
+ * reachable.
  *
- *   record comes or goes ──▶ DNS_STORE_DELAY_MS ──▶ appended to the file
- *                                                    written anew once most of it is outdated
+ *   record added or removed ──▶ DNS_STORE_DELAY_MS ──▶ appended to the file
+ *                                                      rewritten once most of it is outdated
  *
- * The file is a copy: where it is missing, damaged or of another format the cluster tells all
- * again. docs/internals/formats/names.md has its bytes.
+ * The file is only a cache. If it is missing, damaged or in another format, all records are fetched
+ * from the cluster again. docs/internals/formats/names.md describes the format.
  *
- * Owner    create/destroy; the table stays the caller's, and outlives it.
+ * Owner    create/destroy; the table belongs to the caller and outlives the store.
  * Thread   loop thread; the file is written on a worker.
- * Limit    DNS_STORE_SIZE_MAX bytes; what is beyond it is not kept.
+ * Limit    DNS_STORE_SIZE_MAX bytes; further records are not saved.
  */
 #ifndef AGENT_DNS_DNS_STORE_H
 #define AGENT_DNS_DNS_STORE_H

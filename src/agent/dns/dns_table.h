@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cluster's names: what Services and their EndpointSlices say, as records of a zone.
+ * The cluster DNS table: turns Services and their EndpointSlices into the records of a zone.
  *
  *   Service ──────────┐                  web.default.svc.cluster.local     A, AAAA, CNAME
  *   EndpointSlices ───┴──▶ records ──▶   _http._tcp.web.default.svc...     SRV
  *                                        db-0.db.default.svc...            A, AAAA
  *                                        10.0.96.10.in-addr.arpa           PTR
  *
- * As "Kubernetes DNS-Based Service Discovery", version 1.1, has them. An endpoint without a
- * hostname is called by its address, as "10-244-1-7". Endpoints that are not ready have no records,
- * but where the Service has publishNotReadyAddresses.
+ * The records follow "Kubernetes DNS-Based Service Discovery", version 1.1. An endpoint without a
+ * hostname is named after its address, such as "10-244-1-7". Endpoints that are not ready have no
+ * records unless the Service has publishNotReadyAddresses.
  *
- * Owner    create/destroy. The documents stay the caller's: each until the next one for its key, or
- *          NULL, was given.
+ * Owner    create/destroy. The documents belong to the caller; each must stay valid until the next
+ *          one for its key, or NULL, is passed.
  * Thread   any, one at a time: no I/O.
- * Limit    that of the zone, and DNS_TABLE_OBJECTS_MAX Services and slices.
+ * Limit    the zone's, and DNS_TABLE_OBJECTS_MAX Services and EndpointSlices.
  */
 #ifndef AGENT_DNS_DNS_TABLE_H
 #define AGENT_DNS_DNS_TABLE_H

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Names and what the DNS says of them: records that come and go one by one.
+ * An in-memory DNS zone whose records are added and removed one at a time.
  *
- * A name is there as long as it, or a name below it, has a record (RFC 8020). One record may be
- * added for several reasons: it goes with the last of them.
+ * A name exists as long as it, or a name below it, has a record (RFC 8020). Records are
+ * reference-counted: one that was added several times stays until it is removed as often.
  *
- * Names are texts in lower case without the last dot, as "web.default.svc.cluster.local".
+ * Names are lower-case strings without the trailing dot, such as "web.default.svc.cluster.local".
  *
  * Owner    the caller's storage; names and records belong to the zone.
  * Thread   any, one at a time: no I/O.
- * Limit    DNS_ZONE_RECORDS_MAX records. Each call takes as long as the name has labels, whatever
- *          the number of records.
+ * Limit    DNS_ZONE_RECORDS_MAX records. The time of a call depends on the number of labels in the
+ *          name, not on the number of records.
  */
 #ifndef AGENT_DNS_DNS_ZONE_H
 #define AGENT_DNS_DNS_ZONE_H

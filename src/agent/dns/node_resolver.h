@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The node's own resolv.conf, followed while it changes.
+ * Reads the node's resolv.conf and watches it for changes.
  *
- * Where it names systemd-resolved (127.0.0.53), which nobody reaches from a pod, the file with the
- * resolvers behind that counts.
+ * If it names the systemd-resolved stub (127.0.0.53), which pods cannot reach, the file with
+ * systemd-resolved's upstream DNS servers is used instead.
  *
  * Owner    create/destroy.
- * Thread   loop thread; files are read on a worker, but for the first time.
- * Limit    NODE_RESOLVER_SIZE_MAX bytes of a file.
- * Promise  a change is noticed at once in the files' own folders, elsewhere within
+ * Thread   loop thread; except for the first time, files are read on a worker.
+ * Limit    NODE_RESOLVER_SIZE_MAX bytes per file.
+ * Promise  a change in the files' own directories is noticed immediately, any other within
  *          NODE_RESOLVER_LOOK_MS.
  */
 #ifndef AGENT_DNS_NODE_RESOLVER_H

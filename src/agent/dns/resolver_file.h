@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resolv.conf(5): what the node's says, and what a pod's own has to say.
+ * resolv.conf(5): parses the node's file, and generates a pod's from its dnsPolicy and dnsConfig.
  *
  *   dnsPolicy             servers                    search
  *   ClusterFirst          the cluster's              NAMESPACE.svc.cluster.local
@@ -8,12 +8,13 @@
  *   Default               the node's                 the node's
  *   None                  none                       none
  *
- * and with each what `dnsConfig` adds. ClusterFirst is Default in the node's network, where
- * ClusterFirstWithHostNet stays; and wherever the cluster has no server yet.
+ * `dnsConfig` adds to each policy. With hostNetwork, ClusterFirst acts as Default, whereas
+ * ClusterFirstWithHostNet still uses cluster DNS. ClusterFirst also acts as Default while the
+ * cluster has no DNS server yet.
  *
  * Thread   any: pure functions.
- * Limit    those of Kubernetes: RESOLVER_SERVERS_MAX servers, RESOLVER_SEARCHES_MAX domains of
- *          RESOLVER_SEARCH_SIZE_MAX bytes together; further ones are left out.
+ * Limit    as in Kubernetes: RESOLVER_SERVERS_MAX servers, and RESOLVER_SEARCHES_MAX search domains
+ *          of RESOLVER_SEARCH_SIZE_MAX bytes in total; further ones are dropped.
  */
 #ifndef AGENT_DNS_RESOLVER_FILE_H
 #define AGENT_DNS_RESOLVER_FILE_H

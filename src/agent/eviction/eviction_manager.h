@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps a node from running out of memory, disk and processes: looks every two seconds, has unused
- * images removed, and then pods evicted, one after the other, until there is enough again.
+ * The node-pressure eviction manager: keeps a node from running out of memory, disk space and PIDs.
+ * It checks every two seconds, removes unused images first, and then evicts pods one at a time
+ * until the pressure is gone.
  *
- *   enough ──▶ short ──▶ images go (disk) ──▶ pods are weighed ──▶ one is evicted ──▶ gone ─┐
- *     ▲                                            ▲                                        │
- *     └──────────── for ten seconds ◀──────────────┴────────────────────────────────────────┘
+ *   normal ──▶ pressure ──▶ remove images (disk) ──▶ rank pods ──▶ evict one ──▶ gone ─┐
+ *     ▲                                                 ▲                              │
+ *     └──────────── for ten seconds ◀───────────────────┴──────────────────────────────┘
  *
- * Owner    create/destroy, when the runtime is gone and will answer no more, before the recorder.
+ * Owner    create/destroy; destroy it after the runtime is gone and can no longer call back, and
+ *          before the recorder.
  * Thread   loop thread.
  */
 #ifndef AGENT_EVICTION_EVICTION_MANAGER_H
@@ -20,7 +22,7 @@
 
 struct eviction_manager;
 
-/* Texts and what is pointed to outlive the warden. */
+/* Strings and pointers must outlive the eviction manager. */
 struct eviction_manager_options {
     struct env *env;
     struct runtime *runtime;

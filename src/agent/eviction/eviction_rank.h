@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which pod has to go where a node is short of something, and what is said of it: the ranking of
- * the kubelet (Kubernetes, "Node-pressure Eviction").
+ * Ranks pods for eviction under node pressure, and builds the eviction message, as the kubelet does
+ * (Kubernetes, "Node-pressure Eviction").
  *
  * Owner    the caller's storage.
  * Thread   any: pure functions.

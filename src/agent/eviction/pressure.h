@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a node is short of, judged from what is left of it, by the kubelet's thresholds.
+ * Detects node pressure (memory, disk, PIDs) by comparing the available resources with the
+ * kubelet's eviction thresholds.
  *
- * Owner    the caller's storage; a zeroed struct is a node that is short of nothing.
- * Thread   any: pure functions. Time arrives with the call.
+ * Owner    the caller's storage; a zeroed struct is a node without pressure.
+ * Thread   any: pure functions. The caller supplies the time.
  */
 #ifndef AGENT_EVICTION_PRESSURE_H
 #define AGENT_EVICTION_PRESSURE_H

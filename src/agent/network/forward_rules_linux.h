@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A way by other programs' packet filters: a packet that one filter drops is lost, whatever others
- * say.
+ * FORWARD rules that let pod traffic pass other programs' firewalls. A packet that one netfilter
+ * chain drops is lost, even if other chains accept it.
  *
- * Docker and some firewalls drop what is forwarded and is not their own. Rules of ours in their
- * chains let pass what comes by way of a bridge, and what goes there, of IPv4 and IPv6.
+ * Docker and some firewalls drop forwarded packets that are not their own. The rules added to their
+ * chains accept IPv4 and IPv6 traffic from and to a bridge.
  *
- * Thread   any, in the network namespace of the bridge. Everything blocks for the kernel.
- * Promise  opening twice is opening once; rules of others stay.
+ * Thread   any, in the network namespace of the bridge. All calls block for the kernel.
+ * Promise  opening is idempotent; other programs' rules are left unchanged.
  */
 #ifndef AGENT_NETWORK_FORWARD_RULES_LINUX_H
 #define AGENT_NETWORK_FORWARD_RULES_LINUX_H

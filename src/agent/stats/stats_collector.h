@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Measures every STATS_COLLECTOR_MS what the node's containers use, and tells the API: from these
- * figures it answers `kubectl top` (Measurement, docs/API.md).
+ * The stats collector: measures the resource usage of the node's containers every
+ * STATS_COLLECTOR_MS and reports it to the API server, which serves `kubectl top` from it
+ * (Measurement, docs/API.md).
  *
- * Owner    create/destroy, when the runtime is gone and will answer no more, before the client.
+ * Owner    create/destroy; destroy it after the runtime is gone and can no longer call back, and
+ *          before the client.
  * Thread   loop thread.
- * Limit    MEASUREMENT_PODS_MAX pods; others are not measured.
+ * Limit    MEASUREMENT_PODS_MAX pods; further pods are not measured.
  */
 #ifndef AGENT_STATS_STATS_COLLECTOR_H
 #define AGENT_STATS_STATS_COLLECTOR_H
@@ -17,7 +19,7 @@
 
 struct stats_collector;
 
-/* Texts and what is pointed to outlive the meter. */
+/* Strings and pointers must outlive the stats collector. */
 struct stats_collector_options {
     struct env *env;
     struct runtime *runtime;

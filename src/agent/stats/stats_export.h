@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What was measured on the node, in the forms and under the names that Kubernetes' kubelet has for
- * it: for Prometheus (text format 0.0.4), and as the summary that dashboards read.
+ * Exports the node's resource metrics with the kubelet's formats and names: for Prometheus (text
+ * format 0.0.4), and as the stats summary that dashboards read.
  *
  * Thread   loop thread.
  * Limit    STATS_EXPORT_SIZE_MAX bytes.

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Measures every VOLUME_STATS_MS how full the volumes of the node's pods are, and its disk.
+ * Measures the usage of the pods' volumes and of the node's disk every VOLUME_STATS_MS.
  *
- * Owner    create/destroy, when the volumes are gone and will answer no more.
+ * Owner    create/destroy; destroy it after the volumes are gone and can no longer call back.
  * Thread   loop thread.
- * Limit    VOLUME_STATS_MAX volumes; others are not measured.
+ * Limit    VOLUME_STATS_MAX volumes; further volumes are not measured.
  */
 #ifndef AGENT_STATS_VOLUME_STATS_H
 #define AGENT_STATS_VOLUME_STATS_H
@@ -16,7 +16,7 @@
 
 struct volume_stats;
 
-/* What is pointed to outlives the meter. */
+/* Pointers must outlive the volume_stats. */
 struct volume_stats_options {
     struct env *env;
     struct volumes *volumes;

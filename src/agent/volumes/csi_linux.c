@@ -98,7 +98,7 @@ static enum err find_abilities(
     return err;
 }
 
-/* -- Notes for the way back -------------------------------------------------------------------- */
+/* -- Notes for unmounting ---------------------------------------------------------------------- */
 
 struct note {
     char socket[LINE_MAX_SIZE], handle[LINE_MAX_SIZE];
