@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How one authority follows another while the cluster serves: the object `authorities/next` of the
- * group reckon.dev, by which all servers and nodes know how far that is.
+ * CA rotation while the cluster is running. The object `authorities/next` in the group reckon.dev
+ * tells all servers and nodes the current phase:
  *
- *   trusted   the new authority is trusted beside the present one
- *   signing   it signs; the former one is still trusted
- *   alone     the former one is trusted no more
+ *   trusted   the new CA is trusted in addition to the current one
+ *   signing   the new CA signs; the old one is still trusted
+ *   alone     the old CA is no longer trusted
  *
- * The new authority's key stands there sealed with a key that follows from the first authority's
- * (security/seal.h): every server can open it, also one that was away.
+ * The object holds the new CA's key, encrypted with a key derived from the first CA's key
+ * (security/seal.h). Every server can decrypt it, even one that was offline.
  *
  * Owner    decoded structs point into the arena.
- * Thread   any: pure functions, but for ca_rotation_make().
+ * Thread   any: pure functions, except ca_rotation_make().
  */
 #ifndef SERVER_CA_ROTATION_H
 #define SERVER_CA_ROTATION_H
@@ -54,8 +54,10 @@ MUST_USE enum err ca_rotation_decode(
 MUST_USE enum err ca_rotation_open(const struct authority *present,
     const struct ca_rotation *ca_rotation, struct buffer *out_key, struct error *error);
 
-/* Have `authority` say what the succession says; again, it changes nothing. Errors of open; then
- * all is as before. */
+/*
+ * Update `authority` to the state of the CA rotation; idempotent. Errors of open, in which case
+ * nothing changes.
+ */
 MUST_USE enum err ca_rotation_follow(struct authority *authority,
     const struct ca_rotation *ca_rotation, bool *out_is_changed, struct error *error);
 

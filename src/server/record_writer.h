@@ -46,7 +46,7 @@ void record_writer_put(
 /* As record_writer_put(), to delete it. */
 void record_writer_delete(struct record_writer *writer, const struct object *object);
 
-/* As record_writer_put(), a remark (history/replay/marker.h). */
+/* As record_writer_put(), for a marker entry (history/replay/marker.h). */
 void record_writer_marker(struct record_writer *writer, const struct origin *origin);
 
 #endif

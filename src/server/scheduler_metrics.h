@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How the scheduler does, for Prometheus: under the names that Kubernetes' scheduler has for it, by
- * which dashboards and rules find it. Only the leading server schedules; the others tell zeroes.
+ * Prometheus metrics of the scheduler. They have the same names as in kube-scheduler, so existing
+ * dashboards and rules work. Only the leader schedules; the other servers report zeroes.
  *
  * Owner    init/deinit.
  * Thread   loop thread.
- * Limit    SCHEDULER_METRICS_PODS_MAX pods that wait are timed from their creation on; further ones
- *          are only counted.
+ * Limit    SCHEDULER_METRICS_PODS_MAX pending pods are timed from their creation; further pods are
+ *          only counted.
  */
 #ifndef SERVER_SCHEDULER_METRICS_H
 #define SERVER_SCHEDULER_METRICS_H

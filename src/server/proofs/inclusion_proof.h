@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Evidence that an entry is in a cluster's log, and that this log is still the one of an earlier
- * checkpoint: a JSON text that anybody can check who has the cluster's public key
- * (docs/internals/formats/tree.md).
+ * Merkle inclusion proofs: a JSON document which proves that an entry is in a cluster's log, and
+ * that the log is consistent with an earlier checkpoint. Anyone with the cluster's public key can
+ * verify it (docs/internals/formats/tree.md).
  *
- * Owner    what is decoded belongs to the arena.
+ * Owner    decoded values belong to the arena.
  * Thread   any: pure functions.
- * Promise  what inclusion_proof_check() accepts was signed with the key, and follows from it.
+ * Promise  whatever inclusion_proof_check() accepts was signed with the key, or follows from what
+ *          was signed.
  */
 #ifndef SERVER_PROOFS_INCLUSION_PROOF_H
 #define SERVER_PROOFS_INCLUSION_PROOF_H

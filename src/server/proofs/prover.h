@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The notary: what the log proves, to who may ask (docs/API.md, /record/log/).
+ * The Merkle proof service: serves the transparency-log routes to authorized clients (docs/API.md,
+ * /record/log/).
  *
- *   checkpoint                     how long the log is, and the root of its tree, signed
- *   key                            the public key for it
- *   tile/LEVEL/TILE                hashes of the tree, as C2SP tlog-tiles names and writes them
- *   tile/entries/TILE              what is hashed of the entries themselves
- *   witness/OLD[/SIZE]             what a witness is sent that has a checkpoint of OLD entries, or
- *                                  none: 0 (witness_request.h); the next one is that of the first
- *                                  SIZE
- *   proof/ENTRY[/SIZE]             evidence (inclusion_proof.h), also that the log still begins
- * with its first SIZE entries
+ *   checkpoint            the signed size and Merkle root of the log
+ *   key                   the public key that verifies checkpoints
+ *   tile/LEVEL/TILE       tree hashes, named and encoded as in C2SP tlog-tiles
+ *   tile/entries/TILE     the hashed data of the entries themselves
+ *   witness/OLD[/SIZE]    the request for a witness whose checkpoint has OLD entries, or 0 if it
+ *                         has none (witness_request.h); the new checkpoint covers the first SIZE
+ *                         entries
+ *   proof/ENTRY[/SIZE]    an inclusion proof (inclusion_proof.h), which also proves that the log
+ *                         still begins with its first SIZE entries
  *
  * Owner    the caller's.
  * Thread   any that may call the archive's R functions.

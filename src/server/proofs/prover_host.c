@@ -100,7 +100,7 @@ static void on_answered(struct past_job *job, enum err result)
     struct question *question = LIST_ITEM(job, struct question, job);
     const struct asker *asker = &question->asker;
 
-    /* A witness' next one is due long before the entries go that prove the last. */
+    /* A witness gets its next checkpoint long before the entries that prove its last one expire. */
     if (result == ERR_OK && !text_begins(question_path(question), "witness/")) {
         keep_checkpoint(question->host, job->log.last_index);
     }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The notary (prover.h) at work in a server: answers clients of both ports beside the other work,
- * and has the archive keep the tree over the log while it grows.
+ * Runs the Merkle proof service (prover.h) in the background of a server. It answers clients on
+ * both ports, and keeps the archive's Merkle tree up to date as the log grows.
  *
- * Owner    create/destroy; closed before the store is, destroyed after it.
- * Thread   loop thread; the work is done on workers of the store.
- * Promise  what was asked is answered exactly once.
+ * Owner    create/destroy; closed before the store, destroyed after it.
+ * Thread   loop thread; the work runs on the store's workers.
+ * Promise  each request is answered exactly once.
  */
 #ifndef SERVER_PROOFS_PROVER_HOST_H
 #define SERVER_PROOFS_PROVER_HOST_H

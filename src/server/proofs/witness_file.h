@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A file as a witness: checkpoints one behind the other, each synced, the last of which counts. On
- * a disk of somebody else's it shows whether the log was written anew.
+ * A file as transparency-log witness: checkpoints are appended and synced, and the last one counts.
+ * On a disk that someone else controls, it reveals whether the log was rewritten.
  *
  * Thread   any; blocking.
- * Promise  nothing that stands in the file is changed.
+ * Promise  existing content of the file is never modified.
  */
 #ifndef SERVER_PROOFS_WITNESS_FILE_H
 #define SERVER_PROOFS_WITNESS_FILE_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A witness that is asked by HTTP: POST URL/add-checkpoint (witness_request.h).
+ * The HTTP client for a transparency-log witness: POST URL/add-checkpoint (witness_request.h).
  *
- * Thread   any; blocking, for WITNESS_HTTP_SECONDS at most.
- * Limit    WITNESS_ANSWER_MAX bytes of an answer; redirections are not followed.
+ * Thread   any; blocks for at most WITNESS_HTTP_SECONDS.
+ * Limit    WITNESS_ANSWER_MAX bytes per response; redirects are not followed.
  */
 #ifndef SERVER_PROOFS_WITNESS_HTTP_H
 #define SERVER_PROOFS_WITNESS_HTTP_H
@@ -14,8 +14,8 @@
 #define WITNESS_HTTP_SECONDS 10
 #define WITNESS_ANSWER_MAX (64u << 10)
 
-/* Hand `request`, encoded, to the witness at `url`. Ends within a second once `stop` shows
- * anything.
+/*
+ * Send the encoded `request` to the witness at `url`. Returns within a second once `stop` is set.
  */
 void witness_http_take(const char *url, struct bytes request, const struct beacon *stop,
     struct witness_answer *out_answer);

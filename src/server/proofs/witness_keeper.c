@@ -13,7 +13,7 @@
 
 enum {
     LOOK_MS = 1000,
-    SILENT_MS = 5000, /* Then a witness that has not answered yet is away. */
+    SILENT_MS = 5000, /* After this, a witness that has not replied is unreachable. */
     PAUSE_MIN_MS = 1000,
     PAUSE_MAX_MS = 60000,
     TURNS_MAX = 4,
@@ -45,7 +45,7 @@ struct witness_keeper {
 
 /* -- What came of it --------------------------------------------------------------------------- */
 
-/* The same is said again as long as a log is contradicted, of a witness that is away once. */
+/* An inconsistent log is reported repeatedly, an unreachable witness only once. */
 static void settle(
     struct witness_keeper *keeper, enum status_witness_state state, const struct error *error)
 {

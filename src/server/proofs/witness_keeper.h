@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Hands the log's checkpoints to a witness outside of the cluster, and says so loudly when the log
- * does not go on from the last one that it has.
+ * Sends the log's checkpoints to a transparency-log witness outside the cluster, and raises an
+ * alarm if the log is inconsistent with the witness's last checkpoint.
  *
  *   IDLE ──▶ READING ──▶ PROVING ──▶ HANDING ──▶ IDLE
  *                ▲                      │
- *                └──────────────────────┘ the witness has another one than we thought
+ *                └──────────────────────┘ the witness has a different checkpoint than expected
  *
- * READING waits until this server has all that was ever committed: only then is a log that has
- * fewer entries than the witness knows of one that lost some.
+ * READING waits until this server has all committed entries. Only then does a log that is shorter
+ * than the witness's checkpoint prove that entries were lost.
  *
- * Owner    create/close/destroy; closed before the store is, destroyed after it.
- * Thread   loop thread; the witness is asked on a thread of its own.
- * Promise  nothing else waits for the witness, but the end of the process for a disk that hangs:
- * the log is closed by then.
+ * Owner    create/close/destroy; closed before the store, destroyed after it.
+ * Thread   loop thread; the witness is contacted on a separate thread.
+ * Promise  nothing else waits for the witness, except that a hanging disk delays process exit. The
+ *          log is closed by then.
  */
 #ifndef SERVER_PROOFS_WITNESS_KEEPER_H
 #define SERVER_PROOFS_WITNESS_KEEPER_H
@@ -39,8 +39,10 @@ struct witness_keeper_options {
 MUST_USE enum err witness_keeper_create(
     const struct witness_keeper_options *options, struct witness_keeper **out_keeper);
 
-/* How the witness is, and how many entries its last checkpoint has that it took from us. Of NULL:
- * there is none. */
+/*
+ * The state of the witness, and the size of the last checkpoint that it accepted from this server.
+ * A NULL keeper reports that there is no witness.
+ */
 struct status_witness witness_keeper_stat(const struct witness_keeper *keeper);
 
 /* No more work is begun. Accepts NULL. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a witness is sent, and what it answers (C2SP tlog-witness): it keeps the last checkpoint of
- * a log that it was given, and takes another one only with the proof that the log begins with that
- * of the last.
+ * The requests and responses of the transparency-log witness protocol (C2SP tlog-witness). A
+ * witness stores the last checkpoint of a log, and accepts a new one only with a consistency proof
+ * that the log extends the stored checkpoint.
  *
- * Owner    the caller's storage; texts are borrowed.
+ * Owner    the caller's storage; strings are borrowed.
  * Thread   any: pure functions.
  */
 #ifndef SERVER_PROOFS_WITNESS_REQUEST_H
