@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Bytes packed by zstd, as one frame that says how many they were.
+ * zstd compression, as a single frame that records the uncompressed size.
  *
  * Thread   any: pure functions.
  * Format   https://www.rfc-editor.org/rfc/rfc8878

@@ -33,7 +33,7 @@ void ip_write(const struct ip *ip, char out_text[IP_TEXT_MAX]);
 /* Of IPv4, by its number in host order. */
 struct ip ip_of_v4(uint32_t number);
 
-/* The way back; 0 for IPv6. */
+/* The inverse of ip_of_v4(); 0 for IPv6. */
 uint32_t ip_number(const struct ip *ip);
 
 /* By their numbers, IPv4 first: below 0, 0 for the same one, above 0. */

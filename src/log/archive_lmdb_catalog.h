@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The catalogs of the LMDB archive: see archive.h. Each is one record, checked in pieces, so that a
- * few bytes of it are read without a look at the rest. Layout: docs/internals/formats/archive.md.
+ * The log indexes of the LMDB archive ("catalog" in archive.h). Each is one record with a checksum
+ * per piece, so a few bytes can be read without verifying the rest. Layout:
+ * docs/internals/formats/archive.md.
  *
  * Thread   as archive.h says.
  */

@@ -74,7 +74,7 @@ static void write_request(struct pack_writer *writer, const struct origin_reques
     pack_write_str(writer, request->reason);
 }
 
-/* A fix and a blot are alike. */
+/* A state-hash record and a redaction tombstone have the same encoding. */
 static void write_pair(
     struct pack_writer *writer, uint64_t key, uint64_t number, struct bytes bytes)
 {
