@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A chapter's head and a piece of it: heads that are accepted are written the same again. */
+/* Fuzzes a snapshot's head and one piece: an accepted head is re-encoded to the same bytes. */
 #include "base/auto.h"
 #include "base/check.h"
 #include "history/replay/snapshot.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A chapter's guide: one that is accepted is written the same again, and finds its own keys. */
+/*
+ * Fuzzes a snapshot's table of contents: an accepted one is re-encoded to the same bytes, and finds
+ * its own keys.
+ */
 #include "base/auto.h"
 #include "base/check.h"
 #include "history/replay/snapshot_toc.h"

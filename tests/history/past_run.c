@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * past_run: a long log, and whether any moment of it is as it was.
+ * past_run: builds a long log and checks that point-in-time reads reproduce its states.
  *
- * Objects of several resources and namespaces are made, changed and deleted at random, some of it
- * in vain, and what the state was behind each entry is noted. Then states as of random revisions
- * are recalled and compared, whole and of one namespace; at last those that are left when retention
- * has cut the log, the oldest one first.
+ * Objects of several resources and namespaces are created, updated and deleted at random, some of
+ * these changes without effect, and the state after each entry is recorded. Then the states at
+ * random revisions are read and compared, both whole and for one namespace. Finally the same is
+ * done for the states that remain after retention has truncated the log, oldest first.
  */
 #include <getopt.h>
 #include <time.h>
@@ -204,7 +204,7 @@ static bool is_same_object(struct object *one, struct object *other)
            bytes_are_equal(object_body(one), object_body(other));
 }
 
-/* A recall of one namespace's resource has what the whole state has of it. */
+/* A point-in-time read of one resource in one namespace matches that part of the whole state. */
 static bool is_scope_right(
     struct past *past, const struct past_point *point, const struct view *whole)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The shelf of an archive that has none: nobody puts anything there in a simulation, and who looks
- * for chapters of the past finds none.
+ * An empty snapshot table (shelf) for an archive that has none. Simulations store nothing in it,
+ * and a search for historical snapshots finds none.
  *
  * Thread   any: pure functions.
  */

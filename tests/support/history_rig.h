@@ -65,10 +65,10 @@ void history_rig_fill(struct history_rig *rig, uint64_t index);
 /* Have the archive, and it alone, take the log that realm_run --log wrote. */
 void history_rig_load(struct history_rig *rig, const char *path);
 
-/* Write a chapter of the present state, due or not. */
+/* Write a historical snapshot of the current state, whether or not one is due. */
 void history_rig_snapshot(struct history_rig *rig);
 
-/* Make all catalogs that are missing; returns how many these were. */
+/* Build all missing log indexes; returns their number. */
 unsigned history_rig_log_index(struct history_rig *rig);
 
 /* Purge the body of the entry at `index`, as the command for it does: kind 6. */

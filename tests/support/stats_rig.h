@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The node "n1" on paper, with its meter, over a real API on virtual time.
+ * The simulated node "n1" with its stats collector, against a real API on virtual time.
  *
  * Owner    the test: init/deinit; a failure in here fails the running test.
  */

@@ -97,7 +97,7 @@ struct realm {
     uint32_t falls_next;
     struct realm_back back;
     uint64_t requests, refusals, exits, harms, returns;
-    uint64_t kills; /* Of leaders, while somebody waited for the way back. */
+    uint64_t kills; /* Of leaders, while a client waited for a rollback. */
     uint64_t backs; /* Entries that led back, with an answer or without: realm_back_check(). */
 };
 

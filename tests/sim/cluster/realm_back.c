@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The way back: somebody has objects become what they were, while controllers work and leaders die.
- * It is one entry, behind which nothing is left to do, or none. */
+/*
+ * Rollback in the simulation: a client restores objects to an earlier state while controllers run
+ * and leaders crash. The rollback is either one entry, after which nothing is left to do, or no
+ * entry.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -77,8 +77,10 @@ struct realm_rollout realm_rollout_of(
 /* All objects of a resource, such as "pods", in all namespaces. */
 void realm_list(struct realm_look *look, const char *resource, struct view_list *out_list);
 
-/* See how far the way back is, while somebody asks for it; the last entry has changed so many
- * objects. */
+/*
+ * Check the progress of a requested rollback, given the number of objects that the last entry
+ * changed.
+ */
 void realm_back_look(struct realm_look *look, uint32_t changes);
 
 /* Check what an entry takes away and gives. */

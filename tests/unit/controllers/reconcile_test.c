@@ -16,7 +16,7 @@
 
 enum { COMMANDS_MAX = 8, BODY_MAX = 1 << 20 };
 
-/* What came out of a trial. */
+/* The result of a reconcile run. */
 struct outcome {
     uint32_t places[COMMANDS_MAX];
     enum err results[COMMANDS_MAX];

@@ -42,7 +42,7 @@ static void tombstone(const char *name, uint64_t to)
     rig.origin = NULL;
 }
 
-/* Returns how many chapters were made anew. */
+/* Returns how many snapshots were rewritten. */
 static unsigned snapshot_redactor(void)
 {
     uint64_t seen = 0;

@@ -27,7 +27,7 @@ static int end(void **cmocka_state)
     return 0;
 }
 
-/* The entry with which the next catalog ends; it is shelved. */
+/* The last entry of the next log index, which is then stored. */
 static uint64_t make_next(struct log_indexer *log_indexer)
 {
     assert_int_equal(log_indexer_draft(log_indexer, &rig.log), ERR_OK);

@@ -61,7 +61,7 @@ static void write_objects(void)
     }
 }
 
-/* A chapter as earlier versions wrote it: cut anywhere, and without a guide. */
+/* A snapshot as older versions wrote it: split anywhere, and without a table of contents. */
 static void write_old_snapshot(void)
 {
     AUTO(view_release) struct view *view = history_rig_view(&rig);
@@ -84,7 +84,10 @@ static void write_old_snapshot(void)
     }
 }
 
-/* The object is what it is now; returns how many parts of the chapter that took. */
+/*
+ * Assert that the object equals its current version; returns how many parts of the snapshot were
+ * read.
+ */
 static unsigned assert_finds(const char *name)
 {
     const struct object_key key = object_key_of("", "configmaps", "default", name);
@@ -142,7 +145,7 @@ static void of_a_snapshot_only_the_section_is_read_that_has_the_object(void **cm
     (void)cmocka_state;
     write_objects();
     history_rig_snapshot(&rig);
-    assert_int_equal(assert_finds_all(), 3); /* The guide, and the two of the large one. */
+    assert_int_equal(assert_finds_all(), 3); /* The TOC, and the two parts of the large one. */
 }
 
 static void a_snapshot_without_a_guide_is_read_whole(void **cmocka_state)

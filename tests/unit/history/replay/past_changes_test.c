@@ -286,7 +286,7 @@ static void the_past_is_the_same_however_its_effects_are_known(void **cmocka_sta
     forget();
 }
 
-/* A replay that begins with the chapter has not seen the command before. */
+/* A replay that starts from the snapshot has not seen the command before. */
 static void a_command_that_comes_again_behind_a_snapshot_changes_nothing(void **cmocka_state)
 {
     AUTO(view_release) struct view *view = NULL;

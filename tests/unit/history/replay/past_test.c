@@ -277,7 +277,7 @@ static enum err note_memory(void *data, const struct past_change *change)
     return ERR_CANCELED;
 }
 
-/* As ways back leave them, each of which changed all there is. */
+/* As left by rollbacks, each of which changed every object. */
 static void what_large_entries_did_to_others_is_not_kept_for_one_object(void **cmocka_state)
 {
     enum { ENTRIES = 40, OBJECTS = 16, SIZE = 64 << 10 };

@@ -12,7 +12,7 @@
 
 static struct history_rig rig;
 
-/* Chapters behind every tenth of 200 entries, each a minute later. */
+/* A snapshot after every tenth of 200 entries, each a minute later. */
 static int begin(void **cmocka_state)
 {
     (void)cmocka_state;

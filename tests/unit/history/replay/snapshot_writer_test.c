@@ -53,7 +53,7 @@ static void write_many(uint32_t count, const char *text)
     free(names);
 }
 
-/* Returns whether a chapter of the present state was due, and then is written. */
+/* Write a snapshot of the current state if one is due; returns whether it was. */
 static bool write_snapshot(void)
 {
     AUTO(snapshot_writer_draft_deinit) struct snapshot_writer_draft draft = {0};
@@ -169,7 +169,7 @@ static void what_few_entries_have_is_found_without_playing_the_rest(void **cmock
     (void)cmocka_state;
     for (unsigned i = 0; i < 4; i++) {
         write_many(SNAPSHOT_WRITER_CHANGES, "{'k': 1}");
-        if (i != 1) { /* One chapter has none. */
+        if (i != 1) { /* One snapshot has none. */
             rig.user = "bob";
             revisions[2 * i] = history_rig_put(&rig, "lonely", "{'k': 1}");
             (void)history_rig_put(&rig, "other", "{'k': 1}");

@@ -17,7 +17,7 @@ enum { ENTRIES = 256, FLOOR = 65, THEIRS = 100, OURS = 200, PIECES = 3 };
 
 static struct server_rig giver;
 
-/* Nobody looks into the pieces. One of earlier versions has no guide. */
+/* The pieces are not inspected. A snapshot from an older version has no table of contents. */
 static void put_snapshot(struct archive *archive, uint64_t index, bool has_guide)
 {
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = 100};
@@ -42,7 +42,7 @@ static struct archive *open_archive(struct env *env, const char *dir)
     return archive;
 }
 
-/* A server that has one chapter of no use, and one that is. */
+/* A server with one unusable snapshot and one usable one. */
 static void make_giver(bool has_guide)
 {
     struct archive *archive;
