@@ -164,6 +164,7 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
         {"keepNew", arguments->keep_new},
         {"replace", arguments->replace},
         {"restart", arguments->restart},
+        {"deleteData", arguments->delete_data},
         {"onlyGone", only_gone},
     };
     struct tree *tree = &rollback->tree;
