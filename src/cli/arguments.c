@@ -492,6 +492,6 @@ enum err arguments_manual(struct buffer *out)
                "anybody, which cannot be revoked as nobody knows them. Replace the authority then: "
                "back up, stop all servers, restore to a new data directory, which makes a new "
                "authority, and let the other servers and the nodes join anew. "
-               "docs/OPERATIONS.md has the steps.\n");
+               "docs/security/certificates.md has the steps.\n");
     return text.err;
 }

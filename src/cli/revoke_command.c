@@ -35,7 +35,7 @@ static enum err read_certificate(const struct console *console, struct bytes tex
     }
     if (identity.is_authority) {
         return error_set(error, ERR_INVALID,
-            "it is an authority's: that is replaced, not revoked (docs/OPERATIONS.md)");
+            "a CA certificate cannot be revoked; replace the CA (docs/security/certificates.md)");
     }
     if (identity.role == PKI_ROLE_SERVER) {
         return error_set(error, ERR_INVALID,

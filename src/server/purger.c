@@ -219,7 +219,7 @@ static void on_cleaned(struct store_job *job, enum err result)
         trace(result == ERR_OK ? TRACE_INFO : TRACE_WARNING, "purger",
             result == ERR_OK ? "the archive was written anew, without what was removed"
                              : "the archive is too large to be written anew: pages that are not in "
-                               "use may keep what was removed (docs/OPERATIONS.md)");
+                               "use may keep what was removed (docs/history/audit-log.md)");
         go_on(purger);
     } else if (result != ERR_BUSY) {
         purger->retry_ms = env_now_ms(purger->env) + RETRY_MS;
