@@ -556,10 +556,11 @@ def builtin_list(tables):
 
 
 def kinds_page(tables):
-    lines = ["# Kinds", "",
-             "What the API serves, made by `tools/schema_tables.py --kinds` from the tables in",
-             "`src/schema/tables`; `kubectl explain` shows the fields.", "",
-             "| group version | kind | resource | short | namespaced | subresources | fields |",
+    lines = ["# API resources", "",
+             "The API serves these resources. `kubectl explain KIND` describes their fields.",
+             "`tools/schema_tables.py --kinds` generates this page from `src/schema/tables`.", "",
+             "| API version | kind | resource | short names | namespaced | subresources "
+             "| fields |",
              "|---|---|---|---|---|---|---|"]
     for kind in tables.kinds:
         if not kind.plural:
@@ -570,7 +571,7 @@ def kinds_page(tables):
             "yes" if kind.is_namespaced else "no",
             ", ".join(sorted(name for name, _, _ in kind.subresources)), reach(kind.struct)))
     others = sorted({kind.name for kind in tables.kinds if not kind.plural})
-    lines += ["", "Kinds that are exchanged but are no resource: %s." % ", ".join(others), ""]
+    lines += ["", "These kinds appear only in requests and responses: %s." % ", ".join(others), ""]
     return "\n".join(lines)
 
 
