@@ -22,19 +22,19 @@
 #define FORK_RANDOM_KEYS_MAX (1u << 20)
 
 struct fork_random {
-    uint64_t term;   /* In which this server leads; the caller's to set. */
-    struct map made; /* Of struct fork_random_count, by reactor and key. */
-    bool is_lacking; /* Not all have a place there. */
+    uint64_t term;   /* The Raft term in which this server leads; set by the caller. */
+    struct map made; /* Of struct fork_random_count, by controller and key. */
+    bool is_lacking; /* Some keys did not fit into the map. */
 };
 
 void fork_random_deinit(struct fork_random *fork_random);
 
-/* Replace `seed` where `view` is that of a fork. */
+/* Replace `seed` if `view` belongs to a fork. */
 void fork_random_choose(struct fork_random *fork_random, const struct reactor *reactor,
     const struct view *view, struct bytes key, uint32_t failures,
     uint8_t seed[SEEDED_RANDOM_SEED_SIZE]);
 
-/* The reactor has decided this about the key. */
+/* Count the objects that the controller decided to create for this key. */
 void fork_random_note(struct fork_random *fork_random, const struct reactor *reactor,
     const struct view *view, struct bytes key, const struct reaction *reaction);
 

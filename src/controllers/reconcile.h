@@ -19,30 +19,33 @@
 /* The controller has decided. This replaces any earlier decision of the same reconcile run. */
 typedef void (*reconcile_decided_fn)(void *data, const struct reaction *reaction);
 
-/* What carries out all decisions (`place` 0), or those up to number `place`, counted from 1, since
- * the last command. Where `result` is not ERR_OK that cannot be done. An empty `body` changes
- * nothing; else it is a salt, yet to be filled in, and operations, and the caller may change it.
- * Returns `result`, or why the command cannot be proposed. */
+/*
+ * Receives the command that carries out all decisions (`place` 0), or those since the previous
+ * command up to number `place`, counted from 1. If `result` is not ERR_OK, the command could not be
+ * built. An empty `body` changes nothing; otherwise it holds a salt that is yet to be filled in,
+ * then the operations, and the caller may modify it. Returns `result`, or why the command cannot be
+ * proposed.
+ */
 typedef enum err (*reconcile_command_fn)(
     void *data, uint32_t place, enum err result, struct buffer *body);
 
 struct reconcile {
     const struct reactor *reactor;
-    struct reactor_input input; /* Chance and refusals are filled in. */
-    const uint8_t *seed;        /* SEEDED_RANDOM_SEED_SIZE bytes, from which all chance comes. */
-    struct reaction *reaction;  /* Zeroed before, and behind. */
-    reconcile_decided_fn on_decided; /* NULL: that does not matter. */
+    struct reactor_input input; /* Randomness and refusals are filled in. */
+    const uint8_t *seed;        /* SEEDED_RANDOM_SEED_SIZE bytes; the only source of randomness. */
+    struct reaction *reaction;  /* Zeroed before and after the run. */
+    reconcile_decided_fn on_decided; /* May be NULL. */
     reconcile_command_fn on_command;
     void *data;
-    /* What came out. */
+    /* Results. */
     uint32_t decisions_count;
-    bool is_refused; /* Something is refused, and the reactor knows. */
-    /* Its own. */
+    bool is_refused; /* Something was rejected, and the controller was told. */
+    /* Private. */
     struct seeded_random seeded_random;
     struct decision_refusal refusal;
 };
 
-/* The first error of the reactor or a command. */
+/* Returns the first error of the controller or of a command. */
 MUST_USE enum err reconcile_run(struct reconcile *reconcile);
 
 #endif

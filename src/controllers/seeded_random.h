@@ -19,9 +19,9 @@
 struct seeded_random {
     uint8_t seed[SEEDED_RANDOM_SEED_SIZE];
     uint32_t stream;
-    uint32_t blocks; /* That were made. */
+    uint32_t blocks; /* Blocks generated so far. */
     uint8_t block[SHA256_SIZE];
-    size_t left; /* Bytes of the last one. */
+    size_t left; /* Unused bytes of the last block. */
 };
 
 /* Begin a stream: 0 for reactor_input.chance, 1 + origin_look.place for a command. */

@@ -19,51 +19,56 @@
 #include "state/view.h"
 
 #define AUTOSCALER_METRICS_MAX 64
-#define AUTOSCALER_METRIC_PREFIX "autoscaler-" /* Of the Measurement's name; its uid follows. */
+/* The Measurement is named by this prefix and the HPA's UID. */
+#define AUTOSCALER_METRIC_PREFIX "autoscaler-"
 #define AUTOSCALER_METRIC_SIZE_MAX (256u << 10)
 
-/* Whether somebody else serves the metric. */
+/* Whether another API serves the metric (a custom or external metric). */
 bool autoscaler_metric_is_foreign(const struct doc *metric);
 
-/* The API group that has it, and what the metric is of: the member that its type names. */
+/* The API group that serves the metric, and its source: the member that its type names. */
 const char *autoscaler_metric_group(const struct doc *metric);
 const struct doc *autoscaler_metric_source(const struct doc *metric);
 
-/* Write what the answer says; where it says nothing that can be read, that. */
+/* Write the value from the response, or an error text if the response cannot be read. */
 void autoscaler_metric_write(
     struct pack_writer *writer, const struct doc *metric, const struct doc *answer);
 
-/* Append the values that were heard last of the autoscaler with that encoded key; nothing where
- * they are old. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/*
+ * Append the latest received values for the HPA with this encoded key; nothing if they are stale.
+ * ERR_TOO_BIG, ERR_NO_MEMORY.
+ */
 MUST_USE enum err autoscaler_metric_hear(
     const struct view *view, struct bytes key, uint64_t now_ms, struct buffer *out_measured);
 
-/* The same values in what was measured, where they stand behind the pods; empty: there are none. */
+/* These values within `measured`, where they follow the pods; empty: there are none. */
 struct bytes autoscaler_metric_heard(struct bytes measured);
 
-/* Whether it is too early to say that nobody tells of the autoscaler's metrics: it is new. */
+/* Whether the HPA is so new that its metrics should not yet be reported as missing. */
 bool autoscaler_metric_is_awaited(
     const struct doc *autoscaler, struct bytes measured, int64_t now_s);
 
 /* A metric, and the pods that it is about. */
 struct autoscaler_metric {
     const struct doc *metric;
-    struct bytes values; /* The packed map; empty: nothing was heard. */
+    struct bytes values; /* The MessagePack map; empty: no values were received. */
     uint32_t place;
-    struct autoscaler_pod *pods; /* Those that are scaled: `used` is filled in; changed. */
+    struct autoscaler_pod *pods; /* The scaled pods; modified: `used` is filled in. */
     const struct bytes *names;
     uint32_t pods_count;
-    int64_t ready; /* So many of them. */
+    int64_t ready; /* How many of them are ready. */
     int64_t current;
-    int64_t more, less; /* As of autoscaler_target. */
+    int64_t more, less; /* As in autoscaler_target. */
 };
 
-/* How many pods it wants, an element for status.currentMetrics, and what it is called.
- * ERR_NOT_FOUND: that cannot be told, for `out_cause`. */
+/*
+ * Compute the desired replica count, an element for status.currentMetrics, and the metric's
+ * description. ERR_NOT_FOUND: the count cannot be computed; `out_cause` says why.
+ */
 MUST_USE enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct tree *tree,
     int64_t *out_replicas, struct doc *out_status, struct doc *out_cause);
 
-/* The reason of a condition where it cannot be had. */
+/* The condition reason to use if the metric is unavailable. */
 const char *autoscaler_metric_failure(const struct doc *metric);
 
 #endif

@@ -12,76 +12,79 @@
 
 #define AUTOSCALER_POLICIES_MAX 16
 #define AUTOSCALER_PAST_MAX 32
-#define AUTOSCALER_WINDOW_S 300 /* Of shrinking, where nothing else is said. */
+#define AUTOSCALER_WINDOW_S 300 /* Default stabilization window for scaling down. */
 #define AUTOSCALER_NANOS 1000000000
 
 /* A pod that is scaled. */
 struct autoscaler_pod {
     enum autoscaler_part {
-        AUTOSCALER_COUNTS,  /* It is ready, and was measured. */
-        AUTOSCALER_UNREADY, /* What it uses says nothing yet. */
-        AUTOSCALER_MISSING, /* Nobody has measured it. */
-        AUTOSCALER_LEFT_OUT /* For the rule itself. */
+        AUTOSCALER_COUNTS,  /* Ready, and has metrics. */
+        AUTOSCALER_UNREADY, /* Not ready: its usage is not meaningful yet. */
+        AUTOSCALER_MISSING, /* Has no metrics. */
+        AUTOSCALER_LEFT_OUT /* Used only inside the algorithm. */
     } part;
-    int64_t used;      /* Thousandths, as the next. */
-    int64_t requested; /* 0: nothing. */
+    int64_t used;      /* In thousandths, like `requested`. */
+    int64_t requested; /* 0: no request. */
 };
 
-/* What the average is to be. */
+/* The target for the average over the pods. */
 struct autoscaler_target {
-    bool is_percent;    /* Of what is requested. */
-    int64_t value;      /* Percent, or thousandths a pod. */
-    int64_t more, less; /* Up to which ratios above and below 1 nothing changes: billionths. */
+    bool is_percent;    /* A percentage of the requests. */
+    int64_t value;      /* Percent, or thousandths per pod. */
+    int64_t more, less; /* Tolerance of the ratio above and below 1, in billionths. */
 };
 
 struct autoscaler_outcome {
     int64_t replicas;
-    int64_t percent; /* Of what is requested is used; -1: not asked for. */
-    int64_t average; /* Thousandths that a pod uses. */
+    int64_t percent; /* Utilization of the requests; -1: not computed. */
+    int64_t average; /* Average usage per pod, in thousandths. */
 };
 
-/* How many pods it takes; `current` of them are wanted now. The pods are changed. ERR_NOT_FOUND:
- * none was measured; ERR_INVALID: none requests anything. */
+/*
+ * Compute the desired replica count, given the `current` one. Modifies the pods. ERR_NOT_FOUND: no
+ * pod has metrics; ERR_INVALID: no pod has a request.
+ */
 MUST_USE enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t count,
     const struct autoscaler_target *target, int64_t current,
     struct autoscaler_outcome *out_outcome);
 
-/* -- How fast ---------------------------------------------------------------------------------- */
+/* -- Scaling behavior -------------------------------------------------------------------------- */
 
-/* What the autoscaler has to remember: it stands in an annotation of its object, and changes only
- * when a recommendation does, or the number of pods. */
+/*
+ * The HPA's state between reconcile runs. It is stored in an annotation, and changes only when the
+ * recommendation or the replica count does.
+ */
 struct autoscaler_memory {
-    int64_t recommended; /* Last; -1: never. */
+    int64_t recommended; /* The latest recommendation; -1: none yet. */
     struct autoscaler_past {
         bool is_change;   /* Else a recommendation that held until then. */
-        int64_t replicas; /* That many, or so many more. */
+        int64_t replicas; /* The recommended count, or the change. */
         int64_t at_s;     /* Since 1970. */
     } past[AUTOSCALER_PAST_MAX];
     uint32_t past_count;
 };
 
-/* "=3 5<1797819300 +2@1797819310"; what cannot be read is forgotten. */
+/* Parse a text like "=3 5<1797819300 +2@1797819310"; unreadable parts are dropped. */
 void autoscaler_memory_read(struct bytes text, struct autoscaler_memory *out_memory);
 struct doc autoscaler_memory_write(struct tree *tree, const struct autoscaler_memory *memory);
 
 struct autoscaler_limits {
     int64_t least, most;        /* minReplicas, maxReplicas. */
-    const struct doc *behavior; /* As of the spec; NULL: none. */
+    const struct doc *behavior; /* spec.behavior; NULL: none. */
     int64_t now_s;
 };
 
 struct autoscaler_decision {
     int64_t replicas;
-    const char
-        *stabilized;     /* Why an earlier recommendation counts, as a reason; NULL: none does. */
-    const char *limited; /* The same of what bounds the number. */
+    const char *stabilized; /* The reason if an earlier recommendation applies; else NULL. */
+    const char *limited;    /* Likewise if a limit bounds the count. */
 };
 
-/* Take the recommendation `wanted` in, and decide how many there are to be instead of `current`. */
+/* Record the recommendation `wanted`, and decide the replica count that replaces `current`. */
 struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memory,
     const struct autoscaler_limits *limits, int64_t current, int64_t wanted);
 
-/* The number of pods was changed by so many. */
+/* Record that the replica count was changed by `change`. */
 void autoscaler_memory_note(struct autoscaler_memory *memory, int64_t change, int64_t now_s);
 
 #endif

@@ -11,14 +11,16 @@
 #include "schema/tree.h"
 
 enum job_action {
-    JOB_ACTION_COUNT,      /* It counts towards the limits. */
-    JOB_ACTION_IGNORE,     /* It does not. */
-    JOB_ACTION_FAIL_INDEX, /* Its index has failed for good. */
-    JOB_ACTION_FAIL_JOB    /* So has the Job. */
+    JOB_ACTION_COUNT,      /* The failure counts towards the back-off limits. */
+    JOB_ACTION_IGNORE,     /* The failure is not counted. */
+    JOB_ACTION_FAIL_INDEX, /* The pod's index has failed permanently. */
+    JOB_ACTION_FAIL_JOB    /* The whole Job has failed. */
 };
 
-/* The action of the first rule of `policy`, which may be NULL, that fits the failed `pod`; with
- * JOB_ACTION_FAIL_JOB `out_message` says why. */
+/*
+ * The action of the first rule of `policy` (may be NULL) that matches the failed `pod`. For
+ * JOB_ACTION_FAIL_JOB, `out_message` says why.
+ */
 enum job_action job_failure_judge(
     struct tree *tree, const struct doc *policy, const struct doc *pod, struct bytes *out_message);
 

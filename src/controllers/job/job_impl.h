@@ -24,7 +24,7 @@
 #define JOB_NO_INDEX UINT32_MAX
 
 enum {
-    JOB_CREATE_MAX = 200, /* Pods of one command, which counts up to so many as well. */
+    JOB_CREATE_MAX = 200, /* Most pods that one command creates, and most that it counts. */
     JOB_COUNT_MAX = 400,
     JOB_DELETE_MAX = 200,
     JOB_BACK_OFF_S = 10, /* After the first failure; doubled with each further one. */
@@ -37,12 +37,12 @@ struct job_pod {
     struct pod_facts facts;
     enum job_action action; /* Of a failed one. */
     uint32_t index;         /* JOB_NO_INDEX: it has none that counts. */
-    int64_t failures;       /* Of its index before it, which count and which do not. */
+    int64_t failures;       /* Earlier failures of its index: counted, and ignored. */
     int64_t ignored;
     int64_t ended;     /* Seconds since 1970, of a finished one. */
     bool is_tracked;   /* It is not counted yet. */
     bool is_deleted;   /* It has a deletionTimestamp. */
-    bool is_ending;    /* The same, and its containers may still run. */
+    bool is_ending;    /* Deleted, and its containers may still run. */
     bool is_failed;    /* It counts as such. */
     bool is_succeeded; /* The same. */
 };
@@ -55,9 +55,9 @@ struct job_pass {
     struct tree tree;
     struct doc job;
     const struct doc *spec;
-    struct doc conditions; /* As they shall be. */
-    struct doc started;    /* status.startTime as it shall be; null for none. */
-    struct doc completed;  /* The same of completionTime. */
+    struct doc conditions; /* The new status.conditions. */
+    struct doc started;    /* The new status.startTime; null for none. */
+    struct doc completed;  /* Likewise completionTime. */
     struct bytes name, namespace;
     int64_t now; /* Seconds. */
     struct job_pod *pods;
@@ -65,16 +65,16 @@ struct job_pass {
 
     bool is_indexed;
     bool has_index_limit;
-    bool is_patient;     /* Pods are replaced when they have ended, not while they end. */
+    bool is_patient;     /* Replace pods once they have terminated, not while terminating. */
     int64_t completions; /* -1: none are set. */
     int64_t parallelism;
 
     int64_t active, ready, terminating;
-    int64_t succeeded, failed;   /* Counted, with this command. */
+    int64_t succeeded, failed;   /* Totals, including this command. */
     int64_t waiting;             /* Failed, and counted with their replacements. */
-    struct index_set done, lost; /* Indexes that succeeded, and that failed for good. */
+    struct index_set done, lost; /* Indexes that succeeded, and that failed permanently. */
     struct bytes verdict;        /* Why the Job fails by its failure policy; empty: it does not. */
-    uint64_t again_ms;           /* The earliest time to look again; 0: none. */
+    uint64_t again_ms;           /* The earliest time to reconcile again; 0: none. */
     bool is_more;                /* Not all finished pods are counted yet. */
 };
 
@@ -83,30 +83,33 @@ struct job_pass {
 /* Read the pods of the Job. */
 MUST_USE enum err job_count_read(struct job_pass *pass, const struct object *object);
 
-/* Decode the whole pod, for those that change or need a closer look. */
+/* Decode the whole pod. Needed for pods that are updated or inspected in detail. */
 MUST_USE enum err job_count_load(struct job_pass *pass, struct job_pod *pod);
 
-/* What stands at `first`.`second` of the pod; null where there is nothing. Failures stick in the
- * pass' tree. */
+/*
+ * The pod's field `first`.`second`; null if it is absent. Errors are recorded in the pass's tree.
+ */
 struct doc job_count_part(
     struct job_pass *pass, const struct job_pod *pod, const char *first, const char *second);
 
-/* Count those that have finished. Those of an index that may fail again wait for their replacement
- * unless `is_ending`. */
+/*
+ * Count the finished pods. Pods of an index that may be retried wait for their replacement, unless
+ * `is_ending`.
+ */
 MUST_USE enum err job_count_finished(struct job_pass *pass, bool is_ending);
 
-/* Take the finalizer off `pod`, which is counted with that; `is_deleted`: and have it deleted. */
+/* Remove the finalizer from `pod`, which marks it as counted. If `is_deleted`, also delete it. */
 MUST_USE enum err job_count_release(struct job_pass *pass, struct job_pod *pod, bool is_deleted);
 
 /* -- job_pods.c -------------------------------------------------------------------------------- */
 
-/* Make and delete pods until as many run as should. */
+/* Create and delete pods until the desired number is running. */
 MUST_USE enum err job_pods_manage(struct job_pass *pass);
 
-/* Delete what runs: `is_counted`: as failures. */
+/* Delete the running pods. If `is_counted`, count them as failures. */
 MUST_USE enum err job_pods_end(struct job_pass *pass, bool is_counted);
 
-/* Look again at `at`, in seconds. */
+/* Reconcile again at time `at`, in seconds. */
 void job_pods_again(struct job_pass *pass, int64_t at);
 
 /* -- job_status.c ------------------------------------------------------------------------------ */
@@ -114,13 +117,13 @@ void job_pods_again(struct job_pass *pass, int64_t at);
 /* Whether a condition of the Job is True. */
 bool job_status_is(const struct job_pass *pass, const char *type);
 
-/* Begin, stop or go on as spec.suspend says. */
+/* Start, suspend or resume the Job according to spec.suspend. */
 void job_status_suspend(struct job_pass *pass);
 
-/* Whether the Job is to end, now that pods are counted: conditions say how. */
+/* After the pods are counted: whether the Job must finish. The conditions say how. */
 bool job_status_judge(struct job_pass *pass);
 
-/* Nothing runs any more: the Job has ended. */
+/* Mark the Job as finished once no pod is running. */
 void job_status_finish(struct job_pass *pass);
 
 /* Decide to write the status. */

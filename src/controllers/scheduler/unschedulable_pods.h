@@ -22,27 +22,31 @@ struct unschedulable_pods {
     struct map pods;
     uint32_t round;
     uint32_t pass;
-    bool is_behind; /* Some that may fit by now had their turn in this round. */
+    bool is_behind; /* Some pods that may fit by now already had their turn in this round. */
 };
 
-/* `chance` are unpredictable bits. */
+/* `chance` is a random seed. */
 void unschedulable_pods_init(struct unschedulable_pods *unschedulable_pods, uint64_t chance);
 void unschedulable_pods_deinit(struct unschedulable_pods *unschedulable_pods);
 
-/* A pass begins, which asks about the pods that wait. */
+/* Begin a scheduling pass, which then queries each pending pod. */
 void unschedulable_pods_begin(struct unschedulable_pods *unschedulable_pods);
 
-/* Whether nobody needs to look at `pod` in this pass. One that has not been told anything yet is
- * looked at again. */
+/* Whether `pod` can be skipped in this pass. A pod without status conditions yet is retried. */
 bool unschedulable_pods_has(struct unschedulable_pods *unschedulable_pods, struct object *pod,
     const struct node_cache *cache);
 
-/* It fits nowhere. `is_wide`: pods that come or go elsewhere may change that. */
+/*
+ * Record that the pod fits on no node. `is_wide`: pods that are added or removed elsewhere may
+ * change that.
+ */
 void unschedulable_pods_add(struct unschedulable_pods *unschedulable_pods, struct object *pod,
     const struct node_cache *cache, bool is_wide);
 
-/* The pass has asked about all pods: those that it did not ask about wait no more. Returns whether
- * another pass should follow soon. */
+/*
+ * End the pass. Pods that it did not query are no longer pending. Returns whether another pass
+ * should follow soon.
+ */
 bool unschedulable_pods_end(struct unschedulable_pods *unschedulable_pods);
 
 #endif

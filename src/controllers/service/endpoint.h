@@ -24,8 +24,8 @@
 struct endpoint {
     struct endpoint_pod pod;
     struct bytes zone; /* Of its node; empty: none is known. */
-    uint32_t group;    /* Place of its ports. */
-    bool is_ready;     /* It takes requests, or the Service does not ask for that. */
+    uint32_t group;    /* Index of its ports in `groups`. */
+    bool is_ready;     /* Ready, or the Service does not require readiness. */
 };
 
 struct endpoint_set {
@@ -33,7 +33,7 @@ struct endpoint_set {
     struct tree *tree;
     const struct object *object; /* The Service. */
     struct doc service;
-    struct endpoint *items; /* In the order in which the pods were made. */
+    struct endpoint *items; /* In the order in which the pods were created. */
     uint32_t count, capacity;
     struct doc *groups; /* Arrays of ports, as EndpointSlices have them. */
     uint32_t groups_count, groups_capacity;
@@ -46,14 +46,15 @@ MUST_USE enum err endpoint_set_read(const struct reactor_input *input, struct tr
 /* A reference to the pod of an endpoint. */
 struct doc endpoint_set_target(struct tree *tree, const struct endpoint *endpoint);
 
-/* Whether DNS knows the pod by a name of its own below that of the Service. */
+/* Whether the pod has its own DNS name below the Service's. */
 bool endpoint_set_has_name(const struct endpoint_set *set, const struct endpoint *endpoint);
 
-/* endpoint_slices.c: decide what the EndpointSlices of the Service lack. */
+/* endpoint_slices.c: decide the changes that bring the Service's EndpointSlices up to date. */
 MUST_USE enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction);
 
-/* endpoint_topology.c: whether the Service wants its endpoints to be shared among zones, and for
- * the clients of which zone each of them is then, in the order of the set. NULL: each is for all.
+/*
+ * endpoint_topology.c: whether the Service requests topology hints, and the zone whose clients each
+ * endpoint serves, in the order of the set. NULL: every endpoint serves all zones.
  */
 bool endpoint_topology_is_wanted(const struct object *service);
 MUST_USE enum err endpoint_topology_share(

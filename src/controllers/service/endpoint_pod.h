@@ -17,7 +17,7 @@ struct endpoint_pod {
     const struct object *object;
     struct object_key key;
     struct bytes node, hostname, subdomain;
-    struct bytes addresses[2]; /* Its first of IPv4 and of IPv6; empty: none. */
+    struct bytes addresses[2]; /* Its first IPv4 and IPv6 address; empty: none. */
     bool is_ready;
     bool is_terminating;
     bool is_finished;
@@ -25,11 +25,13 @@ struct endpoint_pod {
 
 void endpoint_pod_read(const struct object *object, struct endpoint_pod *out_pod);
 
-/* Whether two versions of a pod are reached alike, by the same Services. */
+/* Whether two versions of a pod yield the same endpoints for the same Services. */
 bool endpoint_pod_is_alike(const struct object *before, const struct object *after);
 
-/* The number of the container port that a Service's port of `protocol` calls `name`; 0: there is
- * none. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+/*
+ * Resolve a Service's named target port: the number of the container port with this `name` and
+ * `protocol`; 0: there is none. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT.
+ */
 MUST_USE enum err endpoint_pod_port(const struct object *pod, struct bytes name,
     struct bytes protocol, struct arena *arena, int64_t *out_number);
 

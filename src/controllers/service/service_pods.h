@@ -12,25 +12,25 @@
 
 #include "controllers/reactor.h"
 
-/* A walk over the pods of a Service; valid as long as the view. */
+/* An iterator over the pods of a Service; valid as long as the view. */
 struct service_pods {
     const struct view *view;
     struct object_key service;
-    struct bytes selector;   /* Packed. */
+    struct bytes selector;   /* MessagePack-encoded. */
     struct index_walk found; /* Of the index. */
     struct view_list all;    /* Of the namespace. */
     bool is_all;
     bool has_rest; /* Those with very many labels come next. */
 };
 
-/* `service` is a stored one; one without a selector selects nothing. ERR_INVALID. */
+/* `service` is a stored Service; without a selector it selects nothing. ERR_INVALID. */
 MUST_USE enum err service_pods_init(
     struct service_pods *pods, const struct view *view, const struct object *service);
 
 /* NULL at the end. Pods with very many labels may come twice. */
 const struct object *service_pods_next(struct service_pods *pods);
 
-/* Touch the keys of the Services that select `pod`. */
+/* Queue the Services that select `pod` for reconciliation. */
 void service_pods_touch(
     const struct view *view, const struct object *pod, struct reactor_touch *touch);
 

@@ -24,18 +24,23 @@ struct statefulset_pvc {
     struct bytes pod; /* Its name. */
 };
 
-/* Give the new `pod` its volumes, and decide to make the claims that are missing. `out_is_held`:
- * one is being deleted, and the pod cannot be made yet. ERR_TOO_MANY, ERR_NO_MEMORY, ERR_CORRUPT.
+/*
+ * Add the volumes to the new `pod`, and decide to create the missing PVCs. `out_is_held`: a PVC is
+ * being deleted, so the pod cannot be created yet. ERR_TOO_MANY, ERR_NO_MEMORY, ERR_CORRUPT.
  */
 MUST_USE enum err statefulset_pvc_make(
     const struct statefulset_pvc *claims, struct doc *pod, bool *out_is_held);
 
-/* Decide to make what is missing of the claims of a pod that is there and waits: they may have gone
- * with the one before it. `out_is_held`, errors as above. */
+/*
+ * Decide to create the missing PVCs of an existing pending pod: they may have been deleted with its
+ * predecessor. `out_is_held` and errors as above.
+ */
 MUST_USE enum err statefulset_pvc_complete(const struct statefulset_pvc *claims, bool *out_is_held);
 
-/* Have the claims of a pod, that is there, go with whom the policy says; `condemned` is that pod
- * where it is no longer wanted, else NULL. Errors as above. */
+/*
+ * Set the owners of an existing pod's PVCs according to the retention policy. `condemned` is the
+ * pod if it is being scaled down, else NULL. Errors as above.
+ */
 MUST_USE enum err statefulset_pvc_keep(
     const struct statefulset_pvc *claims, const struct doc *condemned);
 

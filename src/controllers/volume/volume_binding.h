@@ -12,23 +12,27 @@
 #include "controllers/reactor.h"
 #include "controllers/volume/volume_claim.h"
 
-/* Where in its data directory a node has the folders that it makes. */
+/* The subdirectory of a node's data directory that holds the volumes which the node provisions. */
 #define VOLUME_BINDING_FOLDER "persistent"
 
-/* The reason in the status of a volume whose folder the node has removed. */
+/* The status reason of a volume whose directory the node has removed. */
 #define VOLUME_BINDING_REMOVED "FolderRemoved"
 
-/* The decisions to give `volume`, which nobody else has, to the claim: two, and the last one may be
- * joined to what follows. ERR_TOO_MANY, ERR_NO_MEMORY, ERR_TOO_BIG. */
+/*
+ * Add the two decisions that bind the unbound `volume` to the claim. The second may be joined with
+ * the next decision. ERR_TOO_MANY, ERR_NO_MEMORY, ERR_TOO_BIG.
+ */
 MUST_USE enum err volume_binding_take(const struct reactor_input *input, struct reaction *reaction,
     const struct volume_claim *claim, const struct doc *volume);
 
-/* The same with a new volume: a folder that the node makes. */
+/* The same with a new volume: a directory that the node creates. */
 MUST_USE enum err volume_binding_make(const struct reactor_input *input, struct reaction *reaction,
     const struct volume_claim *claim, struct bytes node);
 
-/* Ask whoever makes the volumes of the claim's class for one that `node` (empty: any) can reach;
- * nothing where that was done. */
+/*
+ * Ask the provisioner of the claim's StorageClass for a volume that `node` (empty: any node) can
+ * access. Does nothing if that was already requested.
+ */
 MUST_USE enum err volume_binding_ask(const struct reactor_input *input, struct reaction *reaction,
     const struct volume_claim *claim, struct bytes node);
 

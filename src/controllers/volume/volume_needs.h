@@ -18,33 +18,32 @@
 /* One claim. */
 struct volume_need {
     struct volume_claim claim;
-    struct node_match reach;           /* Of a bound one: of its volume. */
-    struct volume_claim_offer *offers; /* Of an open one. */
+    struct node_match reach;           /* Bound claim: the nodes that can access its volume. */
+    struct volume_claim_offer *offers; /* Unbound claim: the matching volumes. */
     uint32_t offers_count;
-    struct bytes selected; /* The node for which a volume was asked for; empty: none. */
-    /* Where the driver has room for a new volume of an open one, by the nodes' labels. */
+    struct bytes selected; /* The node for which a volume was requested; empty: none. */
+    /* Unbound claim: selectors for the nodes on which the driver has capacity for a new volume. */
     struct label_selector *rooms;
     uint32_t rooms_count;
-    bool has_rooms; /* The driver says so: without a room there is none. */
+    bool has_rooms; /* The driver reports capacity: no entry in `rooms` means none. */
 };
 
 struct volume_needs {
     struct volume_need *items;
     uint32_t count;
-    struct bytes refusal; /* Why the pod gets no node at all for now; empty: it may. */
+    struct bytes refusal; /* Why the pod cannot be scheduled at all yet; empty: it can. */
 };
 
-/* Whether `spec`, of which the kinds of volumes are enough, has a volume that outlives pods, or one
- * of a driver. */
+/* Whether `spec` has a persistent volume or one from a driver. Only its volume types are read. */
 bool volume_needs_any(const struct doc *spec);
 
-/* Whether the pod has a volume whose claim is made for it. */
+/* Whether the pod has a generic ephemeral volume. */
 bool volume_needs_has_ephemeral(const struct object *pod);
 
-/* Whether a change of an object of this kind may let a pod with claims have a node. */
+/* Whether a change to an object of this kind may make a pod with claims schedulable. */
 bool volume_needs_depend_on(const struct schema_kind *kind);
 
-/* The names of a pod's claims, each once, those that are made for it too. */
+/* The names of a pod's claims, without duplicates, including those of ephemeral volumes. */
 struct volume_needs_names {
     struct bytes *items;
     uint32_t count;
@@ -54,8 +53,10 @@ struct volume_needs_names {
 MUST_USE enum err volume_needs_names(
     const struct object *pod, struct arena *arena, struct volume_needs_names *out_names);
 
-/* A pod with a node that has the claim (`is_active`: and has not ended); NULL: there is none.
- * Errors as above. */
+/*
+ * Find a scheduled pod that uses the claim (if `is_active`, one that has not terminated); NULL:
+ * there is none. Errors as above.
+ */
 MUST_USE enum err volume_needs_find_user(const struct view *view, struct bytes namespace,
     struct bytes claim, bool is_active, struct arena *arena, const struct object **out_pod);
 
@@ -63,12 +64,14 @@ MUST_USE enum err volume_needs_find_user(const struct view *view, struct bytes n
 MUST_USE enum err volume_needs_read(const struct view *view, const struct object *pod,
     struct arena *arena, struct volume_needs *out_needs);
 
-/* Why the pod cannot have the node; NULL: it can. */
+/* Why the pod cannot run on the node; NULL: it can. */
 const char *volume_needs_judge(const struct volume_needs *needs, const struct placement_node *node);
 
-/* The pod gets the node: decide on the volumes of its claims, joined to the decision about the pod
- * that follows. `out_is_waiting`: others have to make one first, and the pod gets no node yet.
- * Errors as above. */
+/*
+ * The node is chosen: decide the volumes of the pod's claims, joined with the following decision
+ * about the pod. `out_is_waiting`: a provisioner must create a volume first, so the pod is not
+ * bound yet. Errors as above.
+ */
 MUST_USE enum err volume_needs_settle(const struct reactor_input *input, struct reaction *reaction,
     const struct object *pod, const struct placement_node *node, bool *out_is_waiting);
 
