@@ -14,11 +14,13 @@
 struct field_manager {
     struct managed_fields_writer writer; /* No manager: the managers stay as they are. */
     struct doc managers; /* An array: they are known already, from an apply. Else null. */
-    struct doc asked;    /* What was asked for, where the object says more; null: all of it. */
+    struct doc asked;    /* What was requested, if the object has more; null: all of it. */
 };
 
-/* Say in `object` who manages what, now that it replaces `old`; NULL: it is new. ERR_NO_MEMORY,
- * ERR_TOO_BIG. */
+/*
+ * Update the managedFields of `object`, which replaces `old` (NULL: it is new). ERR_NO_MEMORY,
+ * ERR_TOO_BIG.
+ */
 MUST_USE enum err field_manager_note(struct tree *tree, const struct schema_kind *kind,
     const struct field_manager *field_manager, const struct doc *old, struct doc *object);
 

@@ -17,12 +17,16 @@
 MUST_USE enum err admission_limits_read(
     const struct view *view, struct bytes namespace, struct tree *tree, struct doc *out_limits);
 
-/* Give the containers of `pod`, which nobody shares, the defaults of `limits`; an annotation says
- * which they got. */
+/*
+ * Apply the defaults of `limits` to the containers of `pod`, which must not be shared. An
+ * annotation lists the defaults that were applied.
+ */
 void admission_limits_fill(struct tree *tree, const struct doc *limits, struct doc *pod);
 
-/* What `limits` have against it, as Kubernetes says it; empty: nothing. Failures of memory stick in
- * the tree. */
+/*
+ * How it violates `limits`, in Kubernetes' wording; empty: it does not. Allocation failures are
+ * recorded in the tree.
+ */
 struct bytes admission_limits_judge_pod(
     struct tree *tree, const struct doc *limits, const struct doc *pod);
 struct bytes admission_limits_judge_claim(

@@ -26,13 +26,18 @@ struct admission_pod {
     struct bytes now;    /* RFC 3339. */
 };
 
-/* Fill in `pod`, which has its defaults and which nobody shares. ERR_FORBIDDEN: `out_failure` says
- * why. Failures of memory stick in the tree and are returned. */
+/*
+ * Fill in `pod`, which has its defaults and must not be shared. ERR_FORBIDDEN: `out_failure` says
+ * why. Allocation failures are recorded in the tree and returned.
+ */
 MUST_USE enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admission,
     struct doc *pod, struct failure *out_failure);
 
-/* Whether the pod keeps to the standard that its namespace enforces, in `admission` with view and
- * namespace; ERR_FORBIDDEN as above. For a new pod admission_pod_fill() asks that itself. */
+/*
+ * Check the pod against the Pod Security Standard that its namespace enforces. `admission` needs
+ * the view and namespace. ERR_FORBIDDEN as above. For a new pod, admission_pod_fill() does this
+ * itself.
+ */
 MUST_USE enum err admission_pod_check_security(struct tree *tree,
     const struct admission_pod *admission, const struct doc *pod, struct failure *out_failure);
 

@@ -17,7 +17,7 @@
 MUST_USE enum err admission_priority_fill(
     struct tree *tree, const struct view *view, struct doc *spec, struct bytes *out_why);
 
-/* Whether `class`, new or changed, may be one. Errors as above. */
+/* Whether the new or updated PriorityClass `class` is admitted. Errors as above. */
 MUST_USE enum err admission_priority_judge(
     struct tree *tree, const struct view *view, const struct doc *class, struct bytes *out_why);
 

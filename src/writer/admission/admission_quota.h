@@ -28,11 +28,11 @@ struct admission_quota_line {
 };
 
 struct admission_quota_item {
-    const struct object *before;        /* Stands in the view. */
-    struct doc doc;                     /* As it stands there. */
+    const struct object *before;        /* The quota as stored in the view. */
+    struct doc doc;                     /* Its document. */
     struct admission_quota_line *lines; /* In the order of their names. */
     uint32_t lines_count;
-    uint32_t place; /* 1 + that of the operation that writes it; 0: there is none. */
+    uint32_t place; /* 1 + index of the operation that writes it; 0: there is none. */
     bool is_gone;   /* The command writes or deletes it itself. */
 };
 
@@ -45,37 +45,43 @@ struct admission_quota_page {
 
 /* A zeroed struct is empty. */
 struct admission_quota {
-    struct admission_quota_page *pages; /* The one that was asked for last comes first. */
+    struct admission_quota_page *pages; /* The most recently used comes first. */
 };
 
-/* Whether `view` has a quota in the namespace: what is made there needs the newest view. */
+/* Whether `view` has a quota in the namespace. Creating objects there requires the newest view. */
 bool admission_quota_is_kept(const struct view *view, struct bytes namespace);
 
-/* `old` becomes `now` (NULL: it was not there, or goes). Where that takes more of a quota than is
- * left, and `is_asked`, it is ERR_FORBIDDEN, and writing->failure says why. ERR_NO_MEMORY,
- * ERR_TOO_BIG, ERR_CORRUPT. */
+/*
+ * Charge the change from `old` to `now` (NULL: the object is created, or deleted). If `is_asked`
+ * and the change exceeds the remaining quota, returns ERR_FORBIDDEN and writing->failure says why.
+ * ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT.
+ */
 MUST_USE enum err admission_quota_charge(struct writing *writing, const struct schema_kind *kind,
     const struct doc *old, const struct doc *now, bool is_asked);
 
 /* The command is about to write or delete this quota itself. */
 void admission_quota_leave(struct writing *writing, const struct object *quota);
 
-/* Put the last counts into the operations. Errors as above. */
+/* Write the final usage into the operations. Errors as above. */
 MUST_USE enum err admission_quota_close(struct writing *writing);
 
-/* -- For who looks after quotas ---------------------------------------------------------------- */
+/* -- For the ResourceQuota controller ---------------------------------------------------------- */
 
-/* Read the quota `object` with its lines, as they were counted last; false where that was never
- * done for all of them. Errors as above. */
+/*
+ * Read the quota `object` with the last counted usage of its lines. `out_is_counted` is false if
+ * some were never counted. Errors as above.
+ */
 MUST_USE enum err admission_quota_read(const struct object *object, struct tree *tree,
     struct admission_quota_item *out_quota, bool *out_is_counted);
 
-/* Count all that stands in `view`, at `now_s` since 1970. `out_end` becomes the first time at which
- * a pod counts no more; 0: no pod ends. */
+/*
+ * Recount the usage of everything in `view` at Unix time `now_s`. `out_end` gets the earliest time
+ * at which a pod stops counting; 0: no pod is terminating.
+ */
 MUST_USE enum err admission_quota_count(const struct view *view, struct tree *tree, int64_t now_s,
     struct admission_quota_item *quota, int64_t *out_end);
 
-/* The quota's document with the status that its lines say. */
+/* The quota's document, with a status built from its lines. */
 struct doc admission_quota_show(struct tree *tree, const struct admission_quota_item *quota);
 
 #endif

@@ -15,21 +15,25 @@
 #include "writer/writing.h"
 
 struct admission {
-    struct writing *writing; /* View, time, tree, chance. */
+    struct writing *writing; /* View, time, tree and randomness. */
     const struct schema_kind *kind;
-    const struct doc *old; /* What is replaced; NULL: the object is new. */
+    const struct doc *old; /* The previous version; NULL: the object is new. */
     struct doc *object;    /* Has its defaults; to be changed in place. */
 };
 
-/* ERR_OK for kinds without a row. ERR_INVALID: writing->issues say why; ERR_FORBIDDEN:
- * writing->failure does. Failures of memory. */
+/*
+ * Returns ERR_OK for kinds without a row. ERR_INVALID: writing->issues say why; ERR_FORBIDDEN:
+ * writing->failure does. Allocation failures are also returned.
+ */
 MUST_USE enum err admission_rules_apply(const struct admission *admission);
 
-/* Whether a change that keeps to the rules of its kind is admitted. Errors as above. */
+/* Whether a change that passed validation is admitted. Errors as above. */
 MUST_USE enum err admission_rules_judge(const struct admission *admission);
 
-/* Whether a new object of `kind` can be admitted from the newest view alone. Others can from an
- * older one in which their namespace stands. */
+/*
+ * Whether admitting a new object of `kind` requires the newest view. Other kinds can be admitted
+ * from an older view that contains their namespace.
+ */
 bool admission_rules_need_newest(const struct schema_kind *kind);
 
 #endif

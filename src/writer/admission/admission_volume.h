@@ -21,16 +21,20 @@ MUST_USE enum err admission_volume_claim(const struct admission *admission);
 MUST_USE enum err admission_volume(const struct admission *admission);
 MUST_USE enum err admission_volume_class(const struct admission *admission);
 
-/* A PersistentVolume changes: since when it is in its phase. */
+/* On an update of a PersistentVolume, maintain the time of its last phase transition. */
 MUST_USE enum err admission_volume_change(const struct admission *admission);
 
-/* Why a claim may not ask for more than it did; NULL: it may, or asks for no more. Errors as of
- * admission_volume_default_class(). */
+/*
+ * Why a claim may not be expanded; NULL: it may, or its request did not grow. Errors as
+ * admission_volume_default_class().
+ */
 MUST_USE enum err admission_volume_judge_growth(const struct view *view, const struct doc *old,
     const struct doc *claim, struct arena *arena, const char **out_refusal);
 
-/* The StorageClass of claims that name none, the newest where several say so; empty: there is none.
- * ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+/*
+ * The default StorageClass, the newest if several are marked as default; empty: there is none.
+ * ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT.
+ */
 MUST_USE enum err admission_volume_default_class(
     const struct view *view, struct arena *arena, struct bytes *out_name);
 

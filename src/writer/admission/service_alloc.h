@@ -21,35 +21,39 @@
 #include "state/view.h"
 
 #define SERVICE_ALLOC_SEED_SIZE 16
-#define SERVICE_ALLOC_PORT_MIN 30000 /* Ports of the nodes that Services get. */
+#define SERVICE_ALLOC_PORT_MIN 30000 /* The NodePort range. */
 #define SERVICE_ALLOC_PORT_MAX 32767
-#define SERVICE_ALLOC_RANGE "10.96.0.0/12" /* Where their addresses come from by default. */
+#define SERVICE_ALLOC_RANGE "10.96.0.0/12" /* The default Service IP range. */
 
 struct service_alloc {
     const struct view *view;
-    const struct operation *made; /* What the same command writes besides; counts as there. */
+    const struct operation *made; /* Other writes of this command; treated as existing. */
     uint32_t made_count;
     struct bytes namespace, name;          /* Of the Service. */
-    const struct doc *old;                 /* What it replaces; NULL: it is new. */
-    struct bytes now;                      /* RFC 3339; for objects that are made. */
-    uint8_t seed[SERVICE_ALLOC_SEED_SIZE]; /* Unpredictable. */
-    struct operation *operations;          /* What belongs into the same entry. */
+    const struct doc *old;                 /* The previous version; NULL: it is new. */
+    struct bytes now;                      /* RFC 3339; for objects that are created. */
+    uint8_t seed[SERVICE_ALLOC_SEED_SIZE]; /* Random. */
+    struct operation *operations;          /* Must go into the same entry. */
     uint32_t count;
-    const char *exhausted; /* After ERR_TOO_MANY: what the cluster has no more of. */
+    const char *exhausted; /* After ERR_TOO_MANY: what the cluster has run out of. */
 };
 
-/* Fill in what `service` gets and has had, and leave out what it no longer has: to `out_service`.
- * What it asks for and cannot have is added to `issues`. ERR_INVALID: there are some; ERR_TOO_MANY,
- * ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+/*
+ * Copy `service` to `out_service` with its new and existing allocations filled in and the released
+ * ones removed. Requests that cannot be met are added to `issues`. ERR_INVALID: there are such
+ * issues; ERR_TOO_MANY, ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT.
+ */
 MUST_USE enum err service_alloc_make(struct service_alloc *grant, struct tree *tree,
     const struct doc *service, struct issues *issues, struct doc *out_service);
 
-/* The IPAddress object that says that the Service has `address`, which is one. */
+/* The IPAddress object that assigns `address`, which must be valid, to the Service. */
 struct doc service_alloc_address(
     struct tree *tree, const struct object_key *service, struct bytes address, struct bytes now);
 
-/* Whether the stored IPAddress was made here, and the Service that it names does not have the
- * address any more. Errors as above. */
+/*
+ * Whether the stored IPAddress was created by this allocator and its Service no longer has the
+ * address. Errors as above.
+ */
 MUST_USE enum err service_alloc_is_stale(
     const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale);
 

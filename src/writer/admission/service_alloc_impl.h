@@ -17,40 +17,42 @@ struct granting {
     struct doc *spec;         /* Of the new Service; its members may be replaced. */
     const struct doc *before; /* The old one's spec; NULL: there is none. */
     struct service_needs needs, needed;
-    uint32_t room;   /* For operations. */
-    uint64_t chance; /* Of the next choice. */
+    uint32_t room;   /* Capacity for operations. */
+    uint64_t chance; /* Random state for the next choice. */
     enum err err;    /* The first failure. */
 };
 
-/* The next unpredictable number. */
+/* The next random number. */
 uint64_t service_alloc_chance(struct granting *granting);
 
-/* What there is of the object with this key: nothing, an object of a Service that has it no more,
- * or one that holds it. */
+/*
+ * The state of the allocation with this key: free, left by a Service that no longer uses it, or
+ * held.
+ */
 enum service_alloc_state { GRANT_FREE, GRANT_STALE, GRANT_HELD };
 
-/* Write `doc` as `key`, where `object` stands that is stale; NULL: where there is none. */
+/* Write `doc` under `key`, replacing the stale `object`; NULL: there is none. */
 void service_alloc_put(struct granting *granting, const struct object_key *key,
     const struct object *object, const struct doc *doc);
 
-/* Delete the object with this key, where there is one that belongs to this Service. */
+/* Delete the object with this key if it exists and belongs to this Service. */
 void service_alloc_delete(struct granting *granting, const struct object_key *key);
 
-/* The Service that `namespace` and `name` say, with its spec; null where there is none. */
+/* The spec of the Service with this `namespace` and `name`; null if it does not exist. */
 MUST_USE enum err service_alloc_holder(const struct view *view, struct bytes namespace,
     struct bytes name, struct arena *arena, struct doc *out_spec);
 
 /* -- service_alloc_address.c ------------------------------------------------------------------- */
 
-/* Families and addresses of the new Service. */
+/* Assign the IP families and ClusterIPs of the new Service. */
 void service_alloc_addresses(struct granting *granting);
 
 /* -- service_alloc_port.c ---------------------------------------------------------------------- */
 
-/* Its ports of the nodes. */
+/* Assign its NodePorts. */
 void service_alloc_ports(struct granting *granting);
 
-/* Give back those that it had and has no more. */
+/* Release the NodePorts that it no longer uses. */
 void service_alloc_release_ports(struct granting *granting);
 
 #endif
