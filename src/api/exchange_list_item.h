@@ -18,16 +18,18 @@
 #include "api/exchange_impl.h"
 #include "base/protobuf.h"
 
-/* Append the object in JSON; `scratch` has room for what is made on the way. ERR_TOO_BIG,
- * ERR_NO_MEMORY, ERR_CORRUPT. */
+/*
+ * Append the object as JSON; `scratch` holds temporary data. ERR_TOO_BIG, ERR_NO_MEMORY,
+ * ERR_CORRUPT.
+ */
 MUST_USE enum err exchange_list_item_write(
     struct exchange *exchange, struct object *object, struct arena *scratch, struct buffer *out);
 
-/* The same as a message in protobuf, which may be kept in `writer`. */
+/* The same as a protobuf message, which may be stored in `writer`. */
 MUST_USE enum err exchange_list_item_message(struct exchange *exchange, struct object *object,
     struct arena *scratch, struct protobuf_writer *writer, struct bytes *out_message);
 
-/* Whether it is worth the way, and there is another place for it. */
+/* Whether the object is worth offloading and another thread is available. */
 bool exchange_list_item_takes_long(const struct exchange *exchange, const struct object *object);
 
 /*

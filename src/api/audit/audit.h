@@ -25,24 +25,24 @@
 
 struct audit;
 
-/* Who did what; texts are borrowed. */
+/* An audit event: who did what. Strings are borrowed. */
 struct audit_sight {
     const struct core_actor *actor;
-    unsigned refused; /* The HTTP code that refused it, 401 or 403; 0: it was answered. */
+    unsigned refused; /* The HTTP code of a denial, 401 or 403; 0: it was allowed. */
     struct bytes verb, subresource, group, resource, namespace, name;
-    struct bytes path; /* Of what is no resource. */
+    struct bytes path; /* For a non-resource request. */
 };
 
-/* `waiting` counts what the core has to answer. ERR_NO_MEMORY. */
+/* `waiting` counts the replies that the core still owes. ERR_NO_MEMORY. */
 MUST_USE enum err audit_create(
     struct env *env, struct core *core, unsigned *waiting, struct audit **out_audit);
 
-/* Nothing may be under way. Leaves NULL; accepts NULL inside. */
+/* No write may be in flight. Leaves NULL; accepts NULL inside. */
 void audit_destroy(struct audit **audit);
 
 void audit_see(struct audit *audit, const struct audit_sight *sight);
 
-/* Write counts that are due; to be called every now and then. */
+/* Write the counts that are due; call this periodically. */
 void audit_tick(struct audit *audit);
 
 #endif

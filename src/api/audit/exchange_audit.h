@@ -11,16 +11,20 @@
 
 #include "api/exchange_impl.h"
 
-/* Say behind the operations of exchange->command which request they come from (state/origin.h).
- * False where that is of no use, not every server can read it, or it has no room: the command is as
- * before then. */
+/*
+ * Append the request's origin (state/origin.h) to the operations of exchange->command. Returns
+ * false, and leaves the command unchanged, if the origin is not useful, not every server can read
+ * it, or it does not fit.
+ */
 bool exchange_audit_origin(struct exchange *exchange);
 
-/* The request is answered with `code`, or begins to stream: 0. People's reads of Secrets, and what
- * was refused, is on its way to the log then; nobody waits for it. */
+/*
+ * Call when the request is answered with `code`, or starts streaming (0). Secret reads by users and
+ * denied requests are then written to the audit log asynchronously.
+ */
 void exchange_audit_answer(struct exchange *exchange, unsigned code);
 
-/* A state leaves the cluster as a whole. */
+/* Record in the audit log that a whole state is exported for a fork. */
 void exchange_audit_fork(struct exchange *exchange);
 
 #endif

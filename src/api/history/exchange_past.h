@@ -16,19 +16,19 @@ struct exchange;
 
 struct exchange_past {
     bool is_asked;
-    struct bytes path;   /* As it came, with "/at/WHEN". */
+    struct bytes path;   /* As received, with "/at/WHEN". */
     struct bytes moment; /* WHEN. */
     struct when when;
     struct object_key_bytes gone;       /* As in core_read_past. */
-    struct core_read_past past_read;    /* Then, what it gave. */
+    struct core_read_past past_read;    /* Afterwards, its result. */
     const struct core_inquiry *inquiry; /* Of exchange_inquire(). */
     struct exchange_back back;
 };
 
-/* Take "/at/WHEN" off the url. */
+/* Strip "/at/WHEN" from the URL. */
 void exchange_past_find(struct exchange *exchange);
 
-/* Whether who asks may do that with the past; false: no, which was answered. */
+/* Authorize the point-in-time request. False: it was denied and the response has been sent. */
 bool exchange_past_allow(struct exchange *exchange);
 
 /* As exchange_read() with the state as of past.when. */
@@ -38,21 +38,23 @@ void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchan
 MUST_USE enum err exchange_past_ask(struct exchange *exchange);
 void exchange_past_recalled(struct exchange *exchange);
 
-/* Ask about the past; the answer stands in exchange->past.inquiry for the next step alone. The
- * inquiry stays as long as the exchange. */
+/*
+ * Run a history query. The result in exchange->past.inquiry is valid only during the next step. The
+ * inquiry must live as long as the exchange.
+ */
 void exchange_inquire(struct exchange *exchange, struct core_inquiry *inquiry,
     void (*on_step)(struct exchange *exchange));
 
-/* GET /record/history, diff, blame and why: what the log says of objects. */
+/* GET /record/history, diff, blame and why: the history queries. */
 void exchange_tell(struct exchange *exchange);
 
-/* GET /record/log/: checkpoints of the log, and what proves its entries. */
+/* GET /record/log/: checkpoints of the log, and proofs of its entries. */
 void exchange_prove(struct exchange *exchange);
 
-/* GET /record/fork: the state with which another cluster can begin, to try things there. */
+/* GET /record/fork: the initial state for a fork. */
 void exchange_fork(struct exchange *exchange);
 
-/* The time that ages count from. */
+/* The time relative to which ages are computed. */
 uint64_t exchange_now_ms(const struct exchange *exchange);
 
 #endif

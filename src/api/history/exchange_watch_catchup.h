@@ -14,12 +14,12 @@
 struct exchange;
 
 enum exchange_watch_catchup_phase {
-    CATCHUP_OVER,    /* The window has the rest. */
-    CATCHUP_WANTED,  /* To be asked for. */
-    CATCHUP_ASKED,   /* Under way. */
-    CATCHUP_PUT_OFF, /* Too many ask: in the next tick. */
-    CATCHUP_TOLD,    /* Some are there, and are told from `next` on. */
-    CATCHUP_FAILED,  /* They are no longer kept. */
+    CATCHUP_OVER,    /* The watch window has the remaining changes. */
+    CATCHUP_WANTED,  /* Changes must be requested. */
+    CATCHUP_ASKED,   /* The request is in flight. */
+    CATCHUP_PUT_OFF, /* Too many requests: retry at the next tick. */
+    CATCHUP_TOLD,    /* Changes have arrived, and are sent from `next` on. */
+    CATCHUP_FAILED,  /* The changes are no longer retained. */
 };
 
 struct exchange_watch_catchup {
@@ -28,14 +28,17 @@ struct exchange_watch_catchup {
     uint32_t next;
 };
 
-/* A watch begins behind `revision`, which the window does not reach. False: it may not. */
+/*
+ * Start catch-up for a watch that begins after `revision`, which is older than the window. False:
+ * this is not permitted.
+ */
 bool exchange_watch_catchup_begin(struct exchange *exchange, uint64_t revision);
 void exchange_watch_catchup_deinit(struct exchange *exchange);
 
-/* Ask for the next ones, behind watch.revision. */
+/* Request the next changes, after watch.revision. */
 void exchange_watch_catchup_ask(struct exchange *exchange);
 
-/* The next change; NULL where these were all: the phase says what comes. */
+/* The next change; NULL at the end of the batch, when the phase says what follows. */
 const struct change *exchange_watch_catchup_next(struct exchange *exchange);
 
 #endif

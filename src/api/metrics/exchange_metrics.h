@@ -11,11 +11,13 @@
 
 #include "api/exchange_impl.h"
 
-/* Whether the route leads there. */
+/* Whether the request is routed to metrics.k8s.io. */
 bool exchange_has_metrics(const struct exchange *exchange);
 
-/* The NodeMetrics or PodMetrics of `object`, a Node or Pod of exchange->view. ERR_NOT_FOUND: the
- * node is silent, or there is nothing measured of it yet. */
+/*
+ * The NodeMetrics or PodMetrics of `object`, a Node or Pod of exchange->view. ERR_NOT_FOUND: the
+ * node has stopped reporting, or the object has no measurement yet.
+ */
 MUST_USE enum err exchange_metrics_doc(struct exchange *exchange, const struct object *object,
     struct arena *arena, struct doc *out_doc);
 

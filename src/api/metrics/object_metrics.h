@@ -16,8 +16,10 @@
 #include "base/metric_text.h"
 #include "state/object.h"
 
-/* Labels and annotations that are told, as the options of kube-state-metrics name them:
- * "pods=[app,team],nodes=[*]"; empty: none. */
+/*
+ * The allowlists of exported labels and annotations, in the syntax of kube-state-metrics:
+ * "pods=[app,team],nodes=[*]"; empty: none.
+ */
 struct object_metrics_allowed {
     struct bytes labels, annotations;
 };
@@ -25,14 +27,16 @@ struct object_metrics_allowed {
 /* How many series there are. */
 unsigned object_metrics_count(void);
 
-/* Whose objects the series `place` is about; constants. */
+/* The group and resource that the series `place` describes; static strings. */
 void object_metrics_kind(unsigned place, const char **out_group, const char **out_resource);
 
-/* Begin the series. False: nothing of it is told. */
+/* Begin the series. False: it is not exported. */
 bool object_metrics_begin(
     unsigned place, const struct object_metrics_allowed *allowed, struct metric_text *text);
 
-/* Append the object's samples. What cannot be read is left out. `scratch` is only used here. */
+/*
+ * Append the object's samples, skipping unreadable values. `scratch` is used only during the call.
+ */
 void object_metrics_write(unsigned place, const struct object *object,
     const struct object_metrics_allowed *allowed, struct arena *scratch, struct metric_text *text);
 

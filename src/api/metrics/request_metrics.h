@@ -17,12 +17,12 @@
 
 struct request_metrics;
 
-/* What a request was; constants, none of them NULL. */
+/* The labels of a request; static strings, none of them NULL. */
 struct request_metrics_key {
     const char *group, *version, *resource;
-    const char *subresource; /* Of what is no resource the path. */
+    const char *subresource; /* For a non-resource request, the path. */
     const char *verb;        /* "LIST", "CONNECT". */
-    const char *scope;       /* "cluster", "namespace", "resource"; "": it is no resource. */
+    const char *scope;       /* "cluster", "namespace", "resource"; "": non-resource request. */
     bool is_dry_run;
     unsigned code;
 };
@@ -33,14 +33,14 @@ MUST_USE enum err request_metrics_create(struct request_metrics **out_request_me
 /* Leaves NULL; accepts NULL inside. */
 void request_metrics_destroy(struct request_metrics **request_metrics);
 
-/* One was answered. */
+/* Count one answered request. */
 void request_metrics_note(struct request_metrics *request_metrics,
     const struct request_metrics_key *key, uint64_t duration_ns);
 
-/* Somebody asked with a certificate that is good for so long. */
+/* Record the remaining lifetime of a client certificate that was presented. */
 void request_metrics_note_certificate(struct request_metrics *request_metrics, uint64_t left_ms);
 
-/* Append it all. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* Append all metrics. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err request_metrics_write(
     const struct request_metrics *request_metrics, struct buffer *out);
 
