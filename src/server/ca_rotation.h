@@ -30,8 +30,8 @@ enum ca_rotation_phase {
 
 struct ca_rotation {
     enum ca_rotation_phase phase;
-    struct bytes certificate; /* PEM of the new authority's. */
-    struct bytes key;         /* Its key, sealed, in base64. */
+    struct bytes certificate; /* The new CA's certificate, as PEM. */
+    struct bytes key;         /* Its key, encrypted, in base64. */
 };
 
 /* "trusted", "signing", "alone"; static storage. */
@@ -40,17 +40,17 @@ const char *ca_rotation_phase_name(enum ca_rotation_phase phase);
 struct object_key ca_rotation_key(void);
 bool ca_rotation_is_among(const struct change_list *changes);
 
-/* Begin one: a new authority. The error says what failed. */
+/* Start a rotation by generating a new CA. `error` says what failed. */
 MUST_USE enum err ca_rotation_make(struct env *env, const struct authority *present,
     struct arena *arena, struct ca_rotation *out_ca_rotation, struct error *error);
 
-/* The stored body of the object. ERR_NO_MEMORY; ERR_MALFORMED for what is none. */
+/* The stored body of the object. ERR_NO_MEMORY; ERR_MALFORMED for an invalid body. */
 MUST_USE enum err ca_rotation_encode(
     uint64_t wall_ms, const struct ca_rotation *ca_rotation, struct buffer *out_body);
 MUST_USE enum err ca_rotation_decode(
     struct bytes body, struct arena *arena, struct ca_rotation *out_ca_rotation);
 
-/* The new authority's key as PEM, appended. ERR_UNAUTHORIZED: it was sealed by another cluster. */
+/* Append the new CA's decrypted key as PEM. ERR_UNAUTHORIZED: another cluster encrypted it. */
 MUST_USE enum err ca_rotation_open(const struct authority *present,
     const struct ca_rotation *ca_rotation, struct buffer *out_key, struct error *error);
 

@@ -20,7 +20,7 @@
 
 enum schedule_result { SCHEDULE_DONE, SCHEDULE_NOWHERE, SCHEDULE_FAILED, SCHEDULE_RESULTS };
 
-/* The last bucket has what lies beyond all bounds. */
+/* The last bucket counts the values above all bounds. */
 struct schedule_histogram {
     uint64_t buckets[SCHEDULER_METRICS_BOUNDS + 1];
     uint64_t sum_ns;
@@ -29,9 +29,9 @@ struct schedule_histogram {
 struct scheduler_metrics {
     struct schedule_histogram attempts[SCHEDULE_RESULTS];
     struct schedule_histogram thinking;
-    struct schedule_histogram waiting[2]; /* Until a pod had its node: at once, and behind that. */
-    struct map pods;                      /* Those that wait, by uid. */
-    uint64_t pending, unschedulable;      /* Pods that wait now; to be set. */
+    struct schedule_histogram waiting[2]; /* Time until bound: at once, and after a retry. */
+    struct map pods;                      /* Pending pods, by UID. */
+    uint64_t pending, unschedulable;      /* Current pod counts; set by the caller. */
 };
 
 void scheduler_metrics_init(
@@ -40,18 +40,18 @@ void scheduler_metrics_init(
 /* Accepts a zeroed one. */
 void scheduler_metrics_deinit(struct scheduler_metrics *figures);
 
-/* This server leads no more: nobody waits for it. */
+/* Call when this server loses leadership: it then has no pending pods. */
 void scheduler_metrics_end(struct scheduler_metrics *figures);
 
-/* The object has changed while this server leads. */
+/* Call for each object change while this server is the leader. */
 void scheduler_metrics_change(
     struct scheduler_metrics *figures, const struct change *change, uint64_t now_ns);
 
-/* The scheduler has looked at a pod, decided, and that is written or has failed. */
+/* Record one scheduling attempt, after its decision was written or has failed. */
 void scheduler_metrics_note(struct scheduler_metrics *figures, enum schedule_result result,
     uint64_t thinking_ns, uint64_t whole_ns);
 
-/* Append it all. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* Append all metrics. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err scheduler_metrics_write(
     const struct scheduler_metrics *figures, struct buffer *out);
 

@@ -20,12 +20,12 @@
 
 struct history_hosts {
     struct past_host
-        *past_read; /* There before the others, which are NULL until they are opened. */
+        *past_read; /* Exists before the others, which are NULL until they are opened. */
     struct snapshot_writer_host *snapshot_writer;
     struct log_indexer_host *log_indexer;
     struct snapshot_fetcher *fetcher;
     struct prover_host *prover;
-    struct witness_keeper *witness; /* NULL: nobody is to have checkpoints. */
+    struct witness_keeper *witness; /* NULL: no witness is configured. */
     struct record_writer writer;    /* Writes state-hash records. */
     struct purger *purger;
 };
@@ -37,7 +37,7 @@ struct history_hosts_options {
     struct state_machine *machine;
     struct purger *purger;
     const struct authority *authority;
-    struct tls_context *tls;   /* Towards other servers. */
+    struct tls_context *tls;   /* For connections to other servers. */
     const uint8_t *cluster_id; /* 16 bytes. */
     const char *witness;       /* As in witness_keeper_options; NULL: none. */
     uint64_t witness_entries;
@@ -47,10 +47,12 @@ struct history_hosts_options {
 MUST_USE enum err history_hosts_open(
     struct history_hosts *hosts, const struct history_hosts_options *options, struct error *error);
 
-/* Something was removed from the log: what was made of it meanwhile may have it. */
+/*
+ * Call when data was purged from the log: anything derived from the log meanwhile may contain it.
+ */
 void history_hosts_forget(struct history_hosts *hosts);
 
-/* No more work is begun. Accepts zeroed ones, also more than once. */
+/* Start no more work. Accepts a zeroed struct, and may be called repeatedly. */
 void history_hosts_close(struct history_hosts *hosts);
 void history_hosts_deinit(struct history_hosts *hosts);
 

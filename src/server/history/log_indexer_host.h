@@ -17,10 +17,12 @@ struct log_indexer_host;
 MUST_USE enum err log_indexer_host_create(struct env *env, struct store *store,
     struct past_host *past_read, struct log_indexer_host **out_host);
 
-/* A body was purged: a replay that is under way may have it, and is given up. */
+/*
+ * Call when an entry body was purged. A replay in progress may contain its data and is abandoned.
+ */
 void log_indexer_host_spoil(struct log_indexer_host *host);
 
-/* No more work is begun. Accepts NULL. */
+/* Start no more work. Accepts NULL. */
 void log_indexer_host_close(struct log_indexer_host *host);
 
 /* Leaves NULL; accepts NULL inside. */

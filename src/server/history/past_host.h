@@ -20,10 +20,10 @@
 
 struct past_host;
 
-/* Embedded by who asks; owns its bytes until it is answered. */
+/* Embedded by the caller; the host owns this memory until the job is answered. */
 struct past_job {
     enum err (*run)(struct past_job *job, const struct past_log *log); /* On a worker. */
-    void (*on_done)(struct past_job *job, enum err result);            /* With what run() gave. */
+    void (*on_done)(struct past_job *job, enum err result);            /* With run()'s result. */
     struct past_host *host;                                            /* Private. */
     struct past_log log;                                               /* Private. */
     struct effects effects;                                            /* Private. */
@@ -34,11 +34,13 @@ struct past_job {
 /* ERR_NO_MEMORY. */
 MUST_USE enum err past_host_create(struct store *store, struct past_host **out_host);
 
-/* Note from now on which entries change objects: who asks need not play the log to find out.
- * `machine` outlives the host. */
+/*
+ * Record from now on which entries change objects, so that queries need no replay to find out.
+ * `machine` outlives the host.
+ */
 void past_host_follow(struct past_host *host, struct state_machine *machine);
 
-/* The same of entries before those; false: that is no news. */
+/* Add the effects of earlier entries; false: they were already known. */
 bool past_host_learn(struct past_host *host, const struct effects *earlier);
 
 /* ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN: on_done never runs. */
@@ -57,7 +59,7 @@ struct past_views *past_host_views(struct past_host *host);
 void past_host_forget(struct past_host *host);
 uint64_t past_host_purges(const struct past_host *host);
 
-/* Nobody waits for answers any more: jobs end soon, with ERR_SHUTDOWN, and no more are taken. */
+/* Cancel all jobs: they end soon with ERR_SHUTDOWN, and no new jobs are accepted. */
 void past_host_stop(struct past_host *host);
 
 /* After the store was closed. Leaves NULL; accepts NULL inside. */

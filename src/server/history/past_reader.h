@@ -10,10 +10,13 @@
 #include "api/core.h"
 #include "server/history/past_host.h"
 
-/* Answer `asked` by core_recalled(), later. Errors as past_host_submit(): it is not answered. */
+/*
+ * Answer `asked` asynchronously through the core. Errors as past_host_submit(), in which case it is
+ * not answered.
+ */
 MUST_USE enum err past_reader_ask(struct past_host *host, struct core_read_past *asked);
 
-/* The same by core_recounted(). `revision` is the last one that was taken by now. */
+/* The same for watch catch-up. `revision` is the latest revision assigned so far. */
 MUST_USE enum err past_reader_catchup(
     struct past_host *host, uint64_t revision, struct core_catchup *asked);
 

@@ -19,9 +19,9 @@
 
 struct past_views_item {
     struct view *view;             /* NULL: none. */
-    struct object_key_range range; /* That was asked for; it begins with nothing: all. */
+    struct object_key_range range; /* The requested range; an empty prefix means all objects. */
     struct past_point point;
-    uint64_t used; /* In this tick. */
+    uint64_t used; /* The tick of its last use. */
 };
 
 struct past_views {
@@ -32,19 +32,21 @@ struct past_views {
 /* A copy with references of its own. */
 void past_views_copy(const struct past_views *views, struct past_views *out_copy);
 
-/* The state of `range` behind entry `index`, with a reference for the caller; NULL where there is
- * none. */
+/*
+ * The state of `range` after entry `index`, with a reference for the caller; NULL if it is not
+ * cached.
+ */
 struct view *past_views_get(
     const struct past_views *views, uint64_t index, const struct object_key_range *range);
 
-/* Keep `view`, or note that it was asked for again; it may take the place of another. */
+/* Cache `view`, or mark it as used again. This may evict another state. */
 void past_views_keep(struct past_views *views, struct view *view, const struct past_point *point,
     const struct object_key_range *range);
 
-/* To be called once a second: lets go what nobody has asked for lately. */
+/* Call once per second: drops the states that were not used recently. */
 void past_views_tick(struct past_views *views);
 
-/* Let everything go. */
+/* Drop all states. */
 void past_views_deinit(struct past_views *views);
 
 #endif

@@ -10,7 +10,10 @@
 #include "api/core.h"
 #include "server/history/past_host.h"
 
-/* Answer `asked` by core_inquired(), later. Errors as past_host_submit(): it is not answered. */
+/*
+ * Answer `asked` asynchronously with core_inquired(). Errors as past_host_submit(), in which case
+ * it is not answered.
+ */
 MUST_USE enum err query_host_ask(struct past_host *host, struct core_inquiry *asked);
 
 #endif

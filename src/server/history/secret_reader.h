@@ -14,7 +14,7 @@
 
 struct secret_reader {
     struct seal_keys keys; /* Others may be added. */
-    struct view *view;     /* That has the cluster's keys; NULL until a Secret is opened. */
+    struct view *view;     /* Holds the cluster's keys; NULL until a Secret is decrypted. */
     const struct past_log *log;
 };
 
@@ -23,8 +23,10 @@ void secret_reader_init(
     struct secret_reader *reader, const struct past_log *log, const struct seal_keys *roots);
 void secret_reader_deinit(struct secret_reader *reader);
 
-/* The document of an object; `data` is the reader. A Secret whose key is not at hand is as it lies
- * in the log: what has changed in it shows all the same. Errors as object_doc_of(). */
+/*
+ * Decode an object; `data` is the reader. A Secret whose key is unavailable is returned as stored
+ * in the log, which still shows what changed in it. Errors as object_doc_of().
+ */
 MUST_USE enum err secret_reader_open(void *data, const struct schema_kind *kind,
     const struct object *object, struct arena *arena, struct doc *out_doc);
 

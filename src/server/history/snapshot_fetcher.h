@@ -25,11 +25,13 @@ struct snapshot_fetcher;
 struct snapshot_fetcher_options {
     struct env *env;
     struct past_host *past_read;
-    struct snapshot_writer_host *snapshot_writer; /* Who gets it. */
+    struct snapshot_writer_host *snapshot_writer; /* Receives the fetched snapshot. */
     struct tls_context *tls;
     uint8_t cluster_id[16];
-    /* Where another server is reached, a further one with each `turn`. False: there is none, or the
-     * log lacks nothing that others could have. */
+    /*
+     * Get the address of another server, a different one for each `turn`. False: there is none, or
+     * the log lacks nothing that others could have.
+     */
     bool (*find_other)(void *data, uint32_t turn, char out_address[ENV_ADDRESS_MAX]);
     void *data;
 };
@@ -38,7 +40,7 @@ struct snapshot_fetcher_options {
 MUST_USE enum err snapshot_fetcher_create(
     const struct snapshot_fetcher_options *options, struct snapshot_fetcher **out_fetcher);
 
-/* No more is asked. Accepts NULL. */
+/* Send no more requests. Accepts NULL. */
 void snapshot_fetcher_close(struct snapshot_fetcher *fetcher);
 
 /* Leaves NULL; accepts NULL inside. */

@@ -43,7 +43,7 @@ bool snapshot_writer_host_take(
 /* Revision of the latest known snapshot; 0: none. */
 uint64_t snapshot_writer_host_revision(const struct snapshot_writer_host *host);
 
-/* No more work is begun. Accepts NULL. */
+/* Start no more work. Accepts NULL. */
 void snapshot_writer_host_close(struct snapshot_writer_host *host);
 
 /* Leaves NULL; accepts NULL inside. */

@@ -11,8 +11,8 @@
 
 #include "log/store.h"
 
-#define WRITE_LOAD_LOW_ENTRIES 200   /* In one or two seconds. */
-#define WRITE_LOAD_HIGH_ENTRIES 8192 /* In one. */
+#define WRITE_LOAD_LOW_ENTRIES 200   /* Within one to two seconds. */
+#define WRITE_LOAD_HIGH_ENTRIES 8192 /* Within one second. */
 
 struct write_load {
     uint64_t committed[2]; /* Entry at the last tick, and at the one before. */

@@ -20,11 +20,11 @@
 
 struct inclusion_proof {
     uint64_t entry;
-    struct bytes content;          /* What the chain hashes of it: of a command, its header. */
-    struct merkle_proof inclusion; /* Of the entry in the log, */
-    struct bytes checkpoint;       /* whose note this is. */
-    struct merkle_proof prefix;    /* Of the log of `since` in that log, */
-    struct bytes since;            /* an earlier note; empty: none was asked about. */
+    struct bytes content;          /* The entry's hashed data; for a command, its header. */
+    struct merkle_proof inclusion; /* Proves that the entry is in the log */
+    struct bytes checkpoint;       /* that this signed note describes. */
+    struct merkle_proof prefix;    /* Proves that this log extends the log of `since`, */
+    struct bytes since;            /* an earlier note; empty: none was requested. */
 };
 
 /* Append the text. ERR_TOO_BIG, ERR_NO_MEMORY. */
@@ -35,14 +35,18 @@ MUST_USE enum err inclusion_proof_encode(
 MUST_USE enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
     struct inclusion_proof *out_inclusion_proof, struct error *error);
 
-/* Check all of it; the checkpoints point into `inclusion_proof`, `out_since` has no entries where
- * there is none. ERR_CORRUPT says what does not hold. */
+/*
+ * Verify the whole proof. The checkpoints point into `inclusion_proof`; `out_since` has zero
+ * entries if there is no earlier checkpoint. ERR_CORRUPT: `error` says which check failed.
+ */
 MUST_USE enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
     const struct note_key *key, struct checkpoint *out_log, struct checkpoint *out_since,
     struct error *error);
 
-/* The checkpoint in a note of the cluster that `key` is of. ERR_CORRUPT: `what` is none, or not
- * signed with it. */
+/*
+ * Read the checkpoint from a note signed with `key`. ERR_CORRUPT: the note, called `what` in the
+ * error, is not a checkpoint or is not signed with this key.
+ */
 MUST_USE enum err inclusion_proof_open(const struct note_key *key, struct bytes note,
     const char *what, struct checkpoint *out_checkpoint, struct error *error);
 

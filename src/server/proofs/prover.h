@@ -25,12 +25,14 @@
 
 #define PROVER_ANSWER_MAX (24u << 20)
 
-/* What signs for a cluster's log. Errors as note_key_derive(). */
+/* Derive the key that signs a cluster's checkpoints. Errors as note_key_derive(). */
 MUST_USE enum err prover_key(struct bytes authority_key, const char *cluster_name,
     struct note_key **out_key, struct error *error);
 
-/* Append the answer to `path`. `log` ends with the last committed entry. ERR_NOT_FOUND: there is no
- * such thing; ERR_GONE: what is asked about is older than what is kept. */
+/*
+ * Append the response for `path`. `log` ends with the last committed entry. ERR_NOT_FOUND: no such
+ * item; ERR_GONE: the item is older than the retained log.
+ */
 MUST_USE enum err prover_answer(const struct past_log *log, const struct note_key *key,
     struct bytes path, struct buffer *out_answer, struct error *error);
 

@@ -28,24 +28,30 @@ struct prover_host_options {
 MUST_USE enum err prover_host_create(
     const struct prover_host_options *options, struct prover_host **out_host, struct error *error);
 
-/* Answer `asked` by core_inquired(), later. Errors as past_host_submit(): it is not answered. */
+/*
+ * Answer `asked` asynchronously with core_inquired(). Errors as past_host_submit(), in which case
+ * it is not answered.
+ */
 MUST_USE enum err prover_host_inquire(struct prover_host *host, struct core_inquiry *asked);
 
 /* As desk_hooks.on_proof. */
 void prover_host_ask(struct prover_host *host, struct desk_call *call, struct bytes path);
 
-/* Why there is no answer stands in `error`, perhaps; the answer lives until this returns. */
+/* On failure `error` may give the reason. The answer is valid until the callback returns. */
 typedef void (*prover_host_fn)(
     void *data, enum err result, struct bytes answer, const struct error *error);
 
-/* Answer to a part of the server itself. Errors as past_host_submit(): it is not answered. */
+/*
+ * Answer a request from within the server. Errors as past_host_submit(), in which case it is not
+ * answered.
+ */
 MUST_USE enum err prover_host_tell(
     struct prover_host *host, const char *path, prover_host_fn on_told, void *data);
 
-/* What signs; lives as long as the host. */
+/* The signing key; lives as long as the host. */
 const struct note_key *prover_host_key(const struct prover_host *host);
 
-/* No more work is begun. Accepts NULL. */
+/* Start no more work. Accepts NULL. */
 void prover_host_close(struct prover_host *host);
 
 /* Leaves NULL; accepts NULL inside. */

@@ -13,8 +13,10 @@
 #include "security/note.h"
 #include "server/proofs/witness_request.h"
 
-/* Take the checkpoint of `request`, encoded, into the file at `path`, which is made where it is
- * missing. `key` has signed all that is in there. */
+/*
+ * Append the checkpoint of the encoded `request` to the file at `path`, which is created if it is
+ * missing. All checkpoints in the file are signed with `key`.
+ */
 void witness_file_take(struct env *env, const char *path, const struct note_key *key,
     struct bytes request, struct witness_answer *out_answer);
 

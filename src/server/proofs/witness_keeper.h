@@ -22,8 +22,8 @@
 #include "log/status_pack.h"
 #include "server/proofs/prover_host.h"
 
-#define WITNESS_ENTRIES 1000    /* So many entries are handed out at once, */
-#define WITNESS_MS (600 * 1000) /* or what there is after so long. */
+#define WITNESS_ENTRIES 1000    /* A checkpoint is sent after this many new entries, */
+#define WITNESS_MS (600 * 1000) /* or after this long for fewer. */
 
 struct witness_keeper;
 
@@ -45,7 +45,7 @@ MUST_USE enum err witness_keeper_create(
  */
 struct status_witness witness_keeper_stat(const struct witness_keeper *keeper);
 
-/* No more work is begun. Accepts NULL. */
+/* Start no more work. Accepts NULL. */
 void witness_keeper_close(struct witness_keeper *keeper);
 
 /* Leaves NULL; accepts NULL inside. */

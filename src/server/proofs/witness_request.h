@@ -16,8 +16,8 @@
 #define WITNESS_REQUEST_MAX (32u << 10)
 
 struct witness_request {
-    uint64_t old;              /* Entries of the last checkpoint; 0: it has none. */
-    struct merkle_proof proof; /* That the log begins with them; of none there is no proof. */
+    uint64_t old;              /* Size of the witness's last checkpoint; 0: it has none. */
+    struct merkle_proof proof; /* Consistency proof from that size; none if it is 0. */
     struct bytes note;         /* The checkpoint, signed. */
 };
 
@@ -29,19 +29,19 @@ MUST_USE enum err witness_request_encode(
 MUST_USE enum err witness_request_decode(struct bytes text, struct witness_request *out_request);
 
 enum witness_verdict {
-    WITNESS_AWAY,       /* No answer that says anything: later. */
-    WITNESS_TOOK,       /* It has the checkpoint. */
-    WITNESS_HAS,        /* Its last one is another than the request says: of `size` entries. */
-    WITNESS_CONTRADICTS /* The log does not begin with that of its last one. */
+    WITNESS_AWAY,       /* No usable response: retry later. */
+    WITNESS_TOOK,       /* It accepted the checkpoint. */
+    WITNESS_HAS,        /* Its last checkpoint is not the expected one: it has `size` entries. */
+    WITNESS_CONTRADICTS /* The log is inconsistent with its last checkpoint. */
 };
 
 struct witness_answer {
     enum witness_verdict verdict;
     uint64_t size;
-    struct error error; /* In words, where it has neither taken it nor another one. */
+    struct error error; /* The reason, unless the result is WITNESS_TOOK or WITNESS_HAS. */
 };
 
-/* What an answer by HTTP means. */
+/* Interpret a witness's HTTP response. */
 void witness_answer_read(unsigned code, struct bytes body, struct witness_answer *out_answer);
 
 #endif
