@@ -22,8 +22,8 @@
 struct backup_checksum {
     uint8_t hash[SHA256_SIZE]; /* Of all whole blocks so far. */
     uint64_t size;
-    uint8_t key[BACKUP_CHECKSUM_KEY_SIZE]; /* Id of the key that Secrets in it need; zeros: none. */
-    struct buffer block;                   /* The one that is not whole yet. */
+    uint8_t key[BACKUP_CHECKSUM_KEY_SIZE]; /* ID of the key for its Secrets; zeros: none. */
+    struct buffer block;                   /* The incomplete last block. */
 };
 
 void backup_checksum_init(struct backup_checksum *seal);
@@ -32,14 +32,16 @@ void backup_checksum_deinit(struct backup_checksum *seal);
 /* ERR_NO_MEMORY. */
 MUST_USE enum err backup_checksum_add(struct backup_checksum *seal, struct bytes bytes);
 
-/* Which key the seal says that Secrets need; NULL where it says of none. */
+/* The ID of the Secret encryption key that the trailer names; NULL if it names none. */
 const uint8_t *backup_checksum_key(const uint8_t seal[BACKUP_CHECKSUM_SIZE]);
 
-/* Write the seal of all that was added. */
+/* Write the trailer for all bytes that were added. */
 void backup_checksum_write(struct backup_checksum *seal, uint8_t out_seal[BACKUP_CHECKSUM_SIZE]);
 
-/* Whether a file of `size` bytes ends with a seal; those of earlier versions do not. ERR_CORRUPT:
- * no backup has such a size. */
+/*
+ * Whether a file of `size` bytes ends with a checksum trailer; backups of older versions do not.
+ * ERR_CORRUPT: no backup has this size.
+ */
 MUST_USE enum err backup_checksum_expect(uint64_t size, bool *out_is_sealed);
 
 #endif

@@ -18,25 +18,25 @@
 #include "api/http/http_head.h"
 #include "api/http/url.h"
 
-#define BROWSE_TOKEN_SIZE 32 /* Letters of it. */
+#define BROWSE_TOKEN_SIZE 32 /* In characters. */
 
 struct browse_guard {
     char token[BROWSE_TOKEN_SIZE + 1];
 };
 
 enum browse_what {
-    BROWSE_FILE, /* A file of the page, which anybody may have. */
-    BROWSE_API,  /* To be handed on. */
+    BROWSE_FILE, /* A static file, served to anyone. */
+    BROWSE_API,  /* To be forwarded to the API. */
     BROWSE_REFUSED
 };
 
 struct browse_ruling {
     enum browse_what what;
-    unsigned code;      /* Of what is refused, */
-    const char *reason; /* and why, for the page. */
+    unsigned code;      /* The HTTP code of a denied request, */
+    const char *reason; /* and the reason, for the page. */
 };
 
-/* What is to become of a request; `url` is its target, decoded. */
+/* Decide how to handle a request; `url` is its decoded target. */
 struct browse_ruling browse_guard_judge(
     const struct browse_guard *guard, const struct http_head *head, const struct url *url);
 

@@ -29,7 +29,7 @@ struct browse_http;
 struct browse_http_options {
     struct env *env;
     const char *address; /* "127.0.0.1:PORT". */
-    /* A new connection to who passes requests on to the API. */
+    /* Open a new connection to the proxy that forwards requests to the API. */
     enum err (*connect)(void *data, struct env_stream **out_stream);
     void *data;
 };
@@ -38,7 +38,7 @@ struct browse_http_options {
 MUST_USE enum err browse_http_create(
     const struct browse_http_options *options, struct browse_http **out_http, struct error *error);
 
-/* The address that lets a browser in; lives as long as the server. */
+/* The URL that gives a browser access; lives as long as the server. */
 const char *browse_http_url(const struct browse_http *http);
 
 /* Leaves NULL; accepts NULL inside. */

@@ -12,17 +12,21 @@
 typedef enum err (*console_entries_fn)(
     void *data, const struct archive_entry *entry, struct error *error);
 
-/* Call `on_entry` for committed entries with their bodies, from `from` on, `count` of them or (0)
- * all; with `is_following` also for those that come. What it fails with ends the call. */
+/*
+ * Call `on_entry` for `count` (0: all) committed entries with their bodies, starting at `from`.
+ * With `is_following`, also for future entries. An error from the callback ends the call.
+ */
 MUST_USE enum err console_entries_read(struct console *console, uint64_t from, uint64_t count,
     bool is_following, console_entries_fn on_entry, void *data, struct error *error);
 
-/* Whether all servers understand a purge that tells what it takes (purge.has_taken). */
+/* Whether all servers support a purge that records what it removes (purge.has_taken). */
 MUST_USE enum err console_entries_tells(
     struct console *console, bool *out_tells, struct error *error);
 
-/* Have every server remove the bodies of these entries for good. Any outcome but ERR_OK is an
- * error. */
+/*
+ * Make every server permanently erase the bodies of these entries. Any outcome other than ERR_OK is
+ * an error.
+ */
 MUST_USE enum err console_entries_purge(struct console *console, const struct purge *purge,
     struct console_outcome *out_outcome, struct error *error);
 

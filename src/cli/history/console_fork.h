@@ -13,12 +13,15 @@
 
 #define CONSOLE_FORK_TEXT_MAX (FORK_CLUSTER_MAX + 100)
 
-/* Ask the server that is connected: "a fork of shop as of revision 4703, 2026-12-21T02:06:02Z", or
- * "" of any other cluster. Needs no leader. Errors as console_ask(). */
+/*
+ * Query the connected server. The text is like "a fork of shop as of revision 4703,
+ * 2026-12-21T02:06:02Z", or "" if the cluster is not a fork. Needs no leader. Errors as
+ * console_ask().
+ */
 MUST_USE enum err console_fork_read(
     struct console *console, char out_text[CONSOLE_FORK_TEXT_MAX], struct error *error);
 
-/* The same words of an origin that is known. */
+/* Format the same text from a known origin. */
 void console_fork_write(const struct fork_origin *origin, char out_text[CONSOLE_FORK_TEXT_MAX]);
 
 #endif

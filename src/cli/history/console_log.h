@@ -17,7 +17,7 @@ struct console_log {
     uint64_t first;      /* Oldest entry that it had then. */
 };
 
-/* `error` also takes what later calls fail with. */
+/* `error` also receives the errors of later calls. */
 MUST_USE enum err console_log_open(
     struct console *console, struct console_log *out_log, struct error *error);
 

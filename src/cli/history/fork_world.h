@@ -10,17 +10,21 @@
 
 #include "base/env.h"
 
-/* Enter it where `dir` is the data directory of a fork, which `out_is_fork` says. ERR_BUSY:
- * somebody serves it; ERR_CORRUPT and the like: the error names what is wrong. */
+/*
+ * Enter the fork environment if `dir` is the data directory of a fork, which `out_is_fork` reports.
+ * ERR_BUSY: another process serves it; ERR_CORRUPT and others: `error` has the details.
+ */
 MUST_USE enum err fork_world_enter(
     struct env *env, const char *dir, bool *out_is_fork, struct error *error);
 
-/* Have the clock begin at this time, since 1970. */
+/* Start the wall clock at this Unix time. */
 void fork_world_begin(struct env *env, uint64_t time_ms);
 
-/* Where the archive in `dir`, of a backup, is that of a fork, have the directory say so, and the
- * clock begin where its log ends: what is made of it is a fork again, and its certificates are good
- * then. What a disk does; the error names it. */
+/*
+ * If the archive restored from a backup into `dir` belongs to a fork, mark the directory as a fork
+ * and start the clock where its log ends. The restored cluster is then a fork again, and its
+ * certificates are valid at that time. Fails with disk errors, which `error` describes.
+ */
 MUST_USE enum err fork_world_restore(struct env *env, const char *dir, struct error *error);
 
 #endif

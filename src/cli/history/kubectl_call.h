@@ -18,25 +18,28 @@
 
 #define KUBECTL_CALL_ANSWER_MAX (64u << 20)
 
-/* Which cluster is asked, as which user. */
+/* The cluster to call, and the user to call it as. */
 struct kubectl_call {
-    const char *kubeconfig; /* NULL: the one that kubectl finds. */
+    const char *kubeconfig; /* NULL: kubectl's default. */
     const char *context;    /* NULL: the current one. */
 };
 
-/* GET `path`, or POST `body` to it where that is not empty, and decode the JSON that comes back.
- * ERR_REFUSED: kubectl has said why. ERR_NOT_FOUND: there is no kubectl. ERR_MALFORMED, ERR_IO,
- * ERR_NO_MEMORY. */
+/*
+ * GET `path`, or POST `body` to it if that is not empty, and decode the JSON response. ERR_REFUSED:
+ * kubectl has printed why. ERR_NOT_FOUND: kubectl is not installed. ERR_MALFORMED, ERR_IO,
+ * ERR_NO_MEMORY.
+ */
 MUST_USE enum err kubectl_call_raw(const struct kubectl_call *call, const char *path,
     struct bytes body, struct arena *arena, struct doc *out_answer, struct error *error);
 
-/* GET `path` and write what comes back, whatever it is and however much, to the new `file`. Errors
- * as above. */
+/* GET `path` and write the response, of any type and size, to the new `file`. Errors as above. */
 MUST_USE enum err kubectl_call_fetch(
     const struct kubectl_call *call, const char *path, const char *file, struct error *error);
 
-/* Wait until `object`, such as "configmaps/settings" or "deployments.apps/web", is gone.
- * ERR_REFUSED: it is still there, which kubectl has said. Other errors as above. */
+/*
+ * Wait until `object`, such as "configmaps/settings" or "deployments.apps/web", is deleted.
+ * ERR_REFUSED: it still exists, and kubectl has printed that. Other errors as above.
+ */
 MUST_USE enum err kubectl_call_await_end(const struct kubectl_call *call, const char *namespace,
     const char *object, struct error *error);
 
@@ -44,7 +47,7 @@ MUST_USE enum err kubectl_call_await_end(const struct kubectl_call *call, const 
 MUST_USE enum err kubectl_call_namespace(const struct kubectl_call *call, struct arena *arena,
     struct bytes *out_namespace, struct error *error);
 
-/* The name that the kubeconfig has for the cluster; empty where it has none. Errors as above. */
+/* The cluster's name in the kubeconfig; empty if it has none. Errors as above. */
 MUST_USE enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *arena,
     struct bytes *out_cluster, struct error *error);
 

@@ -21,9 +21,8 @@ struct kubectl_proxy_options {
     struct env *env;
     struct kubectl_call call;
     const char *server;           /* The API's address; NULL: that of the kubeconfig. */
-    void (*on_ready)(void *data); /* It takes connections. */
-    void (*on_ended)(
-        void *data); /* By itself: standard error says why, also where none is there. */
+    void (*on_ready)(void *data); /* The proxy accepts connections. */
+    void (*on_ended)(void *data); /* It exited by itself or is missing: standard error says why. */
     void *data;
 };
 
@@ -31,8 +30,10 @@ struct kubectl_proxy_options {
 MUST_USE enum err kubectl_proxy_create(const struct kubectl_proxy_options *options,
     struct kubectl_proxy **out_proxy, struct error *error);
 
-/* A connection to it, for HTTP/1.1. ERR_REFUSED: it does not listen. ERR_TOO_MANY,
- * ERR_NO_MEMORY. */
+/*
+ * Open an HTTP/1.1 connection to the proxy. ERR_REFUSED: it is not listening. ERR_TOO_MANY,
+ * ERR_NO_MEMORY.
+ */
 MUST_USE enum err kubectl_proxy_connect(
     struct kubectl_proxy *proxy, struct env_stream **out_stream);
 

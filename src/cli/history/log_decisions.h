@@ -11,8 +11,10 @@
 #include "cli/arguments.h"
 #include "history/verify/decision_check.h"
 
-/* Go through the log, of a cluster that is live or of a server that is stopped, as the flags say.
- * EXIT_CODE_DAMAGED: a decision is another one. */
+/*
+ * Check the log of a running cluster or a stopped server, as the flags say. EXIT_CODE_DAMAGED: a
+ * repeated decision differs from the log.
+ */
 enum exit_code log_decisions_verify(const struct arguments *arguments);
 
 /* Append the findings of a decision check, one per line. ERR_TOO_BIG, ERR_NO_MEMORY. */

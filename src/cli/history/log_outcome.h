@@ -17,20 +17,24 @@
 #include "base/siphash.h"
 #include "log/archive.h"
 
-/* Entries to be shown before the first whose outcome matters: who proposes expects what was true
- * moments before. */
+/*
+ * How many entries to feed in before the first whose outcome matters. A proposal expects revisions
+ * that were current shortly before it.
+ */
 #define LOG_OUTCOME_AHEAD 2048u
 #define LOG_OUTCOME_KEYS_MAX (1u << 20)
 
 struct log_outcome;
 
-/* `seed` is random: the names in a log are other people's. ERR_NO_MEMORY. */
+/* `seed` must be random, because the names in a log are untrusted. ERR_NO_MEMORY. */
 MUST_USE enum err log_outcome_create(
     const uint8_t seed[SIPHASH_KEY_SIZE], struct log_outcome **out_outcome);
 void log_outcome_destroy(struct log_outcome **outcome);
 
-/* Show the next entry, each with its body. Returns what applying it gave: ERR_OK where it took
- * effect; ERR_DUPLICATE where an entry before has the same command, which took effect there. */
+/*
+ * Feed in the next entry, with its body. Returns the result of applying it: ERR_OK if it took
+ * effect; ERR_DUPLICATE if an earlier entry has the same command and took effect.
+ */
 enum err log_outcome_step(struct log_outcome *outcome, const struct archive_entry *entry);
 
 #endif

@@ -18,10 +18,10 @@ struct since_file {
     struct buffer text;
     struct checkpoint *list; /* In the order of their sizes. */
     size_t count;
-    struct bytes last; /* The note of the last one in the file. */
+    struct bytes last; /* The signed note of the last checkpoint in the file. */
 };
 
-/* ERR_INVALID: there is no checkpoint in it; others as data_dir_read_path(). */
+/* ERR_INVALID: the file has no checkpoint; other errors as data_dir_read_path(). */
 MUST_USE enum err since_file_read(
     const char *path, struct since_file *out_file, struct error *error);
 
