@@ -19,58 +19,66 @@
 #include "schema/tree.h"
 
 enum diff_flag {
-    /* What only one of them has is taken apart to its single values; else it may be one field. */
+    /* Split a value that only one version has into its scalars; otherwise it may be one field. */
     DIFF_LEAVES = 1,
-    /* Values of Secrets as they are; else their sizes alone. */
+    /* Show Secret values; otherwise only their sizes. */
     DIFF_SECRETS = 2,
-    /* Also what says nothing by itself: name, uid, managers, what kubectl apply notes. */
+    /* Include bookkeeping: name, uid, managedFields, and what kubectl apply records. */
     DIFF_NOTES = 4,
-    /* Also the status: what became of an object, not what somebody wanted of it. */
+    /* Include the status, not only the desired state. */
     DIFF_STATUS = 8
 };
 
 struct diff_field {
     struct bytes path;
-    const struct doc *before; /* NULL: it was not there. */
-    const struct doc *after;  /* NULL: it is there no more. */
-    bool is_hidden;           /* It is secret: the values are how many bytes it has. */
-    bool is_order;            /* Only the order of a list: the values are its elements' names. */
+    const struct doc *before; /* NULL: the field was added. */
+    const struct doc *after;  /* NULL: the field was removed. */
+    bool is_hidden;           /* A secret value: `before` and `after` are byte counts. */
+    bool is_order;            /* Only a list's order changed: the values are element names. */
 };
 
 /* A zeroed one has no fields. */
 struct diff {
-    struct diff_field *fields; /* In the order of the later document, then what is gone. */
+    struct diff_field *fields; /* In the later document's order, then the removed fields. */
     uint32_t count, capacity;
 };
 
-/* Add the fields that differ between two documents of `kind`, as object_doc_of() makes them; null
- * and NULL are objects without fields. Failures of memory stick in the tree. */
+/*
+ * Add the fields that differ between two documents of `kind`, as returned by object_doc_of(). Null
+ * and NULL count as objects without fields. Allocation failures are recorded in the tree.
+ */
 void diff_find(struct tree *tree, const struct schema_kind *kind, const struct doc *before,
     const struct doc *after, unsigned flags, struct diff *diff);
 
-/* -- Shown ------------------------------------------------------------------------------------- */
+/* -- Formatting -------------------------------------------------------------------------------- */
 
 enum diff_form {
     DIFF_LIST,     /* data.colour: blue → red; data.extra: + "1"; data.old: - */
     DIFF_SENTENCE, /* data.colour blue → red, data.extra "1" added, data.old removed */
-    DIFF_VALUES    /* data.colour: red; data.extra: "1": of what came or went as a whole */
+    DIFF_VALUES    /* data.colour: red; data.extra: "1" (for created or deleted objects) */
 };
 
-/* Append the fields, at most `count_max` of them and then how many more there are. Long values are
- * cut to what differs. Texts are the users': for terminals see base/shown_text.h.
- * ERR_TOO_BIG, ERR_NO_MEMORY. */
+/*
+ * Append at most `count_max` fields, then the number of remaining ones. Long values are cut to the
+ * part that differs. The text is user data: for terminals see base/shown_text.h. ERR_TOO_BIG,
+ * ERR_NO_MEMORY.
+ */
 MUST_USE enum err diff_write(
     const struct diff *diff, enum diff_form form, uint32_t count_max, struct buffer *out);
 
-/* Append a value as it stands there: text without quotes where YAML would read it as the same. */
+/*
+ * Append one value in that format. A string is unquoted if YAML would read it as the same string.
+ */
 MUST_USE enum err diff_write_value(
     const struct diff_field *field, const struct doc *value, struct buffer *out);
 
-/* An array with an object for each field: "path", "before", "after". With "secret" the values are
- * objects that have their "bytes", with "order" only that of a list has changed. */
+/*
+ * An array with one object per field: "path", "before", "after". With "secret", the values are
+ * objects that give their size as "bytes". With "order", only the order of a list changed.
+ */
 struct doc diff_doc(struct tree *tree, const struct diff *diff);
 
-/* The fields of such an array, which stays where it is; those that are none are left out. */
+/* Read the fields from such an array, which must stay valid. Invalid elements are skipped. */
 void diff_read(struct tree *tree, const struct doc *fields, struct diff *diff);
 
 #endif

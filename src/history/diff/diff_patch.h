@@ -12,13 +12,15 @@
 #include "schema/tree.h"
 
 enum diff_patch_part {
-    DIFF_PATCH_ALL,     /* The patch makes exactly `after`. */
+    DIFF_PATCH_ALL,     /* The patch produces exactly `after`. */
     DIFF_PATCH_WRITABLE /* Only what a client may write: for kubectl patch --type json. */
 };
 
-/* An array of operations; an empty one where nothing differs. Where an element of a list is
- * changed, its keys are tested first: the patch never meets another one. Failures of memory stick
- * in the tree. */
+/*
+ * An array of patch operations, empty if nothing differs. A change to a list element is preceded by
+ * a test of its keys, so the patch never modifies the wrong element. Allocation failures are
+ * recorded in the tree.
+ */
 struct doc diff_patch(struct tree *tree, const struct schema_kind *kind, const struct doc *before,
     const struct doc *after, enum diff_patch_part part);
 

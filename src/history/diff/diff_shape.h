@@ -13,7 +13,7 @@
 
 #include "schema/field_set.h"
 
-/* Of an object of `kind`; NULL: nothing is known of its fields. */
+/* The shape of an object of `kind`; NULL: its fields are unknown. */
 struct field_shape diff_shape_of_kind(const struct schema_kind *kind);
 
 /* Of the member `key` of a FIELD_STRUCT or FIELD_MAP. */
@@ -28,20 +28,20 @@ bool diff_shape_opens(const struct field_shape *shape, const struct doc *value);
 /* An element of a FIELD_KEYED or FIELD_SET list. */
 struct diff_element {
     struct bytes name; /* "httpd", "80,TCP": its keys, or itself. */
-    uint32_t turn;     /* How many before it have the same name. */
-    uint32_t place;    /* In its list. */
-    uint32_t same;     /* The place of its like in the other list; PLACES_NONE: there is none. */
+    uint32_t turn;     /* How many earlier elements have the same name. */
+    uint32_t place;    /* Its index in the list. */
+    uint32_t same;     /* Index of its match in the other list; PLACES_NONE: there is none. */
 };
 
 /* The elements of a list in their order; NULL where there are none, or after a failure. */
 struct diff_element *diff_shape_elements(
     struct tree *tree, const struct field_shape *shape, const struct doc *list);
 
-/* Find for the elements of each of two lists those of the other with the same name and turn. */
+/* Match the elements of two lists by name and `turn`. */
 void diff_shape_match(struct tree *tree, struct diff_element *left, uint32_t left_count,
     struct diff_element *right, uint32_t right_count);
 
-/* Which members of an element name it, ended by NULL; NULL: it names itself. */
+/* The NULL-terminated key members that identify an element; NULL: its value identifies it. */
 const char *const *diff_shape_keys(const struct field_shape *shape);
 
 #endif

@@ -18,15 +18,19 @@
 struct fork_stream {
     struct bytes mark;         /* As fork_encode() wrote it, */
     struct fork_origin origin; /* and what it says. */
-    struct bytes keys;         /* Of sealed values: id and secret of each, back to back. */
+    struct bytes keys;         /* Secret encryption keys: ID and key of each, concatenated. */
 };
 
-/* Append what stands before the image: `mark` and `keys` of `stream`. ERR_TOO_BIG, ERR_NO_MEMORY.
+/*
+ * Append the header that precedes the image: `mark` and `keys` of `stream`. ERR_TOO_BIG,
+ * ERR_NO_MEMORY.
  */
 MUST_USE enum err fork_stream_begin(const struct fork_stream *stream, struct buffer *out);
 
-/* Read that from the first FORK_STREAM_HEAD_MAX bytes, or all that there are; `out_size` is where
- * the image begins. ERR_VERSION: a newer format; ERR_MALFORMED. */
+/*
+ * Read the header from the first FORK_STREAM_HEAD_MAX bytes, or from all if there are fewer.
+ * `out_size` gets the offset of the image. ERR_VERSION: a newer format; ERR_MALFORMED.
+ */
 MUST_USE enum err fork_stream_read(
     struct bytes bytes, struct fork_stream *out_stream, size_t *out_size);
 

@@ -16,11 +16,13 @@
 
 struct fork_choice {
     struct fork_origin origin;
-    bool has_secrets; /* Their values, sealed as they are, and the keys that open them. */
+    bool has_secrets; /* Include the encrypted values, and the keys to decrypt them. */
 };
 
-/* `view` is a whole state. The other one comes with a reference for the caller. ERR_NO_MEMORY,
- * ERR_TOO_BIG; ERR_CORRUPT where a Secret cannot be read. */
+/*
+ * `view` is a whole state. The caller gets a reference to `out_view`. ERR_NO_MEMORY, ERR_TOO_BIG;
+ * ERR_CORRUPT if a Secret cannot be read.
+ */
 MUST_USE enum err fork_view_make(
     struct view *view, const struct fork_choice *choice, struct view **out_view);
 

@@ -9,9 +9,11 @@
 
 #include "history/replay/past.h"
 
-/* The moment before the object with the encoded `key` began to go: was deleted, or was marked for
- * it. ERR_NOT_FOUND: it is there, or there is no trace of it in what is kept. Errors as
- * past_changes(). */
+/*
+ * The point in time just before the object with the encoded `key` was deleted or marked for
+ * deletion. ERR_NOT_FOUND: it exists, or the retained log has no trace of it. Errors as
+ * past_changes().
+ */
 MUST_USE enum err last_seen_find(
     const struct past_log *log, struct bytes key, struct when *out_when);
 

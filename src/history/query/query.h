@@ -18,24 +18,24 @@
 #include "history/replay/past.h"
 
 enum query_flag {
-    QUERY_SECRETS = 1, /* Values of Secrets as they are. */
-    QUERY_ACTORS = 2,  /* Addresses and credentials of who did something. */
-    QUERY_ALL = 4      /* Also what machines reported and made by themselves. */
+    QUERY_SECRETS = 1, /* Show Secret values. */
+    QUERY_ACTORS = 2,  /* Show the addresses and credentials of authors. */
+    QUERY_ALL = 4      /* Include what nodes and controllers reported or created. */
 };
 
-/* Where answers come from, and what the asker may have. */
+/* The data source of a query, and what the user is allowed to see. */
 struct history_query {
     const struct past_log *log;
     unsigned flags;
-    /* The document of an object with its secrets open; NULL: as it is stored. */
+    /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);
-    /* Whether the asker may know of this change; NULL: of all. */
+    /* Whether the user may see this change; NULL: the user may see all. */
     bool (*is_allowed)(void *data, const struct past_change *change);
     void *data;
 };
 
-/* -- Parts of answers -------------------------------------------------------------------------- */
+/* -- Parts of results -------------------------------------------------------------------------- */
 
 /* Who made a change. */
 struct doc query_who(
@@ -44,27 +44,35 @@ struct doc query_who(
 /* "resource", "namespace", "name", and "type": as kubectl names it, "deployment". */
 struct doc query_object(struct tree *tree, struct bytes key);
 
-/* What differs between two versions of an object; NULL is none. `flags` are those of diff.h.
- * ERR_CORRUPT and those of open(); other failures stick in the tree. */
+/*
+ * Diff two versions of an object; either may be NULL. `flags` are those of diff.h. Returns
+ * ERR_CORRUPT and the errors of open(); other failures are recorded in the tree.
+ */
 MUST_USE enum err query_compare(const struct history_query *history_query, struct tree *tree,
     const struct object *before, const struct object *after, unsigned flags, struct diff *out_diff);
 
-/* The JSON patch with which a client makes `after` of `before`. ERR_FORBIDDEN: it would have values
- * of a Secret, without QUERY_SECRETS. Errors as above. */
+/*
+ * The JSON patch with which a client turns `before` into `after`. ERR_FORBIDDEN: it would contain
+ * Secret values, and QUERY_SECRETS is not set. Errors as above.
+ */
 MUST_USE enum err query_patch(const struct history_query *history_query, struct tree *tree,
     const struct object *before, const struct object *after, struct doc *out_patch);
 
-/* An object as it is, to be changed. Errors as query_patch(). */
+/* The object as a document that the caller may modify. Errors as query_patch(). */
 MUST_USE enum err query_document(const struct history_query *history_query, struct tree *tree,
     const struct object *object, struct doc *out_doc);
 
-/* Whether the change is one to tell of: of an object of the API that the asker may know of, and
- * without QUERY_ALL no event, lease or endpoint, which machines write all the time. */
+/*
+ * Whether to show the change. It must affect an API object that the user may see. Without
+ * QUERY_ALL, Events, Leases and endpoints are hidden, because they are written all the time.
+ */
 bool query_is_shown(const struct history_query *history_query, const struct past_change *change);
 
-/* What a change did: "object", "change" ("created", "changed", "deleted"), "fields" and "who"; null
- * where only a status changed, without QUERY_ALL. The arena is emptied, and for work alone.
- * Errors as query_compare(). */
+/*
+ * Describe a change: "object", "change" ("created", "changed", "deleted"), "fields" and "who".
+ * Without QUERY_ALL the result is null if only the status changed. `scratch` is reset and holds
+ * only temporary data. Errors as query_compare().
+ */
 MUST_USE enum err query_describe(const struct history_query *history_query, struct tree *tree,
     struct arena *scratch, const struct past_change *change, struct doc *out_told);
 

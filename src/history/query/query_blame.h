@@ -14,9 +14,11 @@
 
 #include "history/query/query.h"
 
-/* Of the object with this encoded key as of revision `to` (0: now). ERR_NOT_FOUND: nothing kept
- * says anything of it. Other errors as past_changes(), query_compare(), ERR_TOO_BIG and
- * ERR_NO_MEMORY. */
+/*
+ * Blame the object with this encoded key as of revision `to` (0: now). ERR_NOT_FOUND: the retained
+ * log has no trace of it. Other errors as past_changes(), query_compare(), ERR_TOO_BIG and
+ * ERR_NO_MEMORY.
+ */
 MUST_USE enum err query_blame_make(const struct history_query *history_query, struct bytes key,
     uint64_t to, struct arena *arena, struct doc *out_answer);
 

@@ -19,7 +19,7 @@
 
 struct query_diff {
     struct past_scope scope;
-    uint64_t after, to; /* The two moments: revisions; `to` 0: the last. */
+    uint64_t after, to; /* The two revisions to compare; `to` 0: the latest. */
     bool has_patch;     /* Each item that is "changed" has a JSON patch for clients. */
     bool is_plan;
 };

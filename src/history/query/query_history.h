@@ -16,9 +16,9 @@
 
 struct query_history {
     struct past_scope scope;
-    uint64_t after, to;   /* As those of past_walk. */
-    struct bytes user;    /* Only what this one did; empty: all. */
-    struct bytes session; /* Only what one kubectl command did. */
+    uint64_t after, to;   /* As in past_walk. */
+    struct bytes user;    /* Only changes by this user; empty: by all. */
+    struct bytes session; /* Only changes by one kubectl command. */
     uint32_t count_max;   /* From 1 to QUERY_HISTORY_MAX. */
 };
 

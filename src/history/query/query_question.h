@@ -14,21 +14,23 @@
 
 enum query_verb { QUERY_HISTORY, QUERY_DIFF, QUERY_BLAME, QUERY_WHY, QUERY_VERBS };
 
-/* What is asked, in words. Each text but the verb is a parameter of the API's paths by its name in
- * query_question_fields[]. Empty texts say nothing. */
+/*
+ * A history query as text. Each field except the verb is an API query parameter, named in
+ * query_question_fields[]. An empty field is unset.
+ */
 struct query_question {
     enum query_verb verb;
     struct bytes type;      /* "cm", "deployments": any name that kubectl takes. */
-    struct bytes name;      /* Of a Namespace in a history or diff: all that is in it. */
-    struct bytes namespace; /* Empty: everywhere, where there is no name. */
-    struct bytes from, to;  /* Moments (state/when.h); `to` empty: now. */
+    struct bytes name;      /* For a Namespace in history or diff: everything in it. */
+    struct bytes namespace; /* Empty: all namespaces, if there is no name. */
+    struct bytes from, to;  /* Points in time (state/when.h); `to` empty: now. */
     struct bytes user;
     struct bytes session;
-    struct bytes limit;   /* Of a history: how many changes, the newest. */
+    struct bytes limit;   /* For history: how many of the newest changes. */
     struct bytes all;     /* "true": QUERY_ALL. */
     struct bytes secrets; /* "true": QUERY_SECRETS. */
     struct bytes
-        patch; /* "true": a diff has JSON patches; "plan": it is one for another cluster. */
+        patch; /* "true": a diff has JSON patches; "plan": it is a plan for another cluster. */
 };
 
 struct query_question_field {
@@ -36,7 +38,7 @@ struct query_question_field {
     size_t offset; /* Of its text in the question. */
 };
 
-/* Ended by one without a name. */
+/* Terminated by an element without a name. */
 extern const struct query_question_field query_question_fields[];
 
 /* The text of a field, to be read or set. */
@@ -47,7 +49,7 @@ struct bytes *query_question_text(
 const char *query_verb_name(enum query_verb verb);
 enum query_verb query_verb_find(struct bytes word);
 
-/* What is asked for, resolved. */
+/* The resolved subject of a query. */
 struct query_subject {
     const struct schema_kind *kind; /* NULL: objects of all kinds. */
     struct bytes namespace;
@@ -61,8 +63,10 @@ struct query_subject {
 MUST_USE enum err query_question_resolve(
     const struct query_question *question, struct query_subject *out_subject, struct error *error);
 
-/* Answer the question: `history_query` has whatever flags the asker may have beside those asked
- * for. `now_ms` is the wall time. Errors as the answers', with words. */
+/*
+ * Run the query. `history_query` holds the flags that the user is allowed in addition to the
+ * requested ones. `now_ms` is the wall time. Errors as the individual queries, with a message.
+ */
 MUST_USE enum err query_question_answer(const struct query_question *question,
     const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
     struct doc *out_answer, struct error *error);

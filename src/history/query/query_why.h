@@ -21,10 +21,12 @@
 
 #define QUERY_WHY_MAX 1000
 
-/* Begin with the newest change of the object with this encoded key up to revision `to` (0: the
- * last); what only reports its status is no such change without QUERY_ALL, which also follows all
- * causes and not only the newest. ERR_NOT_FOUND: nothing kept says anything of it. Errors as
- * past_changes(), query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY. */
+/*
+ * Start at the newest change of the object with this encoded key up to revision `to` (0: the
+ * latest). Without QUERY_ALL, status-only changes are skipped and only the newest cause is
+ * followed. ERR_NOT_FOUND: the retained log has no trace of the object. Errors as past_changes(),
+ * query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY.
+ */
 MUST_USE enum err query_why_make(const struct history_query *history_query, struct bytes key,
     uint64_t to, struct arena *arena, struct doc *out_answer);
 

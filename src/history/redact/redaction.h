@@ -25,17 +25,17 @@
 struct redaction_entry {
     uint64_t index;
     uint64_t revision;  /* Of the last version in it. */
-    uint32_t others;    /* Operations on other objects, whose data goes with it. */
-    struct bytes taken; /* What stays of its operations (command_strip()). */
+    uint32_t others;    /* Operations on other objects, whose data is erased with it. */
+    struct bytes taken; /* What remains of its operations (command_strip()). */
 };
 
 struct redaction {
     struct object_key_bytes key;
-    uint64_t to; /* The last revision that goes; 0: all. */
+    uint64_t to; /* The last revision to erase; 0: all. */
     struct redaction_entry entries[REDACTION_ENTRIES_MAX];
     uint32_t count;
-    uint64_t oldest;         /* Revision of a version from before the entries; 0: none goes. */
-    uint64_t later;          /* A revision behind `to` with a value that goes; 0: none. */
+    uint64_t oldest;         /* Revision to erase from before the retained entries; 0: none. */
+    uint64_t later;          /* A revision after `to` that has an erased value; 0: none. */
     struct arena arena;      /* Private. */
     struct value_set values; /* Private. */
 };
@@ -43,13 +43,15 @@ struct redaction {
 void redaction_init(struct redaction *redaction, const struct object_key_bytes *key, uint64_t to);
 void redaction_deinit(struct redaction *redaction);
 
-/* First look at the object as the oldest state that is kept has it. Errors as below. */
+/* Call first, with the object as it is in the oldest retained state. Errors as below. */
 MUST_USE enum err redaction_see_oldest(struct redaction *redaction, const struct object *object);
 
-/* Look at the next entry; they come in order. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* Examine the next entry; entries must come in order. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err redaction_see(struct redaction *redaction, const struct archive_entry *entry);
 
-/* Whether the object as it is now, a body of `revision`, has any data that goes. */
+/*
+ * Whether the object's current version, a body of `revision`, contains data that is to be erased.
+ */
 bool redaction_is_present(const struct redaction *redaction, struct bytes body, uint64_t revision);
 
 #endif

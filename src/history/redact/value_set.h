@@ -15,13 +15,13 @@
 #include "base/arena.h"
 #include "base/map.h"
 
-/* Bytes from which on a value is no chance find in another text. */
+/* Minimum length at which a value is unlikely to occur in another text by coincidence. */
 #define VALUE_SET_TELLING 8
 
 struct value_set {
     struct arena arena;
     struct map values; /* By size and hash. */
-    size_t *sizes;     /* Of the telling ones, each once, in order. */
+    size_t *sizes;     /* Distinct sizes of at least VALUE_SET_TELLING, sorted. */
     size_t sizes_count, sizes_capacity;
 };
 
@@ -30,10 +30,10 @@ void value_set_init(struct value_set *set, size_t size_max);
 /* Accepts a zeroed set. */
 void value_set_deinit(struct value_set *set);
 
-/* An empty text is none. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* An empty text is ignored. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err value_set_add(struct value_set *set, struct bytes text);
 
-/* Whether `text` is one of the values, or has a telling one in it. */
+/* Whether `text` equals one of the values, or contains one of at least VALUE_SET_TELLING bytes. */
 bool value_set_has(const struct value_set *set, struct bytes text);
 
 #endif

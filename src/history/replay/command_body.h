@@ -14,7 +14,7 @@
 #include "state/command.h"
 
 struct command_body {
-    struct bytes bytes; /* The operations; behind them their origin, if it has one. */
+    struct bytes bytes; /* The operations, followed by their origin if there is one. */
     bool has_origin;
     bool is_packed;
     bool is_stripped;       /* Private. */
@@ -24,15 +24,17 @@ struct command_body {
 /* Whether entries of `kind` have operations. */
 bool command_body_is(uint32_t kind);
 
-/* `body` is that of an entry of `kind`, without its salt. One that cannot be read is empty, and
- * whoever reads it is told at the end. */
+/*
+ * `body` is the body of an entry of `kind`, without its salt. An unreadable body appears empty, and
+ * its reader gets an error at the end.
+ */
 void command_body_open(struct command_body *out_body, uint32_t kind, struct bytes body);
 
 /* The same with the body of `entry`. */
 void command_body_open_entry(
     struct command_body *out_body, uint32_t kind, const struct archive_entry *entry);
 
-/* The same with what command_body_strip() left of one. */
+/* The same with the output of command_body_strip(). */
 void command_body_open_stripped(struct command_body *out_body, struct bytes operations);
 
 void command_body_deinit(struct command_body *body);
@@ -40,7 +42,7 @@ void command_body_deinit(struct command_body *body);
 /* Begin to read the operations; may be repeated. */
 void command_body_read(const struct command_body *body, struct command_reader *out_reader);
 
-/* Append what is left of the body when it is purged (log/purge.h). Errors as command_strip(). */
+/* Append what remains of the body when it is purged (log/purge.h). Errors as command_strip(). */
 MUST_USE enum err command_body_strip(const struct command_body *body, struct buffer *out);
 
 #endif

@@ -15,19 +15,22 @@
 
 #define EFFECTS_MAX (1u << 21)
 
-/* Entries behind `after`, up to `last`. */
+/* Covers the entries after `after`, up to `last`. */
 struct effects {
     uint64_t after;
     uint64_t last;
-    struct buffer bits; /* One for each; the first byte is that of entry `after`. */
+    struct buffer bits; /* One bit per entry; the first byte is that of entry `after`. */
 };
 
 void effects_deinit(struct effects *effects);
 
-/* Know of none, and go on behind entry `index`. */
+/* Forget all entries, and continue after entry `index`. */
 void effects_begin(struct effects *effects, uint64_t index);
 
-/* The entry at `index`, behind the last, was applied. Those between them changed nothing. */
+/*
+ * Record that the entry at `index`, after the last one, was applied. The entries in between changed
+ * nothing.
+ */
 void effects_note(struct effects *effects, uint64_t index, bool has_changed);
 
 static inline bool effects_know(const struct effects *effects, uint64_t index)
@@ -35,13 +38,13 @@ static inline bool effects_know(const struct effects *effects, uint64_t index)
     return index > effects->after && index <= effects->last;
 }
 
-/* Of an entry that is known. */
+/* Whether an entry in the covered range changed objects. */
 bool effects_has(const struct effects *effects, uint64_t index);
 
 /* `out_copy` is overwritten. ERR_NO_MEMORY. */
 MUST_USE enum err effects_copy(const struct effects *effects, struct effects *out_copy);
 
-/* Know what `earlier` does, too, where that reaches up to the first that is known. */
+/* Prepend the entries of `earlier`, if it reaches the first entry that is covered. */
 void effects_extend(struct effects *effects, const struct effects *earlier);
 
 #endif

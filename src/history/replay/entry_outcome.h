@@ -19,14 +19,16 @@
 struct entry_outcome {
     struct log_index_store shelf;
     struct replay *replay;  /* NULL: none was needed yet. */
-    struct effects played;  /* By it. */
+    struct effects played;  /* Learned by that replay. */
     struct redacted purged; /* For redacted_open(). */
 };
 
 void entry_outcome_deinit(struct entry_outcome *entry_outcome);
 
-/* Whether the entry at `index` changed objects. ERR_GONE: no state before it is kept. Other errors
- * as past_log_read(), and ERR_NO_MEMORY. */
+/*
+ * Whether the entry at `index` changed objects. ERR_GONE: no state before it is retained. Other
+ * errors as past_log_read(), and ERR_NO_MEMORY.
+ */
 MUST_USE enum err entry_outcome_effect(struct entry_outcome *entry_outcome,
     const struct past_log *log, uint64_t index, bool *out_has_effect);
 

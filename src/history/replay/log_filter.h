@@ -18,7 +18,7 @@ struct log_filter {
     const struct past_log *log;
     struct entry_outcome *entry_outcome;
     const struct past_scope *scope;
-    const struct past_who *who;   /* NULL: everybody. */
+    const struct past_who *who;   /* NULL: any author. */
     struct log_index_store shelf; /* Private. */
     uint32_t blocks;              /* Private: from its log index. */
     struct buffer caught;         /* Private. */
@@ -29,11 +29,11 @@ struct log_filter_operation {
     uint64_t revision;
 };
 
-/* What is left of one entry. All of it lives until the call ends. */
+/* The part of one entry that passed the filter. Valid until the callback returns. */
 struct log_filter_match {
     const struct archive_entry *entry;
     const struct entry_header *header;
-    struct bytes origin; /* Encoded; empty: the entry does not say. */
+    struct bytes origin; /* Encoded; empty: the entry has none. */
     const struct log_filter_operation *operations;
     uint32_t count; /* Not 0. */
 };
@@ -42,12 +42,14 @@ typedef enum err (*log_filter_match_fn)(void *data, const struct log_filter_matc
 
 void log_filter_deinit(struct log_filter *log_filter);
 
-/* Call `on_catch` for the entries from `first` up to `last`, which is there, until it fails: that
- * code is returned. */
+/*
+ * Call `on_catch` for the matching entries from `first` to `last`, which must exist. An error from
+ * the callback stops the call and is returned.
+ */
 MUST_USE enum err log_filter_read(struct log_filter *log_filter, uint64_t first, uint64_t last,
     log_filter_match_fn on_catch, void *data);
 
-/* The last entry from `first` up to `last` that may have something; `first` - 1: none may. */
+/* The last entry from `first` to `last` that may match; `first` - 1: none can. */
 MUST_USE enum err log_filter_last(
     struct log_filter *log_filter, uint64_t first, uint64_t last, uint64_t *out_last);
 

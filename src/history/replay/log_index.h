@@ -31,18 +31,20 @@
 #define LOG_INDEX_BODY_SIZE (24 * LOG_INDEX_BLOCKS + LOG_INDEX_ENTRIES / 8)
 #define LOG_INDEX_TERM_SIZE 8
 
-/* What a term's text is. Numbers of the format: only added to, with a new format. */
+/*
+ * The type of a term. These numbers are part of the format: new ones require a new format version.
+ */
 enum log_index_word {
     LOG_INDEX_KEY = 1,       /* Of an object, encoded. */
-    LOG_INDEX_RESOURCE = 2,  /* What the keys of a resource begin with, up to the namespace. */
-    LOG_INDEX_NAMESPACE = 3, /* That an object lies in, or is. */
-    LOG_INDEX_DEED = 4,      /* The same, or empty, where somebody asked for more than noise. */
-    LOG_INDEX_ACTOR = 5,     /* A user, or a reactor. */
+    LOG_INDEX_RESOURCE = 2,  /* The key prefix of a resource, up to the namespace. */
+    LOG_INDEX_NAMESPACE = 3, /* The namespace that an object is in, or that it is. */
+    LOG_INDEX_DEED = 4,      /* The same, or empty, for a user's change that is not noise. */
+    LOG_INDEX_ACTOR = 5,     /* A user, or a controller. */
     LOG_INDEX_SESSION = 6,   /* Of kubectl. */
     LOG_INDEX_REDACTION = 7  /* Empty: an entry of kind 6, or a tombstone. */
 };
 
-/* What finds terms. */
+/* The look-up table for terms. */
 struct log_index_head {
     uint64_t last;                    /* Entry: a multiple of LOG_INDEX_ENTRIES. */
     uint32_t unlisted;                /* Blocks that may have any term. */
@@ -50,23 +52,23 @@ struct log_index_head {
 };
 
 struct log_index_block {
-    uint64_t revision; /* Last one that was taken up to its end. */
-    uint64_t time_ms;  /* Greatest of its entries. */
+    uint64_t revision; /* The latest revision at its end. */
+    uint64_t time_ms;  /* The latest time of its entries. */
     uint64_t size;     /* Bytes of their headers and bodies. */
 };
 
-/* What is true of the entries. */
+/* Summary data about the entries. */
 struct log_index_body {
     struct log_index_block blocks[LOG_INDEX_BLOCKS];
     uint8_t effects[LOG_INDEX_ENTRIES / 8]; /* A bit for each that changed objects. */
 };
 
-/* One that is being made. A zeroed one has nothing. */
+/* A log index under construction. A zeroed struct is empty. */
 struct log_index_draft {
     struct log_index_head head;
     struct log_index_body body;
-    uint64_t *terms;   /* Each with its blocks in the lower half; 0: a free place. */
-    uint32_t capacity; /* Places, a power of two; */
+    uint64_t *terms;   /* Each with its block bitmap in the lower half; 0: a free slot. */
+    uint32_t capacity; /* Slots, a power of two; */
     uint32_t count;    /* of them in use. */
 };
 
@@ -76,7 +78,7 @@ static inline uint64_t catalog_last(uint64_t index)
     return (index - 1) / LOG_INDEX_ENTRIES * LOG_INDEX_ENTRIES + LOG_INDEX_ENTRIES;
 }
 
-/* The number of its block there. */
+/* The number of the block that holds entry `index`, within its log index. */
 static inline uint32_t log_index_block(uint64_t index)
 {
     return (uint32_t)((index - 1) % LOG_INDEX_ENTRIES / LOG_INDEX_BLOCK);
@@ -88,11 +90,13 @@ uint32_t log_index_term(enum log_index_word word, struct bytes text);
 
 void log_index_draft_deinit(struct log_index_draft *draft);
 
-/* The entry at `index` has `term`; it has changed objects. */
+/* Record that the entry at `index` has `term`; that it has changed objects. */
 void log_index_draft_add(struct log_index_draft *draft, uint64_t index, uint32_t term);
 void log_index_draft_take_effect(struct log_index_draft *draft, uint64_t index);
 
-/* Append all of it; no more is added then. ERR_TOO_BIG, ERR_NO_MEMORY of `out`. */
+/*
+ * Append the encoded index; nothing may be added afterwards. ERR_TOO_BIG, ERR_NO_MEMORY of `out`.
+ */
 MUST_USE enum err log_index_draft_encode(struct log_index_draft *draft, struct buffer *out);
 
 /* -- Reading ----------------------------------------------------------------------------------- */
@@ -100,12 +104,12 @@ MUST_USE enum err log_index_draft_encode(struct log_index_draft *draft, struct b
 /* The first LOG_INDEX_HEAD_SIZE bytes. ERR_VERSION: a newer format; ERR_MALFORMED. */
 MUST_USE enum err log_index_head_decode(struct bytes encoded, struct log_index_head *out_head);
 
-/* The LOG_INDEX_BODY_SIZE bytes behind them. ERR_MALFORMED. */
+/* The LOG_INDEX_BODY_SIZE bytes after the head. ERR_MALFORMED. */
 MUST_USE enum err log_index_body_decode(struct bytes encoded, struct log_index_body *out_body);
 
 bool log_index_has_effect(const struct log_index_body *body, uint64_t index);
 
-/* Where the bytes stand among which `term` is, if it is there: its bucket. */
+/* The byte range of the bucket that holds `term`, if the term is present. */
 void log_index_locate(
     const struct log_index_head *head, uint32_t term, size_t *out_offset, size_t *out_size);
 

@@ -23,11 +23,11 @@ struct log_index_store {
     struct buffer read;
 };
 
-/* Entries up to one, and what is true of them together. */
+/* The totals of all entries up to a given one. */
 struct log_index_stretch {
     uint64_t index;    /* The last of them. */
-    uint64_t revision; /* Last one that was taken up to there. */
-    uint64_t time_ms;  /* The greatest. */
+    uint64_t revision; /* The latest revision at that entry. */
+    uint64_t time_ms;  /* The latest time. */
     uint64_t size;     /* Bytes of headers and bodies, roughly. */
 };
 

@@ -16,10 +16,10 @@
 struct log_indexer {
     uint64_t last;         /* Entry of the draft; 0: there is none. */
     struct buffer draft;   /* Encoded. */
-    struct effects learnt; /* For who notes effects: of the entries before the first that it saw. */
+    struct effects learnt; /* For the effects recorder: the entries before the first it saw. */
     uint64_t newer;        /* Private: the noted entries up to this one are indexed, */
     uint64_t older;        /* private: and so have those from the oldest state on up to this, */
-    uint64_t base;         /* private: which was behind this one. */
+    uint64_t base;         /* private: the entry after which that state was taken. */
     struct entry_outcome entry_outcome; /* Private. */
 };
 

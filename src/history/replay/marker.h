@@ -15,13 +15,13 @@
 /* The user name under which servers write. Only their state-hash records count. */
 #define MARKER_SERVER "system:reckon"
 
-/* Append its body, without the log's salt. Errors as origin_encode(). */
+/* Append a marker's body, without the log's salt. Errors as origin_encode(). */
 MUST_USE enum err marker_encode(const struct origin *origin, struct buffer *out);
 
-/* Whether an entry of `kind` with `body`, which is without its salt, is one. */
+/* Whether an entry of `kind` with `body` (without its salt) is a marker. */
 bool marker_of(uint32_t kind, struct bytes body, struct origin *out_origin);
 
-/* The same of a kept entry. */
+/* The same for a stored entry. */
 bool marker_of_entry(const struct archive_entry *entry, struct origin *out_origin);
 
 #endif

@@ -26,27 +26,31 @@ struct partial_replay {
     struct buffer records;     /* Private. */
 };
 
-/* Begin at or before entry `index`, as near to it as there is a state. */
+/* Start from the nearest stored state at or before entry `index`. */
 MUST_USE enum err partial_replay_init(struct partial_replay *partial_replay,
     const struct past_log *log, const struct past_scope *scope, uint64_t index);
 
 void partial_replay_deinit(struct partial_replay *partial_replay);
 
-/* What an entry did to objects of the scope; lives until the call ends. */
+/* Receives an entry's changes to objects in the scope. They are valid until it returns. */
 typedef enum err (*partial_replay_change_fn)(
     void *data, const struct log_filter_match *caught, const struct change_list *changes);
 
-/* Apply the entries up to `last`, which is there, and call `on_change` for each that changed
- * objects of the scope until it fails: that code is returned. NULL: nobody is told. */
+/*
+ * Apply the entries up to `last`, which must exist, and call `on_change` (may be NULL) for each
+ * that changed objects in the scope. An error from the callback stops the call and is returned.
+ */
 MUST_USE enum err partial_replay_play(struct partial_replay *partial_replay,
     struct entry_outcome *entry_outcome, uint64_t last, partial_replay_change_fn on_change,
     void *data);
 
-/* Have `map` hold all objects of the scope, not only those that were changed. */
+/* Load all objects in the scope into `map`, not only those that were changed. */
 MUST_USE enum err partial_replay_complete(struct partial_replay *partial_replay);
 
-/* `map` as a view whose last revision is `revision`, with a reference for the caller. Nothing is
- * found by its index. */
+/*
+ * `map` as a view whose last revision is `revision`, with a reference for the caller. The view's
+ * index is empty.
+ */
 struct view *partial_replay_view(const struct partial_replay *partial_replay, uint64_t revision);
 
 #endif

@@ -21,20 +21,20 @@
 #include "state/view.h"
 #include "state/when.h"
 
-/* Behind an entry. */
+/* A point in time: just after an entry. */
 struct past_point {
     uint64_t index;    /* Of that entry. */
-    uint64_t revision; /* Last one that was taken up to here. */
-    uint64_t time_ms;  /* Greatest time of the entries up to here. */
+    uint64_t revision; /* The latest revision at this point. */
+    uint64_t time_ms;  /* The latest time of the entries up to here. */
 };
 
-/* One object's change. All of it lives until the call ends; take references to keep the objects. */
+/* A change to one object. Valid until the callback returns; take references to keep the objects. */
 struct past_change {
     struct bytes key;                  /* Encoded. */
     uint64_t revision;                 /* Of this change. */
     uint64_t index;                    /* Of the entry, */
-    const struct entry_header *header; /* who asked for it, when, and what it was caused by. */
-    const struct origin *origin;       /* NULL: the entry does not say. */
+    const struct entry_header *header; /* its author, time and cause. */
+    const struct origin *origin;       /* NULL: the entry has none. */
     struct object *before;             /* NULL: it was created. */
     struct object *after;              /* NULL: it was deleted. */
 };
@@ -43,10 +43,10 @@ typedef enum err (*past_change_fn)(void *data, const struct past_change *change)
 
 struct past_walk {
     struct past_scope scope;
-    uint64_t after;       /* Changes behind this revision; 0: from the oldest that is kept on. */
+    uint64_t after;       /* Changes after this revision; 0: from the oldest retained one. */
     uint64_t to;          /* Up to this one; 0: to the last. */
-    bool is_newest_first; /* Otherwise the oldest is. */
-    struct past_who who;  /* Whose. */
+    bool is_newest_first; /* Otherwise the oldest comes first. */
+    struct past_who who;  /* Filters by author. */
     past_change_fn on_change;
     void *data;
 };
@@ -54,23 +54,30 @@ struct past_walk {
 /* The oldest point in time that can be read. ERR_NOT_FOUND: the log is empty. */
 MUST_USE enum err past_oldest(const struct past_log *log, struct past_point *out_point);
 
-/* The moment that `when` means. ERR_GONE: it is older than what is kept; ERR_NOT_FOUND: no entry
- * has taken that revision yet. ERR_CORRUPT, ERR_IO. */
+/*
+ * Resolve `when` to a point in time. ERR_GONE: it is older than the retained log; ERR_NOT_FOUND:
+ * that revision does not exist yet. ERR_CORRUPT, ERR_IO.
+ */
 MUST_USE enum err past_find(
     const struct past_log *log, const struct when *when, struct past_point *out_point);
 
-/* The state as of `when`, with a reference for the caller. It has all objects of `scope`, and may
- * have others: ask it for nothing else. Nothing is found by its index (state/index.h). `out_point`
- * is the moment. Errors as past_find(), and ERR_NO_MEMORY. */
+/*
+ * The state as of `when`, with a reference for the caller. It has all objects in `scope` and may
+ * have others, which must not be read. Its index (state/index.h) is empty. `out_point` gets the
+ * point in time. Errors as past_find(), and ERR_NO_MEMORY.
+ */
 MUST_USE enum err past_view(const struct past_log *log, const struct when *when,
     const struct past_scope *scope, struct view **out_view, struct past_point *out_point);
 
-/* The same behind `point`, which past_find() gave. */
+/* The same at a `point` returned by past_find(). */
 MUST_USE enum err past_state(const struct past_log *log, const struct past_point *point,
     const struct past_scope *scope, struct view **out_view);
 
-/* Call `on_change` for each change that `walk` asks for, until it fails: that code is returned.
- * ERR_GONE where changes behind `after` are no longer kept. Errors as past_view(). */
+/*
+ * Call `on_change` for each change that `walk` selects. An error from the callback stops the call
+ * and is returned. ERR_GONE if the changes after `after` are no longer retained. Errors as
+ * past_view().
+ */
 MUST_USE enum err past_changes(const struct past_log *log, const struct past_walk *walk);
 
 #endif

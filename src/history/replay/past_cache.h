@@ -18,8 +18,8 @@
 struct past_cache_group {
     uint64_t first;        /* Entry. */
     uint32_t count;        /* 0: it is empty. */
-    uint32_t readers;      /* Who are in it. */
-    uint64_t used;         /* In this turn. */
+    uint32_t readers;      /* Callers that are currently reading it. */
+    uint64_t used;         /* The turn of its last use. */
     struct buffer entries; /* struct archive_entry, which point into */
     struct buffer bytes;   /* these. */
 };
@@ -31,9 +31,11 @@ struct past_cache {
 
 void past_cache_deinit(struct past_cache *cache);
 
-/* Call `on_entry` for the entry at `index` and those behind it in its group, until it fails: that
- * code is returned. None where it is not archived. Errors as the archive's read(), and
- * ERR_NO_MEMORY. */
+/*
+ * Call `on_entry` for the entry at `index` and the following entries of its group, or for none if
+ * it is not archived. An error from the callback stops the call and is returned. Errors as the
+ * archive's read(), and ERR_NO_MEMORY.
+ */
 MUST_USE enum err past_cache_read(struct past_cache *cache, const struct archive_ops *ops,
     struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data);
 

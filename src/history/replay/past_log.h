@@ -19,11 +19,11 @@ struct past_log {
     struct run *const *tail; /* In the order in which they were written: each replaces all from its
                                 first index on. Entries that are archived by now do no harm. */
     size_t tail_count;
-    uint64_t last_index;       /* Entries behind it do not count yet; 0: all that are there do. */
+    uint64_t last_index;       /* Later entries are ignored; 0: all entries count. */
     const struct beacon *stop; /* Once it shows anything, nobody waits any more; NULL: somebody does
                                   to the end. */
-    const struct effects *effects; /* What a server has noted of the newest entries; NULL: none. */
-    struct past_cache *cache;      /* NULL: each call unpacks what it reads. */
+    const struct effects *effects; /* Effects of the newest entries, from a server; NULL: none. */
+    struct past_cache *cache;      /* NULL: each call decompresses what it reads. */
 };
 
 /* The same log with `cache`, unless it has one. */
@@ -35,7 +35,7 @@ static inline struct past_log past_log_with(const struct past_log *log, struct p
     return cached;
 }
 
-/* Whether the entry at `index` does not count yet. */
+/* Whether the entry at `index` is after last_index, and so is ignored. */
 static inline bool past_log_is_behind(const struct past_log *log, uint64_t index)
 {
     return log->last_index != 0 && index > log->last_index;
@@ -44,9 +44,12 @@ static inline bool past_log_is_behind(const struct past_log *log, uint64_t index
 /* The last entry that counts; 0: there is none. ERR_CORRUPT, ERR_IO. */
 MUST_USE enum err past_log_last(const struct past_log *log, uint64_t *out_index);
 
-/* Call `on_entry` for the entries from `index` on, until it fails: that code is returned. It may
- * read the log itself. Chain values are left out. ERR_GONE where `index` is older than what is
- * kept, ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY; ERR_SHUTDOWN where it was stopped. */
+/*
+ * Call `on_entry` for the entries from `index` on. An error from the callback stops the call and is
+ * returned. The callback may read the log itself. Hash chain values are omitted. ERR_GONE if
+ * `index` is older than the retained log, ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY; ERR_SHUTDOWN if it
+ * was stopped.
+ */
 MUST_USE enum err past_log_read(
     const struct past_log *log, uint64_t index, archive_entry_fn on_entry, void *data);
 

@@ -11,7 +11,7 @@
 #include "log/entry.h"
 #include "state/object_key.h"
 
-/* Zeroed: all. */
+/* A zeroed scope covers all objects. */
 struct past_scope {
     struct bytes key;                     /* Encoded: this object alone. Empty: */
     const struct object_key_range *range; /* those of a range, NULL: of all resources, */
@@ -19,39 +19,40 @@ struct past_scope {
                                              itself; empty: wherever they are. */
     const struct bytes *keys;             /* Of all these only some, ascending; NULL: all. */
     uint32_t keys_count;
-    bool leaves_noise;             /* Not what past_scope_is_noise() says. */
-    const struct past_scope *also; /* And what this one asks for; NULL: no more. */
+    bool leaves_noise;             /* Exclude what past_scope_is_noise() matches. */
+    const struct past_scope *also; /* Also include this scope; NULL: none. */
 };
 
-/* Zeroed: everybody. */
+/* An author filter. A zeroed filter matches everyone. */
 struct past_who {
-    struct bytes actor;   /* This user or reactor alone. */
-    struct bytes session; /* This command of kubectl alone. */
-    bool is_asking;       /* Neither reactors nor nodes. */
+    struct bytes actor;   /* Only this user or controller. */
+    struct bytes session; /* Only this kubectl command. */
+    bool is_asking;       /* Neither controllers nor nodes. */
 };
 
-/* Whether `key`, an encoded one, is asked for. */
+/* Whether the encoded `key` is in the scope. */
 bool past_scope_has(const struct past_scope *scope, struct bytes key);
 
-/* Whether a key from `begin` on and before `end` may be asked for; empty: there is no such bound.
- */
+/* Whether the scope may include a key in [`begin`, `end`). An empty bound is unlimited. */
 bool past_scope_meets(const struct past_scope *scope, struct bytes begin, struct bytes end);
 
-/* What all keys that `scope` itself asks for have in common: the parts of a key, and in
- * `out_resource` what they begin with, up to the namespace. Empty: not that. */
+/*
+ * The key parts that all keys of `scope` itself share, and in `out_resource` their common prefix up
+ * to the namespace. A part is empty if it is not shared.
+ */
 void past_scope_common(
     const struct past_scope *scope, struct object_key *out_parts, struct bytes *out_resource);
 
-/* The namespace that an object lies in, or is. */
+/* The namespace that an object is in, or that it is. */
 struct bytes past_scope_namespace(const struct object_key *key);
 
-/* Events, leases and endpoints, which machines write all the time. */
+/* Events, Leases and endpoints, which are written automatically all the time. */
 bool past_scope_is_noise(const struct object_key *key);
 
-/* Whether a person or program asked for an entry, not a reactor or node. */
+/* Whether a user or program requested an entry, rather than a controller or node. */
 bool past_who_asks(const struct entry_header *header);
 
-/* Whether `who` is the one of an entry; `origin` is that of its body, encoded, or empty. */
+/* Whether an entry matches `who`. `origin` is the encoded origin from its body, or empty. */
 bool past_who_has(
     const struct past_who *who, const struct entry_header *header, struct bytes origin);
 

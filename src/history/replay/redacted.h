@@ -18,40 +18,48 @@
 #include "state/state.h"
 
 struct redacted {
-    uint64_t first, last; /* Entries that were looked through; 0: none. */
+    uint64_t first, last; /* The range of entries that was searched; 0: none. */
     struct map taken;     /* By index: struct taken. */
 };
 
 void redacted_deinit(struct redacted *redacted);
 
-/* Whether `object` is one that lacks data. */
+/* Whether `object` lacks data because of a purge. */
 bool redacted_is(const struct object *object);
 
-/* Whether it has none at all. */
+/* Whether it has no data at all. */
 bool redacted_is_bare(const struct object *object);
 
-/* The same version without any, with a reference for the caller. */
+/* A stub of the same version without any data, with a reference for the caller. */
 struct object *redacted_make(const struct object *object);
 
-/* As command_body_open_entry(); of an entry that was purged, what is left of its operations, which
- * is looked for in the log behind it. Errors as past_log_read(), and ERR_NO_MEMORY. */
+/*
+ * As command_body_open_entry(). For a purged entry, opens what remains of its operations, which is
+ * searched for later in the log. Errors as past_log_read(), and ERR_NO_MEMORY.
+ */
 MUST_USE enum err redacted_open(struct redacted *redacted, const struct past_log *log,
     const struct archive_entry *entry, uint32_t kind, struct command_body *out_body);
 
-/* Make of what is left of an operation one that does what is known of it. `before` is its object;
- * NULL: there is none. */
+/*
+ * Turn the remains of a purged operation into an operation with the known part of its effect.
+ * `before` is its object; NULL: there is none.
+ */
 void redacted_stand_in(struct operation *operation, const struct object *before);
 
-/* Where `operation` edits what `before` lacks, have it give it a new revision and no more. */
+/* If `operation` edits data that `before` lacks, reduce it to assigning a new revision. */
 bool redacted_spare(struct operation *operation, const struct object *before);
 
-/* Append a body of kind 1 that does to `state` what is known of the operations that `reader`
- * begins, which are what is left of purged ones. */
+/*
+ * Append a body of kind 1 that applies to `state` the known effects of the purged operations in
+ * `reader`.
+ */
 MUST_USE enum err redacted_body(
     const struct state *state, struct command_reader *reader, struct buffer *out);
 
-/* Append the operations that `reader` begins as a body of kind 1 where some of them edit what a
- * redacted object lacks: those only give it a new revision. ERR_NOT_FOUND: there are none. */
+/*
+ * If some operations in `reader` edit data that a redacted object lacks, append all operations as a
+ * body of kind 1, with those reduced to assigning a new revision. ERR_NOT_FOUND: there are none.
+ */
 MUST_USE enum err redacted_soften(
     const struct state *state, struct command_reader *reader, struct buffer *out);
 

@@ -19,15 +19,17 @@ struct replay;
 /* What an entry did. */
 struct replay_step {
     struct entry_header header; /* Of a command: points into the entry. */
-    enum err outcome;           /* ERR_OK, or why it was refused: then nothing changed. */
+    enum err outcome;           /* ERR_OK, or why it was rejected and changed nothing. */
 };
 
-/* Before the first entry. `is_indexed`: its views are to find objects by their index, as reactors
- * want it, which takes as long as all the rest. ERR_NO_MEMORY. */
+/*
+ * Create a replay positioned before the first entry. `is_indexed`: maintain the object index of its
+ * views, which controllers need; this doubles the time. ERR_NO_MEMORY.
+ */
 MUST_USE enum err replay_create(bool is_indexed, struct replay **out_replay);
 void replay_destroy(struct replay **replay);
 
-/* Begin behind the archive's image instead. ERR_NOT_FOUND: there is none. */
+/* Start from the archive's Raft snapshot (image) instead. ERR_NOT_FOUND: there is none. */
 MUST_USE enum err replay_load_image(struct replay *replay, const struct past_log *log);
 
 /* Start from that historical snapshot instead. ERR_GONE: it no longer exists. */
@@ -40,16 +42,20 @@ MUST_USE enum err replay_load_snapshot(
  */
 MUST_USE enum err replay_find_base(const struct past_log *log, uint64_t *out_index);
 
-/* One without an index that begins at or before entry `index`, as near to it as there is a state.
- * ERR_GONE: there is none. */
+/*
+ * Create a replay without an object index, starting from the nearest stored state at or before
+ * entry `index`. ERR_GONE: there is none.
+ */
 MUST_USE enum err replay_begin(
     const struct past_log *log, uint64_t index, struct replay **out_replay);
 
 /* The last entry that was applied; 0: none. */
 uint64_t replay_index(const struct replay *replay);
 
-/* Apply `entry`, the next one of `log`. `changes`, emptied first, takes what it changed.
- * ERR_CORRUPT: it is no entry. Where its body was purged, errors as redacted_open(). */
+/*
+ * Apply `entry`, the next entry of `log`. `changes` is emptied and then receives its changes.
+ * ERR_CORRUPT: the entry is invalid. If its body was purged, errors as redacted_open().
+ */
 MUST_USE enum err replay_apply(struct replay *replay, const struct past_log *log,
     const struct archive_entry *entry, struct change_list *changes, struct replay_step *out_step);
 

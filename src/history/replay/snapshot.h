@@ -18,14 +18,14 @@
 #define SNAPSHOT_PIECE (1u << 20)
 #define SNAPSHOT_PIECES_MAX (1u << 24)
 
-/* Part 0 on the shelf; the pieces are the parts from 1 on. */
+/* Part 0 in the snapshot table; the pieces are the parts from 1 on. */
 struct snapshot_head {
     uint32_t pieces;
     uint64_t index;       /* Of the last entry in the state. */
-    uint64_t revision;    /* Last one that was taken up to there. */
-    uint64_t time_ms;     /* Greatest time of the entries up to there. */
-    uint64_t size_packed; /* Bytes of all pieces, packed */
-    uint64_t size;        /* and unpacked. */
+    uint64_t revision;    /* The latest revision at that entry. */
+    uint64_t time_ms;     /* The latest time of the entries up to there. */
+    uint64_t size_packed; /* Bytes of all pieces, compressed */
+    uint64_t size;        /* and uncompressed. */
 };
 
 /* ERR_TOO_BIG, ERR_NO_MEMORY of `out`. */
@@ -34,13 +34,15 @@ MUST_USE enum err snapshot_head_encode(const struct snapshot_head *head, struct 
 /* ERR_VERSION: a newer format; ERR_MALFORMED. */
 MUST_USE enum err snapshot_head_decode(struct bytes encoded, struct snapshot_head *out_head);
 
-/* False also where one was made anew without something. */
+/* Also false if one of them was rewritten to remove redacted data. */
 bool snapshot_head_is_same(const struct snapshot_head *one, const struct snapshot_head *other);
 
-/* Append a piece, packed. ERR_TOO_BIG, ERR_NO_MEMORY; `out` is as before then. */
+/* Append a piece, compressed. ERR_TOO_BIG, ERR_NO_MEMORY; `out` is then unchanged. */
 MUST_USE enum err snapshot_pack(struct bytes piece, struct buffer *out);
 
-/* Append what was packed. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY; `out` is as before then. */
+/*
+ * Append a piece, decompressed. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY; `out` is then unchanged.
+ */
 MUST_USE enum err snapshot_unpack(struct bytes packed, struct buffer *out);
 
 #endif

@@ -13,7 +13,7 @@
 #include "base/buffer.h"
 
 struct snapshot_section {
-    uint32_t piece;   /* Its first, counted from 0. */
+    uint32_t piece;   /* Its first piece, counted from 0. */
     struct bytes key; /* Of its first object; empty in the first section. */
 };
 
@@ -25,8 +25,10 @@ struct snapshot_toc {
 
 void snapshot_toc_deinit(struct snapshot_toc *toc);
 
-/* Append to `out` that a further section begins; the first one is not told of. ERR_TOO_BIG,
- * ERR_NO_MEMORY. */
+/*
+ * Append the start of another section to `out`; the first section is implicit. ERR_TOO_BIG,
+ * ERR_NO_MEMORY.
+ */
 MUST_USE enum err snapshot_toc_add(struct buffer *out, const struct snapshot_section *section);
 
 /*
@@ -35,7 +37,7 @@ MUST_USE enum err snapshot_toc_add(struct buffer *out, const struct snapshot_sec
  */
 MUST_USE enum err snapshot_toc_decode(struct snapshot_toc *toc, uint32_t pieces);
 
-/* The number of the section in which `key` stands, if it is there. */
+/* The number of the section that holds `key`, if the key is present. */
 uint32_t snapshot_toc_find(const struct snapshot_toc *toc, struct bytes key);
 
 #endif

@@ -24,12 +24,12 @@
 struct snapshot_writer_draft {
     struct snapshot_head head;           /* index 0: none is due yet. */
     uint64_t before;                     /* Revision of the latest snapshot; 0: none. */
-    struct buffer pieces;                /* u32 size and bytes of each, packed. */
+    struct buffer pieces;                /* u32 size and compressed bytes of each. */
     struct buffer toc;                   /* Encoded. */
     struct origin_state_hash state_hash; /* Set for a snapshot of the current state. */
-    uint32_t replaced; /* Pieces of the one whose place it takes; 0: there is none. */
-    uint32_t next;     /* Piece to be put on the shelf. */
-    size_t at;         /* It stands there. */
+    uint32_t replaced; /* Pieces of the snapshot that it replaces; 0: there is none. */
+    uint32_t next;     /* The next piece to store. */
+    size_t at;         /* Its offset in `pieces`. */
 };
 
 /*
@@ -51,15 +51,19 @@ MUST_USE enum err snapshot_writer_begin(
 MUST_USE enum err snapshot_writer_fill(
     struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t *filled);
 
-/* Into a zeroed draft, which gets its head from the caller: what another server has on its shelf.
- * ERR_TOO_BIG, ERR_NO_MEMORY. */
+/*
+ * Add a part of another server's snapshot to a zeroed draft, whose head the caller sets.
+ * ERR_TOO_BIG, ERR_NO_MEMORY.
+ */
 MUST_USE enum err snapshot_writer_take_piece(
     struct snapshot_writer_draft *draft, struct bytes packed);
 MUST_USE enum err snapshot_writer_take_toc(
     struct snapshot_writer_draft *draft, struct bytes encoded);
 
-/* Put the next pieces on the shelf, at last the head: `out_done` says that this was it. One that
- * takes the place of another does so in one step. */
+/*
+ * Store the next pieces, and finally the head, which sets `out_done`. A snapshot that replaces
+ * another does so atomically.
+ */
 MUST_USE enum err snapshot_writer_store(struct snapshot_writer_draft *draft,
     const struct archive_ops *ops, struct archive *archive, bool *out_done);
 

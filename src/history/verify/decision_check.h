@@ -29,39 +29,41 @@
 #define DECISION_CHECK_STRANGERS_MAX 64
 #define DECISION_CHECK_NAME_MAX 128
 
-/* A version of a reactor that this program does not have. */
+/* A controller version that this binary does not have. */
 struct decision_check_stranger {
     char reactor[DECISION_CHECK_NAME_MAX];
-    char program[DECISION_CHECK_NAME_MAX]; /* That decided so: "reckon/0.1.0". */
+    char program[DECISION_CHECK_NAME_MAX]; /* Which made the decisions: "reckon/0.1.0". */
     uint32_t version;
     uint64_t decisions;
 };
 
 struct decision_check {
     uint64_t first, last; /* Entries; 0: there is none. */
-    uint64_t same;        /* Decisions that came out again. */
-    uint64_t events;      /* Entries that are Events, with a cause that is one. */
-    uint64_t fixes;       /* States that came out as a leader has said that they were. */
-    uint64_t silent;      /* Decisions by programs that did not write what they looked at. */
-    uint64_t early;       /* From a state that is no longer kept, or from one too far back. */
-    uint64_t purged;      /* Decisions that were purged, or that depend on what was. */
+    uint64_t same;        /* Decisions that were reproduced. */
+    uint64_t events;      /* Event entries with a valid cause. */
+    uint64_t fixes;       /* States that match a leader's state-hash record. */
+    uint64_t silent;      /* Decisions by programs that did not record their input. */
+    uint64_t early;       /* Based on a state that is no longer retained or is too old. */
+    uint64_t purged;      /* Decisions that were purged, or that depend on purged data. */
     struct decision_check_stranger strangers[DECISION_CHECK_STRANGERS_MAX];
     uint32_t strangers_count;
-    uint64_t others; /* Decisions by strangers for which there was no room. */
-    /* The first difference, in entry `last`; empty: there is none. In words with users' texts. */
+    uint64_t others; /* Decisions by unknown versions that did not fit into the list. */
+    /* Describes the first difference, in entry `last`; empty: there is none. Contains user data. */
     struct buffer difference;
 };
 
 struct decision_check_task {
     const struct past_log *log;
-    uint64_t from; /* First entry whose decision matters: those before it are played alone. */
-    void (*on_reached)(void *data, uint64_t index); /* Of an entry; NULL: that does not matter. */
+    uint64_t from; /* First entry whose decision is checked; earlier ones are only replayed. */
+    void (*on_reached)(void *data, uint64_t index); /* Reports progress; may be NULL. */
     void *data;
 };
 
-/* Go through the log from its oldest state on, or one that is near `from`, to its end or the first
- * difference. Errors as past_log_read(), ERR_NO_MEMORY; `decision_check`, which is zeroed before,
- * says how far it came. */
+/*
+ * Check the log from its oldest state, or one near `from`, to its end or the first difference.
+ * Errors as past_log_read(), ERR_NO_MEMORY. `decision_check` must be zeroed, and reports how far
+ * the check got.
+ */
 MUST_USE enum err decision_check_run(
     const struct decision_check_task *task, struct decision_check *decision_check);
 

@@ -12,9 +12,11 @@
 #include "base/buffer.h"
 #include "state/view.h"
 
-/* Append "status.replicas 2 of deployments shop/web; the log has 3". Both are operations as
- * command_encode() makes them, and empty where there is no command; `view` is what the reactor
- * looked at. Values of Secrets are left out. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT. */
+/*
+ * Append a text like "status.replicas 2 of deployments shop/web; the log has 3". Both inputs are
+ * operations as command_encode() writes them, or empty if there is no command. `view` is the state
+ * that the controller read. Secret values are omitted. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT.
+ */
 MUST_USE enum err decision_check_difference_write(const struct view *view, struct bytes decided,
     struct bytes logged, struct arena *arena, struct buffer *out);
 
