@@ -15,8 +15,10 @@
 
 struct orphans;
 
-/* Begin to list them; `on_listed` is called once they are known, never before the call has
- * returned. The three outlive the leftovers. ERR_NO_MEMORY. */
+/*
+ * Start listing the orphans. `on_listed` is called once they are known, never before this call has
+ * returned. The runtime, network and volumes outlive the orphans. ERR_NO_MEMORY.
+ */
 MUST_USE enum err orphans_create(struct runtime *runtime, struct network *network,
     struct volumes *volumes, void (*on_listed)(void *data), void *data,
     struct orphans **out_orphans);
@@ -26,20 +28,22 @@ void orphans_destroy(struct orphans **orphans);
 
 bool orphans_are_listed(const struct orphans *orphans);
 
-/* Whether something is left of the pod. */
+/* Whether the pod has orphaned resources. */
 bool orphans_has(const struct orphans *orphans, struct bytes pod_uid);
 
-/* Give a new worker what is left of its pod's containers. */
+/* Give a new pod worker the orphaned containers of its pod. */
 void orphans_hand_over(struct orphans *orphans, struct pod_worker *worker);
 
-/* A container has ended whose pod has no worker yet. */
+/* Call when a container exits whose pod has no worker yet. */
 void orphans_exited(struct orphans *orphans, const struct runtime_status *status);
 
-/* Remove all of the pods that `is_known` denies. */
+/* Remove everything that belongs to pods for which `is_known` returns false. */
 void orphans_clean(
     struct orphans *orphans, bool (*is_known)(void *data, const char *pod_uid), void *data);
 
-/* Whether that is done, and how many pods could not be removed: why was traced. */
+/*
+ * Whether clean-up has finished, and how many pods could not be removed. The reasons were logged.
+ */
 bool orphans_are_gone(const struct orphans *orphans);
 unsigned orphans_failures(const struct orphans *orphans);
 

@@ -15,10 +15,10 @@
 struct pod_admission {
     const char *unsafe_sysctls; /* Allowed beside the safe ones: "kernel.msg*,net.core.somaxconn";
                                    NULL: none. */
-    const struct pressure *pressure; /* What the node is short of; NULL: nothing. */
+    const struct pressure *pressure; /* The node's pressure state; NULL: no pressure. */
 };
 
-/* Why the pod is turned away, and the message; NULL: it is taken in. */
+/* The reason and message if the pod is rejected; NULL: it is admitted. */
 const char *pod_admission_check(const struct pod_admission *gate, const struct pod_spec *spec,
     char out_message[POD_MESSAGE_MAX]);
 

@@ -19,10 +19,13 @@
 #include "base/doc.h"
 #include "base/env.h"
 
-#define POD_DRAIN_WAIT_MAX_MS 2000  /* For our own balancer. */
-#define POD_DRAIN_ASKED_MAX_MS 5000 /* In all, while others still send clients. */
-/* In which other nodes' balancers mostly follow a change: at least so long, and so many times as
- * long as ours took, since a cluster that is slow to tell us is slow to tell others. */
+#define POD_DRAIN_WAIT_MAX_MS 2000  /* For this node's load balancer. */
+#define POD_DRAIN_ASKED_MAX_MS 5000 /* In total, while other nodes still send clients. */
+/*
+ * The time in which other nodes' load balancers usually apply a change: at least this long, and
+ * this multiple of the time that ours took, because a cluster that notifies us slowly also notifies
+ * others slowly.
+ */
 #define POD_DRAIN_SPREAD_MS 200
 #define POD_DRAIN_SPREAD_TIMES 4
 
@@ -30,11 +33,11 @@ struct pod_drain;
 
 struct pod_drain_options {
     struct env *env;
-    /* Whether a Service leads to a pod of this node at that address. */
+    /* Whether a Service routes to this node's pod at that address. */
     bool (*is_served)(void *data, struct bytes address);
-    /* Whether another node has led a client there lately. */
+    /* Whether another node has recently sent a client to that address. */
     bool (*is_asked)(void *data, struct bytes address);
-    /* The pod "namespace/name" may be told. */
+    /* The pod "namespace/name" may now be told to stop. */
     void (*on_due)(void *data, struct bytes key);
     void *data;
 };
@@ -46,7 +49,10 @@ MUST_USE enum err pod_drain_create(
 /* Leaves NULL; accepts NULL inside. */
 void pod_drain_destroy(struct pod_drain **pod_drain);
 
-/* Whether the news of `pod` has to wait: it is deleted with a time to end in, and served. */
+/*
+ * Whether the update of `pod` must be delayed: it is terminating with a grace period, and a Service
+ * still routes to it.
+ */
 bool pod_drain_hold(struct pod_drain *pod_drain, struct bytes key, const struct doc *pod);
 
 #endif

@@ -30,10 +30,13 @@ struct cluster_dns_options {
     struct env *env;
     struct service_feed *feed;
     const char *data_dir;
-    const char *resolv_conf;   /* Path of the node's own; NULL: as of node_resolver.h. */
+    const char *resolv_conf;   /* Path of the node's file; NULL: as in node_resolver.h. */
     const char *resolv_behind; /* The same. */
     uint16_t port;             /* 0: CLUSTER_DNS_PORT. */
-    /* Give the node an address. NULL: no server is wanted here, only what pods' files need. */
+    /*
+     * Assign an address to the node. NULL: run no server here, only provide the data for pods'
+     * resolv.conf.
+     */
     enum err (*on_address_needed)(const char *address, struct error *error);
     void (*on_known)(void *data);
     void *data;
@@ -46,10 +49,12 @@ MUST_USE enum err cluster_dns_create(
 /* Leaves NULL; accepts NULL inside. */
 void cluster_dns_destroy(struct cluster_dns **names);
 
-/* Whether pods may begin: it is known whether the cluster has a DNS server, and where. */
+/*
+ * Whether pods may start: it is known whether the cluster has a DNS server, and at which address.
+ */
 bool cluster_dns_is_known(const struct cluster_dns *names);
 
-/* For the files of pods, as things are at each look; live as long as the names. */
+/* The data for pods' resolv.conf, always current; lives as long as the cluster_dns. */
 const struct resolver_facts *cluster_dns_facts(const struct cluster_dns *names);
 
 #endif

@@ -36,7 +36,7 @@ enum name_code {
 
 struct name_question {
     const char *name; /* As in dns_zone.h. */
-    uint16_t type;    /* Mostly one of enum name_type. */
+    uint16_t type;    /* Usually one of enum name_type. */
 };
 
 struct name_line {
@@ -49,12 +49,14 @@ struct dns_answer {
     struct name_line *lines; /* Answers, then additional records. */
     uint32_t count;          /* Of answers. */
     uint32_t extra_count;
-    bool has_authority; /* The SOA record belongs into the authority section. */
-    const char *left;   /* Where the last answer, a CNAME, leads out of the cluster; or NULL. */
+    bool has_authority; /* The SOA record goes into the authority section. */
+    const char *left;   /* The external target if the last answer is such a CNAME; or NULL. */
 };
 
-/* False: the name is not ours. `turn` has another one of several addresses stand first each time;
- * `lines_max` is what the message has room for. ERR_NO_MEMORY gives NAME_FAILED. */
+/*
+ * False: the name is not in the cluster's zones. `turn` rotates the order of multiple addresses;
+ * `lines_max` is the number of records that fit into the message. Out of memory gives NAME_FAILED.
+ */
 bool dns_answer_find(const struct dns_table *table, const struct name_question *question,
     uint32_t turn, uint32_t lines_max, struct arena *arena, struct dns_answer *out_answer);
 

@@ -25,19 +25,21 @@ MUST_USE enum err dns_cache_create(
 /* Leaves NULL; accepts NULL inside. */
 void dns_cache_destroy(struct dns_cache **cache);
 
-/* What was said to such a question, whatever its id; valid until the cache changes. False: nothing
- * that still holds. */
+/*
+ * The cached reply to this query, ignoring its ID; valid until the cache changes. False: there is
+ * no unexpired reply.
+ */
 bool dns_cache_get(struct dns_cache *cache, const struct name_ask *ask, uint64_t now_ms,
     struct name_upstream *out_upstream);
 
-/* Keep `message` for `ttl_s`; what has no room, or holds for no time, is not kept. */
+/* Cache `message` for `ttl_s`. It is not cached if it does not fit or its TTL is 0. */
 void dns_cache_put(struct dns_cache *cache, const struct name_ask *ask, struct bytes message,
     uint32_t ttl_s, uint64_t now_ms);
 
 /* Forget everything. */
 void dns_cache_clear(struct dns_cache *cache);
 
-/* The bytes that tell questions apart; returns their number. */
+/* Write the cache key of a query; returns its length. */
 #define DNS_CACHE_KEY_MAX (NAME_TEXT_MAX + 4)
 size_t dns_cache_key(const struct name_ask *ask, uint8_t out_key[DNS_CACHE_KEY_MAX]);
 

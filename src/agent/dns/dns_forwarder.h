@@ -29,9 +29,12 @@
 
 struct dns_forwarder;
 
-/* Who waits for an answer; embed it. */
+/* A client that waits for a reply; embed it. */
 struct name_waiter {
-    /* `upstream` lives until the callback returns; without a message nobody has answered. */
+    /*
+     * `upstream` is valid until the callback returns. An empty message means that no resolver
+     * replied.
+     */
     void (*on_answered)(struct name_waiter *waiter, const struct name_upstream *upstream);
     struct list link; /* Private. */
 };
@@ -42,21 +45,27 @@ MUST_USE enum err dns_forwarder_create(struct env *env, struct dns_forwarder **o
 /* Leaves NULL; accepts NULL inside. */
 void dns_forwarder_destroy(struct dns_forwarder **forwarder);
 
-/* Ask these from now on, "address:port" each; copied. Those beyond NAME_RESOLVERS_MAX are not
- * asked. What other ones have said is forgotten. */
+/*
+ * Use these resolvers from now on, each as "address:port"; copied. Those beyond NAME_RESOLVERS_MAX
+ * are ignored. The cache is cleared.
+ */
 void dns_forwarder_set_resolvers(
     struct dns_forwarder *forwarder, const char *const *addresses, size_t count);
 
-/* What is known already; valid until the next call. False: it has to be asked. */
+/*
+ * Look in the cache; the result is valid until the next call. False: the query must be forwarded.
+ */
 bool dns_forwarder_cached(struct dns_forwarder *forwarder, const struct name_ask *ask,
     struct name_upstream *out_upstream);
 
-/* Ask; the id in `ask` is not used. ERR_UNAVAILABLE: there is no resolver; ERR_TOO_MANY,
- * ERR_INVALID, ERR_NO_MEMORY: `waiter` is not called. */
+/*
+ * Forward a query; the ID in `ask` is not used. ERR_UNAVAILABLE: there is no resolver;
+ * ERR_TOO_MANY, ERR_INVALID, ERR_NO_MEMORY: `waiter` is not called.
+ */
 MUST_USE enum err dns_forwarder_ask(
     struct dns_forwarder *forwarder, const struct name_ask *ask, struct name_waiter *waiter);
 
-/* Do not wait any more. */
+/* Cancel the wait. */
 void name_waiter_leave(struct name_waiter *waiter);
 
 #endif

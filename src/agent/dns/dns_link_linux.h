@@ -15,11 +15,13 @@
 
 #define DNS_LINK "reckon-dns"
 
-/* In the network namespace of the caller. ERR_INVALID: it is no address; ERR_FORBIDDEN,
- * ERR_UNSUPPORTED, ERR_IO. */
+/*
+ * Acts in the caller's network namespace. ERR_INVALID: not an IP address; ERR_FORBIDDEN,
+ * ERR_UNSUPPORTED, ERR_IO.
+ */
 MUST_USE enum err dns_link_linux_set(const char *address, struct error *error);
 
-/* Take it back; what is not there is not missed. */
+/* Undo dns_link_linux_set(); it is no error if there is nothing to remove. */
 MUST_USE enum err dns_link_linux_remove(struct error *error);
 
 #endif

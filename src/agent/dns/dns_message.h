@@ -16,39 +16,43 @@
 #include "base/buffer.h"
 
 #define DNS_MESSAGE_MAX 65535
-#define NAME_DATAGRAM_MIN 512  /* What everybody takes. */
-#define NAME_DATAGRAM_MAX 1232 /* What is asked for and sent at most: it gets through anywhere. */
+#define NAME_DATAGRAM_MIN 512  /* The size that every client accepts. */
+#define NAME_DATAGRAM_MAX 1232 /* Largest size advertised or sent; passes any network. */
 
-/* It stays where it is: `question` points into it. */
+/* Must not be moved: `question` points into it. */
 struct name_query {
-    void *packet; /* The library's. */
+    void *packet; /* Owned by libldns. */
     char name[NAME_TEXT_MAX];
     struct name_question question; /* Of that name. */
-    uint16_t room;                 /* Of a datagram that the client takes. */
-    uint16_t flags;                /* enum name_flag: what makes answers of upstreams differ. */
+    uint16_t room;                 /* Largest datagram that the client accepts. */
+    uint16_t flags;                /* enum name_flag: flags that affect upstream replies. */
     enum name_code refusal;        /* NAME_FOUND: it can be answered. */
     bool has_bad_version;          /* Of EDNS; with a refusal. */
 };
 
 enum name_flag { NAME_WANTS_DNSSEC = 1, NAME_CHECKS_ITSELF = 2 };
 
-/* What a client has sent. A question that is refused is one, too: dns_message_write() tells so.
- * ERR_MALFORMED: it is not to be answered; ERR_NO_MEMORY. */
+/*
+ * Parse a client's message. A query that must be refused also succeeds, and dns_message_write()
+ * sends the refusal. ERR_MALFORMED: it must not be answered; ERR_NO_MEMORY.
+ */
 MUST_USE enum err dns_message_decode(struct bytes message, struct name_query *out_query);
 
 /* Accepts a zeroed query. */
 void name_query_deinit(struct name_query *query);
 
-/* What an upstream has said, as it came. */
+/* An upstream resolver's reply, as received. */
 struct name_upstream {
-    struct bytes message; /* Empty: nothing. */
-    uint32_t age_s;       /* To be taken off each time to live. */
+    struct bytes message; /* Empty: no reply. */
+    uint32_t age_s;       /* To be subtracted from each TTL. */
 };
 
-/* Write the reply of at most `size_max` bytes over what is in `buffer`: the answer of the cluster's
- * names (NULL: none), then that of the upstream. What does not fit is left out, and the reply says
- * that it is truncated. Without any of both the code is the refusal, else NAME_FAILED.
- * ERR_NO_MEMORY. */
+/*
+ * Replace the content of `buffer` with a reply of at most `size_max` bytes: the answer from the
+ * cluster's records (NULL: none), then the upstream's. Records that do not fit are omitted, and the
+ * reply is marked as truncated. With neither answer, the code is the query's refusal, or else
+ * NAME_FAILED. ERR_NO_MEMORY.
+ */
 MUST_USE enum err dns_message_write(const struct name_query *query, const struct dns_answer *answer,
     const struct name_upstream *upstream, uint32_t serial, size_t size_max, struct buffer *buffer);
 
@@ -56,21 +60,23 @@ MUST_USE enum err dns_message_write(const struct name_query *query, const struct
 
 struct name_ask {
     uint16_t id;
-    uint16_t flags; /* As of name_query. */
+    uint16_t flags; /* As in name_query. */
     struct name_question question;
 };
 
-/* Write the question for an upstream over what is in `buffer`. ERR_INVALID: it is no name;
- * ERR_NO_MEMORY. */
+/*
+ * Replace the content of `buffer` with the query for an upstream. ERR_INVALID: invalid name;
+ * ERR_NO_MEMORY.
+ */
 MUST_USE enum err dns_message_ask(const struct name_ask *ask, struct buffer *buffer);
 
 struct name_facts {
     enum name_code code;
     bool is_truncated;
-    uint32_t ttl_s; /* For which all of it holds; 0: it is not to be kept. */
+    uint32_t ttl_s; /* How long the whole reply is valid; 0: do not cache it. */
 };
 
-/* Whether `message` answers `ask`, and what it says. ERR_MALFORMED where it does not. */
+/* Check that `message` is a reply to `ask`, and read its properties. ERR_MALFORMED if it is not. */
 MUST_USE enum err dns_message_check(
     struct bytes message, const struct name_ask *ask, struct name_facts *out_facts);
 

@@ -30,7 +30,7 @@ struct dns_server_options {
     struct dns_forwarder *forwarder;
 };
 
-/* ERR_CONNECTION and its like: it cannot listen there; ERR_NO_MEMORY. */
+/* ERR_CONNECTION and similar: it cannot listen on the address; ERR_NO_MEMORY. */
 MUST_USE enum err dns_server_create(
     const struct dns_server_options *options, struct dns_server **out_server, struct error *error);
 

@@ -12,7 +12,7 @@
 
 struct name_stream;
 
-/* A question, and where its reply goes. */
+/* A query, and where its reply goes. */
 struct name_case {
     struct list link; /* In dns_server.waiting, while it waits. */
     struct dns_server *server;
@@ -20,19 +20,19 @@ struct name_case {
     struct env_peer peer;
     struct name_waiter waiter;
     struct name_query query;
-    char left[NAME_TEXT_MAX]; /* What the resolvers are asked for. */
+    char left[NAME_TEXT_MAX]; /* The name that is resolved upstream. */
 };
 
 struct dns_server {
     struct dns_server_options options;
     struct env_udp *udp;
     struct env_listener *listener;
-    struct env_timer *timer; /* Looks for silent connections while there are any. */
-    struct list streams;     /* struct name_stream; the one that has spoken last is the last. */
+    struct env_timer *timer; /* Checks for idle connections while any are open. */
+    struct list streams;     /* struct name_stream; the most recently active comes last. */
     size_t streams_count;
     struct list waiting; /* struct name_case. */
     size_t waiting_count;
-    struct name_case *spare; /* The next question. */
+    struct name_case *spare; /* For the next query. */
     struct arena arena;      /* Of one answer. */
     struct buffer reply;
     uint32_t turn;
@@ -42,7 +42,7 @@ struct dns_server {
 void dns_server_take(struct dns_server *server, struct bytes message, const struct env_peer *peer,
     struct name_stream *stream);
 
-/* Forget a case that waits. */
+/* Drop a waiting query. */
 void name_case_drop(struct name_case *one);
 
 /* dns_server_stream.c */

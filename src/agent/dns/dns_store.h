@@ -25,15 +25,19 @@
 
 struct dns_store;
 
-/* Restore what `path` has into the table, and write down what changes from now on. Blocks while
- * reading. ERR_NO_MEMORY, ERR_TOO_MANY. */
+/*
+ * Load the records from `path` into the table, and save all changes from now on. Blocks while
+ * reading. ERR_NO_MEMORY, ERR_TOO_MANY.
+ */
 MUST_USE enum err dns_store_create(
     struct env *env, const char *path, struct dns_table *table, struct dns_store **out_store);
 
 /* Waits until all is written. Leaves NULL; accepts NULL inside. */
 void dns_store_destroy(struct dns_store **store);
 
-/* Read a file's bytes into an empty zone, up to the first damage; returns how many were good. */
+/*
+ * Decode a file's bytes into an empty zone, up to the first corruption; returns how many were good.
+ */
 size_t dns_store_decode(struct bytes file, struct dns_zone *zone);
 
 #endif

@@ -24,7 +24,7 @@
 
 #define DNS_TABLE_OBJECTS_MAX 1000000
 #define NAME_DOMAIN "cluster.local"
-#define NAME_SERVICE_KEY "kube-system/kube-dns" /* Of the Service with the address of the DNS. */
+#define NAME_SERVICE_KEY "kube-system/kube-dns" /* The Service with the cluster DNS address. */
 
 struct dns_table;
 
@@ -46,22 +46,25 @@ MUST_USE enum err dns_table_set_slice(
 
 const struct dns_zone *dns_table_zone(const struct dns_table *table);
 
-/* Have `on_changed` told of each record that comes or goes from now on, as of dns_zone. */
+/* Call `on_changed` for each record that is added or removed from now on, as in dns_zone. */
 void dns_table_tell(struct dns_table *table,
     void (*on_changed)(void *data, const struct name_record *record, bool is_there), void *data);
 
-/* Records from before, until it is known which of them still hold. Errors: dns_zone_add(). */
+/*
+ * Add a saved record, which is kept until it is known whether it is still valid. Errors as
+ * dns_zone_add().
+ */
 MUST_USE enum err dns_table_restore(
     struct dns_table *table, const char *name, const struct name_value *value);
 
-/* It is: what no Service and no slice has said since then goes. */
+/* Remove the restored records that no Service or EndpointSlice has confirmed since. */
 void dns_table_settle(struct dns_table *table);
 
-/* The IPv4 address of the cluster's DNS server, a text; "" while there is none. */
+/* The IPv4 address of the cluster DNS server, as text; "" while there is none. */
 #define NAME_ADDRESS_MAX 46
 void dns_table_server(const struct dns_table *table, char out_address[NAME_ADDRESS_MAX]);
 
-/* Changes so far. */
+/* The number of changes so far. */
 uint32_t dns_table_serial(const struct dns_table *table);
 
 #endif

@@ -19,7 +19,7 @@
 #include "base/map.h"
 
 #define DNS_ZONE_RECORDS_MAX 4000000
-#define NAME_TEXT_MAX 1024 /* Bytes of a name's text with its NUL; some take four for one. */
+#define NAME_TEXT_MAX 1024 /* Bytes of a name as text, with NUL; an escaped byte takes 4. */
 
 /* RFC 1035, 3596, 2782. */
 enum name_type {
@@ -34,16 +34,16 @@ enum name_type {
     NAME_ANY = 255
 };
 
-/* A name that is there. */
+/* A name that exists in the zone. */
 struct name_entry {
-    struct list records;       /* struct name_record, in the order in which they came. */
+    struct list records;       /* struct name_record, in insertion order. */
     struct name_entry *parent; /* NULL: the name has one label. */
     uint32_t count;            /* Of records. */
     uint32_t below;            /* Names right below it. */
     char name[];
 };
 
-/* What differs between the records of a name. */
+/* The data of a record, without its name. */
 struct name_value {
     enum name_type type;
     uint8_t address[16]; /* NAME_A: the first four. */
@@ -63,7 +63,7 @@ struct name_record {
 struct dns_zone {
     struct map entries; /* By name. */
     struct map records; /* By name_record.key. */
-    /* A record has come, or is about to go; NULL: nobody wants to know. */
+    /* Called after a record is added and before one is removed; may be NULL. */
     void (*on_changed)(void *data, const struct name_record *record, bool is_there);
     void *data;
 };
@@ -73,21 +73,21 @@ void dns_zone_init(struct dns_zone *zone, const uint8_t seed[SIPHASH_KEY_SIZE]);
 /* Accepts a zeroed zone. */
 void dns_zone_deinit(struct dns_zone *zone);
 
-/* What is pointed to is copied. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY: the zone is as before. */
+/* The arguments are copied. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY: the zone is unchanged. */
 MUST_USE enum err dns_zone_add(struct dns_zone *zone, const char *name,
     const struct name_value *value, struct name_record **out_record);
 
-/* Take back one dns_zone_add(), which gave `record`. */
+/* Undo one dns_zone_add() that returned `record`. */
 void dns_zone_drop(struct dns_zone *zone, struct name_record *record);
 
-/* That very record; NULL: it is not there. */
+/* The record with exactly this name and value; NULL: it does not exist. */
 struct name_record *dns_zone_match(
     const struct dns_zone *zone, const char *name, const struct name_value *value);
 
-/* NULL: the name is not there. */
+/* NULL: the name does not exist. */
 const struct name_entry *dns_zone_find(const struct dns_zone *zone, const char *name);
 
-/* The record that follows `record`, the first one after NULL; NULL behind the last. */
+/* The record after `record`, or the first if `record` is NULL. Returns NULL after the last. */
 const struct name_record *dns_zone_next(
     const struct name_entry *entry, const struct name_record *record);
 

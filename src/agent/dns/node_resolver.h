@@ -32,14 +32,14 @@ struct node_resolver_options {
     void *data;
 };
 
-/* The file may be missing: then it says nothing. ERR_NO_MEMORY. */
+/* A missing file counts as empty. ERR_NO_MEMORY. */
 MUST_USE enum err node_resolver_create(
     const struct node_resolver_options *options, struct node_resolver **out_resolver);
 
 /* Leaves NULL; accepts NULL inside. */
 void node_resolver_destroy(struct node_resolver **resolver);
 
-/* What counts now; valid until the next on_changed() has returned. */
+/* The current content; valid until the next on_changed() has returned. */
 struct bytes node_resolver_text(const struct node_resolver *resolver);
 
 #endif

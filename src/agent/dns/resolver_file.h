@@ -27,27 +27,29 @@
 #define RESOLVER_SEARCH_SIZE_MAX 2048
 #define RESOLVER_WORDS_MAX 64
 
-/* Words of a line, each once; they belong to whom they were read from. */
+/* The distinct words of a line; they point into the text they were read from. */
 struct resolver_words {
     struct bytes items[RESOLVER_WORDS_MAX];
     size_t count;
-    char key_end; /* What stands behind it does not tell words apart; NUL: all does. */
+    char key_end; /* Words are compared up to this character; NUL: in full. */
 };
 
 struct resolver_file {
     struct resolver_words servers, searches, options;
 };
 
-/* What a file says; lines that are none are passed over. */
+/* Parse a resolv.conf; invalid lines are skipped. */
 void resolver_file_read(struct bytes text, struct resolver_file *out_file);
 
-/* What pods' files are made from. */
+/* The inputs for a pod's resolv.conf. */
 struct resolver_facts {
     struct bytes of_node; /* The node's own file. */
     char server[46];      /* Address of the cluster's DNS; "": there is none. */
 };
 
-/* Content of a pod's file; `out_is_cut` gets whether something was left out. NULL without memory.
+/*
+ * The content of a pod's resolv.conf; `out_is_cut` says whether something was dropped. NULL if out
+ * of memory.
  */
 const char *resolver_file_of_pod(const struct pod_spec *spec, const struct resolver_facts *facts,
     struct arena *arena, bool *out_is_cut);

@@ -28,20 +28,20 @@ struct eviction_manager_options {
     struct runtime *runtime;
     struct event_recorder *recorder;
     const char *node;
-    struct pressure *pressure; /* What the node is short of: kept as it is now. */
+    struct pressure *pressure; /* The node's pressure state, which is kept up to date. */
     host_load_fn on_load_read;
     void *load_data;
-    /* The next pod that is looked after; `cursor` is 0 at first. NULL behind the last one. */
+    /* Iterate over the node's pods; `cursor` starts at 0. Returns NULL after the last one. */
     struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
     void (*on_pressure_changed)(void *data);
     void *data;
 };
 
-/* Begin at once. ERR_NO_MEMORY. */
+/* Starts immediately. ERR_NO_MEMORY. */
 MUST_USE enum err eviction_manager_create(
     const struct eviction_manager_options *options, struct eviction_manager **out_eviction_manager);
 
-/* Append how many pods were evicted, and for what. NULL: none ever are. */
+/* Append the metrics of how many pods were evicted, and why. Accepts NULL: eviction is disabled. */
 void eviction_manager_expose(
     const struct eviction_manager *eviction_manager, struct metric_text *text);
 

@@ -14,19 +14,20 @@
 
 struct eviction_rank_pod {
     const struct pod_spec *spec;
-    const struct pod_use *use; /* What it was measured to use. */
+    const struct pod_use *use; /* Its measured usage. */
 };
 
-/* The place of the pod that goes first: one that uses more than it has requested, of the lowest
- * priority, with the most beyond its request. -1: none may go, as pods on which the cluster rests
- * never do. */
+/*
+ * The index of the pod to evict first: one whose usage exceeds its request, then the lowest
+ * priority, then the largest excess. -1: no pod may be evicted; critical pods never are.
+ */
 int eviction_rank_choose(
     enum pressure_kind kind, const struct eviction_rank_pod *pods, size_t count);
 
-/* Whether the cluster rests on the pod (priority system-cluster-critical and above). */
+/* Whether the pod is critical (priority system-cluster-critical or above). */
 bool eviction_rank_spares(const struct pod_spec *spec);
 
-/* Why it goes, in the kubelet's words. */
+/* The eviction message, in the kubelet's wording. */
 void eviction_rank_describe(enum pressure_kind kind, const struct host_load *load,
     const struct eviction_rank_pod *pod, char out_message[POD_MESSAGE_MAX]);
 

@@ -18,18 +18,22 @@ struct pressure {
     uint64_t better_since_ms[PRESSURE_KINDS]; /* Loop clock; 0: it is not. */
 };
 
-/* The amount of one kind below which a node is short. */
+/* The eviction threshold: with less of this resource available, the node is under pressure. */
 int64_t pressure_threshold(enum pressure_kind kind, const struct host_load *load);
 
-/* The same for files on the disk, of which a node can be short as well. */
+/* The same for the disk's inodes. */
 int64_t pressure_threshold_files(const struct host_load *load);
 
-/* Look at the load of now. A shortage begins at once and ends when there was enough for a while.
- * Returns whether anything has changed. */
+/*
+ * Evaluate the current load. Pressure starts immediately, and ends once enough has been available
+ * for a while. Returns whether anything changed.
+ */
 bool pressure_look(struct pressure *pressure, const struct host_load *load, uint64_t now_ms);
 
-/* How many bytes of disk should be free, so that unused images have to go; 0: they may stay;
- * UINT64_MAX: all of them go. */
+/*
+ * The free disk space, in bytes, that image garbage collection should reach; 0: unused images may
+ * stay; UINT64_MAX: remove all of them.
+ */
 uint64_t pressure_wanted_disk(const struct host_load *load);
 
 #endif

@@ -14,9 +14,11 @@
 
 #include "base/error.h"
 
-/* Adds what is missing; nothing where nobody drops. Filters are seen that nft(8) sees. */
+/*
+ * Add the missing rules; does nothing if no chain drops packets. Sees the same filters as nft(8).
+ */
 MUST_USE enum err forward_rules_open(const char *bridge, struct error *error);
-/* Take these rules back. */
+/* Remove these rules. */
 MUST_USE enum err forward_rules_close(const char *bridge, struct error *error);
 
 #endif

@@ -25,7 +25,7 @@ struct stats_collector_options {
     struct runtime *runtime;
     struct api_client *client;
     const char *node;
-    /* The next pod that is looked after; `cursor` is 0 at first. NULL behind the last one. */
+    /* Iterate over the node's pods; `cursor` starts at 0. Returns NULL after the last one. */
     struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
     void *data;
 };
@@ -37,14 +37,17 @@ MUST_USE enum err stats_collector_create(
 /* Leaves NULL; accepts NULL inside. */
 void stats_collector_destroy(struct stats_collector **stats_collector);
 
-/* What was read last of the container `id`, "" for the machine, and what it uses; NULL: nothing. */
+/*
+ * The latest reading of the container `id` ("" for the machine), and its usage; NULL: there is
+ * none.
+ */
 const struct runtime_gauge *stats_collector_gauge(
     const struct stats_collector *stats_collector, const char *id, struct measurement_use *out_use);
 
-/* When that was, by the wall clock; 0: never. */
+/* The wall-clock time of that reading; 0: never. */
 uint64_t stats_collector_taken_ms(const struct stats_collector *stats_collector);
 
-/* The Node as the API has it now, to which the figures belong; NULL: it has none. */
+/* Set the current Node object, to which the metrics belong; NULL: the API has none. */
 void stats_collector_look(struct stats_collector *stats_collector, const struct doc *node);
 
 #endif

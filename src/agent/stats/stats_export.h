@@ -26,7 +26,7 @@ struct stats_export_source {
     const struct volume_stats *volumes;
     const char *node;
     const struct host_facts *host;
-    /* As of stats_collector_options. */
+    /* As in stats_collector_options. */
     struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
     void *data;
 };

@@ -20,7 +20,7 @@ struct volume_stats;
 struct volume_stats_options {
     struct env *env;
     struct volumes *volumes;
-    /* As of stats_collector_options. */
+    /* As in stats_collector_options. */
     struct pod_worker *(*on_pod_wanted)(void *data, uint32_t *cursor);
     void *data;
 };
@@ -32,11 +32,14 @@ MUST_USE enum err volume_stats_create(
 /* Leaves NULL; accepts NULL inside. */
 void volume_stats_destroy(struct volume_stats **stats_collector);
 
-/* What is known of the volume `name` of a pod; with "" and "" of the node's disk. NULL: nothing. */
+/*
+ * The latest reading of a pod's volume `name`, or with "" and "" of the node's disk. NULL: there is
+ * none.
+ */
 const struct volumes_gauge *volume_stats_gauge(
     const struct volume_stats *stats_collector, struct bytes pod_uid, struct bytes name);
 
-/* When that was, by the wall clock; 0: never. */
+/* The wall-clock time of that reading; 0: never. */
 uint64_t volume_stats_taken_ms(const struct volume_stats *stats_collector);
 
 #endif
