@@ -10,11 +10,13 @@
 
 #include "base/buffer.h"
 
-/* Append `bytes`, packed. ERR_NO_MEMORY, also where `out` has no room; it is as before then. */
+/* Append `bytes`, compressed. ERR_NO_MEMORY, also if `out` is full; `out` is then unchanged. */
 MUST_USE enum err compression_pack(struct bytes bytes, struct buffer *out);
 
-/* Append what was packed, `size_max` bytes at most. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY;
- * `out` is as before then. */
+/*
+ * Append the decompressed data, at most `size_max` bytes. ERR_MALFORMED, ERR_TOO_BIG,
+ * ERR_NO_MEMORY; `out` is then unchanged.
+ */
 MUST_USE enum err compression_unpack(struct bytes packed, size_t size_max, struct buffer *out);
 
 #endif
