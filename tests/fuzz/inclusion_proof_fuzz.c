@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads arbitrary bytes as evidence: it proves nothing with a key that never signed anything, and
- * what was read can be written, and reads the same. */
+/*
+ * Fuzzes inclusion proofs: no input verifies with a key that never signed anything, and a decoded
+ * proof survives an encode and decode unchanged.
+ */
 #include "base/auto.h"
 #include "base/check.h"
 #include "server/proofs/inclusion_proof.h"

@@ -2,7 +2,7 @@
 /*
  * The stats collector: measures the resource usage of the node's containers every
  * STATS_COLLECTOR_MS and reports it to the API server, which serves `kubectl top` from it
- * (Measurement, docs/API.md).
+ * (Measurement, schema/measurement.h).
  *
  * Owner    create/destroy; destroy it after the runtime is gone and can no longer call back, and
  *          before the client.

@@ -6,8 +6,9 @@
  *     "fields": [{"path": ..., "before": ..., "after": ..., "who": {...}}], "patch": [...]}]}
  *
  * The result can also be a plan for another cluster that had the same state at the first point in
- * time (docs/API.md). A plan has "from", that revision, and each object's new version as "document"
- * (null if it was deleted). It contains only changes made by users and their tools.
+ * time (docs/reference/history-api.md). A plan has "from", that revision, and each object's new
+ * version as "document" (null if it was deleted). It contains only changes made by users and their
+ * tools.
  *
  * Objects are sorted by key. An object that was deleted and recreated is "replaced". Without
  * QUERY_ALL, the objects that controllers derive from others and all status fields are omitted.

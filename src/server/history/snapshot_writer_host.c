@@ -8,7 +8,7 @@
 #include "history/redact/snapshot_redactor.h"
 #include "server/history/write_load.h"
 
-enum { LOOK_MS = 1000, REST_TICKS = 60, RUSH_TICKS = 10 /* Between two drafts in a rush. */ };
+enum { LOOK_MS = 1000, REST_TICKS = 60, RUSH_TICKS = 10 /* Between two drafts under high load. */ };
 
 /* What a draft is for. */
 enum errand { ERRAND_PRESENT, ERRAND_GAP, ERRAND_SNAPSHOT_REDACTOR, ERRAND_GIVEN };
@@ -26,7 +26,7 @@ struct snapshot_writer_host {
     uint64_t censored;  /* Entry up to which no snapshot has redacted data, */
     bool is_censored;   /* and none behind it has. */
     unsigned rest;      /* Ticks until a failed snapshot redaction is retried. */
-    unsigned rushed;    /* Ticks of a rush since the last draft. */
+    unsigned rushed;    /* Ticks of high write load since the last draft. */
     uint64_t filled;    /* Entry up to which there are no gaps. */
     uint64_t filling;   /* The same when a gap was last looked for, */
     bool is_filled;     /* and then no more were found. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The Merkle proof service: serves the transparency-log routes to authorized clients (docs/API.md,
- * /record/log/).
+ * The Merkle proof service: serves the transparency-log routes to authorized clients
+ * (docs/reference/history-api.md, /record/log/).
  *
  *   checkpoint            the signed size and Merkle root of the log
  *   key                   the public key that verifies checkpoints
