@@ -19,7 +19,7 @@ struct exchange_back {
     struct exchange_rollback *rollback;
 };
 
-/* POST /record/rollback (docs/API.md). */
+/* POST /record/rollback (docs/reference/history-api.md). */
 void exchange_roll_back(struct exchange *exchange);
 
 #endif
