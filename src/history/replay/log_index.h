@@ -7,7 +7,7 @@
  * Positions are bitmaps with one bit per block of entries, and search terms are hashed. An index
  * may therefore list a block without a match, but never omits a block that has one.
  *
- * docs/internals/formats/catalog.md describes the encoding; tests/golden/catalog-1.bin must stay
+ * docs/internals/formats/log-index.md describes the encoding; tests/golden/catalog-1.bin must stay
  * readable.
  *
  * Owner    the caller's storage; deinit accepts a zeroed draft.

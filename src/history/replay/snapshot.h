@@ -4,7 +4,7 @@
  * state after one entry, in the archive's snapshot table (the shelf, log/archive.h). They are
  * separate from the Raft snapshot (image), but use its encoding.
  *
- * docs/internals/formats/chapter.md describes the format; tests/golden/chapter-1.bin must stay
+ * docs/internals/formats/snapshot.md describes the format; tests/golden/chapter-1.bin must stay
  * readable.
  *
  * Thread   any: pure functions.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The table of contents of a historical snapshot: which of its pieces contain an object. A section
- * consists of one or more pieces and holds whole records. docs/internals/formats/chapter.md
+ * consists of one or more pieces and holds whole records. docs/internals/formats/snapshot.md
  * describes the encoding.
  *
  * Owner    the caller's storage; deinit accepts a zeroed struct.
