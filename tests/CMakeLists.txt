@@ -79,7 +79,7 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
         add_test(NAME ${name} COMMAND ${target})
         set(labels unit)
         set(load ${computes})
-        if(name MATCHES "^cli/(history/)?(.*_command|console.*|data_log|main)$" OR
+        if(name MATCHES "^cli/(history/)?(.*_command|admin_api|console.*|data_log|main)$" OR
                 name MATCHES "^agent/runtime/(runtime_oci|engine_linux_container)$")
             list(APPEND labels e2e) # With real servers, each a process of its own; containers.
             set(load ${waits})

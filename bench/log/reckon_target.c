@@ -68,8 +68,8 @@ static enum err spawn(
 {
     const struct reckon_target *reckon = (struct reckon_target *)target;
     const char *args[16] = {reckon->program, "server", "--data", target->dirs[member], "--listen",
-        target->addresses[member]};
-    size_t count = 6;
+        target->addresses[member], "--api", "off"};
+    size_t count = 8;
 
     if (token != NULL) {
         args[count++] = "--join";

@@ -11,6 +11,7 @@
 #define BASE_TRACE_H
 
 #include <stdarg.h>
+#include <stdbool.h>
 
 struct env;
 
@@ -28,6 +29,10 @@ void trace_set_clock(struct env *env);
 
 /* Drop what is less important than `level`; TRACE_INFO at first. */
 void trace_set_level(enum trace_level level);
+
+/* Print each line on standard error as a JSON object: time (if there is a clock), level, component
+ * and message. A sink still gets plain lines. */
+void trace_set_json(bool is_json);
 
 /* `who` names the part that speaks: "log", "peer 2", "store". */
 __attribute__((format(printf, 3, 4))) void trace(

@@ -15,4 +15,8 @@
 MUST_USE enum err admin_tls_create(
     struct env *env, const char *server_dir, struct tls_context **out_tls, struct error *error);
 
+/* The same from the PEM texts of the CA's certificate and the administrator's credentials. */
+MUST_USE enum err admin_tls_create_from(struct bytes ca, struct bytes certificate, struct bytes key,
+    struct tls_context **out_tls, struct error *error);
+
 #endif

@@ -15,6 +15,7 @@
 #include "cli/agent_host.h"
 #include "cli/agent_lock_linux.h"
 #include "cli/arguments.h"
+#include "cli/daemon_log.h"
 #include "cli/node_removal.h"
 #include "cli/service_manager_linux.h"
 #include "security/pki.h"
@@ -175,17 +176,13 @@ enum exit_code run_agent(const struct arguments *arguments)
     }
     running.env = env;
     buffer_init(&token, TOKEN_TEXT_MAX + 64);
+    daemon_log_begin(env, arguments);
     if (arguments->down) {
         (void)!run_down(&running, &options);
     } else if (read_token(env, arguments, &token, &running.error) == ERR_OK) {
         options.token = token.size > 1 ? (const char *)token.base : NULL;
-        trace_set_clock(env_posix_has_journal() ? NULL : env);
         (void)!run_in(&running, &options);
-        trace_set_clock(NULL);
     }
-    if (running.error.code != ERR_OK) {
-        fprintf(stderr, "reckon agent: %s\n", running.error.text);
-        return EXIT_CODE_FAILED;
-    }
-    return EXIT_CODE_OK;
+    daemon_log_end(arguments, "agent", &running.error);
+    return running.error.code == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
 }

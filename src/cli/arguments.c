@@ -3,17 +3,25 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_address.h"
+#include "base/text.h"
 #include "security/token.h"
 
-enum flag_kind { FLAG_SWITCH, FLAG_TEXT, FLAG_ADDRESS, FLAG_ADDRESSES, FLAG_TOKEN, FLAG_NUMBER };
+enum flag_kind {
+    FLAG_SWITCH,
+    FLAG_TEXT,
+    FLAG_CHOICE,
+    FLAG_ADDRESS,
+    FLAG_ADDRESS_OR_OFF,
+    FLAG_ADDRESSES,
+    FLAG_TOKEN,
+    FLAG_NUMBER
+};
 
 struct flag_row {
     const char *name;
@@ -34,13 +42,27 @@ static const struct flag_row flags[FLAG_COUNT] = {
 
 static const struct subcommand subcommands[] = {
 #define SUBCOMMAND(function, words, operands, operands_min, operands_max, flags, summary)          \
-    {words, operands, operands_min, operands_max, (flags) | FLAG_BIT(help), summary,               \
-        run_##function},
+    {SUBCOMMAND_##function, words, operands, operands_min, operands_max, (flags) | FLAG_BIT(help), \
+        summary, run_##function},
 #include "cli/subcommand.def"
-#undef SUBCOMMAND
 };
 
-enum { SUBCOMMANDS = sizeof subcommands / sizeof subcommands[0] };
+static const char *const short_forms[][2] = {
+    {"-n", "--namespace"}, {"-A", "--all-namespaces"}, {"-o", "--output"}, {"-h", "--help"}};
+
+static const char *const aliases[SUBCOMMAND_COUNT] = {
+#define ALIAS(function, words) [SUBCOMMAND_##function] = (words),
+#include "cli/subcommand.def"
+};
+
+static const struct {
+    enum subcommand_id subcommand;
+    int flag;
+    const char *text;
+} flag_helps[] = {
+#define FLAG_HELP(function, flag, text) {SUBCOMMAND_##function, FLAG_##flag, text},
+#include "cli/subcommand.def"
+};
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
@@ -64,17 +86,18 @@ static int match_words(const char *words, int argc, char **argv)
     return count;
 }
 
-static bool is_in_group(const struct subcommand *subcommand, const char *word)
+bool arguments_is_in_group(const char *words, const char *group)
 {
-    size_t size = strlen(word);
+    size_t size = strlen(group);
 
-    return strncmp(subcommand->words, word, size) == 0 && subcommand->words[size] == ' ';
+    return words != NULL && strncmp(words, group, size) == 0 && words[size] == ' ';
 }
 
 static bool is_group(const char *word)
 {
-    for (size_t i = 0; i < SUBCOMMANDS; i++) {
-        if (is_in_group(&subcommands[i], word)) {
+    for (size_t i = 0; i < SUBCOMMAND_COUNT; i++) {
+        if (arguments_is_in_group(subcommands[i].words, word) ||
+            arguments_is_in_group(aliases[i], word)) {
             return true;
         }
     }
@@ -98,7 +121,7 @@ static enum err read_number(
         return error_set(error, ERR_INVALID, "--%s: \"%s\" is not a number", flag->name, value);
     }
     if (number < flag->min || number > flag->max) {
-        return error_set(error, ERR_INVALID, "--%s: %s is not from %" PRIu64 " to %" PRIu64,
+        return error_set(error, ERR_INVALID, "--%s: %s is not between %" PRIu64 " and %" PRIu64,
             flag->name, value, flag->min, flag->max);
     }
     *out_number = number;
@@ -150,6 +173,19 @@ static enum err check_token(const struct flag_row *flag, const char *value, stru
     return err;
 }
 
+static enum err check_choice(const struct flag_row *flag, const char *value, struct error *error)
+{
+    struct bytes rest = bytes_of_string(flag->placeholder), choice;
+
+    while (text_next(&rest, '|', &choice)) {
+        if (text_is(choice, value)) {
+            return ERR_OK;
+        }
+    }
+    return error_set(
+        error, ERR_INVALID, "--%s: \"%s\" is not one of %s", flag->name, value, flag->placeholder);
+}
+
 static enum err set_flag(
     struct arguments *arguments, enum flag flag, const char *value, struct error *error)
 {
@@ -170,6 +206,12 @@ static enum err set_flag(
         }
         *(const char **)field = value;
         return ERR_OK;
+    case FLAG_CHOICE:
+        *(const char **)field = value;
+        return check_choice(row, value, error);
+    case FLAG_ADDRESS_OR_OFF:
+        *(const char **)field = value;
+        return strcmp(value, "off") == 0 ? ERR_OK : check_addresses(row, value, "", error);
     case FLAG_ADDRESS:
     case FLAG_ADDRESSES:
         *(const char **)field = value;
@@ -198,12 +240,9 @@ static int find_flag(const struct subcommand *subcommand, const char *name, size
 /* What kubectl's users type for a flag; NULL: this is none. */
 static const char *long_form(const char *typed)
 {
-    static const char *const forms[][2] = {
-        {"-n", "--namespace"}, {"-A", "--all-namespaces"}, {"-o", "--output"}};
-
-    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        if (strcmp(typed, forms[i][0]) == 0) {
-            return forms[i][1];
+    for (size_t i = 0; i < sizeof short_forms / sizeof short_forms[0]; i++) {
+        if (strcmp(typed, short_forms[i][0]) == 0) {
+            return short_forms[i][1];
         }
     }
     return NULL;
@@ -220,8 +259,8 @@ static enum err read_flag(const struct subcommand *subcommand, int argc, char **
     const char *value = name[size] == '=' ? name + size + 1 : NULL;
 
     if (flag < 0) {
-        return error_set(error, ERR_INVALID, "reckon %s does not know --%.*s", subcommand->words,
-            (int)size, name);
+        return error_set(
+            error, ERR_INVALID, "reckon %s has no flag --%.*s", subcommand->words, (int)size, name);
     }
     if (flags[flag].kind == FLAG_SWITCH) {
         return value != NULL
@@ -254,16 +293,14 @@ static enum err read_rest(const struct subcommand *subcommand, int argc, char **
         enum err err = ERR_OK;
         if (!is_over && strcmp(argv[i], "--") == 0) {
             is_over = true;
-        } else if (!is_over && strcmp(argv[i], "-h") == 0) {
-            arguments->help = true;
         } else if (!is_over && (strncmp(argv[i], "--", 2) == 0 || long_form(argv[i]) != NULL)) {
             err = read_flag(subcommand, argc, argv, &i, arguments, error);
         } else if (!is_over && argv[i][0] == '-' && argv[i][1] != '\0' && !is_ago(argv[i])) {
             err = error_set(
-                error, ERR_INVALID, "reckon %s does not know %s", subcommand->words, argv[i]);
+                error, ERR_INVALID, "reckon %s has no flag %s", subcommand->words, argv[i]);
         } else if (arguments->operands_count >= subcommand->operands_max) {
-            err = error_set(
-                error, ERR_INVALID, "reckon %s: what is \"%s\"?", subcommand->words, argv[i]);
+            err = error_set(error, ERR_INVALID, "reckon %s: unexpected argument \"%s\"",
+                subcommand->words, argv[i]);
         } else {
             arguments->operands[arguments->operands_count++] = argv[i];
         }
@@ -281,13 +318,20 @@ static enum err read_rest(const struct subcommand *subcommand, int argc, char **
 /* The subcommand whose words the arguments begin with, and how many these are; NULL: none. */
 static const struct subcommand *find_subcommand(int argc, char **argv, int *out_words)
 {
-    for (size_t i = 0; i < SUBCOMMANDS; i++) {
-        *out_words = match_words(subcommands[i].words, argc, argv);
-        if (*out_words > 0) {
-            return &subcommands[i];
+    const struct subcommand *found = NULL;
+
+    *out_words = 0;
+    for (size_t i = 0; i < SUBCOMMAND_COUNT; i++) {
+        int words = match_words(subcommands[i].words, argc, argv);
+        if (words == 0 && aliases[i] != NULL) {
+            words = match_words(aliases[i], argc, argv);
+        }
+        if (words > *out_words) { /* "up node" wins over "up". */
+            found = &subcommands[i];
+            *out_words = words;
         }
     }
-    return NULL;
+    return found;
 }
 
 /* "reckon help", with the words of a subcommand or the first one of several. */
@@ -329,9 +373,9 @@ enum err arguments_parse(int argc, char **argv, struct arguments *out_arguments,
             out_arguments->group = argv[1];
             return ERR_OK;
         }
-        return argc < 3 ? error_set(error, ERR_NOT_FOUND, "reckon %s: what of it?", argv[1])
-                        : error_set(error, ERR_NOT_FOUND, "reckon %s does not know \"%s\"", argv[1],
-                              argv[2]);
+        return argc < 3 ? error_set(error, ERR_NOT_FOUND, "reckon %s needs a subcommand", argv[1])
+                        : error_set(error, ERR_NOT_FOUND, "reckon %s has no subcommand \"%s\"",
+                              argv[1], argv[2]);
     }
     return error_set(error, ERR_NOT_FOUND, "there is no subcommand \"%s\"", argv[1]);
 }
@@ -359,6 +403,9 @@ enum err arguments_settle(const struct subcommand *subcommand, struct arguments 
     if (arguments->given & FLAG_BIT_OF(flag)) {
         return ERR_OK;
     }
+    if (flags[flag].kind == FLAG_ADDRESS_OR_OFF && strcmp(value, "false") == 0) {
+        value = "off"; /* YAML reads a plain off as false. */
+    }
     if (flags[flag].kind != FLAG_SWITCH) {
         return set_flag(arguments, (enum flag)flag, value, error);
     }
@@ -367,131 +414,34 @@ enum err arguments_settle(const struct subcommand *subcommand, struct arguments 
     }
     return strcmp(value, "true") == 0
                ? set_flag(arguments, (enum flag)flag, NULL, error)
-               : error_set(error, ERR_INVALID, "%s: true or false", flags[flag].name);
+               : error_set(error, ERR_INVALID, "%s: expected true or false", flags[flag].name);
 }
 
-const struct subcommand *arguments_subcommands(size_t *out_count)
+const struct subcommand *arguments_subcommand(enum subcommand_id id)
 {
-    *out_count = SUBCOMMANDS;
-    return subcommands;
+    CHECK(id < SUBCOMMAND_COUNT);
+    return &subcommands[id];
 }
 
-struct arguments_flag arguments_flag(int flag)
+const char *arguments_alias(const struct subcommand *subcommand)
 {
-    return (struct arguments_flag){
+    return aliases[subcommand->id];
+}
+
+struct arguments_flag arguments_flag(const struct subcommand *subcommand, int flag)
+{
+    struct arguments_flag found = {
         .name = flags[flag].name, .placeholder = flags[flag].placeholder, .help = flags[flag].help};
-}
 
-/* -- Texts ------------------------------------------------------------------------------------- */
-
-struct text {
-    struct buffer *out;
-    enum err err;
-};
-
-__attribute__((format(printf, 2, 3))) static void add(struct text *text, const char *format, ...);
-
-static void add(struct text *text, const char *format, ...)
-{
-    char line[1024];
-    va_list args;
-    int size;
-
-    va_start(args, format);
-    size = vsnprintf(line, sizeof line, format, args);
-    va_end(args);
-    CHECK(size >= 0 && (size_t)size < sizeof line);
-    if (text->err == ERR_OK) {
-        text->err = buffer_append(text->out, line, (size_t)size);
-    }
-}
-
-static void add_flags(struct text *text, flag_bits given)
-{
-    for (int i = 0; i < FLAG_COUNT; i++) {
-        if (given & FLAG_BIT_OF(i)) {
-            char head[64];
-            snprintf(head, sizeof head, "--%s%s%s", flags[i].name,
-                flags[i].placeholder != NULL ? " " : "",
-                flags[i].placeholder != NULL ? flags[i].placeholder : "");
-            add(text, "  %-24s  %s\n", head, flags[i].help);
+    for (size_t i = 0; i < sizeof short_forms / sizeof short_forms[0]; i++) {
+        if (strcmp(short_forms[i][1] + strlen("--"), found.name) == 0) {
+            found.short_form = short_forms[i][0];
         }
     }
-}
-
-enum err arguments_help(const struct subcommand *subcommand, const char *group, struct buffer *out)
-{
-    struct text text = {.out = out};
-
-    if (subcommand != NULL) {
-        add(&text, "usage: reckon %s%s%s [FLAG ...]\n\n%s.\n\n", subcommand->words,
-            subcommand->operands[0] != '\0' ? " " : "", subcommand->operands, subcommand->summary);
-        add_flags(&text, subcommand->flags);
-        return text.err;
-    }
-    if (group != NULL) {
-        add(&text, "usage: reckon %s SUBCOMMAND [FLAG ...]\n\n", group);
-    } else {
-        add(&text, "usage: reckon SUBCOMMAND [FLAG ...]\n\n");
-    }
-    for (size_t i = 0; i < SUBCOMMANDS; i++) {
-        if (group == NULL || is_in_group(&subcommands[i], group)) {
-            add(&text, "  %-16s  %s\n", subcommands[i].words, subcommands[i].summary);
+    for (size_t i = 0; i < sizeof flag_helps / sizeof flag_helps[0]; i++) {
+        if (flag_helps[i].subcommand == subcommand->id && flag_helps[i].flag == flag) {
+            found.help = flag_helps[i].text;
         }
     }
-    add(&text, "\nreckon SUBCOMMAND --help shows the flags of one.\n"
-               "Exit codes: 0 done, 1 failed, 2 wrong arguments, 3 no server was reached,\n"
-               "4 damage was found.\n");
-    return text.err;
-}
-
-/* In manual pages a minus is written as \-. */
-static void add_escaped(struct text *text, const char *plain)
-{
-    for (; *plain != '\0'; plain++) {
-        add(text, *plain == '-' ? "\\-" : "%c", *plain);
-    }
-}
-
-static void add_manual_flags(struct text *text)
-{
-    add(text, ".SH FLAGS\n");
-    for (int i = 0; i < FLAG_COUNT; i++) {
-        add(text, ".TP\n.BR \\-\\-");
-        add_escaped(text, flags[i].name);
-        if (flags[i].placeholder != NULL) {
-            add(text, " \" \" \\fI%s\\fP", flags[i].placeholder);
-        }
-        add(text, "\n");
-        add_escaped(text, flags[i].help);
-        add(text, ".\n");
-    }
-}
-
-enum err arguments_manual(struct buffer *out)
-{
-    struct text text = {.out = out};
-
-    add(&text,
-        ".TH RECKON 1 \"\" \"reckon %s\"\n.SH NAME\nreckon \\- a cluster kept as one "
-        "replicated log\n.SH SYNOPSIS\n.B reckon\n.I SUBCOMMAND\n.RI [ FLAG \" ...]\"\n"
-        ".SH SUBCOMMANDS\n",
-        RECKON_VERSION);
-    for (size_t i = 0; i < SUBCOMMANDS; i++) {
-        add(&text, ".TP\n.B %s %s\n", subcommands[i].words, subcommands[i].operands);
-        add_escaped(&text, subcommands[i].summary);
-        add(&text, ".\n");
-    }
-    add_manual_flags(&text);
-    add(&text, ".SH EXIT STATUS\n.TP\n0\ndone\n.TP\n1\nfailed\n.TP\n2\nwrong arguments\n"
-               ".TP\n3\nno server was reached\n.TP\n4\ndamage was found\n"
-               ".SH SECURITY\nA certificate or token that was lost is taken back with\n"
-               ".BR \"reckon revoke\" ,\na server's with\n.BR \"reckon member remove\" :\n"
-               "all servers and nodes are closed to it at once.\n.PP\n"
-               "Whoever has\n.I pki/ca.key\nof a server's data directory can make certificates for "
-               "anybody, which cannot be revoked as nobody knows them. Replace the authority then: "
-               "back up, stop all servers, restore to a new data directory, which makes a new "
-               "authority, and let the other servers and the nodes join anew. "
-               "docs/security/certificates.md has the steps.\n");
-    return text.err;
+    return found;
 }

@@ -9,7 +9,7 @@
 #ifndef CLI_ARGUMENTS_H
 #define CLI_ARGUMENTS_H
 
-#include "base/buffer.h"
+#include "base/bytes.h"
 #include "base/error.h"
 
 #define ARGUMENTS_OPERANDS_MAX 2
@@ -40,7 +40,9 @@ struct arguments {
     /* One field per flag, of the type of its kind. */
 #define FLAG_TYPE_SWITCH bool
 #define FLAG_TYPE_TEXT const char *
+#define FLAG_TYPE_CHOICE const char *
 #define FLAG_TYPE_ADDRESS const char *
+#define FLAG_TYPE_ADDRESS_OR_OFF const char *
 #define FLAG_TYPE_ADDRESSES const char *
 #define FLAG_TYPE_TOKEN const char *
 #define FLAG_TYPE_NUMBER uint64_t
@@ -53,7 +55,14 @@ struct arguments {
     int operands_count;
 };
 
+enum subcommand_id {
+#define SUBCOMMAND(function, ...) SUBCOMMAND_##function,
+#include "cli/subcommand.def"
+    SUBCOMMAND_COUNT
+};
+
 struct subcommand {
+    enum subcommand_id id;
     const char *words;    /* "member add" */
     const char *operands; /* For people. */
     int operands_min;
@@ -73,36 +82,33 @@ MUST_USE enum err arguments_parse(int argc, char **argv, struct arguments *out_a
  * its plugins; NULL where it is none. */
 const char *arguments_plugin(const char *program);
 
-/* Append the help of a subcommand. Where it is NULL: of all that begin with the word `group`, or of
- * all where that is NULL, too. */
-MUST_USE enum err arguments_help(
-    const struct subcommand *subcommand, const char *group, struct buffer *out);
-
-/* Append the manual page (man 7 man). */
-MUST_USE enum err arguments_manual(struct buffer *out);
-
 /* Set the flag `name` of the subcommand as a file of settings says it; one that was typed stays.
  * `value` stays where it is. ERR_INVALID names what is wrong. */
 MUST_USE enum err arguments_settle(const struct subcommand *subcommand, struct arguments *arguments,
     struct bytes name, const char *value, struct error *error);
 
-/* All subcommands, in the order of their table: one whose words begin with those of another comes
- * before it. */
-const struct subcommand *arguments_subcommands(size_t *out_count);
+const struct subcommand *arguments_subcommand(enum subcommand_id id);
+
+/* The subcommand's second name; NULL if it has none. */
+const char *arguments_alias(const struct subcommand *subcommand);
+
+/* Whether `words` ("member add") has several words, of which `group` is the first. Accepts NULL. */
+bool arguments_is_in_group(const char *words, const char *group);
 
 /* What a flag is; `placeholder` is NULL where it takes no value. */
 struct arguments_flag {
     const char *name;
+    const char *short_form; /* "-n", or NULL. */
     const char *placeholder;
     const char *help;
 };
 
-struct arguments_flag arguments_flag(int flag);
+/* The flag with the help text that fits `subcommand`. */
+struct arguments_flag arguments_flag(const struct subcommand *subcommand, int flag);
 
 /* All subcommands: one function each, defined where it is carried out. */
 #define SUBCOMMAND(function, words, operands, operands_min, operands_max, flags, summary)          \
     enum exit_code run_##function(const struct arguments *arguments);
 #include "cli/subcommand.def"
-#undef SUBCOMMAND
 
 #endif

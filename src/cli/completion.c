@@ -5,12 +5,12 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "cli/arguments.h"
+#include "cli/help_text.h"
 
 struct script {
     struct buffer *out;
     enum err err;
-    const struct subcommand *subcommands;
+    struct subcommand subcommands[2 * SUBCOMMAND_COUNT]; /* An alias has its own row. */
     size_t count;
 };
 
@@ -75,7 +75,7 @@ static void write_bash(struct script *script)
             script->subcommands[i].words);
         for (int flag = 0; flag < FLAG_COUNT; flag++) {
             if (has_flag(&script->subcommands[i], flag)) {
-                add(script, "--%s ", arguments_flag(flag).name);
+                add(script, "--%s ", arguments_flag(&script->subcommands[i], flag).name);
             }
         }
         add(script, "\" -- \"$2\"))\n        ;;\n");
@@ -112,8 +112,8 @@ static void write_zsh(struct script *script)
         add(script, "    '%s%s'*)\n        found=(", subcommand->words, has_two ? "" : " ");
         for (int flag = 0; flag < FLAG_COUNT; flag++) {
             if (has_flag(subcommand, flag)) {
-                add(script, "\n            '--%s:", arguments_flag(flag).name);
-                add_quoted(script, arguments_flag(flag).help, ':');
+                add(script, "\n            '--%s:", arguments_flag(subcommand, flag).name);
+                add_quoted(script, arguments_flag(subcommand, flag).help, ':');
                 add(script, "'");
             }
         }
@@ -168,11 +168,26 @@ static void write_fish(struct script *script)
         for (int flag = 0; flag < FLAG_COUNT; flag++) {
             if (has_flag(subcommand, flag)) {
                 add(script, "complete -c reckon -n '__reckon_begins %s' -l %s%s -d '", words,
-                    arguments_flag(flag).name,
-                    arguments_flag(flag).placeholder != NULL ? " -r" : "");
-                add_quoted(script, arguments_flag(flag).help, '\0');
+                    arguments_flag(subcommand, flag).name,
+                    arguments_flag(subcommand, flag).placeholder != NULL ? " -r" : "");
+                add_quoted(script, arguments_flag(subcommand, flag).help, '\0');
                 add(script, "'\n");
             }
+        }
+    }
+}
+
+static void list_subcommands(struct script *script)
+{
+    for (int i = 0; i < SUBCOMMAND_COUNT; i++) {
+        const struct subcommand *subcommand = arguments_subcommand((enum subcommand_id)i);
+        if (help_text_is_hidden(subcommand)) {
+            continue;
+        }
+        script->subcommands[script->count++] = *subcommand;
+        if (arguments_alias(subcommand) != NULL) {
+            script->subcommands[script->count] = *subcommand;
+            script->subcommands[script->count++].words = arguments_alias(subcommand);
         }
     }
 }
@@ -185,7 +200,7 @@ enum err completion_write(const char *shell, struct buffer *out, struct error *e
     } shells[] = {{"bash", write_bash}, {"zsh", write_zsh}, {"fish", write_fish}};
     struct script script = {.out = out};
 
-    script.subcommands = arguments_subcommands(&script.count);
+    list_subcommands(&script);
     for (size_t i = 0; i < sizeof shells / sizeof shells[0]; i++) {
         if (strcmp(shells[i].name, shell) == 0) {
             shells[i].write(&script);
@@ -193,6 +208,5 @@ enum err completion_write(const char *shell, struct buffer *out, struct error *e
                                         : error_set(error, script.err, "%s", err_text(script.err));
         }
     }
-    return error_set(
-        error, ERR_INVALID, "there are scripts for bash, zsh and fish, not for \"%s\"", shell);
+    return error_set(error, ERR_INVALID, "unknown shell \"%s\": use bash, zsh or fish", shell);
 }

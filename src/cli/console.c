@@ -41,8 +41,8 @@ static enum err read_admin(struct console *console, const char *dir, struct erro
         console->env, dir, DATA_FILE_SERVER_CERTIFICATE, &console->certificate, error);
     if (err == ERR_NOT_FOUND) {
         return error_set(error, err,
-            "%s holds no server (no pki/server.crt); those of reckon up are in server1 and so on "
-            "below its directory",
+            "%s is not a server's data directory: neither it nor its subdirectories server and "
+            "server1 have pki/server.crt",
             dir);
     }
     if (err == ERR_OK) {
@@ -83,7 +83,8 @@ static enum err read_credentials(struct console *console, struct error *error)
     }
     if (console->certificate.size == 0 || console->key.size == 0 || console->authority.size == 0) {
         return error_set(error, ERR_INVALID,
-            "who is asking? Give --data DIR of a server, or --server with --cert, --key and --ca");
+            "no server data directory found: run this as root on a server, or give --data DIR, or "
+            "--server with --cert, --key and --ca");
     }
     return ERR_OK;
 }
@@ -104,7 +105,7 @@ static enum err read_addresses(struct console *console, struct error *error)
             err = buffer_append(&console->addresses, "", 1);
         }
     } else {
-        return error_set(error, ERR_INVALID, "which server? Give --server or --data");
+        return error_set(error, ERR_INVALID, "no server address: give --server or --data");
     }
     for (size_t i = 0; i < console->addresses.size; i++) {
         if (console->addresses.base[i] == separator) {
@@ -129,7 +130,7 @@ static enum err make_client(struct console *console, struct error *error)
         }
     }
     if (options.addresses_count == 0) {
-        return error_set(error, ERR_INVALID, "no server's address is known: give --server");
+        return error_set(error, ERR_INVALID, "no server address is recorded: give --server");
     }
     memcpy(options.cluster_id, console->cluster_id, sizeof options.cluster_id);
     return client_create(console->env, &options, &console->client);
@@ -181,7 +182,7 @@ enum err console_open(
         err = env_posix_on_signal(console->env, SIGTERM, on_signal, console->env);
     }
     if (err != ERR_OK) {
-        return error_set(error, err, "cannot begin: %s", err_text(err));
+        return error_set(error, err, "cannot start: %s", err_text(err));
     }
     err = read_credentials(console, error);
     if (err == ERR_OK) {
@@ -360,7 +361,7 @@ static enum err on_status(void *data, struct bytes payload, struct error *error)
 {
     return status_pack_decode(payload, data) == ERR_OK
                ? ERR_OK
-               : error_set(error, ERR_MALFORMED, "the server's answer cannot be read");
+               : error_set(error, ERR_MALFORMED, "cannot decode the server's response");
 }
 
 enum err console_status(
@@ -389,9 +390,10 @@ enum exit_code console_fail(struct console *console, const char *words, const st
     fprintf(stderr, "reckon %s: ", words);
     shown_text_print(stderr, bytes_of_string(error->text), false);
     fprintf(stderr, "%s\n",
-        is_headless ? ": no leader is known; a majority of the members must run and reach one "
-                      "another, see reckon member list"
-                    : "");
+        is_headless
+            ? ": no leader is known; a quorum of the servers must be running and connected, "
+              "see reckon member list"
+            : "");
     if (error->code == ERR_INVALID && console->client == NULL) {
         return EXIT_CODE_USAGE;
     }

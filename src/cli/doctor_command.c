@@ -9,6 +9,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "cli/console_query.h"
+#include "cli/default_data.h"
 #include "cli/doctor_machine_linux.h"
 #include "cli/history/console_fork.h"
 #include "cli/shown_print.h"
@@ -16,8 +17,6 @@
 #include "security/pki_identity.h"
 #include "server/data_dir.h"
 #include "state/level.h"
-
-#define DIR_DEFAULT "/var/lib/reckon"
 
 enum { ARENA_MAX = 64 << 20, PAGE = 500, NAMES_SHOWN_MAX = 200 };
 
@@ -244,7 +243,8 @@ static enum err look_at_nodes(struct console *console, struct report *report, st
         finding.state = DOCTOR_WARNING;
         snprintf(finding.text, sizeof finding.text, "there is no node: pods have to wait");
         snprintf(finding.next, sizeof finding.next, "reckon token create --data %s",
-            console->arguments->data != NULL ? console->arguments->data : DIR_DEFAULT "/server");
+            console->arguments->data != NULL ? console->arguments->data
+                                             : DEFAULT_DATA_ROOT "/server");
     } else if (nodes.ready < nodes.count) {
         finding.state = DOCTOR_TROUBLE;
         snprintf(finding.next, sizeof finding.next, "kubectl describe node %s", nodes.away);
@@ -292,7 +292,7 @@ enum exit_code run_doctor(const struct arguments *arguments)
 
     if (arguments->server == NULL) {
         doctor_machine_look(
-            arguments->data != NULL ? arguments->data : DIR_DEFAULT, print_finding, &report);
+            arguments->data != NULL ? arguments->data : DEFAULT_DATA_ROOT, print_finding, &report);
     }
     if (arguments->server != NULL || arguments->data != NULL) {
         AUTO(console_close) struct console console = {0};

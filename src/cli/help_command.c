@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "cli/completion.h"
+#include "cli/help_text.h"
 
 enum { TEXT_MAX = 256 << 10 };
 
@@ -23,7 +24,7 @@ enum exit_code help_command_show(const struct subcommand *subcommand, const char
     AUTO(buffer_deinit) struct buffer text = {0};
 
     buffer_init(&text, TEXT_MAX);
-    return print(arguments_help(subcommand, group, &text), &text);
+    return print(help_text_write(subcommand, group, &text), &text);
 }
 
 enum exit_code run_completion(const struct arguments *arguments)
@@ -46,5 +47,5 @@ enum exit_code run_manual(const struct arguments *arguments)
 
     (void)arguments;
     buffer_init(&text, TEXT_MAX);
-    return print(arguments_manual(&text), &text);
+    return print(help_text_write_manual(&text), &text);
 }

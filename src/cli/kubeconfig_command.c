@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/base64.h"
+#include "cli/admin_api.h"
 #include "cli/arguments.h"
 #include "cli/console.h"
 #include "cli/host_list.h"
@@ -39,7 +40,7 @@ static enum err read_address(
     if (arguments->data == NULL) {
         return error_set(error, ERR_INVALID, "where is the API? Give --api or --data");
     }
-    return data_dir_read(env, arguments->data, DATA_FILE_API_ADDRESS, out, error);
+    return admin_api_address(env, arguments->data, out, error);
 }
 
 /* What is written, and where. */

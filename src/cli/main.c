@@ -4,10 +4,13 @@
  * the plugin `kubectl NAME`.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/auto.h"
+#include "base/env_posix.h"
 #include "cli/arguments.h"
+#include "cli/default_data.h"
 #include "cli/help_command.h"
 #include "cli/settings.h"
 
@@ -25,6 +28,18 @@ static char **type_plugin(const char *plugin, int argc, char **argv, struct aren
         memcpy(typed + 2, argv + 1, (size_t)argc * sizeof *argv);
     }
     return word != NULL ? typed : NULL;
+}
+
+static void find_data(
+    const struct subcommand *subcommand, struct arguments *arguments, struct arena *arena)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    const struct default_data_variables variables = {
+        .root = getenv("RECKON_DATA"), .kubeconfig = getenv("KUBECONFIG"), .home = getenv("HOME")};
+
+    if ((subcommand->flags & FLAG_BIT(data)) != 0 && env_posix_create(&env) == ERR_OK) {
+        default_data_find(env, &variables, subcommand, arguments, arena);
+    }
 }
 
 int main(int argc, char **argv)
@@ -55,5 +70,6 @@ int main(int argc, char **argv)
         fprintf(stderr, "reckon %s: %s\n", subcommand->words, error.text);
         return EXIT_CODE_USAGE;
     }
+    find_data(subcommand, &arguments, &arena);
     return (int)subcommand->run(&arguments);
 }

@@ -11,6 +11,7 @@
 #include "base/hoard.h"
 #include "base/trace.h"
 #include "cli/arguments.h"
+#include "cli/daemon_log.h"
 #include "cli/history/fork_world.h"
 #include "cli/service_manager_linux.h"
 #include "log/replica.h"
@@ -57,18 +58,18 @@ static void on_signal(void *data, int number)
 {
     struct running *running = data;
 
-    trace(TRACE_INFO, "server", "stops: signal %d", number);
+    trace(TRACE_INFO, "server", "stopping on signal %d", number);
     if (running->server != NULL) {
         server_stop(running->server);
     }
 }
 
-static enum exit_code exit_code_of(const struct error *error)
+static enum exit_code finish(const struct arguments *arguments, const struct error *error)
 {
+    daemon_log_end(arguments, "server", error);
     if (error->code == ERR_OK) {
         return EXIT_CODE_OK;
     }
-    fprintf(stderr, "reckon server: %s\n", error->text);
     return error->code == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
 }
 
@@ -121,10 +122,35 @@ static bool has_sound_times(const struct arguments *arguments)
         return true;
     }
     fprintf(stderr,
-        "reckon server: a heartbeat every %" PRIu64 " ms is too seldom for elections after %" PRIu64
-        " ms: --heartbeat-ms can be half of --election-ms at most\n",
+        "reckon server: --heartbeat-ms (%" PRIu64
+        ") must be at most half of --election-ms (%" PRIu64 ")\n",
         heartbeat_ms, election_ms);
     return false;
+}
+
+static bool is_api_off(const struct arguments *arguments)
+{
+    return arguments->serve_api != NULL && strcmp(arguments->serve_api, "off") == 0;
+}
+
+/* Prints what is wrong. */
+static bool has_valid_flags(const struct arguments *arguments)
+{
+    const char *problem = NULL;
+
+    if (arguments->data == NULL) {
+        problem = "--data is required";
+    } else if (arguments->join != NULL && arguments->token_file != NULL) {
+        problem = "--join and --token-file are mutually exclusive";
+    } else if (arguments->token_auth_file != NULL && is_api_off(arguments)) {
+        problem = "--token-auth-file has no effect with --api off";
+    } else if (arguments->witness_entries != 0 && arguments->witness == NULL) {
+        problem = "--witness-entries needs --witness";
+    }
+    if (problem != NULL) {
+        fprintf(stderr, "reckon server: %s\n", problem);
+    }
+    return problem == NULL && has_sound_times(arguments);
 }
 
 /* What is tried in a fork is nobody's log. */
@@ -134,7 +160,7 @@ static enum err enter_world(struct env *env, struct server_options *options, str
 
     return err == ERR_OK && options->is_fork && options->witness != NULL
                ? error_set(error, ERR_INVALID,
-                     "--witness: %s is a fork, which tells nobody outside of it", options->dir)
+                     "--witness: %s is a fork, and forks publish no checkpoints", options->dir)
                : err;
 }
 
@@ -149,7 +175,8 @@ enum exit_code run_server(const struct arguments *arguments)
         .listen = arguments->listen,
         .advertise = arguments->advertise,
         .metrics = arguments->metrics,
-        .api = arguments->api,
+        .api = is_api_off(arguments) ? NULL : arguments->serve_api,
+        .has_default_api = arguments->serve_api == NULL,
         .token_auth_file = arguments->token_auth_file,
         .service_cidr = arguments->service_cidr,
         .witness = arguments->witness,
@@ -164,23 +191,7 @@ enum exit_code run_server(const struct arguments *arguments)
         .on_serving = on_serving,
         .data = &running};
 
-    if (arguments->data == NULL) {
-        fprintf(stderr, "reckon server: --data is missing\n");
-        return EXIT_CODE_USAGE;
-    }
-    if (arguments->join != NULL && arguments->token_file != NULL) {
-        fprintf(stderr, "reckon server: --join and --token-file exclude each other\n");
-        return EXIT_CODE_USAGE;
-    }
-    if (arguments->token_auth_file != NULL && arguments->api == NULL) {
-        fprintf(stderr, "reckon server: --token-auth-file needs --api\n");
-        return EXIT_CODE_USAGE;
-    }
-    if (arguments->witness_entries != 0 && arguments->witness == NULL) {
-        fprintf(stderr, "reckon server: --witness-entries needs --witness\n");
-        return EXIT_CODE_USAGE;
-    }
-    if (!has_sound_times(arguments)) {
+    if (!has_valid_flags(arguments)) {
         return EXIT_CODE_USAGE;
     }
     hoard_memory(HOARD_SIZE);
@@ -189,18 +200,17 @@ enum exit_code run_server(const struct arguments *arguments)
         return EXIT_CODE_FAILED;
     }
     running.env = env;
+    daemon_log_begin(env, arguments);
     if (enter_world(env, &options, &running.error) != ERR_OK) {
-        return exit_code_of(&running.error);
+        return finish(arguments, &running.error);
     }
     buffer_init(&token, TOKEN_TEXT_MAX + 64);
     if (arguments->join != NULL || arguments->token_file != NULL) {
         if (read_token(env, arguments, &token, &running.error) != ERR_OK) {
-            return exit_code_of(&running.error);
+            return finish(arguments, &running.error);
         }
         options.token = (const char *)token.base;
     }
-    trace_set_clock(env_posix_has_journal() ? NULL : env);
     (void)run_in(&running, &options);
-    trace_set_clock(NULL);
-    return exit_code_of(&running.error);
+    return finish(arguments, &running.error);
 }

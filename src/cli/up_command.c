@@ -9,13 +9,12 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "cli/arguments.h"
+#include "cli/default_data.h"
 #include "cli/doctor_machine_linux.h"
 #include "cli/node_space_linux.h"
 #include "cli/up.h"
 #include "cli/up_dir.h"
 #include "cli/up_host_linux.h"
-
-#define DIR_DEFAULT "/var/lib/reckon"
 
 enum { END_LOOK_MS = 50, END_MS = 60000, EARLY_MS = 10000 };
 
@@ -28,7 +27,7 @@ struct running {
 
 static const char *dir_of(const struct arguments *arguments)
 {
-    return arguments->data != NULL ? arguments->data : DIR_DEFAULT;
+    return arguments->data != NULL ? arguments->data : DEFAULT_DATA_ROOT;
 }
 
 /* -- Running ----------------------------------------------------------------------------------- */

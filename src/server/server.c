@@ -11,6 +11,7 @@
 #include "log/archive_lmdb.h"
 #include "log/porter.h"
 #include "server/address_book.h"
+#include "server/api_address.h"
 #include "server/api_host.h"
 #include "server/api_registrar.h"
 #include "server/certificates.h"
@@ -41,7 +42,8 @@ struct server {
     struct server_options options;
     enum phase phase;
     char address[ENV_ADDRESS_MAX]; /* Advertised. */
-    struct address_book saved;     /* The first is our own. */
+    char default_api[ENV_ADDRESS_MAX];
+    struct address_book saved; /* The first is our own. */
     struct store *store;
     struct store_start start;
     struct archive_identity identity;
@@ -473,6 +475,11 @@ static enum err serve(struct server *server, struct error *error)
     if (err == ERR_OK && server->options.metrics != NULL) {
         err = metrics_http_create(
             server->env, server->options.metrics, on_metrics_asked, server, &server->http, error);
+    }
+    if (err == ERR_OK && server->options.api == NULL && server->options.has_default_api &&
+        api_address_default(server->env, porter_address(server->porter), server->options.is_fork,
+            server->default_api)) {
+        server->options.api = server->default_api;
     }
     if (err == ERR_OK && server->options.api != NULL) {
         err = make_api(server, error);

@@ -99,8 +99,8 @@ static void launch(struct server *server)
     struct error error = {0};
     int trace_to = open_trace(server);
     const char *args[ARGUMENTS_MAX] = {fleet->options.program, "server", "--data", dir, "--listen",
-        address, "--journal-size", "16"};
-    size_t count = 8;
+        address, "--journal-size", "16", "--api", "off"};
+    size_t count = 10;
     enum err err;
 
     CHECK(server->process == NULL);

@@ -113,7 +113,7 @@ int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
     const char *words[WORDS_MAX] = {0};
     int count = 0;
     int ends[2];
-    bool has_metrics = false;
+    bool has_metrics = false, has_api = false;
     va_list flags;
     const char *flag;
 
@@ -128,10 +128,15 @@ int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
     va_start(flags, token);
     while ((flag = va_arg(flags, const char *)) != NULL) {
         has_metrics = has_metrics || strcmp(flag, "--metrics") == 0;
+        has_api = has_api || strcmp(flag, "--api") == 0 || strcmp(flag, "--config") == 0;
         words[count++] = flag;
         assert_true(count < WORDS_MAX - 8);
     }
     va_end(flags);
+    if (!has_api) { /* The default is a fixed port. */
+        words[count++] = "--api";
+        words[count++] = "off";
+    }
     assert_int_equal(pipe(ends), 0);
     rig->servers[number].pid = fork();
     assert_true(rig->servers[number].pid >= 0);

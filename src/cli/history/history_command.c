@@ -11,6 +11,7 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "cli/admin_api.h"
 #include "cli/history/kubectl_call.h"
 #include "cli/shown_print.h"
 
@@ -53,10 +54,6 @@ static enum err set_namespace(struct asking *asking)
     }
     if (arguments->namespace != NULL) {
         question->namespace = bytes_of_string(arguments->namespace);
-        return ERR_OK;
-    }
-    if (arguments->data != NULL) {
-        question->namespace = bytes_of_string("default");
         return ERR_OK;
     }
     return kubectl_call_namespace(
@@ -142,13 +139,14 @@ static enum err find_patch(
     const struct doc *items = doc_get(answer, bytes_of_string("items"));
 
     if (tree_count(items) != 1) {
-        return error_set(error, ERR_INVALID, "%u objects differ: a patch is for one, TYPE/NAME",
-            tree_count(items));
+        return error_set(error, ERR_INVALID,
+            "%u objects differ, but a patch applies to one: give TYPE/NAME", tree_count(items));
     }
     *out_patch = doc_get(&items->elements[0], bytes_of_string("patch"));
     return *out_patch != NULL
                ? ERR_OK
-               : error_set(error, ERR_INVALID, "the object came or went: no patch does that");
+               : error_set(error, ERR_INVALID,
+                     "the object was created or deleted, which a patch cannot express");
 }
 
 static enum err write_answer(struct asking *asking, const struct doc *answer,
@@ -197,12 +195,13 @@ static enum err name_cluster(struct asking *asking, struct doc *answer)
 static enum err ask(struct asking *asking, history_write_fn on_answered, struct buffer *out)
 {
     const char *dir = asking->arguments->data;
+    bool is_live = dir == NULL || admin_api_is_running(dir);
     struct doc answer;
-    enum err err = dir == NULL ? ask_cluster(asking, &answer)
-                               : history_command_ask_offline(dir, &asking->question, &asking->arena,
-                                     &answer, &asking->error);
+    enum err err = is_live ? ask_cluster(asking, &answer)
+                           : history_command_ask_offline(
+                                 dir, &asking->question, &asking->arena, &answer, &asking->error);
 
-    if (err == ERR_OK && dir == NULL && is_form(asking->arguments, "plan")) {
+    if (err == ERR_OK && is_live && is_form(asking->arguments, "plan")) {
         err = name_cluster(asking, &answer);
     }
     return err == ERR_OK ? write_answer(asking, &answer, on_answered, out) : err;
@@ -225,11 +224,13 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
     struct asking asking = {.arguments = arguments,
         .question = {.verb = verb},
-        .call = {.kubeconfig = arguments->login, .context = arguments->context}};
+        .call = {.kubeconfig = arguments->login,
+            .context = arguments->context,
+            .data = arguments->data}};
     enum err err;
 
     if (!is_known_form(arguments) || (is_of_diff(arguments) && verb != QUERY_DIFF)) {
-        fprintf(stderr, "reckon %s: -o knows json and yaml, and for diff json-patch and plan\n",
+        fprintf(stderr, "reckon %s: -o takes json or yaml; diff also takes json-patch or plan\n",
             query_verb_name(verb));
         return EXIT_CODE_USAGE;
     }
@@ -350,7 +351,7 @@ static void write_history(struct history_writing *writing, const struct doc *ans
         text_table_end_line(table);
     }
     if (tree_is_true(answer, "more")) {
-        fprintf(stderr, "There are older changes: --last shows more than these.\n");
+        fprintf(stderr, "Older changes exist: use --last N to list more.\n");
     }
 }
 

@@ -8,6 +8,7 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "cli/admin_api.h"
 #include "schema/tree.h"
 #include "server/data_dir.h"
 
@@ -109,8 +110,12 @@ enum err kubectl_call_raw(const struct kubectl_call *call, const char *path, str
     struct arena *arena, struct doc *out_answer, struct error *error)
 {
     AUTO(end) struct run run = {0};
-    enum err err = begin(&run, call, error);
+    enum err err;
 
+    if (call->data != NULL) {
+        return admin_api_call(call->data, path, body, arena, out_answer, error);
+    }
+    err = begin(&run, call, error);
     if (err == ERR_OK && body.size > 0) {
         err = data_dir_write_path(run.env, run.request, body, error);
     }
@@ -168,10 +173,13 @@ static enum err wait_for_end(
 enum err kubectl_call_await_end(
     const struct kubectl_call *call, const char *namespace, const char *object, struct error *error)
 {
-    /* kubectl 1.20 fails to wait for what is gone before it looks. */
-    enum err err =
-        is_gone(call, namespace, object) ? ERR_OK : wait_for_end(call, namespace, object, error);
+    enum err err;
 
+    if (call->data != NULL) {
+        return admin_api_await_deletion(call->data, namespace, object, error);
+    }
+    /* kubectl 1.20 fails to wait for what is gone before it looks. */
+    err = is_gone(call, namespace, object) ? ERR_OK : wait_for_end(call, namespace, object, error);
     return err == ERR_REFUSED && is_gone(call, namespace, object) ? ERR_OK : err;
 }
 
@@ -195,8 +203,8 @@ static enum err read_config(const struct kubectl_call *call, struct arena *arena
 enum err kubectl_call_namespace(const struct kubectl_call *call, struct arena *arena,
     struct bytes *out_namespace, struct error *error)
 {
-    struct doc config;
-    enum err err = read_config(call, arena, &config, error);
+    struct doc config = {0};
+    enum err err = call->data != NULL ? ERR_OK : read_config(call, arena, &config, error);
 
     if (err == ERR_OK) {
         *out_namespace = tree_text(tree_at(&config, "contexts.0.context"), "namespace");

@@ -454,7 +454,9 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
     AUTO(buffer_deinit) struct buffer request = {.size_max = REQUEST_MAX};
     struct rollback rollback = {.arguments = arguments,
         .name = only_gone ? "undelete" : "rollback",
-        .call = {.kubeconfig = arguments->login, .context = arguments->context}};
+        .call = {.kubeconfig = arguments->login,
+            .context = arguments->context,
+            .data = arguments->data}};
     struct doc answer;
     bool is_usage;
     enum err err;

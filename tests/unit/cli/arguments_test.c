@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
+#include "cli/help_text.h"
 
 static struct arguments arguments;
 static const struct subcommand *subcommand;
@@ -66,12 +67,12 @@ static void every_wrong_argument_is_named(void **cmocka_state)
     } wrong[] = {
         {"reckon", "a subcommand is missing"},
         {"reckon sever", "there is no subcommand \"sever\""},
-        {"reckon member", "reckon member: what of it?"},
-        {"reckon member fly", "reckon member does not know \"fly\""},
-        {"reckon server --json", "reckon server does not know --json"},
-        {"reckon server --nonsense=1", "reckon server does not know --nonsense"},
-        {"reckon server -x", "reckon server does not know -x"},
-        {"reckon server here", "reckon server: what is \"here\"?"},
+        {"reckon member", "reckon member needs a subcommand"},
+        {"reckon member fly", "reckon member has no subcommand \"fly\""},
+        {"reckon server --json", "reckon server has no flag --json"},
+        {"reckon server --nonsense=1", "reckon server has no flag --nonsense"},
+        {"reckon server -x", "reckon server has no flag -x"},
+        {"reckon server here", "reckon server: unexpected argument \"here\""},
         {"reckon server --data", "--data needs a value: DIR"},
         {"reckon server --data=", "--data: the value is empty"},
         {"reckon server --data a --data b", "--data is given twice"},
@@ -79,7 +80,7 @@ static void every_wrong_argument_is_named(void **cmocka_state)
         {"reckon status --timeout x", "--timeout: \"x\" is not a number"},
         {"reckon status --timeout -1", "--timeout: \"-1\" is not a number"},
         {"reckon status --timeout 5s", "--timeout: \"5s\" is not a number"},
-        {"reckon status --timeout 0", "--timeout: 0 is not from 1 to 86400"},
+        {"reckon status --timeout 0", "--timeout: 0 is not between 1 and 86400"},
         {"reckon status --timeout 99999999999999999999", "--timeout: \"99999999999999999999\" is "
                                                          "not a number"},
         {"reckon server --listen here", "--listen: address \"here\" has no port"},
@@ -90,8 +91,11 @@ static void every_wrong_argument_is_named(void **cmocka_state)
         {"reckon server --join garbage",
             "--join: this is not a join token: one begins with \"reckon1.\""},
         {"reckon agent --join reckon1.abcd", "--join: the join token is cut short"},
+        {"reckon server --log-level loud",
+            "--log-level: \"loud\" is not one of debug|info|warn|error"},
+        {"reckon server --api on", "--api: address \"on\" has no port"},
         {"reckon member remove", "reckon member remove needs SERVER-ID"},
-        {"reckon member remove 1 2", "reckon member remove: what is \"2\"?"},
+        {"reckon member remove 1 2", "reckon member remove: unexpected argument \"2\""},
     };
 
     (void)cmocka_state;
@@ -128,7 +132,6 @@ static void every_subcommand_has_help_and_names_a_wrong_argument(void **cmocka_s
 #define SUBCOMMAND(function, words, operands, operands_min, operands_max, flags, summary)          \
     {words, operands_max},
 #include "cli/subcommand.def"
-#undef SUBCOMMAND
     };
     char line[256];
     char expected[256];
@@ -140,21 +143,21 @@ static void every_subcommand_has_help_and_names_a_wrong_argument(void **cmocka_s
         assert_int_equal(parse(line), ERR_OK);
         assert_true(arguments.help);
         assert_string_equal(subcommand->words, rows[i].words);
-        assert_int_equal(arguments_help(subcommand, NULL, &out), ERR_OK);
+        assert_int_equal(help_text_write(subcommand, NULL, &out), ERR_OK);
         snprintf(expected, sizeof expected, "usage: reckon %s", rows[i].words);
         assert_true(has(&out, expected));
         assert_true(has(&out, "--help"));
 
         snprintf(line, sizeof line, "reckon %s --nonsense", rows[i].words);
         assert_int_equal(parse(line), ERR_INVALID);
-        snprintf(expected, sizeof expected, "reckon %s does not know --nonsense", rows[i].words);
+        snprintf(expected, sizeof expected, "reckon %s has no flag --nonsense", rows[i].words);
         assert_string_equal(error.text, expected);
 
         snprintf(line, sizeof line, "reckon %s -x", rows[i].words);
         assert_int_equal(parse(line), ERR_INVALID);
         snprintf(line, sizeof line, "reckon %s a b c", rows[i].words);
         assert_int_equal(parse(line), ERR_INVALID);
-        snprintf(expected, sizeof expected, "reckon %s: what is \"%c\"?", rows[i].words,
+        snprintf(expected, sizeof expected, "reckon %s: unexpected argument \"%c\"", rows[i].words,
             'a' + rows[i].operands_max);
         assert_string_equal(error.text, expected);
     }
@@ -166,7 +169,6 @@ static void the_first_word_of_several_subcommands_has_help_too(void **cmocka_sta
     static const char *const words[] = {
 #define SUBCOMMAND(function, words, operands, operands_min, operands_max, flags, summary) words,
 #include "cli/subcommand.def"
-#undef SUBCOMMAND
     };
     char line[256];
     int groups = 0;
@@ -180,7 +182,7 @@ static void the_first_word_of_several_subcommands_has_help_too(void **cmocka_sta
         if (subcommand == NULL) {
             groups++;
             buffer_clear(&out);
-            assert_int_equal(arguments_help(NULL, arguments.group, &out), ERR_OK);
+            assert_int_equal(help_text_write(NULL, arguments.group, &out), ERR_OK);
             assert_true(has(&out, words[i]));
             assert_false(has(&out, "kubeconfig "));
         }
@@ -197,16 +199,16 @@ static void the_texts_come_from_the_tables(void **cmocka_state)
 
     (void)cmocka_state;
     assert_int_equal(parse("reckon server --help"), ERR_OK);
-    assert_int_equal(arguments_help(subcommand, NULL, &out), ERR_OK);
+    assert_int_equal(help_text_write(subcommand, NULL, &out), ERR_OK);
     assert_true(has(&out, "--listen HOST:PORT"));
     assert_false(has(&out, "--json"));
     buffer_clear(&out);
-    assert_int_equal(arguments_help(NULL, NULL, &out), ERR_OK);
+    assert_int_equal(help_text_write(NULL, NULL, &out), ERR_OK);
     assert_true(has(&out, "member transfer"));
     buffer_clear(&out);
-    assert_int_equal(arguments_manual(&out), ERR_OK);
-    assert_true(has(&out, ".BR \\-\\-token\\-file"));
-    assert_int_equal(arguments_manual(&small), ERR_TOO_BIG);
+    assert_int_equal(help_text_write_manual(&out), ERR_OK);
+    assert_true(has(&out, ".B \\-\\-token\\-file"));
+    assert_int_equal(help_text_write_manual(&small), ERR_TOO_BIG);
 }
 
 static void help_and_version_are_found_where_they_are_looked_for(void **cmocka_state)
@@ -224,6 +226,28 @@ static void help_and_version_are_found_where_they_are_looked_for(void **cmocka_s
     assert_string_equal(error.text, "there is no subcommand \"fly\"");
 }
 
+static void an_alias_is_the_same_subcommand(void **cmocka_state)
+{
+    static const char *const pairs[][2] = {{"reckon ca rotate", "reckon authority rotate"},
+        {"reckon ca status", "reckon authority status"},
+        {"reckon encryption list", "reckon seal list"},
+        {"reckon encryption rotate", "reckon seal rotate"},
+        {"reckon encryption key", "reckon seal key"}, {"reckon ui", "reckon browse"},
+        {"reckon snapshot save f", "reckon backup f"},
+        {"reckon snapshot restore f", "reckon restore f"}};
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+        const struct subcommand *first;
+        assert_int_equal(parse(pairs[i][0]), ERR_OK);
+        first = subcommand;
+        assert_int_equal(parse(pairs[i][1]), ERR_OK);
+        assert_ptr_equal(subcommand, first);
+    }
+    assert_int_equal(parse("reckon snapshot --help"), ERR_OK);
+    assert_string_equal(arguments.group, "snapshot");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +258,7 @@ int main(void)
         cmocka_unit_test(every_subcommand_has_help_and_names_a_wrong_argument),
         cmocka_unit_test(the_first_word_of_several_subcommands_has_help_too),
         cmocka_unit_test(help_and_version_are_found_where_they_are_looked_for),
+        cmocka_unit_test(an_alias_is_the_same_subcommand),
         cmocka_unit_test(the_texts_come_from_the_tables),
     };
 

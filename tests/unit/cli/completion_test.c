@@ -27,6 +27,7 @@ static void every_shell_gets_the_words_and_flags(void **cmocka_state)
     assert_has("bash", "--retention-days ");
     assert_has("zsh", "'log verify'*)");
     assert_has("zsh", "member) compadd list add remove transfer ;;");
+    assert_has("zsh", "snapshot) compadd save restore ;;");
     assert_has("fish", "-n '__reckon_typed log' -a verify");
     assert_has("fish", "-n '__reckon_begins server' -l retention-days -r");
 }
@@ -34,9 +35,9 @@ static void every_shell_gets_the_words_and_flags(void **cmocka_state)
 static void quotes_and_colons_of_help_texts_stay_text(void **cmocka_state)
 {
     (void)cmocka_state;
-    assert_has("zsh", "'--cert:administrator'\\''s certificate'");
+    assert_has("zsh", "'--cert:administrator'\\''s client certificate'");
     assert_has("zsh", "(default\\: 30)'");
-    assert_has("fish", "administrator'\\''s certificate'");
+    assert_has("fish", "administrator'\\''s client certificate'");
 }
 
 static void other_shells_are_refused_by_name(void **cmocka_state)

@@ -47,7 +47,7 @@ static void who_asks_must_say_who_he_is(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "status", NULL), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.err, "--data"));
     assert_int_equal(reckon_rig_run(&rig, "status", "--data", "/nowhere", NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "/nowhere holds no server"));
+    assert_non_null(strstr(rig.err, "/nowhere is not a server's data directory"));
 }
 
 static void certificates_may_be_named_one_by_one(void **cmocka_state)

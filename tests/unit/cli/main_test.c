@@ -56,7 +56,7 @@ static void the_program_explains_itself_and_names_what_is_wrong(void **cmocka_st
     assert_int_equal(start_program("fly"), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.out, "there is no subcommand \"fly\""));
     assert_int_equal(start_program("member"), EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.out, "what of it?"));
+    assert_non_null(strstr(rig.out, "needs a subcommand"));
     assert_int_equal(start_program("token --help"), 0);
     assert_non_null(strstr(rig.out, "usage: reckon token SUBCOMMAND"));
     assert_int_equal(start_program("version"), 0);

@@ -135,7 +135,7 @@ static void servers_and_authorities_are_not_revoked_but_replaced(void **cmocka_s
     assert_non_null(strstr(rig.err, "reckon member remove"));
     snprintf(path, sizeof path, "%s/pki/ca.crt", rig.servers[1].data);
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "replaced, not revoked"));
+    assert_non_null(strstr(rig.err, "cannot be revoked"));
 }
 
 static void a_token_to_join_with_ends(void **cmocka_state)

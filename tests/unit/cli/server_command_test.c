@@ -34,11 +34,11 @@ static void wrong_flags_are_named_and_nothing_begins(void **cmocka_state)
 {
     (void)cmocka_state;
     assert_int_equal(reckon_rig_run(&rig, "server", NULL), EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "--data is missing"));
+    assert_non_null(strstr(rig.err, "--data is required"));
     assert_int_equal(
         reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--heartbeat-ms", "0", NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "--heartbeat-ms: 0 is not from 1"));
+    assert_non_null(strstr(rig.err, "--heartbeat-ms: 0 is not between 1"));
     assert_int_equal(
         reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--listen", "nowhere", NULL),
         EXIT_CODE_USAGE);
@@ -138,7 +138,7 @@ static void a_token_may_stand_in_a_file(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[2].data, "--join",
                          reckon_rig_token(&rig, 1), "--token-file", path, NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "exclude each other"));
+    assert_non_null(strstr(rig.err, "are mutually exclusive"));
     assert_int_equal(
         reckon_rig_start(&rig, 2, NULL, "--token-file", path, NULL), RECKON_RIG_SERVING);
 }
@@ -150,9 +150,9 @@ static void a_file_with_tokens_of_users_must_be_right(void **cmocka_state)
 
     (void)cmocka_state;
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[1].data,
-                         "--token-auth-file", "x", NULL),
+                         "--token-auth-file", "x", "--api", "off", NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "--token-auth-file needs --api"));
+    assert_non_null(strstr(rig.err, "--token-auth-file has no effect with --api off"));
     snprintf(path, sizeof path, "%s/users", rig.dir);
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--listen",
                          "127.0.0.1:0", "--api", "127.0.0.1:0", "--token-auth-file", path, NULL),

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Requests to the Kubernetes API of the server that runs on a data directory, as administrator.
+ * They need neither kubectl nor a kubeconfig.
+ *
+ * Thread   one; each call blocks until it is answered.
+ * Limit    API_CONNECTION_OUTPUT_MAX bytes of a request, API_CONNECTION_BODY_MAX of a response.
+ */
+#ifndef CLI_ADMIN_API_H
+#define CLI_ADMIN_API_H
+
+#include "base/arena.h"
+#include "base/buffer.h"
+#include "base/doc.h"
+#include "base/env.h"
+
+/* Append the address at which the server last served the API. ERR_NOT_FOUND if it never did. */
+MUST_USE enum err admin_api_address(
+    struct env *env, const char *dir, struct buffer *out, struct error *error);
+
+/* Whether a server process has `dir` open. */
+bool admin_api_is_running(const char *dir);
+
+/* GET `path`, or POST the JSON `body` to it if that is not empty. The response is copied to
+ * `arena`. ERR_UNAVAILABLE if the server is not running or does not respond; ERR_NOT_FOUND for 404;
+ * otherwise ERR_INVALID with the server's message. */
+MUST_USE enum err admin_api_call(const char *dir, const char *path, struct bytes body,
+    struct arena *arena, struct doc *out_response, struct error *error);
+
+/* Wait until `object` ("configmaps/settings", "deployments.apps/web") is gone. `namespace` is NULL
+ * for a cluster-scoped one. ERR_TIMEOUT after two minutes; other errors as above. */
+MUST_USE enum err admin_api_await_deletion(
+    const char *dir, const char *namespace, const char *object, struct error *error);
+
+#endif
