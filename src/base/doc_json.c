@@ -241,7 +241,7 @@ static enum err read_string(struct json_reader *reader, struct bytes *out_text)
         end = reader->text.size - end < 2 ? reader->text.size : skip_plain(reader->text, end + 2);
     }
     if (end == reader->text.size) {
-        return fail(reader, ERR_MALFORMED, "unfinished string");
+        return fail(reader, ERR_MALFORMED, "unterminated string");
     }
     if (reader->text.base[end] != '"') {
         return fail_at(reader, end, ERR_MALFORMED, "control character in a string");
@@ -502,7 +502,7 @@ static enum err read_all(struct json_reader *reader)
     }
     skip_space(reader);
     if (reader->at != reader->text.size) {
-        return fail(reader, ERR_MALFORMED, "something follows the value");
+        return fail(reader, ERR_MALFORMED, "unexpected data after the value");
     }
     return ERR_OK;
 }

@@ -84,7 +84,7 @@ static enum err check_built(const struct doc_yaml *yaml, const yaml_event_t *eve
     case ERR_TOO_BIG:
         return fail(yaml, event, err, "document too large");
     case ERR_INVALID:
-        return fail(yaml, event, ERR_MALFORMED, "a merge key needs mappings");
+        return fail(yaml, event, ERR_MALFORMED, "a merge key requires mappings");
     default:
         return fail(yaml, event, err, err_text(err));
     }
@@ -186,7 +186,7 @@ static enum err read_alias(struct doc_yaml *yaml, const yaml_event_t *event)
     }
     err = check_aliased(yaml, &anchor->value);
     if (err == ERR_TOO_BIG) {
-        return fail(yaml, event, err, "aliases bring too many values");
+        return fail(yaml, event, err, "aliases expand to too many values");
     }
     if (err == ERR_OK) {
         err = doc_copy(&anchor->value, yaml->arena, &copy);
@@ -198,7 +198,7 @@ static enum err read_alias(struct doc_yaml *yaml, const yaml_event_t *event)
         return check_built(yaml, event, doc_builder_value(&yaml->builder, copy));
     }
     if (copy.type != DOC_STRING) {
-        return fail(yaml, event, ERR_UNSUPPORTED, "only a text can be a key");
+        return fail(yaml, event, ERR_UNSUPPORTED, "a key must be a string");
     }
     err = doc_builder_key(&yaml->builder, doc_bytes(&copy), pack_mark(&event->start_mark));
     return check_built(yaml, event, err);
@@ -238,7 +238,7 @@ static enum err resolve_binary(const struct doc_yaml *yaml, const yaml_event_t *
         err = base64_decode(buffer_bytes(&digits), &bytes);
     }
     if (err == ERR_MALFORMED || !utf8_is_valid(buffer_bytes(&bytes))) {
-        return fail(yaml, event, ERR_MALFORMED, "!!binary is not the base64 form of a text");
+        return fail(yaml, event, ERR_MALFORMED, "!!binary is not base64-encoded text");
     }
     *out_value = doc_string(bytes_of(arena_copy(yaml->arena, buffer_bytes(&bytes)), bytes.size));
     return err != ERR_OK || out_value->text != NULL
@@ -278,7 +278,7 @@ static enum err resolve_tagged(const struct doc_yaml *yaml, const yaml_event_t *
     }
     if (value.type != type &&
         (type != DOC_FLOAT || (value.type != DOC_INT && value.type != DOC_UINT))) {
-        return fail(yaml, event, ERR_MALFORMED, "the value does not fit its tag");
+        return fail(yaml, event, ERR_MALFORMED, "the value does not match its tag");
     }
     *out_value = simplify(value);
     return ERR_OK;
@@ -400,7 +400,7 @@ static enum err read_begin(struct doc_yaml *yaml, const yaml_event_t *event)
     enum err err;
 
     if (doc_builder_wants_key(&yaml->builder)) {
-        return fail(yaml, event, ERR_UNSUPPORTED, "only a text can be a key");
+        return fail(yaml, event, ERR_UNSUPPORTED, "a key must be a string");
     }
     err = add_anchor(yaml, event, anchor, &place);
     if (err != ERR_OK) {

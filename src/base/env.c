@@ -278,7 +278,8 @@ enum err env_path_check_room(struct env *env, const char *path, uint64_t size, s
     }
     return size <= room ? ERR_OK
                         : error_set(error, ERR_NO_SPACE,
-                              "%s: no room: %" PRIu64 " bytes are needed, %" PRIu64 " are free",
+                              "%s: not enough disk space: %" PRIu64 " bytes are needed, %" PRIu64
+                              " are free",
                               path, size, room);
 }
 

@@ -94,7 +94,7 @@ static void add_version(struct metric_text *text, const char *version)
     struct bytes major = {0}, minor = {0};
 
     (void)(text_next(&rest, '.', &major) && text_next(&rest, '.', &minor));
-    metric_text_family(text, name, "gauge", "The version of Kubernetes that this stands for.");
+    metric_text_family(text, name, "gauge", "The Kubernetes version that this process implements.");
     metric_text_begin(text, name, "");
     metric_text_label(text, "git_version", bytes_of_string(version));
     metric_text_label(text, "major", major);
@@ -112,15 +112,16 @@ void env_metrics_write(struct metric_text *text, const char *version)
     if (!read_stat(fields)) {
         return;
     }
-    metric_text_family(text, cpu, "counter", "Processor time that the process has used.");
+    metric_text_family(text, cpu, "counter", "CPU time used by the process.");
     metric_text_begin(text, cpu, "");
     metric_text_seconds(text, (fields[USER] + fields[SYSTEM]) * CENTI);
-    add(text, "process_resident_memory_bytes", "gauge", "Memory that the process has.",
+    add(text, "process_resident_memory_bytes", "gauge", "Resident memory of the process.",
         fields[PAGES] * (uint64_t)sysconf(_SC_PAGESIZE));
-    add(text, "process_virtual_memory_bytes", "gauge", "Its address space.", fields[SIZE]);
-    add(text, "process_open_fds", "gauge", "Its open files.", count_files());
+    add(text, "process_virtual_memory_bytes", "gauge", "Virtual memory size of the process.",
+        fields[SIZE]);
+    add(text, "process_open_fds", "gauge", "Open file descriptors.", count_files());
     if (boot_s > 0) {
-        metric_text_family(text, start, "gauge", "When it was started, since 1970.");
+        metric_text_family(text, start, "gauge", "Start time of the process in Unix time.");
         metric_text_begin(text, start, "");
         metric_text_seconds(text, boot_s * 1000000000 + fields[START] * CENTI);
     }

@@ -68,7 +68,7 @@ enum err env_posix_file_open(struct env *env, const char *path, unsigned flags,
         if (code != 0) {
             err = errno == EWOULDBLOCK ? ERR_BUSY : last_err();
             error_set(error, err, "cannot lock %s: %s", path,
-                err == ERR_BUSY ? "another process holds it" : strerrordesc_np(errno));
+                err == ERR_BUSY ? "locked by another process" : strerrordesc_np(errno));
             close(fd);
             return err;
         }

@@ -573,7 +573,8 @@ enum err env_posix_connect(struct env *env, const char *address, env_connected_f
         return err;
     }
     if (beacon_see(&is_secluded) != 0) {
-        return error_set(error, ERR_REFUSED, "%s: this process connects to nobody", address);
+        return error_set(
+            error, ERR_REFUSED, "%s: outgoing connections are disabled in this process", address);
     }
     if (port == 0) {
         return error_set(error, ERR_INVALID, "cannot connect to port 0 of \"%s\"", host);

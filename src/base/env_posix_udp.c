@@ -146,7 +146,7 @@ static enum err parse(const char *address, struct sockaddr_storage *out_at, stru
         v6->sin6_family = AF_INET6;
         v6->sin6_port = htons(port);
     } else {
-        return error_set(error, ERR_INVALID, "\"%s\" is no IP address", host);
+        return error_set(error, ERR_INVALID, "\"%s\" is not an IP address", host);
     }
     return ERR_OK;
 }
@@ -194,7 +194,8 @@ static enum err open_udp(struct env_posix *world, const char *address, bool is_b
     }
     if (udp == NULL || (is_bound && udp->outgoing == NULL)) {
         free(udp);
-        return error_set(error, ERR_NO_MEMORY, "no socket for %s: out of memory", address);
+        return error_set(
+            error, ERR_NO_MEMORY, "cannot create a socket for %s: out of memory", address);
     }
     udp->fd = open_socket(&at, is_bound);
     if (udp->fd < 0) {

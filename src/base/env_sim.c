@@ -671,8 +671,8 @@ static enum err process_spawn(struct env *env, const struct env_process_options 
     (void)on_exited;
     (void)data;
     (void)out_process;
-    return error_set(
-        error, ERR_UNSUPPORTED, "%s: no processes in a simulated world", options->path);
+    return error_set(error, ERR_UNSUPPORTED, "%s: the simulated environment cannot run processes",
+        options->path);
 }
 
 static int process_pid(const struct env_process *process)

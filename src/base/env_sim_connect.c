@@ -198,7 +198,8 @@ enum err env_sim_listen(struct env *env, const char *address, env_accepted_fn on
         return error_set(error, ERR_CANCELED, "cannot listen: the machine is down");
     }
     if (!env_sim_net_is_ours(boot, host)) {
-        return error_set(error, ERR_CONNECTION, "cannot listen on %s: not our address", address);
+        return error_set(
+            error, ERR_CONNECTION, "cannot listen on %s: not a local address", address);
     }
     while (port == 0) {
         port = env_sim_net_next_port(boot->host);

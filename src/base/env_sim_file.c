@@ -226,7 +226,7 @@ enum err env_sim_file_open(struct env *env, const char *path, unsigned flags,
         return error_set(error, ERR_INVALID, "%s is not a regular file", path);
     }
     if ((flags & ENV_FILE_LOCK) != 0 && !env_sim_inode_lock(inode)) {
-        return error_set(error, ERR_BUSY, "cannot lock %s: another process holds it", path);
+        return error_set(error, ERR_BUSY, "cannot lock %s: locked by another process", path);
     }
     file = env_sim_alloc(sizeof *file);
     file->handle.ops = &env_sim_ops;

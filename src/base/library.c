@@ -14,8 +14,9 @@ enum err library_load(const char *name, const char *const *functions, size_t cou
     }
     for (size_t i = 0; i < count; i++) {
         if (dlsym(library, functions[i]) == NULL) {
-            return error_set(error, ERR_UNSUPPORTED, "%s has no %s(): another release is needed",
-                name, functions[i]);
+            return error_set(error, ERR_UNSUPPORTED,
+                "%s has no %s(): a different version of the library is required", name,
+                functions[i]);
         }
     }
     for (size_t i = 0; i < count; i++) {

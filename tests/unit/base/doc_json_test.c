@@ -137,7 +137,7 @@ static void errors_name_their_place(void **cmocka_state)
         {"[1,]", ERR_MALFORMED, "line 1 column 4: a value is expected at [1]"},
         {"[1}", ERR_MALFORMED, "line 1 column 3: a comma or ] is expected at [1]"},
         {"{\"a\":1]", ERR_MALFORMED, "line 1 column 7: a comma or } is expected"},
-        {"1 2", ERR_MALFORMED, "line 1 column 3: something follows the value"},
+        {"1 2", ERR_MALFORMED, "line 1 column 3: unexpected data after the value"},
         {"nul", ERR_MALFORMED, "line 1 column 1: unknown word"},
         {"trux", ERR_MALFORMED, "line 1 column 1: unknown word"},
         {"01", ERR_MALFORMED, "line 1 column 2: bad number"},
@@ -148,9 +148,9 @@ static void errors_name_their_place(void **cmocka_state)
         {".5", ERR_MALFORMED, "line 1 column 1: a value is expected"},
         {"NaN", ERR_MALFORMED, "line 1 column 1: a value is expected"},
         {"[1e309]", ERR_MALFORMED, "line 1 column 2: number out of range at [0]"},
-        {"\"abc", ERR_MALFORMED, "line 1 column 1: unfinished string"},
-        {"\"abc\\\"", ERR_MALFORMED, "line 1 column 1: unfinished string"},
-        {"\"abc\\", ERR_MALFORMED, "line 1 column 1: unfinished string"},
+        {"\"abc", ERR_MALFORMED, "line 1 column 1: unterminated string"},
+        {"\"abc\\\"", ERR_MALFORMED, "line 1 column 1: unterminated string"},
+        {"\"abc\\", ERR_MALFORMED, "line 1 column 1: unterminated string"},
         {"\"a\nb\"", ERR_MALFORMED, "line 1 column 3: control character in a string"},
         {"\"\\x\"", ERR_MALFORMED, "line 1 column 2: unknown escape in a string"},
         {"\"\\u12g4\"", ERR_MALFORMED, "line 1 column 2: bad \\u escape in a string"},
@@ -168,7 +168,7 @@ static void errors_name_their_place(void **cmocka_state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_refused(cases[i].text, strlen(cases[i].text), cases[i].err, cases[i].message);
     }
-    assert_refused("1\0", 2, ERR_MALFORMED, "line 1 column 2: something follows the value");
+    assert_refused("1\0", 2, ERR_MALFORMED, "line 1 column 2: unexpected data after the value");
 }
 
 static void depth_is_bounded(void **cmocka_state)

@@ -140,18 +140,18 @@ static void bad_input_is_refused_with_its_place(void **cmocka_state)
     assert_refused(
         "[1, 2", ERR_MALFORMED, "line 2 column 1: did not find expected ',' or ']' at [2]");
     assert_refused("a: !!binary a\n", ERR_MALFORMED,
-        "line 1 column 4: !!binary is not the base64 form of a text at a");
-    assert_refused("!!int x\n", ERR_MALFORMED, "line 1 column 1: the value does not fit its tag");
+        "line 1 column 4: !!binary is not base64-encoded text at a");
+    assert_refused("!!int x\n", ERR_MALFORMED, "line 1 column 1: the value does not match its tag");
     assert_refused(
         "a: .inf\n", ERR_UNSUPPORTED, "line 1 column 4: infinity and NaN are not supported at a");
-    assert_refused("{[a]: b}", ERR_UNSUPPORTED, "line 1 column 2: only a text can be a key");
+    assert_refused("{[a]: b}", ERR_UNSUPPORTED, "line 1 column 2: a key must be a string");
     assert_refused("~: b", ERR_UNSUPPORTED, "line 1 column 1: null cannot be a key");
     assert_refused(
-        "[&a 1, {*a : 2}]", ERR_UNSUPPORTED, "line 1 column 9: only a text can be a key at [1]");
+        "[&a 1, {*a : 2}]", ERR_UNSUPPORTED, "line 1 column 9: a key must be a string at [1]");
     assert_refused("a: *b\n", ERR_MALFORMED, "line 1 column 4: unknown anchor at a");
     assert_refused(
         "a: &a [*a]\n", ERR_MALFORMED, "line 1 column 8: an alias inside its own anchor at a[0]");
-    assert_refused("{<<: 5}", ERR_MALFORMED, "line 1 column 7: a merge key needs mappings");
+    assert_refused("{<<: 5}", ERR_MALFORMED, "line 1 column 7: a merge key requires mappings");
     assert_refused("{<<: {}, <<: {}}", ERR_DUPLICATE, "line 1 column 10: duplicate key at <<");
     assert_refused("1\n--- 2\n", ERR_MALFORMED, "more than one YAML document");
     assert_refused("a: \"\xc3\"", ERR_MALFORMED, "byte 4 of the YAML is not UTF-8");
@@ -175,7 +175,7 @@ static void aliases_do_not_multiply_without_end(void **cmocka_state)
     }
     assert_int_equal(buffer_append(&text, "", 1), ERR_OK);
     assert_refused((const char *)text.base, ERR_TOO_BIG,
-        "line 6 column 23: aliases bring too many values at [5][3]");
+        "line 6 column 23: aliases expand to too many values at [5][3]");
 }
 
 static void aliases_do_not_nest_too_deeply(void **cmocka_state)

@@ -117,7 +117,7 @@ static void addresses_are_numbers_and_of_this_machine(void **cmocka_state)
     posix_world_init(&world);
     assert_int_equal(
         env_udp_bind(world.env, "localhost:0", on_asked, NULL, &udp, &error), ERR_INVALID);
-    assert_string_equal(error.text, "\"localhost\" is no IP address");
+    assert_string_equal(error.text, "\"localhost\" is not an IP address");
     assert_int_not_equal(
         env_udp_bind(world.env, "192.0.2.1:0", on_asked, NULL, &udp, &error), ERR_OK);
     assert_non_null(strstr(error.text, "cannot receive at 192.0.2.1:0: "));

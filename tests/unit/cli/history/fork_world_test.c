@@ -50,7 +50,7 @@ static void a_fork_knows_only_its_own_time_and_reaches_nobody(void **cmocka_stat
     assert_int_not_equal(fork_world_enter(env, rig.dir, &is_fork, &error), ERR_OK);
     assert_false(is_fork);
     assert_int_equal(env_connect(env, "127.0.0.1:0", never, NULL, &stream, &error), ERR_REFUSED);
-    assert_non_null(strstr(error.text, "connects to nobody"));
+    assert_non_null(strstr(error.text, "outgoing connections are disabled"));
 
     fork_world_begin(env, THEN_MS);
     assert_in_range(env_wall_ms(env), THEN_MS, THEN_MS + MINUTE_MS);
