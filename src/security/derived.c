@@ -57,18 +57,17 @@ enum err derived_secret(struct bytes authority, const char *purpose, uint8_t *ou
     AUTO(release_bignum) BIGNUM *secret = NULL;
     uint8_t number[NUMBER_MAX];
     bool is_made;
-    enum err err = openssl_key_read(authority, "the authority's key", &key, error);
+    enum err err = openssl_key_read(authority, "the CA key", &key, error);
 
     if (err != ERR_OK) {
         return err;
     }
     if (!EVP_PKEY_is_a(key, "EC")) {
-        return error_set(error, ERR_UNSUPPORTED, "the authority's key is no EC key");
+        return error_set(error, ERR_UNSUPPORTED, "the CA key is not an EC key");
     }
     is_made = EVP_PKEY_get_bn_param(key, OSSL_PKEY_PARAM_PRIV_KEY, &secret) > 0 &&
               BN_bn2binpad(secret, number, sizeof number) > 0 &&
               expand(number, purpose, out_secret, size);
     OPENSSL_cleanse(number, sizeof number);
-    return is_made ? ERR_OK
-                   : openssl_fail(error, ERR_NO_MEMORY, "a key cannot be derived from another");
+    return is_made ? ERR_OK : openssl_fail(error, ERR_NO_MEMORY, "key derivation failed");
 }

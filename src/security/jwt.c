@@ -144,14 +144,14 @@ enum err jwt_key_derive(struct bytes authority, struct jwt_key **out_key, struct
     OPENSSL_cleanse(seed, sizeof seed);
     if (!is_made) {
         jwt_key_destroy(&key);
-        return openssl_fail(error, ERR_NO_MEMORY, "the key of tokens cannot be derived");
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot derive the token signing key");
     }
     sha256_of(bytes_of(key->point, sizeof key->point), hash);
     buffer_init(&id, sizeof key->id);
     err = base64_encode_url(bytes_of(hash, sizeof hash), &id);
     if (err != ERR_OK) {
         jwt_key_destroy(&key);
-        return error_set(error, err, "the key of tokens cannot be derived");
+        return error_set(error, err, "cannot derive the token signing key");
     }
     snprintf(key->id, sizeof key->id, "%.*s", (int)id.size, (const char *)id.base);
     *out_key = key;
@@ -241,7 +241,7 @@ enum err jwt_sign(const struct jwt_key *key, struct bytes claims, struct buffer 
         return err;
     }
     if (!sign(key, bytes_of(out_text->base + begin, out_text->size - begin), signature)) {
-        return openssl_fail(NULL, ERR_NO_MEMORY, "a token cannot be signed");
+        return openssl_fail(NULL, ERR_NO_MEMORY, "cannot sign a token");
     }
     err = buffer_append(out_text, ".", 1);
     return err == ERR_OK ? base64_encode_url(bytes_of(signature, sizeof signature), out_text) : err;

@@ -82,7 +82,7 @@ enum err note_key_derive(
     enum err err = is_name(bytes_of_string(name)) ? ERR_OK : ERR_INVALID;
 
     if (err != ERR_OK) {
-        return error_set(error, err, "%s cannot be the name of a key", name);
+        return error_set(error, err, "%s is not a valid key name", name);
     }
     err = derived_secret(authority, PURPOSE, seed, sizeof seed, error);
     if (err != ERR_OK) {
@@ -92,7 +92,7 @@ enum err note_key_derive(
         EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed, sizeof seed), out_key);
     OPENSSL_cleanse(seed, sizeof seed);
     return err == ERR_OK ? err
-                         : openssl_fail(error, err, "the key of checkpoints cannot be derived");
+                         : openssl_fail(error, err, "cannot derive the checkpoint signing key");
 }
 
 /* A line NAME+ID+KEY. ERR_MALFORMED: it is none. */
@@ -130,8 +130,9 @@ enum err note_key_read(struct bytes text, struct note_key **out_key, struct erro
     while (err == ERR_MALFORMED && text_next(&text, '\n', &line)) {
         err = read_line(text_trim(line), out_key);
     }
-    return err == ERR_OK ? err
-                         : error_set(error, err, "there is no public key, a line NAME+ID+KEY");
+    return err == ERR_OK
+               ? err
+               : error_set(error, err, "no public key found: expected a line NAME+ID+KEY");
 }
 
 void note_key_destroy(struct note_key **pointer)
@@ -172,7 +173,7 @@ enum err note_key_publish(const struct note_key *key, struct buffer *out_text)
         return err;
     }
     if (pem == NULL || PEM_write_bio_PUBKEY(pem, key->key) <= 0) {
-        return openssl_fail(NULL, ERR_NO_MEMORY, "a public key cannot be written");
+        return openssl_fail(NULL, ERR_NO_MEMORY, "cannot write a public key");
     }
     return buffer_append(out_text, base, (size_t)BIO_get_mem_data(pem, &base));
 }
@@ -191,7 +192,7 @@ enum err note_sign(const struct note_key *key, struct bytes text, struct buffer 
     memcpy(signature, key->id, ID_SIZE);
     if (context == NULL || EVP_DigestSignInit(context, NULL, NULL, NULL, key->key) <= 0 ||
         EVP_DigestSign(context, signature + ID_SIZE, &size, text.base, text.size) <= 0) {
-        return openssl_fail(NULL, ERR_NO_MEMORY, "a checkpoint cannot be signed");
+        return openssl_fail(NULL, ERR_NO_MEMORY, "cannot sign a checkpoint");
     }
     err = buffer_append(out_note, text.base, text.size);
     if (err == ERR_OK) {

@@ -107,7 +107,7 @@ enum err openssl_certificates_read(struct bytes pem, const char *what,
         }
         if (sk_X509_num(certificates) == OPENSSL_CERTIFICATES_MAX) {
             X509_free(x509);
-            return error_set(error, ERR_TOO_MANY, "%s holds more than %d certificates", what,
+            return error_set(error, ERR_TOO_MANY, "%s contains more than %d certificates", what,
                 OPENSSL_CERTIFICATES_MAX);
         }
         if (sk_X509_push(certificates, x509) == 0) {

@@ -52,7 +52,7 @@ static enum err append_bio(BIO *bio, struct buffer *out, const char *what, struc
     long size = BIO_get_mem_data(bio, &base);
     enum err err = buffer_append(out, base, (size_t)size);
 
-    return err == ERR_OK ? ERR_OK : error_set(error, err, "no room for %s", what);
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "no buffer space for %s", what);
 }
 
 static enum err append_key(EVP_PKEY *key, struct buffer *out, struct error *error)
@@ -131,7 +131,7 @@ static enum err make_key(EVP_PKEY **out_key, struct error *error)
     ERR_clear_error();
     key = EVP_EC_gen("P-256");
     if (key == NULL) {
-        return openssl_fail(error, ERR_NO_MEMORY, "cannot make a private key");
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot generate a private key");
     }
     *out_key = key;
     return ERR_OK;
@@ -167,7 +167,7 @@ static enum err add_name(
         return error_set(error, ERR_INVALID, "%s must have 1 to %d bytes", what, PKI_NAME_MAX);
     }
     if (has_control_characters(base, size)) {
-        return error_set(error, ERR_INVALID, "%s holds a control character", what);
+        return error_set(error, ERR_INVALID, "%s contains a control character", what);
     }
     if (X509_NAME_add_entry_by_NID(name, nid, MBSTRING_UTF8, base, (int)size, -1, 0) != 1) {
         return openssl_fail(error, ERR_INVALID, "%s \"%s\"", what, text);
@@ -189,7 +189,7 @@ enum err pki_request_create(struct bytes key, const char *common_name, const cha
     request = X509_REQ_new();
     bio = BIO_new(BIO_s_mem());
     if (request == NULL || bio == NULL) {
-        return openssl_fail(error, ERR_NO_MEMORY, "cannot make a signing request");
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot create a signing request");
     }
     err = add_name(
         X509_REQ_get_subject_name(request), NID_commonName, "the common name", common_name, error);
@@ -204,7 +204,7 @@ enum err pki_request_create(struct bytes key, const char *common_name, const cha
         X509_REQ_set_pubkey(request, private_key) != 1 ||
         X509_REQ_sign(request, private_key, EVP_sha256()) == 0 ||
         PEM_write_bio_X509_REQ(bio, request) != 1) {
-        return openssl_fail(error, ERR_MALFORMED, "cannot make a signing request");
+        return openssl_fail(error, ERR_MALFORMED, "cannot create a signing request");
     }
     return append_bio(bio, out_request, "a signing request", error);
 }
@@ -242,13 +242,12 @@ static enum err read_request(struct bytes pem, EVP_PKEY **out_key, struct error 
     if (key == NULL || !is_supported(key)) {
         ERR_clear_error();
         return error_set(error, ERR_UNSUPPORTED,
-            "the signing request's key is none of ECDSA P-256 and P-384, Ed25519, RSA of %d to %d "
+            "the signing request's key must be ECDSA P-256 or P-384, Ed25519, or RSA with %d to %d "
             "bits",
             RSA_BITS_MIN, RSA_BITS_MAX);
     }
     if (X509_REQ_verify(request, key) != 1) {
-        return openssl_fail(
-            error, ERR_UNAUTHORIZED, "the signing request's own signature does not hold");
+        return openssl_fail(error, ERR_UNAUTHORIZED, "the signing request's signature is invalid");
     }
     *out_key = key;
     key = NULL;
@@ -298,14 +297,14 @@ static enum err set_validity(X509 *x509, const struct pki_profile *profile, stru
     uint64_t to = profile->not_after_ms / 1000;
 
     if (to <= from) {
-        return error_set(error, ERR_INVALID, "the validity ends before it begins");
+        return error_set(error, ERR_INVALID, "the validity period ends before it begins");
     }
     if (to > WALL_SECONDS_MAX) {
-        return error_set(error, ERR_INVALID, "the validity ends after the year 9999");
+        return error_set(error, ERR_INVALID, "the validity period ends after the year 9999");
     }
     if (ASN1_TIME_set(X509_getm_notBefore(x509), (time_t)from) == NULL ||
         ASN1_TIME_set(X509_getm_notAfter(x509), (time_t)to) == NULL) {
-        return openssl_fail(error, ERR_NO_MEMORY, "the validity");
+        return openssl_fail(error, ERR_NO_MEMORY, "the validity period");
     }
     return ERR_OK;
 }
@@ -343,12 +342,12 @@ static enum err push_name(
         ASN1_STRING_set(string, value.base, (int)value.size) != 1) {
         ASN1_STRING_free(string);
         GENERAL_NAME_free(name);
-        return openssl_fail(error, ERR_NO_MEMORY, "an alternative name");
+        return openssl_fail(error, ERR_NO_MEMORY, "a subject alternative name");
     }
     GENERAL_NAME_set0_value(name, type, string);
     if (sk_GENERAL_NAME_push(names, name) == 0) {
         GENERAL_NAME_free(name);
-        return openssl_fail(error, ERR_NO_MEMORY, "an alternative name");
+        return openssl_fail(error, ERR_NO_MEMORY, "a subject alternative name");
     }
     return ERR_OK;
 }
@@ -435,7 +434,7 @@ static enum err push_cluster(GENERAL_NAMES *names, const char *cluster_id, struc
         return ERR_OK;
     }
     if (!pki_is_cluster_id(cluster_id, strnlen(cluster_id, PKI_CLUSTER_ID_MAX + 1))) {
-        return error_set(error, ERR_INVALID, "the cluster id \"%.*s\" is not %d hexadecimal digits",
+        return error_set(error, ERR_INVALID, "the cluster ID \"%.*s\" is not %d hexadecimal digits",
             PKI_CLUSTER_ID_MAX, cluster_id, PKI_CLUSTER_ID_MAX);
     }
     memcpy(uri, uri_scheme, SCHEME_SIZE);
@@ -450,7 +449,7 @@ static enum err add_alternative_names(
     enum err err;
 
     if (names == NULL) {
-        return openssl_fail(error, ERR_NO_MEMORY, "the alternative names");
+        return openssl_fail(error, ERR_NO_MEMORY, "the subject alternative names");
     }
     err = push_dns_names(names, profile->dns_names, error);
     if (err == ERR_OK) {
@@ -463,7 +462,7 @@ static enum err add_alternative_names(
         return err;
     }
     if (X509_add1_ext_i2d(x509, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) != 1) {
-        return openssl_fail(error, ERR_NO_MEMORY, "the alternative names");
+        return openssl_fail(error, ERR_NO_MEMORY, "the subject alternative names");
     }
     return ERR_OK;
 }
@@ -506,7 +505,7 @@ static enum err fill_certificate(X509 *x509, X509 *issuer, EVP_PKEY *public_key,
     enum err err;
 
     if (X509_set_version(x509, X509_VERSION_3) != 1 || X509_set_pubkey(x509, public_key) != 1) {
-        return openssl_fail(error, ERR_NO_MEMORY, "cannot make a certificate");
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot create a certificate");
     }
     err = set_subject(x509, profile, error);
     if (err == ERR_OK) {
@@ -521,9 +520,9 @@ static enum err fill_certificate(X509 *x509, X509 *issuer, EVP_PKEY *public_key,
     if (err == ERR_OK && x509 != issuer) {
         const char *usage = extended_usage(profile->usages);
 
-        err = usage != NULL
-                  ? add_extension(x509, issuer, NID_ext_key_usage, usage, error)
-                  : error_set(error, ERR_INVALID, "the usages are neither server nor client");
+        err = usage != NULL ? add_extension(x509, issuer, NID_ext_key_usage, usage, error)
+                            : error_set(error, ERR_INVALID,
+                                  "the key usages include neither server auth nor client auth");
     }
     return err == ERR_OK ? add_alternative_names(x509, profile, error) : err;
 }
@@ -544,7 +543,7 @@ static enum err sign_certificate(X509 *x509, X509 *issuer, EVP_PKEY *key, struct
         return err;
     }
     if (err != ERR_OK) {
-        error_prefix(error, "a certificate that would be refused");
+        error_prefix(error, "the resulting certificate would be rejected");
         if (error != NULL) {
             error->code = ERR_INVALID;
         }
@@ -566,7 +565,7 @@ enum err pki_authority_create(const struct pki_profile *profile, struct buffer *
     }
     x509 = X509_new();
     if (x509 == NULL) {
-        return openssl_fail(error, ERR_NO_MEMORY, "cannot make a certificate");
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot create a certificate");
     }
     err = fill_certificate(x509, x509, key, profile, error);
     if (err == ERR_OK) {
@@ -582,24 +581,23 @@ static enum err make_certificate(const struct pki_authority *authority, EVP_PKEY
     AUTO(openssl_key_release) EVP_PKEY *key = NULL;
     AUTO(openssl_x509_release) X509 *issuer = NULL;
     AUTO(openssl_x509_release) X509 *x509 = NULL;
-    enum err err = openssl_key_read(authority->key, "the authority's key", &key, error);
+    enum err err = openssl_key_read(authority->key, "the CA key", &key, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = openssl_certificate_read(
-        authority->certificate, "the authority's certificate", &issuer, error);
+    err = openssl_certificate_read(authority->certificate, "the CA certificate", &issuer, error);
     if (err != ERR_OK) {
         return err;
     }
     if (X509_check_ca(issuer) != 1 || X509_check_private_key(issuer, key) != 1) {
         ERR_clear_error();
         return error_set(error, ERR_MALFORMED,
-            "the authority's certificate may not sign, or is not that of its key");
+            "the CA certificate is not allowed to sign or does not match the CA key");
     }
     x509 = X509_new();
     if (x509 == NULL) {
-        return openssl_fail(error, ERR_NO_MEMORY, "cannot make a certificate");
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot create a certificate");
     }
     err = fill_certificate(x509, issuer, public_key, profile, error);
     if (err == ERR_OK) {
@@ -656,7 +654,7 @@ enum err pki_key_match(struct bytes certificate, struct bytes key, struct error 
     }
     if (X509_check_private_key(x509, private_key) != 1) {
         ERR_clear_error();
-        return error_set(error, ERR_CONFLICT, "the key is not that of the certificate");
+        return error_set(error, ERR_CONFLICT, "the key does not match the certificate");
     }
     return ERR_OK;
 }
@@ -667,7 +665,7 @@ enum err pki_certificate_verify(
     AUTO(openssl_certificates_release) struct stack_st_X509 *trusted = NULL;
     AUTO(openssl_x509_release) X509 *x509 = NULL;
     AUTO(store_ctx_release) X509_STORE_CTX *ctx = NULL;
-    enum err err = openssl_certificates_read(authority, "the authority", &trusted, error);
+    enum err err = openssl_certificates_read(authority, "the CA", &trusted, error);
 
     if (err == ERR_OK) {
         err = openssl_certificate_read(certificate, "the certificate", &x509, error);
@@ -683,7 +681,7 @@ enum err pki_certificate_verify(
     X509_VERIFY_PARAM_set_time(X509_STORE_CTX_get0_param(ctx), (time_t)(wall_ms / 1000));
     if (X509_verify_cert(ctx) != 1) {
         ERR_clear_error();
-        return error_set(error, ERR_UNAUTHORIZED, "the certificate does not verify: %s",
+        return error_set(error, ERR_UNAUTHORIZED, "certificate verification failed: %s",
             X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)));
     }
     return ERR_OK;

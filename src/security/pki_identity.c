@@ -76,7 +76,7 @@ static enum err copy_text(
     enum err err = ERR_OK;
 
     if (size < 0) {
-        err = openssl_fail(error, ERR_MALFORMED, "%s in the certificate cannot be read", what);
+        err = openssl_fail(error, ERR_MALFORMED, "cannot read %s in the certificate", what);
     } else if (text.size == 0 || !utf8_is_valid(text) || has_control_characters(text)) {
         err = error_set(error, ERR_MALFORMED,
             "%s in the certificate is empty, not UTF-8 or has control characters", what);
@@ -131,8 +131,8 @@ static enum err read_uri(struct bytes uri, struct pki_identity *identity, struct
         return ERR_OK;
     }
     if (!pki_is_cluster_id(id, uri.size - SCHEME_SIZE)) {
-        return error_set(
-            error, ERR_MALFORMED, "the certificate's %s name is not that of a cluster", uri_scheme);
+        return error_set(error, ERR_MALFORMED,
+            "the certificate's %s name does not identify a cluster", uri_scheme);
     }
     if (identity->cluster_id[0] != '\0') {
         return error_set(error, ERR_MALFORMED, "the certificate names more than one cluster");
@@ -153,7 +153,7 @@ static enum err read_alternative_names(
             return ERR_OK; /* There are none. */
         }
         return openssl_fail(
-            error, ERR_MALFORMED, "the certificate's alternative names cannot be read");
+            error, ERR_MALFORMED, "cannot read the certificate's subject alternative names");
     }
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         int type = 0;
@@ -197,7 +197,7 @@ static enum err read_time(const ASN1_TIME *at, uint64_t *out_ms, struct error *e
     time_t seconds;
 
     if (ASN1_TIME_to_tm(at, &tm) != 1) {
-        return openssl_fail(error, ERR_MALFORMED, "the certificate's validity cannot be read");
+        return openssl_fail(error, ERR_MALFORMED, "cannot read the certificate's validity period");
     }
     seconds = timegm(&tm);
     *out_ms = seconds < 0 ? 0 : (uint64_t)seconds * 1000;
@@ -244,7 +244,7 @@ static enum err find_role(struct pki_identity *identity, struct error *error)
     if (identity->organizations_count != 1 || identity->server_id == 0 ||
         identity->cluster_id[0] == '\0' || identity->is_authority) {
         return error_set(error, ERR_MALFORMED,
-            "the certificate of a server (\"%s\") must name a server id and a cluster and have no "
+            "a server certificate (\"%s\") must contain a server ID and a cluster ID and have no "
             "other role",
             identity->common_name);
     }

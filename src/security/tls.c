@@ -221,11 +221,12 @@ static enum err set_authority(struct tls_context *context, const struct tls_opti
         context->rules->trusts_anybody = true;
         return options->authority.size == 0 && options->authority_fingerprint == NULL
                    ? ERR_OK
-                   : error_set(error, ERR_INVALID, "an authority, and trust in anybody as well");
+                   : error_set(
+                         error, ERR_INVALID, "a CA cannot be combined with skipping verification");
     }
     if (options->authority_fingerprint != NULL) {
         if (options->authority.size != 0) {
-            return error_set(error, ERR_INVALID, "an authority and a fingerprint as well");
+            return error_set(error, ERR_INVALID, "a CA cannot be combined with a fingerprint");
         }
         memcpy(context->rules->acceptance.fingerprint, options->authority_fingerprint,
             PKI_FINGERPRINT_SIZE);
@@ -234,13 +235,13 @@ static enum err set_authority(struct tls_context *context, const struct tls_opti
     }
     if (options->host != NULL) {
         if (options->host[0] == '\0' || strlen(options->host) > HOST_SIZE_MAX) {
-            return error_set(error, ERR_INVALID, "the other side's name is no DNS name");
+            return error_set(error, ERR_INVALID, "the peer name is not a valid DNS name");
         }
         memcpy(context->rules->host, options->host, strlen(options->host) + 1);
         (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     }
-    err = openssl_certificates_read(
-        options->authority, "the authority's certificate", out_authorities, error);
+    err =
+        openssl_certificates_read(options->authority, "the CA certificate", out_authorities, error);
     if (err != ERR_OK) {
         return err;
     }
@@ -249,11 +250,12 @@ static enum err set_authority(struct tls_context *context, const struct tls_opti
 
         if (options->host == NULL && X509_check_ca(x509) != 1) {
             ERR_clear_error();
-            return error_set(error, ERR_INVALID, "the authority's certificate may not sign others");
+            return error_set(
+                error, ERR_INVALID, "the CA certificate is not allowed to sign certificates");
         }
         if (X509_STORE_add_cert(store, x509) != 1 ||
             SSL_CTX_add_client_CA(context->ssl_ctx, x509) != 1) {
-            return openssl_fail(error, ERR_NO_MEMORY, "the authority's certificate");
+            return openssl_fail(error, ERR_NO_MEMORY, "the CA certificate");
         }
     }
     return ERR_OK;
@@ -271,7 +273,7 @@ static enum err set_chain(SSL_CTX *ssl_ctx, struct stack_st_X509 *chain,
                              : SSL_CTX_add1_chain_cert(ssl_ctx, x509);
 
         if (result != 1) {
-            return openssl_fail(error, ERR_MALFORMED, "our certificate cannot be used");
+            return openssl_fail(error, ERR_MALFORMED, "cannot use the local certificate");
         }
     }
     for (int i = 0; i < sk_X509_num(authorities); i++) {
@@ -279,7 +281,7 @@ static enum err set_chain(SSL_CTX *ssl_ctx, struct stack_st_X509 *chain,
 
         if (X509_cmp(x509, last) != 0 && X509_check_issued(x509, last) == X509_V_OK &&
             SSL_CTX_add1_chain_cert(ssl_ctx, x509) != 1) {
-            return openssl_fail(error, ERR_MALFORMED, "our authority cannot be used");
+            return openssl_fail(error, ERR_MALFORMED, "cannot use the local CA certificate");
         }
     }
     return ERR_OK;
@@ -295,23 +297,23 @@ static enum err set_certificate(struct tls_context *context, const struct tls_op
     if (options->certificate.size == 0 && options->key.size == 0) {
         return ERR_OK;
     }
-    err = openssl_certificates_read(options->certificate, "our certificate", &chain, error);
+    err = openssl_certificates_read(options->certificate, "the local certificate", &chain, error);
     if (err == ERR_OK) {
-        err = openssl_key_read(options->key, "our key", &key, error);
+        err = openssl_key_read(options->key, "the local key", &key, error);
     }
     if (err != ERR_OK) {
         return err;
     }
     if (X509_check_private_key(sk_X509_value(chain, 0), key) != 1) {
         ERR_clear_error();
-        return error_set(error, ERR_CONFLICT, "our key is not that of our certificate");
+        return error_set(error, ERR_CONFLICT, "the local key does not match the local certificate");
     }
     err = set_chain(context->ssl_ctx, chain, authorities, error);
     if (err != ERR_OK) {
         return err;
     }
     if (SSL_CTX_use_PrivateKey(context->ssl_ctx, key) != 1) {
-        return openssl_fail(error, ERR_MALFORMED, "our key cannot be used");
+        return openssl_fail(error, ERR_MALFORMED, "cannot use the local key");
     }
     return ERR_OK;
 }
@@ -332,7 +334,8 @@ static enum err copy_certificate(SSL_CTX *ssl_ctx, struct tls_context *from, str
                                          SSL_CTX_use_PrivateKey(ssl_ctx, key) == 1 &&
                                          SSL_CTX_set1_chain(ssl_ctx, chain) == 1);
     gate_leave(from->gate);
-    return is_good ? ERR_OK : openssl_fail(error, ERR_MALFORMED, "our certificate cannot be used");
+    return is_good ? ERR_OK
+                   : openssl_fail(error, ERR_MALFORMED, "cannot use the local certificate");
 }
 
 static enum err set_identity(
@@ -364,19 +367,21 @@ static enum err set_rules(
         SSL_CTX_set_max_proto_version(ssl_ctx, TLS1_3_VERSION) != 1 ||
         SSL_CTX_set_ciphersuites(ssl_ctx, CIPHERS_TLS13) != 1 ||
         SSL_CTX_set_cipher_list(ssl_ctx, CIPHERS_TLS12) != 1) {
-        return openssl_fail(error, ERR_UNSUPPORTED, "OpenSSL does not offer what we need");
+        return openssl_fail(error, ERR_UNSUPPORTED,
+            "OpenSSL does not support the required TLS versions or ciphers");
     }
     if (options->cluster_id != NULL) {
         size_t size = strnlen(options->cluster_id, PKI_CLUSTER_ID_MAX + 1);
 
         if (!pki_is_cluster_id(options->cluster_id, size)) {
-            return error_set(error, ERR_INVALID, "the cluster id is not %d hexadecimal digits",
+            return error_set(error, ERR_INVALID, "the cluster ID is not %d hexadecimal digits",
                 PKI_CLUSTER_ID_MAX);
         }
         memcpy(context->rules->acceptance.cluster_id, options->cluster_id, PKI_CLUSTER_ID_MAX);
     }
     if (options->accepts == 0 || options->accepts >= TLS_ACCEPT(PKI_ROLE_COUNT)) {
-        return error_set(error, ERR_INVALID, "no role, or an unknown one, is accepted");
+        return error_set(
+            error, ERR_INVALID, "the set of accepted roles is empty or contains an unknown role");
     }
     context->rules->acceptance.roles = options->accepts;
     context->rules->acceptance.tells_refusal = options->tells_refusal;
@@ -390,7 +395,7 @@ static enum err make_ssl_ctx(struct tls_context *context, struct error *error)
     SSL_CTX *ssl_ctx = rules == NULL ? NULL : SSL_CTX_new(TLS_method());
 
     if (ssl_ctx == NULL || SSL_CTX_set_ex_data(ssl_ctx, rules_index, rules) != 1) {
-        enum err err = openssl_fail(error, ERR_NO_MEMORY, "cannot make a TLS context");
+        enum err err = openssl_fail(error, ERR_NO_MEMORY, "cannot create a TLS context");
 
         SSL_CTX_free(ssl_ctx);
         free(rules);
@@ -475,10 +480,10 @@ static enum err fail(struct tls_session *session)
     } else if (session->refusal.code != ERR_OK && !session->is_ready) {
         *error = session->refusal;
     } else if (session->bio_error != ERR_OK) {
-        error_set(error, ERR_TOO_BIG, "the peer makes the %s larger than allowed",
+        error_set(error, ERR_TOO_BIG, "the peer caused the %s to exceed its size limit",
             session->is_ready ? "output" : "handshake");
     } else if (is_ssl && code == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-        error_set(error, ERR_UNAUTHORIZED, "the peer showed no certificate");
+        error_set(error, ERR_UNAUTHORIZED, "the peer presented no certificate");
     } else if (is_ssl && code > SSL_AD_REASON_OFFSET && code <= SSL_AD_REASON_OFFSET + 255) {
         error_set(error, ERR_REFUSED, "the peer refused the connection: %s", reason);
     } else {
@@ -652,8 +657,8 @@ enum err tls_session_end(struct tls_session *session)
     if (session->is_peer_closed) {
         return ERR_CLOSED;
     }
-    return error_set(&session->error, ERR_CONNECTION, "the connection ended %s",
-        session->is_ready ? "without close_notify: something may have been cut off"
+    return error_set(&session->error, ERR_CONNECTION, "the connection was closed %s",
+        session->is_ready ? "without close_notify: data may be truncated"
                           : "in the middle of the handshake");
 }
 

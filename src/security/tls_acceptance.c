@@ -34,7 +34,7 @@ static bool verify_chain(
         if (pinned == NULL) {
             X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT);
             error_set(refusal, ERR_UNAUTHORIZED,
-                "certificate verify failed: the peer's authority is not the one expected");
+                "certificate verify failed: the peer's CA is not the expected one");
             return false;
         }
         trusted = sk_X509_new_null();
@@ -59,7 +59,7 @@ static bool is_acceptable(
     const struct tls_acceptance *rules, const struct pki_identity *peer, struct error *refusal)
 {
     if (peer->is_authority) {
-        error_set(refusal, ERR_UNAUTHORIZED, "the peer shows the certificate of an authority");
+        error_set(refusal, ERR_UNAUTHORIZED, "the peer presented a CA certificate");
         return false;
     }
     if ((rules->roles & 1U << peer->role) == 0) {
@@ -70,7 +70,7 @@ static bool is_acceptable(
     }
     if (rules->cluster_id[0] != '\0' && peer->cluster_id[0] != '\0' &&
         strcmp(rules->cluster_id, peer->cluster_id) != 0) {
-        error_set(refusal, ERR_UNAUTHORIZED, "the peer \"%s\" belongs to the cluster %s, not to %s",
+        error_set(refusal, ERR_UNAUTHORIZED, "the peer \"%s\" belongs to cluster %s, not to %s",
             peer->common_name, peer->cluster_id, rules->cluster_id);
         return false;
     }

@@ -104,7 +104,7 @@ enum err token_encode(
     uint8_t sum[CHECKSUM_SIZE];
 
     if (token->addresses_count == 0 || token->addresses_count > TOKEN_ADDRESSES_MAX) {
-        return error_set(error, ERR_INVALID, "a join token holds 1 to %d addresses, not %zu",
+        return error_set(error, ERR_INVALID, "a join token must contain 1 to %d addresses, not %zu",
             TOKEN_ADDRESSES_MAX, token->addresses_count);
     }
     raw_append(&raw, token->authority_fingerprint, TOKEN_FINGERPRINT_SIZE);
@@ -151,8 +151,7 @@ static enum err get_raw(struct bytes text, struct raw *raw, struct error *error)
 
         if (value < 0) {
             return error_set(error, ERR_MALFORMED,
-                "the join token has a character at position %zu that cannot be part of it",
-                PREFIX_SIZE + i + 1);
+                "the join token has an invalid character at position %zu", PREFIX_SIZE + i + 1);
         }
         pending = pending << 6 | (uint32_t)value;
         bits += 6;
@@ -166,7 +165,7 @@ static enum err get_raw(struct bytes text, struct raw *raw, struct error *error)
         }
     }
     if (bits == 6 || pending != 0) {
-        return error_set(error, ERR_MALFORMED, "the join token is mistyped or cut at its end");
+        return error_set(error, ERR_MALFORMED, "the join token is mistyped or truncated");
     }
     return ERR_OK;
 }
@@ -176,7 +175,7 @@ static enum err check_prefix(struct bytes text, struct error *error)
 {
     if (text.size < NAME_SIZE || memcmp(text.base, name, NAME_SIZE) != 0) {
         return error_set(
-            error, ERR_MALFORMED, "this is not a join token: one begins with \"%s\"", prefix);
+            error, ERR_MALFORMED, "not a join token: a join token begins with \"%s\"", prefix);
     }
     if (text.size >= PREFIX_SIZE && memcmp(text.base, prefix, PREFIX_SIZE) == 0) {
         return ERR_OK;
@@ -184,7 +183,7 @@ static enum err check_prefix(struct bytes text, struct error *error)
     for (size_t i = NAME_SIZE; i < text.size && i < NAME_SIZE + 6; i++) {
         if (i > NAME_SIZE && text.base[i] == '.') {
             return error_set(error, ERR_VERSION,
-                "the join token is of format %.*s; this program reads format 1",
+                "the join token has format %.*s; this version of reckon supports format 1",
                 (int)(i - NAME_SIZE), (const char *)text.base + NAME_SIZE);
         }
         if (text.base[i] < '0' || text.base[i] > '9') {
@@ -192,7 +191,7 @@ static enum err check_prefix(struct bytes text, struct error *error)
         }
     }
     return error_set(
-        error, ERR_MALFORMED, "this is not a join token: one begins with \"%s\"", prefix);
+        error, ERR_MALFORMED, "not a join token: a join token begins with \"%s\"", prefix);
 }
 
 /* Read the addresses, which must fill exactly what lies between the head and the checksum. */
@@ -232,13 +231,13 @@ enum err token_decode(struct bytes text, struct token *out_token, struct error *
         return err;
     }
     if (raw.size < HEAD_SIZE + CHECKSUM_SIZE) {
-        return error_set(error, ERR_MALFORMED, "the join token is cut short");
+        return error_set(error, ERR_MALFORMED, "the join token is truncated");
     }
     end = raw.bytes + raw.size - CHECKSUM_SIZE;
     checksum(&raw, raw.size - CHECKSUM_SIZE, sum);
     if (memcmp(sum, end, CHECKSUM_SIZE) != 0) {
         return error_set(error, ERR_MALFORMED,
-            "the join token is mistyped or cut short: its checksum does not match");
+            "the join token is mistyped or truncated: its checksum does not match");
     }
     memcpy(token.authority_fingerprint, at, TOKEN_FINGERPRINT_SIZE);
     at += TOKEN_FINGERPRINT_SIZE;
@@ -277,7 +276,7 @@ enum err token_verify(const struct token_record *record, const uint8_t id[TOKEN_
     token_hash(id, secret, hash);
     if (memcmp(record->id, id, TOKEN_ID_SIZE) != 0 ||
         CRYPTO_memcmp(record->hash, hash, sizeof hash) != 0) {
-        return error_set(error, ERR_UNAUTHORIZED, "the join token is not one of this cluster");
+        return error_set(error, ERR_UNAUTHORIZED, "the join token is not for this cluster");
     }
     if (record->expires_ms != 0 && wall_ms >= record->expires_ms) {
         return error_set(error, ERR_GONE, "the join token has expired");

@@ -68,14 +68,14 @@ static enum err read_quoted(struct reader *reader)
                 return ERR_OK;
             }
             if (!is_at(reader, '"')) {
-                return fail(reader, "something stands behind a quoted column");
+                return fail(reader, "unexpected text after a quoted column");
             }
         }
         if (!take(reader)) {
             return fail_memory(reader);
         }
     }
-    return fail(reader, "a quote is not closed");
+    return fail(reader, "unterminated quote");
 }
 
 static enum err read_column(struct reader *reader)
@@ -86,7 +86,7 @@ static enum err read_column(struct reader *reader)
     }
     while (!is_at_end(reader)) {
         if (is_at(reader, '"')) {
-            return fail(reader, "a quote stands within a column that does not begin with one");
+            return fail(reader, "unexpected quote in an unquoted column");
         }
         if (!take(reader)) {
             return fail_memory(reader);
@@ -134,7 +134,7 @@ static enum err take_column(
         return text.size > 0 ? ERR_OK : fail(reader, "the token is empty");
     }
     if (place > 3 || text.size == 0) {
-        return place == 1 ? fail(reader, "the user has no name") : ERR_OK;
+        return place == 1 ? fail(reader, "the user name is empty") : ERR_OK;
     }
     text.base = arena_copy(arena, text);
     if (text.base == NULL) {
@@ -223,7 +223,7 @@ static enum err sort(struct user_tokens *tokens, struct error *error)
     }
     for (size_t i = 1; i < tokens->count; i++) {
         if (memcmp(tokens->all[i - 1].hash, tokens->all[i].hash, SHA256_SIZE) == 0) {
-            return error_set(error, ERR_MALFORMED, "line %u: the token stands in line %u already",
+            return error_set(error, ERR_MALFORMED, "line %u: duplicate of the token in line %u",
                 tokens->all[i].line, tokens->all[i - 1].line);
         }
     }

@@ -55,7 +55,7 @@ static void a_text_that_is_no_key_gives_nothing(void **cmocka_state)
     assert_int_equal(
         derived_secret(bytes_of_string("no key"), "one", secret, sizeof secret, &error),
         ERR_MALFORMED);
-    assert_non_null(strstr(error.text, "the authority's key"));
+    assert_non_null(strstr(error.text, "the CA key"));
     assert_memory_equal(secret, untouched, sizeof secret);
 }
 

@@ -33,7 +33,7 @@ static void certificates_are_read_up_to_the_limit(void **cmocka_state)
             assert_int_equal(sk_X509_num(certificates), i);
         } else {
             assert_int_equal(err, ERR_TOO_MANY);
-            assert_string_equal(error.text, "the chain holds more than 16 certificates");
+            assert_string_equal(error.text, "the chain contains more than 16 certificates");
             assert_null(certificates);
         }
     }

@@ -135,7 +135,7 @@ static void a_server_needs_an_id_a_cluster_and_no_other_role(void **cmocka_state
         char text[ERROR_TEXT_MAX];
 
         snprintf(text, sizeof text,
-            "the certificate of a server (\"%s\") must name a server id and a cluster and have no "
+            "a server certificate (\"%s\") must contain a server ID and a cluster ID and have no "
             "other role",
             names[i]);
         add_text(x509, NID_organizationName, "reckon:servers");
@@ -153,7 +153,7 @@ static void a_server_needs_an_id_a_cluster_and_no_other_role(void **cmocka_state
             add_alternative_names(x509, "URI:reckon://" CREDENTIALS_CLUSTER);
         }
         assert_refused(x509, ERR_MALFORMED,
-            "the certificate of a server (\"server:1\") must name a server id and a cluster and "
+            "a server certificate (\"server:1\") must contain a server ID and a cluster ID and "
             "have no other role");
     }
 }
@@ -171,7 +171,7 @@ static void a_server_cannot_be_an_authority(void **cmocka_state)
     assert_int_equal(X509_add_ext(x509, extension, -1), 1);
     X509_EXTENSION_free(extension);
     assert_refused(x509, ERR_MALFORMED,
-        "the certificate of a server (\"server:1\") must name a server id and a cluster and have "
+        "a server certificate (\"server:1\") must contain a server ID and a cluster ID and have "
         "no other role");
 }
 

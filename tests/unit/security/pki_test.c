@@ -246,7 +246,7 @@ static void a_request_that_its_key_did_not_sign_is_refused(void **cmocka_state)
     assert_int_equal(
         pki_certificate_sign(&issuer, buffer_bytes(&request), &profile, &certificate, &error),
         ERR_UNAUTHORIZED);
-    assert_non_null(strstr(error.text, "own signature does not hold"));
+    assert_non_null(strstr(error.text, "request's signature is invalid"));
     assert_int_equal(certificate.size, 0);
     BIO_free(bio);
     OPENSSL_free(name);
@@ -267,21 +267,21 @@ static void a_profile_that_cannot_be_had_is_named(void **cmocka_state)
     static const char *const texts[15] = {
         "the common name must have 1 to 64 bytes",
         "the common name must have 1 to 64 bytes",
-        "the common name holds a control character",
+        "the common name contains a control character",
         "an organization must have 1 to 64 bytes",
         "more than 30 organizations",
         "\"a..b\" is not a DNS name",
         "more than 32 DNS names",
         "\"10.0.0.256\" is not an IP address",
-        "the cluster id \"abc\" is not 32 hexadecimal digits",
-        "the usages are neither server nor client",
-        "the validity ends before it begins",
-        "the validity ends after the year 9999",
+        "the cluster ID \"abc\" is not 32 hexadecimal digits",
+        "the key usages include neither server auth nor client auth",
+        "the validity period ends before it begins",
+        "the validity period ends after the year 9999",
         "the serial number is zero",
-        "a certificate that would be refused: the certificate of a server (\"server:1\") must "
-        "name a server id and a cluster and have no other role",
-        "a certificate that would be refused: the certificate of a server (\"carol\") must name a "
-        "server id and a cluster and have no other role",
+        "the resulting certificate would be rejected: a server certificate (\"server:1\") must "
+        "contain a server ID and a cluster ID and have no other role",
+        "the resulting certificate would be rejected: a server certificate (\"carol\") must "
+        "contain a server ID and a cluster ID and have no other role",
     };
 
     (void)cmocka_state;
@@ -388,11 +388,11 @@ static void an_authority_that_cannot_sign_is_named(void **cmocka_state)
     assert_int_equal(
         pki_certificate_issue(&issuer, &profile, &certificate, &key, &error), ERR_MALFORMED);
     assert_string_equal(
-        error.text, "the authority's certificate may not sign, or is not that of its key");
+        error.text, "the CA certificate is not allowed to sign or does not match the CA key");
     issuer.key = bytes_of_string("nonsense");
     assert_int_equal(
         pki_certificate_issue(&issuer, &profile, &certificate, &key, &error), ERR_MALFORMED);
-    assert_non_null(strstr(error.text, "the authority's key is not a PEM private key"));
+    assert_non_null(strstr(error.text, "the CA key is not a PEM private key"));
     assert_int_equal(certificate.size, 0);
 }
 
@@ -429,11 +429,11 @@ static void verification_names_why_it_fails(void **cmocka_state)
         pki_certificate_verify(ours, buffer_bytes(&holder.certificate), CREDENTIALS_NOW_MS, &error),
         ERR_UNAUTHORIZED);
     assert_string_equal(
-        error.text, "the certificate does not verify: unable to get local issuer certificate");
+        error.text, "certificate verification failed: unable to get local issuer certificate");
     assert_int_equal(pki_certificate_verify(buffer_bytes(&other.certificate),
                          buffer_bytes(&holder.certificate), CREDENTIALS_TO_MS + 1000, &error),
         ERR_UNAUTHORIZED);
-    assert_string_equal(error.text, "the certificate does not verify: certificate has expired");
+    assert_string_equal(error.text, "certificate verification failed: certificate has expired");
     assert_int_equal(pki_certificate_verify(ours, ours, CREDENTIALS_NOW_MS, &error), ERR_OK);
     assert_int_equal(
         pki_certificate_verify((struct bytes){0}, ours, CREDENTIALS_NOW_MS, &error), ERR_MALFORMED);

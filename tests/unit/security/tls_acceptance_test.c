@@ -98,7 +98,7 @@ static void who_shows_no_certificate_is_refused_elsewhere(void **cmocka_state)
     (void)cmocka_state;
     tls_pair_init(&pair, &a, &b, CREDENTIALS_NOW_MS);
     tls_pair_shake_hands(&pair);
-    tls_end_assert_failed(&pair.server, ERR_UNAUTHORIZED, "the peer showed no certificate");
+    tls_end_assert_failed(&pair.server, ERR_UNAUTHORIZED, "the peer presented no certificate");
     tls_end_assert_failed(&pair.client, ERR_REFUSED,
         "the peer refused the connection: tlsv13 alert certificate required");
     assert_null(tls_session_peer(pair.server.session));
@@ -169,9 +169,8 @@ static void certificates_are_judged_at_the_time_that_was_given(void **cmocka_sta
 
 static void a_server_of_another_cluster_is_refused_on_both_sides(void **cmocka_state)
 {
-    static const char text[] =
-        "the peer \"server:4\" belongs to the cluster " CREDENTIALS_OTHER_CLUSTER
-        ", not to " CREDENTIALS_CLUSTER;
+    static const char text[] = "the peer \"server:4\" belongs to cluster " CREDENTIALS_OTHER_CLUSTER
+                               ", not to " CREDENTIALS_CLUSTER;
     struct tls_options ours = options_of(&server_1, SERVERS);
     struct tls_options theirs = options_of(&foreigner, SERVERS);
 
@@ -252,8 +251,7 @@ static void an_authority_cannot_be_a_peer(void **cmocka_state)
     (void)cmocka_state;
     tls_pair_init(&pair, &a, &b, CREDENTIALS_NOW_MS);
     tls_pair_shake_hands(&pair);
-    tls_end_assert_failed(
-        &pair.server, ERR_UNAUTHORIZED, "the peer shows the certificate of an authority");
+    tls_end_assert_failed(&pair.server, ERR_UNAUTHORIZED, "the peer presented a CA certificate");
 }
 
 static void fingerprint_of(const struct credentials *holder, uint8_t out[PKI_FINGERPRINT_SIZE])
@@ -290,7 +288,7 @@ static void who_knows_only_a_fingerprint_trusts_that_authority_alone(void **cmoc
         tls_pair_init(&pair, &a, &b, CREDENTIALS_NOW_MS);
         tls_pair_shake_hands(&pair);
         tls_end_assert_failed(&pair.client, ERR_UNAUTHORIZED,
-            "certificate verify failed: the peer's authority is not the one expected");
+            "certificate verify failed: the peer's CA is not the expected one");
     }
 }
 

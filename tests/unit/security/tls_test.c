@@ -387,7 +387,7 @@ static void an_end_is_told_from_a_cut(void **cmocka_state)
         assert_int_equal(pair.server.received.size, 0);
         assert_int_equal(tls_session_end(pair.server.session), ERR_CONNECTION);
         assert_string_equal(tls_session_error(pair.server.session)->text,
-            "the connection ended without close_notify: something may have been cut off");
+            "the connection was closed without close_notify: data may be truncated");
     }
     {
         AUTO(tls_end_deinit) struct tls_end server;
@@ -397,7 +397,7 @@ static void an_end_is_told_from_a_cut(void **cmocka_state)
         assert_int_equal(server.output.size, 0);
         assert_int_equal(tls_session_end(server.session), ERR_CONNECTION);
         assert_string_equal(tls_session_error(server.session)->text,
-            "the connection ended in the middle of the handshake");
+            "the connection was closed in the middle of the handshake");
     }
 }
 
@@ -417,7 +417,8 @@ static void a_stranger_cannot_make_us_hold_more_than_the_limit(void **cmocka_sta
         memset(record + 5, 0, 6);
         fed += sizeof record;
     }
-    tls_end_assert_failed(&server, ERR_TOO_BIG, "the peer makes the handshake larger than allowed");
+    tls_end_assert_failed(
+        &server, ERR_TOO_BIG, "the peer caused the handshake to exceed its size limit");
     assert_true(fed <= TLS_HANDSHAKE_SIZE_MAX + sizeof record);
 }
 
@@ -596,16 +597,16 @@ static void a_context_names_the_option_that_is_wrong(void **cmocka_state)
         enum err code;
         const char *text;
     } expected[10] = {
-        {ERR_MALFORMED, "the authority's certificate is not a PEM certificate: no start line"},
-        {ERR_INVALID, "an authority and a fingerprint as well"},
-        {ERR_INVALID, "the authority's certificate may not sign others"},
-        {ERR_MALFORMED, "our certificate is not a PEM certificate: no start line"},
-        {ERR_MALFORMED, "our key is not a PEM private key: unsupported"},
-        {ERR_CONFLICT, "our key is not that of our certificate"},
-        {ERR_INVALID, "the cluster id is not 32 hexadecimal digits"},
-        {ERR_INVALID, "no role, or an unknown one, is accepted"},
+        {ERR_MALFORMED, "the CA certificate is not a PEM certificate: no start line"},
+        {ERR_INVALID, "a CA cannot be combined with a fingerprint"},
+        {ERR_INVALID, "the CA certificate is not allowed to sign certificates"},
+        {ERR_MALFORMED, "the local certificate is not a PEM certificate: no start line"},
+        {ERR_MALFORMED, "the local key is not a PEM private key: unsupported"},
+        {ERR_CONFLICT, "the local key does not match the local certificate"},
+        {ERR_INVALID, "the cluster ID is not 32 hexadecimal digits"},
+        {ERR_INVALID, "the set of accepted roles is empty or contains an unknown role"},
         {ERR_INVALID, "at most 8 application protocols of 1 to 255 bytes"},
-        {ERR_INVALID, "an authority, and trust in anybody as well"},
+        {ERR_INVALID, "a CA cannot be combined with skipping verification"},
     };
 
     (void)cmocka_state;

@@ -182,19 +182,19 @@ static void an_error_names_what_is_wrong_with_a_token(void **cmocka_state)
 
     (void)cmocka_state;
     assert_int_equal(token_decode(bytes_of_string("hello"), &token, &error), ERR_MALFORMED);
-    assert_string_equal(error.text, "this is not a join token: one begins with \"reckon1.\"");
+    assert_string_equal(error.text, "not a join token: a join token begins with \"reckon1.\"");
     assert_int_equal(token_decode(bytes_of_string("reckon12.AA"), &token, &error), ERR_VERSION);
-    assert_string_equal(error.text, "the join token is of format 12; this program reads format 1");
-    assert_int_equal(token_decode(bytes_of_string("reckon1.AAAA"), &token, &error), ERR_MALFORMED);
-    assert_string_equal(error.text, "the join token is cut short");
-    assert_int_equal(token_decode(bytes_of_string("reckon1.A+"), &token, &error), ERR_MALFORMED);
     assert_string_equal(
-        error.text, "the join token has a character at position 10 that cannot be part of it");
+        error.text, "the join token has format 12; this version of reckon supports format 1");
+    assert_int_equal(token_decode(bytes_of_string("reckon1.AAAA"), &token, &error), ERR_MALFORMED);
+    assert_string_equal(error.text, "the join token is truncated");
+    assert_int_equal(token_decode(bytes_of_string("reckon1.A+"), &token, &error), ERR_MALFORMED);
+    assert_string_equal(error.text, "the join token has an invalid character at position 10");
     assert_int_equal(token_encode(&token, text, NULL), ERR_OK);
     text[20] = text[20] == 'A' ? 'B' : 'A';
     assert_int_equal(token_decode(bytes_of_string(text), &token, &error), ERR_MALFORMED);
     assert_string_equal(
-        error.text, "the join token is mistyped or cut short: its checksum does not match");
+        error.text, "the join token is mistyped or truncated: its checksum does not match");
     memset(huge, 'A', sizeof huge);
     memcpy(huge, "reckon1.", 8);
     assert_int_equal(token_decode(bytes_of(huge, sizeof huge), &token, &error), ERR_TOO_BIG);

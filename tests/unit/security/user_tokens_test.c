@@ -55,11 +55,11 @@ static void a_wrong_line_is_named(void **cmocka_state)
     } cases[] = {
         {"a,b\n", "line 1: at least three columns are expected: token, user, uid"},
         {"a,b,c\n,b,c\n", "line 2: the token is empty"},
-        {"a,,c", "line 1: the user has no name"},
-        {"\"a,b,c\n", "line 2: a quote is not closed"},
-        {"\"a\"b,b,c\n", "line 1: something stands behind a quoted column"},
-        {"a\"b,b,c\n", "line 1: a quote stands within a column that does not begin with one"},
-        {"a,b,c\nd,e,f\na,g,h\n", "line 3: the token stands in line 1 already"},
+        {"a,,c", "line 1: the user name is empty"},
+        {"\"a,b,c\n", "line 2: unterminated quote"},
+        {"\"a\"b,b,c\n", "line 1: unexpected text after a quoted column"},
+        {"a\"b,b,c\n", "line 1: unexpected quote in an unquoted column"},
+        {"a,b,c\nd,e,f\na,g,h\n", "line 3: duplicate of the token in line 1"},
         {"a,b,c,\"1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6,7,8,9,0,1,2\"",
             "line 1: there are too many groups"},
     };
