@@ -267,8 +267,8 @@ static enum err open_archive(struct env *env, const char *dir, const struct open
     }
     if (err == ERR_CORRUPT) {
         return error_set(error, err,
-            "%s/archive: a check fails; remove the whole data directory and join this server "
-            "again as a new one, or restore a backup",
+            "%s/archive: integrity check failed; remove the whole data directory and rejoin the "
+            "cluster as a new server, or restore a backup",
             dir);
     }
     if (err != ERR_OK) {

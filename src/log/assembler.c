@@ -39,7 +39,8 @@ static enum err begin_frame(struct assembler *assembler, struct bytes *chunk, st
     if (err != ERR_OK) {
         return error_set(error, err, "%s frame (type %u, size %u) %s",
             name != NULL ? name : "unknown", assembler->head[4], bytes_get_u32(assembler->head),
-            err == ERR_TOO_BIG ? "is larger than its limit" : "is not for this sender or place");
+            err == ERR_TOO_BIG ? "exceeds its size limit"
+                               : "is not allowed from this sender or at this point");
     }
     assembler->frame = (struct frame){.type = type, .size = size};
     assembler->is_inside = true;

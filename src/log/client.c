@@ -187,7 +187,7 @@ static void disconnect(struct client *client)
     /* Those that had replies already cannot be continued. A callback may ask anew. */
     while (!list_is_empty(&client->requests_sent)) {
         finish_request(client, LIST_ITEM(client->requests_sent.next, struct client_request, link),
-            ERR_CLOSED, "the connection broke in the middle of the answer");
+            ERR_CLOSED, "the connection was lost in the middle of the response");
     }
 }
 
@@ -486,7 +486,7 @@ static void watch(struct client *client, uint64_t now_ms)
         return;
     }
     if (now_ms - client->heard_ms >= CLIENT_SILENCE_MS) {
-        error_set(&client->error, ERR_TIMEOUT, "%s says nothing for %d ms",
+        error_set(&client->error, ERR_TIMEOUT, "no response from %s for %d ms",
             client->addresses[client->current], CLIENT_SILENCE_MS);
         disconnect(client);
         go_to_next(client);

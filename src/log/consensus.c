@@ -93,7 +93,7 @@ static void settle_members(struct consensus *consensus, uint64_t index, struct b
     CHECK(raft->configuration_committed_index < index);
     if (consensus_decode_members(encoded, &configuration) != ERR_OK) {
         consensus->callbacks.on_failed(
-            consensus->data, ERR_CORRUPT, "committed members cannot be read");
+            consensus->data, ERR_CORRUPT, "cannot decode the committed membership");
         return;
     }
     raft_configuration_close(&raft->configuration_committed);
@@ -247,7 +247,7 @@ static void tell(struct consensus *consensus, const struct input *input, uint64_
         run = run_of_update(consensus, input);
         if (run == NULL) {
             consensus->callbacks.on_failed(
-                consensus->data, ERR_NO_MEMORY, "no memory for entries to be written");
+                consensus->data, ERR_NO_MEMORY, "out of memory for entries to be written");
             return;
         }
         run_set_first_index(run, update->entries.index);
@@ -283,8 +283,8 @@ static enum err take(struct consensus *consensus, struct input *input)
         return ERR_OK;
     }
     if (input->event.type != RAFT_SUBMIT && input->event.type != RAFT_TRANSFER) {
-        snprintf(text, sizeof text, "consensus cannot go on after input %d: %s",
-            (int)input->event.type, raft_strerror(code));
+        snprintf(text, sizeof text, "consensus failed on input %d: %s", (int)input->event.type,
+            raft_strerror(code));
         consensus->callbacks.on_failed(consensus->data, err_from_raft(code), text);
     }
     return err_from_raft(code);
@@ -383,7 +383,7 @@ void consensus_commit_members(struct consensus *consensus, uint64_t index, struc
     /* libraft takes or releases the copy that it is given. */
     if (consensus_decode_members(encoded, &input.event.configuration.conf) != ERR_OK) {
         consensus->callbacks.on_failed(
-            consensus->data, ERR_CORRUPT, "committed members cannot be read");
+            consensus->data, ERR_CORRUPT, "cannot decode the committed membership");
         return;
     }
     (void)consensus_give(consensus, &input);

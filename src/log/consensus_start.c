@@ -119,12 +119,12 @@ static enum err begin(struct consensus *consensus, struct error *error)
     unsigned seed;
 
     if (raft_version_number() != RAFT_VERSION_NUMBER) {
-        return error_set(error, ERR_VERSION, "libraft %d is loaded, %d is needed",
+        return error_set(error, ERR_VERSION, "libraft %d is loaded, but %d is required",
             raft_version_number(), RAFT_VERSION_NUMBER);
     }
     raft_heap_set(&heap);
     if (raft_init(raft, NULL, NULL, consensus->options.id, consensus->options.address) != 0) {
-        return error_set(error, ERR_NO_MEMORY, "no memory to start consensus");
+        return error_set(error, ERR_NO_MEMORY, "cannot start consensus: out of memory");
     }
     consensus->is_begun = true;
     raft->tracer = &silent_tracer;
@@ -171,12 +171,12 @@ enum err consensus_start(struct consensus *consensus, uint64_t term, uint64_t vo
     }
     if (image->index != 0) {
         if (consensus_decode_members(members, &metadata.configuration) != ERR_OK) {
-            return error_set(error, ERR_CORRUPT, "the members in the image cannot be read");
+            return error_set(error, ERR_CORRUPT, "cannot decode the membership in the snapshot");
         }
         input.event.start.metadata = &metadata;
     } else if (consensus->loaded > 0 && consensus->entries[0].type != RAFT_CHANGE) {
         return error_set(error, ERR_CORRUPT,
-            "the log does not begin with its members: restore this server from a backup");
+            "the log does not begin with a membership entry: restore this server from a backup");
     }
     if (starts_alone(consensus, members)) {
         term++;

@@ -94,7 +94,7 @@ static enum err send_frame(
 
     if (err != ERR_OK) {
         if (err != ERR_CLOSED) {
-            trace(TRACE_WARNING, "service", "%s is dropped: cannot answer: %s",
+            trace(TRACE_WARNING, "service", "disconnecting %s: cannot send the response: %s",
                 link_peer_address(session->link), err_text(err));
         }
         drop_session(session, false);
@@ -198,7 +198,7 @@ static void receive_proposal(struct session *session, struct frame *frame)
     enum err err = message_propose_get(frame_payload(frame), &message);
 
     if (err != ERR_OK || message.actor.size > 0) {
-        trace(TRACE_WARNING, "service", "%s is dropped: a malformed proposal",
+        trace(TRACE_WARNING, "service", "disconnecting %s: malformed proposal",
             link_peer_address(session->link));
         drop_session(session, false);
         return;
@@ -232,7 +232,7 @@ static bool reply(
     buffer_clear(head);
     err = reply_encode_head(&message, head);
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "service", "%s is dropped: cannot answer: %s",
+        trace(TRACE_WARNING, "service", "disconnecting %s: cannot send the response: %s",
             link_peer_address(call->session->link), err_text(err));
         drop_session(call->session, false);
         return false;
@@ -417,7 +417,7 @@ static void receive_request(struct session *session, struct frame *frame)
 
     desk->stat.requests++;
     if (err == ERR_MALFORMED) {
-        trace(TRACE_WARNING, "service", "%s is dropped: a malformed request",
+        trace(TRACE_WARNING, "service", "disconnecting %s: malformed request",
             link_peer_address(session->link));
         drop_session(session, false);
         return;

@@ -227,8 +227,7 @@ static enum err copy_archive(
     }
     removed = env_path_remove(env, backup->path);
     if (removed != ERR_OK && removed != ERR_NOT_FOUND) {
-        trace(
-            TRACE_WARNING, "service", "%s cannot be removed: %s", backup->path, err_text(removed));
+        trace(TRACE_WARNING, "service", "cannot remove %s: %s", backup->path, err_text(removed));
     }
     return err;
 }
@@ -260,7 +259,8 @@ static void advance_backup(struct desk_call *call)
         backup->job = (struct store_job){.run = copy_archive, .on_done = on_archive_copied};
         store_submit(options->store, &backup->job, false);
     } else if (env_now_ms(options->env) >= backup->deadline_ms) {
-        error_set(&backup->error, ERR_TIMEOUT, "the archive is behind the log");
+        error_set(&backup->error, ERR_TIMEOUT,
+            "timed out waiting for the archive to catch up with the log");
         end_backup(backup, ERR_TIMEOUT);
     } else {
         desk_poll(call->desk);

@@ -38,23 +38,26 @@ enum err hello_decode(struct bytes payload, struct link_hello *out_hello, struct
     size_t address_size;
 
     if (payload.size < HEAD_SIZE) {
-        return error_set(error, ERR_MALFORMED, "the hello is cut short");
+        return error_set(error, ERR_MALFORMED, "the hello message is truncated");
     }
     if (bytes_get_u16(at) > HELLO_FORMAT || bytes_get_u16(at + 2) < HELLO_FORMAT) {
         return error_set(error, ERR_VERSION,
-            "it speaks the formats %u to %u of frames, we speak %u", bytes_get_u16(at),
+            "the peer supports frame formats %u to %u, but this process uses %u", bytes_get_u16(at),
             bytes_get_u16(at + 2), HELLO_FORMAT);
     }
     if (at[4] < LINK_MESSAGES || at[4] > LINK_JOIN || at[5] != 0) {
-        return error_set(error, ERR_MALFORMED, "the hello has an unknown purpose %u", at[4]);
+        return error_set(
+            error, ERR_MALFORMED, "the hello message has an unknown purpose %u", at[4]);
     }
     address_size = bytes_get_u16(at + 6);
     if (address_size >= ENV_ADDRESS_MAX || address_size > payload.size - HEAD_SIZE) {
-        return error_set(error, ERR_MALFORMED, "the hello's address is cut short or too long");
+        return error_set(
+            error, ERR_MALFORMED, "the address in the hello message is truncated or too long");
     }
     for (size_t i = 0; i < address_size; i++) {
         if (!is_address_byte(at[HEAD_SIZE + i])) {
-            return error_set(error, ERR_MALFORMED, "the hello's address is not printable");
+            return error_set(
+                error, ERR_MALFORMED, "the address in the hello message is not printable");
         }
         hello.address[i] = (char)at[HEAD_SIZE + i];
     }
@@ -93,19 +96,19 @@ static enum err judge_certificate(
     }
     if (peer->role != PKI_ROLE_SERVER) {
         return error_set(error, ERR_FORBIDDEN,
-            "it speaks as server %llu with the certificate of %s",
+            "the peer claims to be server %llu but has the certificate of %s",
             (unsigned long long)hello->server_id,
             peer->role == PKI_ROLE_ANONYMOUS ? "nobody" : pki_role_name(peer->role));
     }
     if (peer->server_id != hello->server_id) {
         return error_set(error, ERR_UNAUTHORIZED,
-            "it speaks as server %llu with the certificate of server %llu",
+            "the peer claims to be server %llu but has the certificate of server %llu",
             (unsigned long long)hello->server_id, (unsigned long long)peer->server_id);
     }
     write_hex(hello->cluster_id, cluster_id);
     if (strcmp(peer->cluster_id, cluster_id) != 0) {
         return error_set(error, ERR_UNAUTHORIZED,
-            "it speaks for cluster %s with a certificate of cluster %s", cluster_id,
+            "the peer claims to be in cluster %s but has a certificate of cluster %s", cluster_id,
             peer->cluster_id);
     }
     return ERR_OK;
@@ -122,8 +125,8 @@ static enum err judge_cluster(
     }
     write_hex(own->cluster_id, ours);
     write_hex(hello->cluster_id, theirs);
-    return error_set(
-        error, ERR_UNAUTHORIZED, "it belongs to cluster %s, we belong to %s", theirs, ours);
+    return error_set(error, ERR_UNAUTHORIZED,
+        "the peer belongs to cluster %s, not to this cluster (%s)", theirs, ours);
 }
 
 /* A server of our cluster, for messages or images. */
@@ -133,7 +136,8 @@ static enum err judge_member(const struct link_hello *own, const struct link_hel
     enum err err;
 
     if (hello->server_id == 0) {
-        return error_set(error, ERR_UNAUTHORIZED, "it speaks as a server without an id");
+        return error_set(
+            error, ERR_UNAUTHORIZED, "the peer connects as a server but has no server ID");
     }
     err = judge_cluster(own, hello, error);
     return err != ERR_OK ? err : judge_certificate(hello, peer, error);
@@ -146,13 +150,13 @@ enum err hello_judge_caller(const struct link_hello *own, const struct link_hell
         return judge_member(own, hello, peer, error);
     }
     if (hello->server_id != 0) {
-        return error_set(error, ERR_UNAUTHORIZED, "it has a server's id but no server's purpose");
+        return error_set(
+            error, ERR_UNAUTHORIZED, "the peer has a server ID but does not connect as a server");
     }
     if (hello->purpose == LINK_CLIENT) {
         if (peer != NULL && peer->role != PKI_ROLE_ADMIN && peer->role != PKI_ROLE_SERVER) {
             return error_set(error, ERR_FORBIDDEN,
-                "it has no administrator's certificate (its role is %s)",
-                pki_role_name(peer->role));
+                "the peer has no admin certificate (its role is %s)", pki_role_name(peer->role));
         }
         return judge_cluster(own, hello, error);
     }
@@ -163,8 +167,9 @@ enum err hello_judge_server(const struct link_hello *own, const struct link_hell
     const struct pki_identity *peer, struct error *error)
 {
     if (hello->purpose != own->purpose) {
-        return error_set(error, ERR_PROTOCOL, "it answers to purpose %d, not %d",
-            (int)hello->purpose, (int)own->purpose);
+        return error_set(error, ERR_PROTOCOL,
+            "the peer responded with connection purpose %d, expected %d", (int)hello->purpose,
+            (int)own->purpose);
     }
     /* Who joins learns the cluster's id from the server that it asked. */
     if (own->purpose == LINK_JOIN && is_zero(own->cluster_id)) {

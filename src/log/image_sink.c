@@ -38,7 +38,8 @@ enum err image_sink_feed(
     if (!sink->is_begun) {
         err = machine->ops->install_begin(machine);
         if (err != ERR_OK) {
-            return error_set(error, err, "the state cannot take an image: %s", err_text(err));
+            return error_set(
+                error, err, "cannot load a snapshot into the state: %s", err_text(err));
         }
         sink->is_begun = true;
     }
@@ -47,11 +48,11 @@ enum err image_sink_feed(
         uint64_t missing = sink->recent_size - sink->recent.size;
         size_t size = chunk.size < missing ? chunk.size : (size_t)missing;
         if (sink->recent_size > RECENT_SIZE_MAX) {
-            return error_set(error, ERR_CORRUPT, "the image claims too many recent commands");
+            return error_set(error, ERR_CORRUPT, "the snapshot declares too many recent commands");
         }
         err = buffer_append(&sink->recent, chunk.base, size);
         if (err != ERR_OK) {
-            return error_set(error, err, "the recent commands of the image do not fit");
+            return error_set(error, err, "cannot buffer the snapshot's recent commands");
         }
         chunk = bytes_of(chunk.base + size, chunk.size - size);
     }
@@ -64,11 +65,12 @@ enum err image_sink_finish(
     enum err err;
 
     if (sink->head_size != sizeof sink->head || sink->recent.size != sink->recent_size) {
-        return error_set(error, ERR_CORRUPT, "the image ends too early");
+        return error_set(error, ERR_CORRUPT, "the snapshot is truncated");
     }
     err = recent_decode(recent, buffer_bytes(&sink->recent));
     if (err != ERR_OK) {
-        return error_set(error, err, "the image's recent commands: %s", err_text(err));
+        return error_set(
+            error, err, "cannot load the snapshot's recent commands: %s", err_text(err));
     }
     sink->is_begun = false;
     return machine->ops->install_finish(machine, error);

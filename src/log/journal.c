@@ -236,8 +236,8 @@ static enum err open_or_make(struct journal *journal, const struct journal_optio
     }
     if (from->sequence != 0) {
         return error_set(error, ERR_CORRUPT,
-            "%s: the journal is missing and with it acknowledged entries, term and vote: restore "
-            "it, or remove the whole data directory and join this server again as a new one",
+            "%s: the journal is missing, including acknowledged entries, term and vote: restore "
+            "it, or remove the whole data directory and rejoin the cluster as a new server",
             journal->dir);
     }
     if (options->is_read_only) {

@@ -32,8 +32,9 @@ static enum err fail(
     const struct journal_replay *replay, uint64_t offset, const char *what, struct error *error)
 {
     return error_set(error, ERR_CORRUPT,
-        "%s/journal-%02u: at byte %" PRIu64 ": %s; acknowledged entries may be missing: check the "
-        "disk, then remove the whole data directory and join this server again as a new one",
+        "%s/journal-%02u: at byte %" PRIu64
+        ": %s; acknowledged entries may be missing: check the disk, then remove the whole data "
+        "directory and rejoin the cluster as a new server",
         replay->dir, (unsigned)(offset / replay->slot_size), offset % replay->slot_size, what);
 }
 
@@ -208,7 +209,8 @@ static enum err deliver(const struct journal_replay *replay, struct record *reco
         err = ERR_MALFORMED;
     }
     if (err == ERR_MALFORMED) {
-        return fail(replay, replay->next.offset, "the record verifies but makes no sense", error);
+        return fail(
+            replay, replay->next.offset, "the record has a valid checksum but is malformed", error);
     }
     return err;
 }
@@ -253,8 +255,8 @@ static enum err check_place(struct journal_replay *replay, uint64_t offset, stru
         return err;
     }
     if (record.head.sequence > replay->next.sequence) {
-        return fail(replay, replay->next.offset,
-            "a record fails its check although later ones are there", error);
+        return fail(
+            replay, replay->next.offset, "a record is corrupt although later records exist", error);
     }
     return replay->is_read_only ? ERR_OK : burn(replay, offset);
 }
@@ -332,7 +334,7 @@ enum err journal_replay_run(
     }
     if (replay->next.offset >= replay->slots_max * replay->slot_size ||
         replay->next.offset % JOURNAL_BLOCK != 0) {
-        return fail(replay, 0, "the archive names a place outside the journal", error);
+        return fail(replay, 0, "the archive refers to a position outside the journal", error);
     }
     while (found) {
         AUTO(record_deinit) struct record record = {0};
@@ -350,7 +352,7 @@ enum err journal_replay_run(
     }
     if (!is_fresh && !replay->has_record) {
         return fail(replay, replay->next.offset,
-            "the record from which the archive goes on is not there", error);
+            "the record at the archive's resume position is missing", error);
     }
     err = check_end(replay, error);
     return err == ERR_OK ? note_tomes(replay) : err;

@@ -99,8 +99,8 @@ enum err journal_slot_open(struct env *env, const char *dir, uint32_t number, bo
     }
     if (err == ERR_CORRUPT || err == ERR_VERSION) {
         return error_set(error, err,
-            "%s: its head is not that of a journal's file; restore it, or remove the whole data "
-            "directory and join this server again as a new one",
+            "%s: invalid journal file header; restore the file, or remove the whole data directory "
+            "and rejoin the cluster as a new server",
             path);
     }
     if (err != ERR_OK) {
@@ -117,7 +117,7 @@ static enum err adopt(const char *dir, const struct journal_slot_head *head, boo
 {
     if (is_first && (head->slots_max < JOURNAL_SLOTS_LEAST || head->slots_max > JOURNAL_SLOTS_MAX ||
                         head->number >= head->slots_max)) {
-        return error_set(error, ERR_CORRUPT, "%s/journal-%02u: its head names %u slots", dir,
+        return error_set(error, ERR_CORRUPT, "%s/journal-%02u: the header declares %u slots", dir,
             (unsigned)head->number, (unsigned)head->slots_max);
     }
     if (is_first) {

@@ -140,7 +140,7 @@ static void write_output(struct link *link)
     }
     write = malloc(sizeof *write);
     if (write == NULL) {
-        error_set(&link->failure, ERR_NO_MEMORY, "no memory to send");
+        error_set(&link->failure, ERR_NO_MEMORY, "cannot send: out of memory");
         return;
     }
     *write = (struct write){.link = link};
@@ -291,7 +291,7 @@ static void send_hello(struct link *link, enum link_purpose purpose)
     part.size = hello_encode(payload, &hello);
     err = queue_frame(link, FRAME_HELLO, &part, 1);
     if (err != ERR_OK) {
-        error_set(&link->failure, err, "cannot greet: %s", err_text(err));
+        error_set(&link->failure, err, "cannot send the hello message: %s", err_text(err));
         mark(link);
     }
 }
@@ -317,7 +317,7 @@ static enum err judge_hello(struct link *link, const struct link_hello *hello, s
         return ERR_OK;
     }
     if (error->code == ERR_OK) {
-        error_set(error, ERR_FORBIDDEN, "it is not accepted");
+        error_set(error, ERR_FORBIDDEN, "the peer is not accepted");
     }
     return error->code;
 }
@@ -373,7 +373,7 @@ static void take(struct link *link, struct bytes bytes)
             enum err err = buffer_append(&link->pending, bytes.base, bytes.size);
 
             if (err != ERR_OK) {
-                fail_as(link, true, err, "cannot keep what arrives: %s", err_text(err));
+                fail_as(link, true, err, "cannot buffer incoming data: %s", err_text(err));
             }
             return;
         }
@@ -392,9 +392,9 @@ static void fail_tls(struct link *link, enum err err)
     const char *text = tls_session_error(link->tls)->text;
 
     if (err == ERR_CLOSED) {
-        fail_as(link, false, err, "closed by the other end");
+        fail_as(link, false, err, "closed by the peer");
     } else if (err == ERR_REFUSED) {
-        fail_as(link, false, ERR_FORBIDDEN, "the other end does not accept us: %s", text);
+        fail_as(link, false, ERR_FORBIDDEN, "the peer rejected the connection: %s", text);
     } else {
         fail_as(link, true, err, "%s", text);
     }
@@ -490,7 +490,7 @@ static void on_stream_ended(struct link *link, enum err result)
         }
     }
     if (result == ERR_CLOSED) {
-        fail_as(link, false, ERR_CLOSED, "closed by the other end%s",
+        fail_as(link, false, ERR_CLOSED, "closed by the peer%s",
             link->phase != READY                     ? " before it was ready"
             : assembler_is_waiting(&link->assembler) ? " in the middle of a frame"
                                                      : "");
@@ -540,7 +540,7 @@ static void judge_silence(struct link *link)
     }
     if (silent_ms >= LINK_SILENCE_MS) {
         fail_as(
-            link, true, ERR_TIMEOUT, "silent in the middle of a frame for %d ms", LINK_SILENCE_MS);
+            link, true, ERR_TIMEOUT, "no data for %d ms in the middle of a frame", LINK_SILENCE_MS);
         return;
     }
     link->is_timing = true;

@@ -12,7 +12,7 @@ static void add_flushes(struct metric_text *text, const struct store_stat *store
     static const char name[] = "reckon_store_sync_seconds";
     uint64_t count = 0;
 
-    metric_text_family(text, name, "histogram", "Time of the journal's flushes.");
+    metric_text_family(text, name, "histogram", "Duration of journal flushes.");
     for (unsigned k = 0; k < STORE_HISTOGRAM_BUCKETS; k++) {
         unsigned bound_us = 16u << k;
         char bound[32] = "+Inf";

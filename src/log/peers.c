@@ -251,7 +251,7 @@ static bool is_accepted(void *data, const struct link_hello *hello,
     if (hello->server_id == channel->peer->id) {
         return true;
     }
-    error_set(error, ERR_UNAUTHORIZED, "it is server %llu, not %llu",
+    error_set(error, ERR_UNAUTHORIZED, "the peer is server %llu, expected %llu",
         (unsigned long long)hello->server_id, (unsigned long long)channel->peer->id);
     return false;
 }
@@ -472,7 +472,7 @@ bool peers_is_revoked(
         !peers->is_revoked(peers->revoked_data, identity)) {
         return false;
     }
-    error_set(error, ERR_UNAUTHORIZED, "the certificate %s of \"%s\" was revoked", identity->serial,
+    error_set(error, ERR_UNAUTHORIZED, "certificate %s of \"%s\" was revoked", identity->serial,
         identity->common_name);
     return true;
 }
@@ -524,7 +524,7 @@ void peers_adopt(struct peers *peers, struct link *link)
     if (!peers_is_welcome(peers, hello->server_id) ||
         (peer == NULL &&
             add_peer(peers, hello->server_id, hello->address, true, &peer) != ERR_OK)) {
-        trace(TRACE_WARNING, "peers", "server %llu at %s is not known: refused",
+        trace(TRACE_WARNING, "peers", "rejected unknown server %llu at %s",
             (unsigned long long)hello->server_id, link_peer_address(link));
         link_destroy(&link, false);
         return;

@@ -33,7 +33,8 @@ static void free_arrival(struct arrival *arrival)
 static void turn_away(struct porter *porter, struct link *link, const char *why)
 {
     porter->strangers++;
-    trace(TRACE_WARNING, "porter", "%s is turned away: %s", link_peer_address(link), why);
+    trace(TRACE_WARNING, "porter", "rejected the connection from %s: %s", link_peer_address(link),
+        why);
     link_destroy(&link, false);
 }
 

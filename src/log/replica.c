@@ -93,8 +93,8 @@ void replica_stop(struct replica *replica, enum err code, const char *format, ..
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     error_set(&replica->error, code, "%s", text);
-    trace(TRACE_ERROR, "log", "server %llu stops: %s", (unsigned long long)replica->options.id,
-        replica->error.text);
+    trace(TRACE_ERROR, "log", "server %llu is stopping: %s",
+        (unsigned long long)replica->options.id, replica->error.text);
     replica->is_stopped = true;
     consensus_stop(replica->consensus);
     replica_image_cancel(replica);
@@ -365,7 +365,7 @@ enum err replica_create(struct env *env, const struct replica_options *options, 
         err = env_turn_create(env, on_turn_ended, replica, &replica->turn);
     }
     if (err != ERR_OK) {
-        error_set(error, err, "the replica cannot be made: %s", err_text(err));
+        error_set(error, err, "cannot create the replica: %s", err_text(err));
         replica_destroy(&replica);
         return err;
     }

@@ -77,7 +77,7 @@ static enum err apply_one(struct replica *replica, uint64_t index, const struct 
     }
     if (err != ERR_OK) {
         replica_stop(replica, err,
-            "entry %llu cannot be applied: %s: this server's log is damaged, restore it",
+            "cannot apply entry %llu: %s: this server's log is corrupt, restore it",
             (unsigned long long)index, err_text(err));
         return err;
     }

@@ -103,7 +103,7 @@ static void advance_catching_up(struct replica *replica)
 
     switch (consensus_progress(replica->consensus, change->id)) {
     case CONSENSUS_UNKNOWN:
-        finish(replica, ERR_CONFLICT, "the server was removed while it caught up");
+        finish(replica, ERR_CONFLICT, "the server was removed while it was catching up");
         break;
     case CONSENSUS_STALLED:
         start_catching_up(replica); /* Until the change's own time is up. */
@@ -113,7 +113,7 @@ static void advance_catching_up(struct replica *replica)
         change->phase = CHANGE_PROMOTING;
         err = append_member(replica, change->id, change->address, true);
         if (err != ERR_OK) {
-            finish(replica, err, "the server cannot be made a voter");
+            finish(replica, err, "cannot promote the server to a voting member");
         }
         break;
     default:
@@ -124,11 +124,12 @@ static void advance_catching_up(struct replica *replica)
 static void advance_handing_over(struct replica *replica)
 {
     if (replica->role != REPLICA_LEADER) {
-        finish(
-            replica, ERR_LEADERSHIP_LOST, "leadership was handed over first: ask the next leader");
+        finish(replica, ERR_LEADERSHIP_LOST,
+            "leadership was transferred first: retry on the new leader");
     } else if (!consensus_is_transferring(replica->consensus)) {
         finish(replica, ERR_TIMEOUT,
-            "the server leads, and no other took over in time: only another leader can remove it");
+            "the server is the leader and no other server took over in time: only another leader "
+            "can remove it");
     }
 }
 
@@ -164,7 +165,7 @@ void replica_change_advance(struct replica *replica)
     }
     if (replica->role != REPLICA_LEADER) {
         finish(replica, ERR_LEADERSHIP_LOST,
-            "leadership was lost during the change: look at the members and try again");
+            "leadership was lost during the change: check reckon member list and try again");
         return;
     }
     if (change->phase == CHANGE_ADDING && is_committed(replica)) {
@@ -271,7 +272,7 @@ void replica_change_tick(struct replica *replica, uint64_t now_ms)
     replica_change_advance(replica);
     if (replica->change != NULL && !replica->is_change_over &&
         now_ms >= replica->change->deadline_ms) {
-        finish(replica, ERR_TIMEOUT, "the change was not complete in time");
+        finish(replica, ERR_TIMEOUT, "the change did not complete in time");
     }
 }
 

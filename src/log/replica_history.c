@@ -284,14 +284,15 @@ static void on_stored(struct store_job *job, enum err result)
         rest(replica, PACE_MS);
         if (!fetch->is_missing) {
             trace(TRACE_INFO, "log",
-                "server %" PRIu64 " has the log's history from entry %" PRIu64 " on",
+                "server %" PRIu64 " has the log's history starting at entry %" PRIu64,
                 replica->options.id, fetch->floor.index);
         }
         break;
     case ERR_CORRUPT:
         trace(TRACE_WARNING, "log",
-            "server %" PRIu64 " gave entries that do not lead to ours at %" PRIu64, fetch->from,
-            fetch->floor.index);
+            "server %" PRIu64
+            " sent entries that do not match this server's hash chain at entry %" PRIu64,
+            fetch->from, fetch->floor.index);
         give_up(replica);
         break;
     case ERR_INVALID: /* Retention or an image has moved the floor meanwhile. */

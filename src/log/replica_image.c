@@ -59,7 +59,7 @@ static void note_image(struct replica *replica, const struct archive_image *imag
     }
     if (consensus_note_image(
             replica->consensus, image, buffer_bytes(&replica->take.configuration)) != ERR_OK) {
-        replica_stop(replica, ERR_CORRUPT, "the members of an image cannot be read");
+        replica_stop(replica, ERR_CORRUPT, "cannot decode the membership in a snapshot");
     }
 }
 
@@ -80,7 +80,8 @@ static void on_taken(struct store_image *image, enum err result)
     if (result == ERR_OK) {
         note_image(replica, &image->meta);
     } else {
-        trace(TRACE_WARNING, "log", "the image at entry %llu was not stored, another will be: %s",
+        trace(TRACE_WARNING, "log",
+            "cannot store the snapshot at entry %llu, will take another: %s",
             (unsigned long long)image->meta.index, err_text(result));
     }
     buffer_deinit(&take->configuration);
@@ -401,7 +402,7 @@ static void on_step_stored(struct store_install *install, enum err result)
         return;
     }
     if (result != ERR_OK) {
-        trace(TRACE_WARNING, "log", "the image from server %llu cannot be stored: %s",
+        trace(TRACE_WARNING, "log", "cannot store the snapshot from server %llu: %s",
             (unsigned long long)receive->from, err_text(result));
         answer(replica, receive->from, receive->image.index, receive->offset, result);
         abort_receive(replica);
@@ -483,7 +484,7 @@ static void receive_chunk(struct replica *replica, uint64_t id, struct frame *fr
         return;
     }
     if (image_sink_feed(&receive->sink, replica->machine, chunk.bytes, &error) != ERR_OK) {
-        trace(TRACE_ERROR, "log", "the image from server %llu: %s", (unsigned long long)id,
+        trace(TRACE_ERROR, "log", "snapshot from server %llu: %s", (unsigned long long)id,
             error.text);
         answer(replica, id, receive->image.index, receive->offset, error.code);
         abort_receive(replica);
@@ -532,11 +533,11 @@ static void on_installed(struct store_install *install, enum err result)
             replica_adopt_image(replica, &receive->image, buffer_bytes(&receive->configuration));
     }
     if (result != ERR_OK) {
-        replica_stop(replica, result, "the image at entry %llu cannot be installed: %s",
+        replica_stop(replica, result, "cannot install the snapshot at entry %llu: %s",
             (unsigned long long)receive->image.index, err_text(result));
         return;
     }
-    trace(TRACE_INFO, "log", "server %llu installed the image at entry %llu",
+    trace(TRACE_INFO, "log", "server %llu installed the snapshot at entry %llu",
         (unsigned long long)replica->options.id, (unsigned long long)receive->image.index);
     end_receive(replica);
     replica_history_look(replica);
@@ -557,7 +558,7 @@ void replica_image_written(struct replica *replica)
     /* The machine first: should the image be no good, the store still has the old state. */
     if (!receive->is_fed &&
         image_sink_finish(&receive->sink, replica->machine, replica->recent, &error) != ERR_OK) {
-        replica_stop(replica, error.code, "the image at entry %llu from server %llu: %s",
+        replica_stop(replica, error.code, "snapshot at entry %llu from server %llu: %s",
             (unsigned long long)receive->image.index, (unsigned long long)receive->from,
             error.text);
         return;

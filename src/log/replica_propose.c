@@ -107,7 +107,7 @@ static void submit_open(struct replica *replica)
     replica->open_size = run_packed(run, 0, run_count(run)).size;
     err = consensus_submit(replica->consensus, run);
     if (err != ERR_OK) {
-        replica_stop(replica, err, "entries cannot be submitted: %s", err_text(err));
+        replica_stop(replica, err, "cannot submit entries: %s", err_text(err));
     }
 }
 
@@ -557,13 +557,13 @@ void replica_propose_lead(struct replica *replica)
             continue;
         }
         if (entry_header_id(entry.header, &id) != ERR_OK) {
-            replica_stop(replica, ERR_CORRUPT, "the header of entry %llu cannot be read",
+            replica_stop(replica, ERR_CORRUPT, "cannot decode the header of entry %llu",
                 (unsigned long long)index);
             return;
         }
         if (inflight_find(&replica->inflight, &id) == 0 &&
             inflight_add(&replica->inflight, &id, index) != ERR_OK) {
-            replica_stop(replica, ERR_NO_MEMORY, "no memory for the ids of commands");
+            replica_stop(replica, ERR_NO_MEMORY, "out of memory for command IDs");
             return;
         }
         replica->uncommitted_bytes += run_packed(run, position, 1).size;

@@ -126,7 +126,7 @@ static void receive_append(struct replica *replica, uint64_t id, struct frame *f
     enum err err = message_append_get(frame, &append);
 
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "log", "entries of server %llu cannot be taken: %s",
+        trace(TRACE_WARNING, "log", "cannot accept entries from server %llu: %s",
             (unsigned long long)id, err_text(err));
         return;
     }
@@ -145,7 +145,8 @@ static void receive_append(struct replica *replica, uint64_t id, struct frame *f
             TRACE_WARNING, "log", "server %llu sent entries out of order", (unsigned long long)id);
     } else if (append.term == consensus_term(replica->consensus) &&
                replica->role == REPLICA_LEADER) {
-        trace(TRACE_ERROR, "log", "server %llu claims to lead our own term %llu",
+        trace(TRACE_ERROR, "log",
+            "server %llu claims to be the leader of term %llu, which this server leads",
             (unsigned long long)id, (unsigned long long)append.term);
     } else if (run == NULL) {
         consensus_receive_append(replica->consensus, id, &append, NULL, false);

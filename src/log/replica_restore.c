@@ -32,8 +32,8 @@ static void read_entries(struct replica *replica);
 /* What a person can do where the store's own checks fail. */
 static const char *remedy_of(enum err err)
 {
-    return err == ERR_CORRUPT ? "; remove the whole data directory and join this server again as a "
-                                "new one, or restore a backup"
+    return err == ERR_CORRUPT ? "; remove the whole data directory and rejoin the cluster as a new "
+                                "server, or restore a backup"
                               : "";
 }
 
@@ -109,7 +109,7 @@ static void start(struct replica *replica)
         err = collect(replica, replica->restore.start.tail[i]);
     }
     if (err != ERR_OK) {
-        error_set(&error, err, "the journal's entries cannot be loaded: %s", err_text(err));
+        error_set(&error, err, "cannot load the journal's entries: %s", err_text(err));
     } else {
         err = start_consensus(replica, &error);
     }
@@ -141,7 +141,7 @@ static void on_entries_read(struct store_read *read, enum err result)
     }
     run_unref(&run);
     if (err != ERR_OK) {
-        replica_stop(replica, err, "archived entry %llu cannot be read: %s%s",
+        replica_stop(replica, err, "cannot read archived entry %llu: %s%s",
             (unsigned long long)replica->applied + 1, err_text(err), remedy_of(err));
         return;
     }
@@ -198,7 +198,7 @@ static void on_image_got(struct store_job *job, enum err result)
             replica, &replica->restore.start.image, buffer_bytes(&replica->restore.chunk));
     }
     if (result != ERR_OK) {
-        replica_stop(replica, result, "the image at entry %llu cannot be loaded: %s%s",
+        replica_stop(replica, result, "cannot load the snapshot at entry %llu: %s%s",
             (unsigned long long)replica->restore.start.image.index, error.text, remedy_of(result));
         return;
     }
@@ -232,7 +232,7 @@ static void on_chunk_got(struct store_job *job, enum err result)
         error_set(&error, result, "%s", err_text(result));
     }
     if (result != ERR_OK) {
-        replica_stop(replica, result, "the image at entry %llu cannot be loaded: %s%s",
+        replica_stop(replica, result, "cannot load the snapshot at entry %llu: %s%s",
             (unsigned long long)replica->restore.start.image.index, error.text, remedy_of(result));
         return;
     }

@@ -69,7 +69,7 @@ void replica_set_remotes(struct replica *replica)
         err = add_remotes(replica, committed, members);
     }
     if (err != ERR_OK) {
-        replica_stop(replica, err, "the connections to the members: %s", err_text(err));
+        replica_stop(replica, err, "cannot set up connections to the members: %s", err_text(err));
         return;
     }
     for (struct list *at = replica->remotes.next; at != &replica->remotes; at = next) {

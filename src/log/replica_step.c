@@ -52,7 +52,7 @@ static void wait_for_space(struct write_op *op)
     if (!replica->is_full_told) {
         replica->is_full_told = true;
         trace(TRACE_WARNING, "log",
-            "server %llu: the disk is full: nothing is accepted until there is space again",
+            "server %llu: the disk is full: writes are rejected until space is freed",
             (unsigned long long)replica->options.id);
     }
     op->is_waiting = true;
@@ -78,7 +78,7 @@ static void on_written(struct store_write *write, enum err result)
     }
     replica->is_full_told = false;
     if (result != ERR_OK) {
-        replica_stop(replica, result, "the journal cannot be written: %s", err_text(result));
+        replica_stop(replica, result, "cannot write the journal: %s", err_text(result));
         return;
     }
     if (has_vote) {
@@ -101,7 +101,8 @@ void replica_write_tick(struct replica *replica)
      */
     store_stat(replica->store, &stat);
     if (stat.is_failed && replica->writes_under_way == 0) {
-        replica_stop(replica, ERR_IO, "the store has failed: restart once the disk is in order");
+        replica_stop(
+            replica, ERR_IO, "the store has failed: fix the disk, then restart the server");
         return;
     }
     if (!replica->is_full || replica->writes_under_way > 0) {
@@ -140,7 +141,7 @@ static struct write_op *create_op(struct replica *replica)
     struct write_op *op = calloc(1, sizeof *op);
 
     if (op == NULL) {
-        replica_stop(replica, ERR_NO_MEMORY, "no memory for a write to the journal");
+        replica_stop(replica, ERR_NO_MEMORY, "out of memory for a journal write");
         return NULL;
     }
     op->replica = replica;
@@ -222,12 +223,13 @@ static void become_leader(struct replica *replica, bool has_entries)
         static const uint8_t nothing[8];
         if (replica_append_special(replica, ENTRY_BARRIER, bytes_of(nothing, sizeof nothing)) !=
             ERR_OK) {
-            replica_stop(replica, ERR_NO_MEMORY, "a new leader cannot open its term");
+            replica_stop(
+                replica, ERR_NO_MEMORY, "the new leader cannot append the first entry of its term");
             return;
         }
     }
     replica->ready_index = consensus_next_index(replica->consensus) - 1;
-    trace(TRACE_INFO, "log", "server %llu leads in term %llu",
+    trace(TRACE_INFO, "log", "server %llu is the leader in term %llu",
         (unsigned long long)replica->options.id, (unsigned long long)replica->term);
     replica_propose_lead(replica);
 }

@@ -40,8 +40,7 @@ void store_fail(struct store *store, const char *what, enum err err)
 {
     if (!store->is_failed && err != ERR_SHUTDOWN) {
         trace(TRACE_ERROR, "store",
-            "%s: %s failed: %s; nothing more is written, the server must be restarted once the "
-            "disk is in order",
+            "%s: %s failed: %s; all writes are stopped: fix the disk, then restart the server",
             store->dir, what, err_text(err));
     }
     store->is_failed = true;
@@ -90,7 +89,7 @@ static enum err lock_dir(struct store *store, struct error *error)
     err = env_file_open(store->env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &store->lock, error);
     if (err == ERR_BUSY) {
         return error_set(
-            error, err, "%s: another process has this data directory open", store->dir);
+            error, err, "%s: the data directory is in use by another process", store->dir);
     }
     return err;
 }
@@ -136,8 +135,8 @@ static enum err open_journal(struct store *store, struct store_start *start,
     }
     if (store->has_gap) {
         return error_set(error, ERR_CORRUPT,
-            "%s: the journal's entries do not follow those of the archive: the two are not of the "
-            "same time; remove the whole data directory and join this server again as a new one",
+            "%s: the journal does not continue the archive: they are from different points in "
+            "time; remove the whole data directory and rejoin the cluster as a new server",
             store->dir);
     }
     start->term = journal_term(store->journal);

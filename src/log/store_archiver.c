@@ -218,7 +218,7 @@ static void conclude(struct store *store)
     }
     if (!archiver->is_delayed) {
         trace(TRACE_WARNING, "store",
-            "%s/archive: %s; entries stay in the journal until it succeeds", store->dir,
+            "%s/archive: %s; entries remain in the journal until archiving succeeds", store->dir,
             err_text(archiver->result));
     }
     archiver->is_delayed = true;
@@ -461,7 +461,7 @@ static void retain_done(struct env_job *job)
     if (retention->result == ERR_IO || retention->result == ERR_CORRUPT) {
         store_fail(store, "dropping old entries", retention->result);
     } else if (retention->result != ERR_OK) {
-        trace(TRACE_WARNING, "store", "%s/archive: old entries stay: %s", store->dir,
+        trace(TRACE_WARNING, "store", "%s/archive: cannot drop old entries: %s", store->dir,
             err_text(retention->result));
     } else if (retention->is_more) {
         store_retain(store);

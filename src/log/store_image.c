@@ -15,7 +15,7 @@ static void image_answer(struct store *store, enum err result)
     store->image = NULL;
     store->is_image_waiting = false;
     if (result == ERR_IO || result == ERR_CORRUPT) {
-        store_fail(store, "writing an image", result);
+        store_fail(store, "writing a snapshot", result);
     }
     image->on_stored(image, result);
 }
@@ -167,7 +167,7 @@ static void install_done(struct env_job *job)
 
     list_remove(&install->request.link);
     if (install->request.result == ERR_IO || install->request.result == ERR_CORRUPT) {
-        store_fail(install->request.store, "writing an image", install->request.result);
+        store_fail(install->request.store, "writing a snapshot", install->request.result);
     }
     install->on_done(install, install->request.result);
 }
