@@ -64,7 +64,7 @@ static enum err set_key(struct query_subject *subject, struct error *error)
 
     if (object_key_encode(&key, &subject->key) != ERR_OK) {
         return error_set(
-            error, ERR_INVALID, "\"%.*s\" cannot be the name of an object", TEXT_OF(subject->name));
+            error, ERR_INVALID, "\"%.*s\" is not a valid object name", TEXT_OF(subject->name));
     }
     subject->scope.key = object_key_bytes_of(&subject->key);
     return ERR_OK;
@@ -77,7 +77,7 @@ static enum err set_range(struct query_subject *subject, struct error *error)
     if (object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
             subject->namespace, &subject->range) != ERR_OK) {
         return error_set(
-            error, ERR_INVALID, "\"%.*s\" is no namespace", TEXT_OF(subject->namespace));
+            error, ERR_INVALID, "\"%.*s\" is not a valid namespace", TEXT_OF(subject->namespace));
     }
     subject->scope.range = &subject->range;
     return ERR_OK;
@@ -93,11 +93,11 @@ enum err query_question_resolve(
         subject->kind = schema_kind_named(question->type);
         if (subject->kind == NULL || subject->kind->plural[0] == '\0') {
             return error_set(
-                error, ERR_INVALID, "there is no resource type \"%.*s\"", TEXT_OF(question->type));
+                error, ERR_INVALID, "unknown resource type \"%.*s\"", TEXT_OF(question->type));
         }
     }
     if (is_about_one(question) && (subject->kind == NULL || subject->name.size == 0)) {
-        return error_set(error, ERR_INVALID, "the %s of what? TYPE/NAME is missing",
+        return error_set(error, ERR_INVALID, "%s requires an object: TYPE/NAME is missing",
             query_verb_name(question->verb));
     }
     if (subject->kind == NULL) {
@@ -116,7 +116,7 @@ enum err query_question_resolve(
     if (!subject->kind->is_namespaced) {
         subject->namespace = bytes_of(NULL, 0);
     } else if (subject->name.size > 0 && subject->namespace.size == 0) {
-        return error_set(error, ERR_INVALID, "in which namespace is %s/%.*s?",
+        return error_set(error, ERR_INVALID, "a namespace is required for %s/%.*s",
             subject->kind->singular, TEXT_OF(subject->name));
     }
     return subject->name.size > 0 ? set_key(subject, error) : set_range(subject, error);
@@ -138,14 +138,14 @@ static enum err find_moment(const struct history_query *history_query, struct by
     }
     if (when_parse(text, now_ms, &when) != ERR_OK) {
         return error_set(error, ERR_INVALID,
-            "\"%.*s\": a revision is expected, a time such as 2026-01-02T03:04:05Z, or how long "
-            "ago, such as -15m",
+            "\"%.*s\": expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
+            "relative time such as -15m",
             TEXT_OF(text));
     }
     err = past_find(history_query->log, &when, &point);
     *out_revision = point.revision;
     return err == ERR_NOT_FOUND
-               ? error_set(error, err, "there is no revision %.*s yet", TEXT_OF(text))
+               ? error_set(error, err, "revision %.*s does not exist yet", TEXT_OF(text))
                : err;
 }
 
@@ -156,8 +156,8 @@ static enum err answer_history(const struct query_question *question,
     uint64_t limit = QUERY_HISTORY_MAX;
 
     if (question->limit.size > 0 && (!text_read_uint(question->limit, &limit) || limit == 0)) {
-        return error_set(
-            error, ERR_INVALID, "limit: \"%.*s\" is no number above 0", TEXT_OF(question->limit));
+        return error_set(error, ERR_INVALID, "limit: \"%.*s\" is not a positive integer",
+            TEXT_OF(question->limit));
     }
     history->user = question->user;
     history->session = question->session;
@@ -174,17 +174,17 @@ static enum err explain(enum err err, const struct history_query *history_query,
         return err;
     }
     if (err == ERR_GONE && past_oldest(history_query->log, &oldest) == ERR_OK) {
-        return error_set(error, err, "that is older than what is kept: the oldest is revision %llu",
+        return error_set(error, err, "older than the retained history: the oldest is revision %llu",
             (unsigned long long)oldest.revision);
     }
     if (err == ERR_NOT_FOUND) {
-        return error_set(error, err, "nothing that is kept says anything of %.*s/%.*s",
+        return error_set(error, err, "the retained history has no record of %.*s/%.*s",
             TEXT_OF(question->type), TEXT_OF(question->name));
     }
-    return err == ERR_FORBIDDEN ? error_set(error, err,
-                                      "it has values of Secrets: they have to be asked for "
-                                      "(--show-secrets)")
-                                : error_set(error, err, "%s", err_text(err));
+    return err == ERR_FORBIDDEN
+               ? error_set(error, err,
+                     "the result contains Secret values: request them with --show-secrets")
+               : error_set(error, err, "%s", err_text(err));
 }
 
 enum err query_question_answer(const struct query_question *question,
@@ -204,7 +204,7 @@ enum err query_question_answer(const struct query_question *question,
     err = err == ERR_OK ? find_moment(&asked, question->from, now_ms, &from, error) : err;
     err = err == ERR_OK ? find_moment(&asked, question->to, now_ms, &to, error) : err;
     if (err == ERR_OK && to != 0 && to < from) {
-        err = error_set(error, ERR_INVALID, "the end lies before the beginning");
+        err = error_set(error, ERR_INVALID, "the end of the range is before its start");
     }
     if (err != ERR_OK) {
         return explain(err, &asked, question, error);

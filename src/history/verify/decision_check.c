@@ -279,7 +279,7 @@ static enum err tell_difference(struct running *running, const struct waiting *w
     struct bytes text;
     enum err err;
 
-    text = text_format(&running->arena, "%s %u, looking at entry %llu, decides ", reactor->name,
+    text = text_format(&running->arena, "%s %u, based on entry %llu, decides ", reactor->name,
         reactor->version, (unsigned long long)waiting->origin.look.seen);
     buffer_init(out, TEXT_MAX);
     err = buffer_append(out, text.base, text.size);
@@ -445,7 +445,8 @@ static enum err check_state_hash(struct running *running, const struct waiting *
         return err;
     }
     text = text_format(&running->arena,
-        "the leader had another state behind entry %llu than this server's log leads to",
+        "the leader's state after entry %llu differs from the state replayed from this server's "
+        "log",
         (unsigned long long)state_hash->index);
     buffer_init(out, TEXT_MAX);
     return buffer_append(out, text.base, text.size);

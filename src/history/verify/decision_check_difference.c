@@ -115,8 +115,8 @@ static void write_difference(struct comparison *comparison)
         at++;
     }
     if (at == decided->count && at == logged->count) {
-        write_text(comparison,
-            bytes_of_string("the same of other versions of the objects; the log has other bytes"));
+        write_text(comparison, bytes_of_string("the same changes, but to other versions of the "
+                                               "objects; the log has different bytes"));
         return;
     }
     if (at < decided->count && at < logged->count &&

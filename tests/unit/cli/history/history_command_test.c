@@ -100,11 +100,11 @@ static void what_cannot_be_answered_is_said(void **cmocka_state)
 {
     (void)cmocka_state;
     assert_int_equal(reckon_rig_run(&rig, "why", "cm/nobody", DATA, NULL), EXIT_CODE_FAILED);
-    assert_string_equal(rig.err, "reckon why: nothing that is kept says anything of cm/nobody\n");
+    assert_string_equal(rig.err, "reckon why: the retained history has no record of cm/nobody\n");
     assert_int_equal(
         reckon_rig_run(&rig, "history", "cm/a", "-o", "xml", DATA, NULL), EXIT_CODE_USAGE);
     assert_int_equal(reckon_rig_run(&rig, "history", "xy/a", DATA, NULL), EXIT_CODE_FAILED);
-    assert_string_equal(rig.err, "reckon history: there is no resource type \"xy\"\n");
+    assert_string_equal(rig.err, "reckon history: unknown resource type \"xy\"\n");
 }
 
 int main(void)

@@ -79,18 +79,19 @@ static void what_is_wrong_is_said(void **cmocka_state)
 
     (void)cmocka_state;
     (void)history_rig_put(&past, "a", "{'data': {'x': '1'}}");
-    assert_refused(question(QUERY_WHY, "", "", "default"), "the why of what? TYPE/NAME is missing");
-    assert_refused(question(QUERY_WHY, "xy", "a", ""), "there is no resource type \"xy\"");
-    assert_refused(question(QUERY_WHY, "cm", "a", ""), "in which namespace is configmap/a?");
     assert_refused(
-        question(QUERY_WHY, "cm", "b", "default"), "nothing that is kept says anything of cm/b");
+        question(QUERY_WHY, "", "", "default"), "why requires an object: TYPE/NAME is missing");
+    assert_refused(question(QUERY_WHY, "xy", "a", ""), "unknown resource type \"xy\"");
+    assert_refused(question(QUERY_WHY, "cm", "a", ""), "a namespace is required for configmap/a");
+    assert_refused(
+        question(QUERY_WHY, "cm", "b", "default"), "the retained history has no record of cm/b");
     asked.limit = bytes_of_string("0");
-    assert_refused(asked, "limit: \"0\" is no number above 0");
+    assert_refused(asked, "limit: \"0\" is not a positive integer");
     asked.from = bytes_of_string("9");
-    assert_refused(asked, "there is no revision 9 yet");
+    assert_refused(asked, "revision 9 does not exist yet");
     asked.from = bytes_of_string("soon");
-    assert_refused(asked, "\"soon\": a revision is expected, a time such as "
-                          "2026-01-02T03:04:05Z, or how long ago, such as -15m");
+    assert_refused(asked, "\"soon\": expected a revision, a timestamp such as "
+                          "2026-01-02T03:04:05Z, or a relative time such as -15m");
 }
 
 static void moments_bound_a_history(void **cmocka_state)

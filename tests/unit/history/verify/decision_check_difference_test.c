@@ -90,8 +90,8 @@ static void other_bytes_of_the_same_are_a_difference(void **cmocka_state)
     (void)cmocka_state;
     write_operation(&decided, OPERATION_PUT, "there", "{'data': {'a': '1', 'b': '3'}}");
     write_operation(&logged, OPERATION_DELTA, "there", "{'data': [2, {'b': [1, '3']}]}");
-    assert_told(
-        &decided, &logged, "the same of other versions of the objects; the log has other bytes");
+    assert_told(&decided, &logged,
+        "the same changes, but to other versions of the objects; the log has different bytes");
 }
 
 int main(void)

@@ -123,7 +123,7 @@ static void the_first_decision_that_is_another_is_named(void **cmocka_state)
     assert_int_equal(decision_check.last, court.lied);
     snprintf(text, sizeof text, "%.*s", (int)decision_check.difference.size,
         (const char *)decision_check.difference.base);
-    assert_non_null(strstr(text, "deployment-controller 2, looking at entry "));
+    assert_non_null(strstr(text, "deployment-controller 2, based on entry "));
     assert_non_null(strstr(text, "decides spec.replicas 3 of replicasets default/web-"));
     assert_non_null(strstr(text, "; the log has 4"));
     court_deinit(&court);
@@ -221,7 +221,7 @@ static void a_state_that_is_not_what_a_leader_said_is_named(void **cmocka_state)
     assert_int_equal(decision_check.fixes, 1);
     assert_int_equal(decision_check.last, court.record.index_next - 1);
     assert_non_null(memmem(
-        decision_check.difference.base, decision_check.difference.size, "behind entry 5 ", 15));
+        decision_check.difference.base, decision_check.difference.size, " after entry 5 ", 15));
     history_rig_deinit(&court.record);
 }
 

@@ -32,7 +32,7 @@ static void a_question_is_answered_in_json_or_words(void **cmocka_state)
         const char *type, *answer, *error;
         enum err result;
     } cases[] = {{"cm", "{\"items\":[]}", "", ERR_OK},
-        {"xy", "", "there is no resource type \"xy\"", ERR_INVALID}};
+        {"xy", "", "unknown resource type \"xy\"", ERR_INVALID}};
     struct store_rig rig;
     struct past_host *host;
     struct run *run = store_rig_run_at(1, 1, 10, 100, 1700000000000);
