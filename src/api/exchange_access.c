@@ -215,7 +215,7 @@ static bool check_name(struct exchange *exchange, const struct http_header *head
         return true;
     }
     exchange_fail(
-        exchange, failure_bad(&exchange->arena, "%.*s is no name", TEXT_OF(header->name)));
+        exchange, failure_bad(&exchange->arena, "%.*s is not a valid name", TEXT_OF(header->name)));
     return false;
 }
 

@@ -156,7 +156,7 @@ void exchange_answer(struct exchange *exchange, unsigned code, const struct doc 
 
     buffer_clear(&exchange->reply.body);
     if (write_doc(exchange, doc, &type) != ERR_OK) {
-        exchange_answer_text(exchange, 500, "the answer could not be made\n");
+        exchange_answer_text(exchange, 500, "cannot encode the response\n");
         return;
     }
     if (exchange->media.form == MEDIA_DISCOVERY && code == 200) {

@@ -31,8 +31,9 @@ static bool read_config(struct exchange *exchange, struct doc *out_config)
     if (err == ERR_NO_MEMORY || err == ERR_TOO_BIG) {
         exchange_fail_err(exchange, err);
     } else {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "error decoding YAML: %s",
-                                    err == ERR_OK ? "the body is no object" : error.text));
+        exchange_fail(
+            exchange, failure_bad(&exchange->arena, "error decoding YAML: %s",
+                          err == ERR_OK ? "the request body is not an object" : error.text));
     }
     return false;
 }

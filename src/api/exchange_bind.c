@@ -137,7 +137,7 @@ void exchange_bind_pod(struct exchange *exchange)
         return;
     }
     if (exchange->route.name.size == 0) {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "the binding names no pod"));
+        exchange_fail(exchange, failure_bad(&exchange->arena, "the Binding does not name a pod"));
         return;
     }
     if (check_target(exchange, kind)) {

@@ -114,7 +114,8 @@ static void fail_unrecognized(
     const char *prefix = form == MEDIA_BODY_JSON   ? "couldn't get version/kind; json parse error: "
                          : form == MEDIA_BODY_YAML ? "yaml: "
                                                    : "";
-    struct bytes fault = error->code == ERR_OK     ? bytes_of_string("the body is no object")
+    struct bytes fault = error->code == ERR_OK
+                             ? bytes_of_string("the request body is not an object")
                          : form == MEDIA_BODY_JSON ? exchange_json_fault(exchange, error)
                                                    : bytes_of_string(error->text);
 

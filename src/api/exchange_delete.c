@@ -468,8 +468,8 @@ static void on_collection_read(struct exchange *exchange)
         exchange->doc = exchange->attempt.doc;
         arena_release(&exchange->arena, exchange->attempt.mark);
         exchange_fail(exchange, failure_make(&exchange->arena, 413, "RequestEntityTooLarge",
-                                    "nothing was deleted: that is more than one request can "
-                                    "delete; choose a part by labels"));
+                                    "too many objects to delete in one request; nothing was "
+                                    "deleted; select fewer with a label selector"));
     } else if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
     } else if (exchange->is_dry_run || writing.count == 0) {

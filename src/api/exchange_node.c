@@ -114,7 +114,7 @@ bool exchange_find_node(
     if (host.size == 0 || port <= 0 || port > UINT16_MAX) {
         exchange_fail(exchange,
             failure_make(arena, 500, "InternalError",
-                "Internal error occurred: node \"%.*s\" does not say where its agent is reached",
+                "Internal error occurred: node \"%.*s\" does not report the address of its agent",
                 TEXT_OF(name)));
         return false;
     }

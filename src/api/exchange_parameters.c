@@ -75,8 +75,8 @@ bool exchange_read_parameters(
         }
         if (!read_value(&tree, field, text, &value)) {
             exchange_fail(exchange,
-                failure_bad(&exchange->arena, "%s: \"%.*s\" is no %s", field->name, TEXT_OF(text),
-                    field->type == SCHEMA_TIME ? "time (RFC 3339)" : "number"));
+                failure_bad(&exchange->arena, "%s: \"%.*s\" is not a %s", field->name,
+                    TEXT_OF(text), field->type == SCHEMA_TIME ? "time (RFC 3339)" : "number"));
             return false;
         }
         if (field->shape != SCHEMA_LIST) {

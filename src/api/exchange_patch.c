@@ -122,7 +122,7 @@ bool exchange_patch_doc(struct exchange *exchange, const struct schema_kind *kin
         return false;
     }
     if (form != MEDIA_BODY_JSON_PATCH && patch.type != DOC_OBJECT) {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "the patch is no object"));
+        exchange_fail(exchange, failure_bad(&exchange->arena, "the patch is not an object"));
         return false;
     }
     if (form == MEDIA_BODY_JSON_PATCH) {

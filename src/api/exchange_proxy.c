@@ -188,7 +188,7 @@ static void on_pod_read(struct exchange *exchange)
     host = tree_text(tree_at(&pod, "status"), "podIP");
     if (host.size == 0) {
         exchange_fail(exchange, failure_make(arena, 503, "ServiceUnavailable",
-                                    "pod %.*s has no address yet", TEXT_OF(place.name)));
+                                    "pod %.*s has no IP address yet", TEXT_OF(place.name)));
         return;
     }
     hand_to_stranger(exchange, &place, host, port_of(&pod, &place));

@@ -149,7 +149,7 @@ void exchange_tell_registered(struct exchange *exchange, struct metric_text *tex
     struct view_list list;
     const struct object *object;
 
-    metric_text_family(text, name, "gauge", "1 for an APIService that nobody is there to serve.");
+    metric_text_family(text, name, "gauge", "1 if the APIService is unavailable.");
     if (!list_all(exchange, &list)) {
         return;
     }

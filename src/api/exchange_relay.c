@@ -205,7 +205,7 @@ static void on_begun(void *data, struct http_reply *reply, struct bytes head)
 
     stop_reaching(exchange);
     if (reply->code == 101 && !exchange->relay.is_upgrade) {
-        fail(exchange, "it changed the protocol without having been asked to");
+        fail(exchange, "the backend switched protocols without an upgrade request");
         return;
     }
     exchange->relay.has_begun = true;
@@ -270,11 +270,10 @@ static bool is_refused(struct exchange *exchange)
     if (!view_is_fork(exchange->shared->window.view, &origin)) {
         return false;
     }
-    exchange_fail(
-        exchange, failure_make(&exchange->arena, 503, "ServiceUnavailable",
-                      "this is a fork of %.*s as of revision %llu: it runs nothing and reaches "
-                      "nobody",
-                      TEXT_OF(origin.cluster), (unsigned long long)origin.revision));
+    exchange_fail(exchange, failure_make(&exchange->arena, 503, "ServiceUnavailable",
+                                "this is a fork of %.*s as of revision %llu: it runs no containers "
+                                "and makes no outgoing connections",
+                                TEXT_OF(origin.cluster), (unsigned long long)origin.revision));
     return true;
 }
 
@@ -352,7 +351,7 @@ void exchange_relay_tick(struct exchange *exchange, uint64_t now_ms)
         stop_reaching(exchange);
     } else if (now_ms >= exchange->relay.deadline_ms) {
         stop_reaching(exchange);
-        snprintf(text, sizeof text, "%s does not answer", exchange->relay.peer.address);
+        snprintf(text, sizeof text, "%s is not responding", exchange->relay.peer.address);
         fail(exchange, text);
     }
 }

@@ -223,7 +223,7 @@ bool exchange_check_node(struct exchange *exchange, const struct doc *old)
         return check_claim(exchange, node, old);
     case KIND_MEASUREMENT:
         return bytes_are_equal(name, node) ||
-               forbid(exchange, name, bytes_of_string("a node tells of itself alone"));
+               forbid(exchange, name, bytes_of_string("a node can only report its own metrics"));
     default:
         return true;
     }

@@ -324,8 +324,8 @@ void exchange_review_contents(struct exchange *exchange)
     }
     objects = tree_at(&exchange->doc, "spec.objects");
     if (tree_count(objects) > CONTENTS_MAX) {
-        exchange_fail(
-            exchange, failure_bad(&exchange->arena, "spec.objects: more than %d", CONTENTS_MAX));
+        exchange_fail(exchange,
+            failure_bad(&exchange->arena, "spec.objects: more than %d items", CONTENTS_MAX));
         return;
     }
     tree_init(&tree, &exchange->arena);

@@ -58,8 +58,8 @@ static enum err check_subject(const struct pki_identity *subject, bool is_node, 
     }
     if (strcmp(subject->common_name, API_USER) == 0 ||
         strcmp(subject->common_name, PROXY_NAME) == 0) {
-        return error_set(
-            error, ERR_FORBIDDEN, "%s is a name of the cluster's servers", subject->common_name);
+        return error_set(error, ERR_FORBIDDEN, "the name %s is reserved for the cluster's servers",
+            subject->common_name);
     }
     for (size_t i = 0; i < subject->organizations_count; i++) {
         const char *name = subject->organizations[i];

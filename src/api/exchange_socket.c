@@ -241,14 +241,14 @@ bool exchange_socket_begin(struct exchange *exchange, enum exchange_socket_conte
     socket->content = content;
     if (http_head_value(head, "sec-websocket-key").size != WEB_SOCKET_KEY_SIZE ||
         !text_is(http_head_value(head, "sec-websocket-version"), "13")) {
-        exchange_fail(exchange,
-            failure_bad(&exchange->arena, "unable to upgrade: no WebSocket of version 13"));
+        exchange_fail(exchange, failure_bad(&exchange->arena,
+                                    "unable to upgrade: not a valid WebSocket version 13 request"));
         return false;
     }
     if (!choose_protocol(exchange)) {
-        exchange_fail(exchange, failure_make(&exchange->arena, 403, "Forbidden",
-                                    "unable to upgrade: none of the protocols in "
-                                    "Sec-WebSocket-Protocol is spoken here"));
+        exchange_fail(exchange,
+            failure_make(&exchange->arena, 403, "Forbidden",
+                "unable to upgrade: none of the protocols in Sec-WebSocket-Protocol is supported"));
         return false;
     }
     socket->sink = exchange->sink;

@@ -307,7 +307,7 @@ void exchange_request_token(struct exchange *exchange)
     }
     if (exchange->shared->token_key == NULL) {
         exchange_fail(exchange, failure_make(&exchange->arena, 501, "NotImplemented",
-                                    "this server has no key for tokens"));
+                                    "this server has no token signing key"));
         return;
     }
     if (check_expiry(exchange, kind)) {

@@ -333,11 +333,11 @@ static void refuse(
 static void refuse_head(struct front_connection *connection, enum err err)
 {
     if (err == ERR_UNSUPPORTED) {
-        refuse(connection, 501, "NotImplemented", "the transfer coding is not supported");
+        refuse(connection, 501, "NotImplemented", "the transfer encoding is not supported");
     } else if (err == ERR_VERSION) {
-        refuse(connection, 505, "BadRequest", "only HTTP/1.1 is spoken here");
+        refuse(connection, 505, "BadRequest", "only HTTP/1.1 is supported on this connection");
     } else if (err == ERR_TOO_BIG || err == ERR_TOO_MANY) {
-        refuse(connection, 431, "RequestEntityTooLarge", "the request's head is too large");
+        refuse(connection, 431, "RequestEntityTooLarge", "the request headers are too large");
     } else {
         refuse(connection, 400, "BadRequest", "the request is malformed");
     }
@@ -423,7 +423,7 @@ static bool read_body(struct front_connection *connection)
         refuse(connection, err == ERR_TOO_BIG ? 413 : 400,
             err == ERR_TOO_BIG ? "RequestEntityTooLarge" : "BadRequest",
             err == ERR_TOO_BIG ? "Request entity too large: limit is 3145728"
-                               : "the body's coding is malformed");
+                               : "the request body's encoding is malformed");
         return true;
     }
     if (!connection->is_uploading && !http_body_is_whole(&connection->request_body)) {
@@ -673,7 +673,7 @@ void front_connection_review(struct front_connection *connection)
 static void turn_away(struct front_connection *connection)
 {
     core_count_stranger(connection->front->core);
-    trace(TRACE_WARNING, "api", "%s is turned away: %s", connection->source,
+    trace(TRACE_WARNING, "api", "rejected the connection from %s: %s", connection->source,
         tls_session_error(connection->line.tls)->text);
     begin_lingering(connection);
 }

@@ -35,7 +35,8 @@ struct front {
 };
 
 /* What is said, with 429, to who sends more than there is memory for. */
-#define FRONT_FULL_TEXT "too many bytes of requests and answers wait on all connections"
+#define FRONT_FULL_TEXT                                                                            \
+    "too many bytes of requests and responses are buffered across all connections"
 
 /* Whether all connections hold so much that a body, of which `size` bytes are here, must not go on.
  * Small ones may. */

@@ -161,7 +161,7 @@ def outlast_slow_clients_and_a_node_that_dies(here):
     agent = here.agent(1)
     os.kill(agent, signal.SIGSTOP)
     try:
-        here.k("logs", "web", code=1, expect=r"[\d.]+:\d+ does not answer")
+        here.k("logs", "web", code=1, expect=r"[\d.]+:\d+ is not responding")
         here.until(lambda: not is_ready(here), "the node is lost")
         here.k("describe", "node", "node1", expect=(
             r"node.kubernetes.io/unreachable:NoExecute.*Ready +Unknown .*NodeStatusUnknown +"

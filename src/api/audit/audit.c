@@ -240,7 +240,8 @@ static void begin_memo(
     buffer_init(&memo->body, MEMO_SIZE_MAX);
     if (map_set(&audit->memos, bytes_of(memo->key, sizeof memo->key), memo) != ERR_OK) {
         if (!audit->is_full) {
-            trace(TRACE_WARNING, "api", "too many read secrets or are refused: not all is noted");
+            trace(TRACE_WARNING, "api",
+                "too many Secret reads or denied requests: not all are recorded in the audit log");
         }
         audit->is_full = true;
         drop(memo);

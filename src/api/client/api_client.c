@@ -144,7 +144,7 @@ static void answer_reply(struct slot *slot, struct api_request *request)
         if (message != NULL && message->type == DOC_STRING) {
             snprintf(text, sizeof text, "%.*s", TEXT_OF(doc_bytes(message)));
         } else {
-            snprintf(text, sizeof text, "the server answered with %u", reply->code);
+            snprintf(text, sizeof text, "the server responded with status %u", reply->code);
         }
         outcome.text = text;
     }
@@ -374,7 +374,7 @@ static void sweep(struct api_client *client)
             slot->request = NULL;
             api_connection_destroy(&slot->connection);
             if (request != NULL) {
-                answer_failure(client, request, ERR_TIMEOUT, "the server does not answer");
+                answer_failure(client, request, ERR_TIMEOUT, "the server is not responding");
             }
         }
     }

@@ -213,7 +213,7 @@ static void read_reply(struct api_connection *connection)
         &connection->reply, buffer_bytes(&connection->input), &connection->body, &used);
     if (err != ERR_OK) {
         fail(connection, err == ERR_TOO_BIG ? err : ERR_PROTOCOL,
-            "the server's answer cannot be read");
+            "cannot decode the server's response");
         return;
     }
     buffer_consume(&connection->input, used);
@@ -238,7 +238,7 @@ static void look(struct api_connection *connection)
 
     if (!connection->is_ready && connection->tls != NULL && tls_session_is_ready(connection->tls)) {
         if (!is_expected(connection)) {
-            snprintf(text, sizeof text, "%s: who answers there is not %s", connection->address,
+            snprintf(text, sizeof text, "%s: the peer is not %s", connection->address,
                 connection->options.server_name);
             fail(connection, ERR_UNAUTHORIZED, text);
             return;

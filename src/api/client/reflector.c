@@ -260,7 +260,7 @@ static void on_listed(void *data, const struct api_outcome *outcome)
         err = take(reflector, &items->elements[i]);
     }
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "client", "%s cannot be listed: %s", reflector->path,
+        trace(TRACE_WARNING, "client", "cannot list %s: %s", reflector->path,
             outcome->result != ERR_OK ? outcome->text : err_text(err));
         pause_for(reflector, outcome->retry_after_ms);
         return;

@@ -29,7 +29,7 @@ void request_counter_write(const struct request_counter *tally, struct metric_te
     static const char name[] = "rest_client_requests_total";
     char code[NUMBER_TEXT_MAX];
 
-    metric_text_family(text, name, "counter", "Requests to the API, by what was answered.");
+    metric_text_family(text, name, "counter", "Requests to the API server, by response status.");
     for (unsigned i = 0; i < tally->items_count; i++) {
         metric_text_begin(text, name, "");
         metric_text_label(text, "code",

@@ -105,11 +105,10 @@ void exchange_fork(struct exchange *exchange)
     at = at.size > 0 ? at : bytes_of_string("-0s");
     if (cluster.size > FORK_CLUSTER_MAX ||
         when_parse(at, env_wall_ms(exchange->shared->env), &exchange->past.when) != ERR_OK) {
-        exchange_fail(
-            exchange, failure_make(&exchange->arena, 400, "BadRequest",
-                          "at=%.*s: a revision is expected, a time such as 2026-01-02T03:04:05Z, "
-                          "or how long ago, such as -15m",
-                          TEXT_OF(at)));
+        exchange_fail(exchange, failure_make(&exchange->arena, 400, "BadRequest",
+                                    "at=%.*s: expected a revision, a timestamp such as "
+                                    "2026-01-02T03:04:05Z, or a relative time such as -15m",
+                                    TEXT_OF(at)));
         return;
     }
     exchange->past.is_asked = true; /* What is no longer kept is said so. */

@@ -73,17 +73,18 @@ bool exchange_past_allow(struct exchange *exchange)
     }
     if (!text_is(exchange->head.method, "GET") && !exchange_is_head(exchange)) {
         return refuse(exchange, 405, "MethodNotAllowed",
-            bytes_of_string("the past cannot be changed; kubectl rollback brings it back"));
+            bytes_of_string("point-in-time views are read-only; use kubectl rollback to restore an "
+                            "earlier state"));
     }
     if (is_alive(&exchange->route)) {
         return refuse(exchange, 405, "MethodNotAllowed",
-            bytes_of_string("the containers of the past cannot be reached"));
+            bytes_of_string("containers cannot be accessed in a point-in-time view"));
     }
     if (when_parse(past->moment, env_wall_ms(exchange->shared->env), &past->when) != ERR_OK) {
         return refuse(exchange, 400, "BadRequest",
             text_format(&exchange->arena,
-                "/at/%.*s: a revision is expected, a time such as 2026-01-02T03:04:05Z, or how "
-                "long ago, such as -15m",
+                "/at/%.*s: expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
+                "relative time such as -15m",
                 TEXT_OF(past->moment)));
     }
     return true;
@@ -148,15 +149,14 @@ static void fail_past(struct exchange *exchange)
     } else if (past_read->result == ERR_GONE) {
         exchange_fail(
             exchange, failure_make(arena, 410, "Expired",
-                          "that is older than what is kept: the oldest is revision %llu, "
-                          "%.*s",
+                          "older than the retained history: the oldest is revision %llu, %.*s",
                           (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange))));
     } else if (past_read->result == ERR_NOT_FOUND && past_read->gone.size > 0) {
         exchange_fail(exchange, failure_make(arena, 404, "NotFound",
-                                    "the object was not deleted, as far as the log is kept"));
+                                    "the retained history has no deletion of this object"));
     } else if (past_read->result == ERR_NOT_FOUND) {
         exchange_fail(
-            exchange, failure_make(arena, 404, "NotFound", "there is no revision %llu yet",
+            exchange, failure_make(arena, 404, "NotFound", "revision %llu does not exist yet",
                           (unsigned long long)past_read->when.revision));
     } else {
         exchange_fail_err(exchange, past_read->result);

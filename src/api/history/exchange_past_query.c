@@ -175,7 +175,7 @@ static bool is_plan_for_others(struct exchange *exchange, const struct query_que
         return true;
     }
     exchange_fail(exchange,
-        failure_bad(&exchange->arena, "a plan begins where the fork does: at revision %llu",
+        failure_bad(&exchange->arena, "a plan must start at the fork's origin, revision %llu",
             (unsigned long long)origin.revision));
     return false;
 }

@@ -86,12 +86,13 @@ static const struct figure figures[] = {
 #define FIGURE(of, called, helped, ...)                                                            \
     {.kind = KIND_OF_##of, .name = #called, .help = helped, __VA_ARGS__},
 #define COMMON(of, word)                                                                           \
-    FIGURE(of, kube_##word##_created, "When it was made.", .form = TIME,                           \
+    FIGURE(of, kube_##word##_created, "Creation time in Unix time.", .form = TIME,                 \
         .at = {"metadata", "creationTimestamp"})                                                   \
-    FIGURE(of, kube_##word##_deletion_timestamp, "When it was deleted.", .form = TIME,             \
+    FIGURE(of, kube_##word##_deletion_timestamp, "Deletion time in Unix time.", .form = TIME,      \
         .at = {"metadata", "deletionTimestamp"})                                                   \
-    FIGURE(of, kube_##word##_labels, "Its labels.", .form = LABELS, .at = {"metadata", "labels"})  \
-    FIGURE(of, kube_##word##_annotations, "Its annotations.", .form = ANNOTATIONS,                 \
+    FIGURE(of, kube_##word##_labels, "Labels of the object.", .form = LABELS,                      \
+        .at = {"metadata", "labels"})                                                              \
+    FIGURE(of, kube_##word##_annotations, "Annotations of the object.", .form = ANNOTATIONS,       \
         .at = {"metadata", "annotations"})
 #include "api/metrics/object_metrics.def"
 #undef KIND

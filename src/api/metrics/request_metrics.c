@@ -187,7 +187,7 @@ static void add_requests(struct metric_text *text, const struct found *found)
 {
     static const char name[] = "apiserver_request_total";
 
-    metric_text_family(text, name, "counter", "Requests that were answered.");
+    metric_text_family(text, name, "counter", "Completed requests.");
     for (size_t i = 0; i < found->count; i++) {
         metric_text_begin(text, name, "");
         label_series(text, &found->series[i]->key, true);
@@ -200,8 +200,7 @@ static void add_terminations(struct metric_text *text, const struct found *found
 {
     static const char name[] = "apiserver_request_terminations_total";
 
-    metric_text_family(
-        text, name, "counter", "Requests that were refused because there were too many.");
+    metric_text_family(text, name, "counter", "Requests rejected because of overload.");
     for (size_t i = 0; i < found->count; i++) {
         const struct request_metrics_key *key = &found->series[i]->key;
 
@@ -276,7 +275,7 @@ static void add_lives(struct metric_text *text, const struct request_metrics *re
     uint64_t count = 0;
 
     metric_text_family(
-        text, name, "histogram", "For how long the certificates of who asks are still good.");
+        text, name, "histogram", "Remaining lifetime of the certificates that clients present.");
     for (size_t i = 0; i <= LIVES; i++) {
         count += beacon_see(&request_metrics->lives[i]);
         metric_text_begin(text, name, "_bucket");
@@ -309,11 +308,12 @@ enum err request_metrics_write(const struct request_metrics *request_metrics, st
     add_requests(&text, found);
     add_terminations(&text, found);
     add_durations(&text, found, "apiserver_request_duration_seconds",
-        "How long requests took, to the end of their answer.", 0);
+        "Request duration until the end of the response.", 0);
     add_durations(&text, found, "apiserver_request_sli_duration_seconds",
-        "The same without the time that others took: there are no others.", FIRST_OF_SLI);
+        "Request duration for SLIs; the same as the total duration.", FIRST_OF_SLI);
     add_lives(&text, request_metrics);
-    metric_text_family(&text, lost, "counter", "Requests that are in none of the series above.");
+    metric_text_family(
+        &text, lost, "counter", "Requests that are not counted in any of the series above.");
     metric_text_begin(&text, lost, "");
     metric_text_uint(&text, beacon_see(&request_metrics->lost));
     free(found);

@@ -198,7 +198,8 @@ static void the_server_says_why_a_certificate_is_not_taken(void **cmocka_state)
     trace_set_sink(keep_line, line);
     assert_int_equal(ask(&rig, &bob, "GET", "/version", NULL), 0);
     trace_set_sink(NULL, NULL);
-    assert_non_null(strstr(line, "127.0.0.1 is turned away: certificate verify failed: "));
+    assert_non_null(
+        strstr(line, "rejected the connection from 127.0.0.1: certificate verify failed: "));
     assert_true(core_strangers(rig.core) > 0);
     person_deinit(&bob);
     api_rig_deinit(&rig);

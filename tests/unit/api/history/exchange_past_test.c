@@ -132,7 +132,7 @@ static void the_past_cannot_be_changed_or_entered(void **cmocka_state)
     (void)cmocka_state;
     expect("DELETE", MAPS "/a", 405, "kubectl rollback");
     expect("POST", MAPS, 405, "kubectl rollback");
-    expect("GET", "/api/v1/namespaces/one/pods/x/log", 405, "cannot be reached");
+    expect("GET", "/api/v1/namespaces/one/pods/x/log", 405, "cannot be accessed");
     assert_int_equal(view_stat(rig.past)->revision + 2, state_stat(rig.state).revision);
 }
 
@@ -140,8 +140,8 @@ static void what_is_too_old_too_new_or_no_moment_is_told_apart(void **cmocka_sta
 {
     (void)cmocka_state;
     expect("GET", "1" MAPS, 410, "the oldest is revision");
-    expect("GET", "999999" MAPS, 404, "there is no revision 999999 yet");
-    expect("GET", "soon" MAPS, 400, "a revision is expected");
+    expect("GET", "999999" MAPS, 404, "revision 999999 does not exist yet");
+    expect("GET", "soon" MAPS, 400, "expected a revision");
 }
 
 static void the_past_needs_a_right_of_its_own(void **cmocka_state)
