@@ -74,7 +74,7 @@ static void on_begun(struct proposal *proposal, enum err result, bool is_committ
     (void)revision;
     host->is_beginning = false;
     if (!is_committed || (result != ERR_OK && result != ERR_EXISTS)) {
-        trace(TRACE_WARNING, "api", "the first namespaces are not made: %s", err_text(result));
+        trace(TRACE_WARNING, "api", "cannot create the initial namespaces: %s", err_text(result));
     }
 }
 
@@ -119,7 +119,7 @@ static void on_state_known(struct replica_read *read, enum err result)
         result = propose_genesis(host);
     }
     if (result != ERR_OK) {
-        trace(TRACE_WARNING, "api", "the first namespaces are not made: %s", err_text(result));
+        trace(TRACE_WARNING, "api", "cannot create the initial namespaces: %s", err_text(result));
     }
 }
 
@@ -263,8 +263,8 @@ static enum err find_cluster_address(
     arena_init(&arena, 1 << 20);
     if (!read_networks(text, &network)) {
         return error_set(error, ERR_INVALID,
-            "\"%.128s\" is no network like " SERVICE_ALLOC_RANGE
-            " with room for Services, with one of IPv6 behind a comma where there is IPv6",
+            "\"%.128s\" is not a valid Service CIDR: expected one such as " SERVICE_ALLOC_RANGE
+            " that is large enough for Services; append \",IPV6_CIDR\" for dual-stack",
             told);
     }
     if (object != NULL &&
@@ -319,7 +319,7 @@ void api_host_renew(struct api_host *host)
     struct error error = {0};
 
     if (make_tls(host, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "api", "the API's certificates are not renewed: %s", error.text);
+        trace(TRACE_WARNING, "api", "cannot renew the API server's certificates: %s", error.text);
     }
 }
 
@@ -440,7 +440,7 @@ static enum err begin(struct api_host *host, struct error *error)
         err = env_posix_create(&host->fronts[i].env);
     }
     if (err != ERR_OK) {
-        return error_set(error, err, "the API cannot start: %s", err_text(err));
+        return error_set(error, err, "cannot start the API server: %s", err_text(err));
     }
     err = front_create(host->fronts[0].env, host->core.core, host->tls, host->options.listen,
         &host->fronts[0].front, error);
@@ -448,7 +448,7 @@ static enum err begin(struct api_host *host, struct error *error)
         err = find_address(host, error);
     }
     if (err != ERR_OK) {
-        error_prefix(error, "the API cannot start: ");
+        error_prefix(error, "cannot start the API server: ");
         return err;
     }
     front_set_token_key(host->fronts[0].front, host->token_key);
@@ -460,7 +460,8 @@ static enum err begin(struct api_host *host, struct error *error)
     front_set_proxy_tls(host->fronts[0].front, host->proxy_tls);
     err = start_fronts(host);
     err = err == ERR_OK ? make_metric_reader(host) : err;
-    return err == ERR_OK ? err : error_set(error, err, "the API cannot start: %s", err_text(err));
+    return err == ERR_OK ? err
+                         : error_set(error, err, "cannot start the API server: %s", err_text(err));
 }
 
 enum err api_host_create(

@@ -240,8 +240,8 @@ enum err authority_sign_node(struct env *env, const struct authority *authority,
 
     if (!is_node_name(name)) {
         return error_set(error, ERR_INVALID,
-            "\"%s\" is no name for a node: up to %zu of a-z, 0-9, - and .", name,
-            PKI_NAME_MAX - sizeof NODE_PREFIX);
+            "\"%s\" is not a valid node name: use up to %zu characters from a-z, 0-9, - and .",
+            name, PKI_NAME_MAX - sizeof NODE_PREFIX);
     }
     err = init_signed(env, authority, &profile, error);
     if (err != ERR_OK) {

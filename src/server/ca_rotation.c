@@ -138,7 +138,7 @@ enum err ca_rotation_open(const struct authority *present, const struct ca_rotat
     if (err == ERR_OK) {
         err = seal_open(seal, bytes_of_string(PLACE), buffer_bytes(&sealed), out_key);
         err = err == ERR_UNAUTHORIZED
-                  ? error_set(error, err, "the next authority's key was sealed by another cluster")
+                  ? error_set(error, err, "the new CA's key was encrypted by another cluster")
                   : err;
     }
     if (err == ERR_OK) {

@@ -179,7 +179,7 @@ static enum err renew(struct certificates *certificates, struct error *error)
     enum err err = renew_own(certificates, error);
 
     if (renew_admin(&certificates->options, &failure) != ERR_OK) {
-        trace(TRACE_WARNING, "server", "pki/admin.crt is not renewed: %s", failure.text);
+        trace(TRACE_WARNING, "server", "cannot renew pki/admin.crt: %s", failure.text);
         certificates->is_behind = true;
     }
     return err;
@@ -237,7 +237,7 @@ static enum err follow(
     next = other;
     other = *options->authority;
     *options->authority = next;
-    trace(TRACE_INFO, "server", "the next authority is %s",
+    trace(TRACE_INFO, "server", "CA rotation: the new CA is %s",
         ca_rotation_phase_name(ca_rotation->phase));
     err = renew(certificates, error);
     options->on_renewed(options->data);
@@ -263,8 +263,7 @@ static void follow_state(struct certificates *certificates)
         err = follow(certificates, &ca_rotation, &error);
     }
     if (err != ERR_OK && err != ERR_UNAUTHORIZED) {
-        trace(TRACE_WARNING, "server",
-            "the next authority is not followed, which is tried again: %s",
+        trace(TRACE_WARNING, "server", "cannot apply the CA rotation step, will retry: %s",
             error.code != ERR_OK ? error.text : err_text(err));
         certificates->is_behind = true;
     }
@@ -304,10 +303,10 @@ static void on_timer_expired(void *data)
     }
     if (was_behind || env_wall_ms(options->env) >= pki_identity_due_ms(&certificates->own)) {
         if (renew(certificates, &error) == ERR_OK) {
-            trace(TRACE_INFO, "server", "the server's certificates are renewed");
+            trace(TRACE_INFO, "server", "renewed the server's certificates");
             options->on_renewed(options->data);
         } else {
-            trace(TRACE_WARNING, "server", "certificates are not renewed: %s", error.text);
+            trace(TRACE_WARNING, "server", "cannot renew the certificates: %s", error.text);
             certificates->is_behind = true;
         }
     }

@@ -29,7 +29,7 @@ static enum err make_dir(struct env *env, const char *path, struct error *error)
     enum err err = env_dir_make(env, path);
 
     if (err != ERR_OK && err != ERR_EXISTS) {
-        return error_set(error, err, "%s: cannot be made: %s", path, err_text(err));
+        return error_set(error, err, "%s: cannot create: %s", path, err_text(err));
     }
     return ERR_OK;
 }
@@ -62,7 +62,7 @@ enum err data_dir_read_path(
         return error_set(error, err, "%s: %s", path, err_text(err));
     }
     if (size > out->size_max - out->size) {
-        return error_set(error, ERR_TOO_BIG, "%s: more than %zu bytes", path, out->size_max);
+        return error_set(error, ERR_TOO_BIG, "%s: larger than %zu bytes", path, out->size_max);
     }
     at = buffer_reserve(out, (size_t)size);
     if (at == NULL && size > 0) {
@@ -129,7 +129,7 @@ static enum err write_fresh(struct env *env, const char *path, struct bytes cont
     }
     err = write_whole(env, out_file->fresh, content);
     return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "%s: cannot be written: %s", path, err_text(err));
+                         : error_set(error, err, "%s: cannot write: %s", path, err_text(err));
 }
 
 /* All of them are in one folder. */
@@ -147,7 +147,7 @@ static enum err put_in_place(
         err = sync_parent(env, path);
     }
     return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "%s: cannot be written: %s", path, err_text(err));
+                         : error_set(error, err, "%s: cannot write: %s", path, err_text(err));
 }
 
 enum err data_dir_write_path(
@@ -192,7 +192,7 @@ enum err data_dir_rename(struct env *env, const char *from, const char *to, stru
         err = sync_parent(env, to);
     }
     return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "%s: cannot be made: %s", to, err_text(err));
+                         : error_set(error, err, "%s: cannot create: %s", to, err_text(err));
 }
 
 struct removing {
@@ -240,7 +240,7 @@ enum err data_dir_remove(struct env *env, const char *dir, struct error *error)
         err = remove_folder(env, dir);
     }
     return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "%s: cannot be removed: %s", dir, err_text(err));
+                         : error_set(error, err, "%s: cannot remove: %s", dir, err_text(err));
 }
 
 struct cleaning {
@@ -259,7 +259,7 @@ static void clean_name(void *data, const char *name)
         return;
     }
     if (env_path_remove(cleaning->env, path) != ERR_OK) {
-        trace(TRACE_WARNING, "server", "%s cannot be removed", path);
+        trace(TRACE_WARNING, "server", "cannot remove %s", path);
     }
 }
 
@@ -270,6 +270,6 @@ void data_dir_clean(struct env *env, const char *dir)
     enum err err = env_dir_list(env, dir, clean_name, &cleaning);
 
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "server", "%s cannot be listed: %s", dir, err_text(err));
+        trace(TRACE_WARNING, "server", "cannot list %s: %s", dir, err_text(err));
     }
 }

@@ -209,7 +209,7 @@ static void let_node_in(struct asking *asking)
                 .addresses = buffer_bytes(&addresses)},
             &payload);
     }
-    trace(TRACE_INFO, "server", "%s joins as node %s", asking->address, asking->node);
+    trace(TRACE_INFO, "server", "%s is joining as node %s", asking->address, asking->node);
     finish(asking, err, err == ERR_OK ? "" : err_text(err), buffer_bytes(&payload));
 }
 
@@ -240,7 +240,7 @@ static void let_in(struct asking *asking)
                                      .certificate = buffer_bytes(&certificate),
                                      .addresses = buffer_bytes(&addresses)},
             &payload);
-    trace(TRACE_INFO, "server", "%s joins as server %llu", asking->address,
+    trace(TRACE_INFO, "server", "%s is joining as server %llu", asking->address,
         (unsigned long long)asking->server_id);
     finish(asking, err, err == ERR_OK ? "" : err_text(err), buffer_bytes(&payload));
 }
@@ -330,8 +330,8 @@ static enum err judge_level(const struct asking *asking, struct error *error)
     return asking->node[0] != '\0' || asking->level >= needed.level
                ? ERR_OK
                : error_set(error, ERR_CONFLICT,
-                     "the cluster writes what this version of reckon cannot read: install version "
-                     "%.*s or a newer one",
+                     "this version of reckon cannot read the cluster's data: install version %.*s "
+                     "or newer",
                      TEXT_OF(needed.version));
 }
 
@@ -348,12 +348,11 @@ static enum err judge_token(
     join_record_name_token(asking->token_id, name);
     object = find(asking->doorkeeper, tokens_of(asking), name);
     if (object == NULL) {
-        return error_set(
-            error, ERR_UNAUTHORIZED, "the token %s is not known or was used already", name);
+        return error_set(error, ERR_UNAUTHORIZED, "token %s is unknown or was already used", name);
     }
     err = join_record_decode_token(object_body(object), &record);
     if (err != ERR_OK) {
-        return error_set(error, err, "the token's object %s cannot be read", name);
+        return error_set(error, err, "cannot read the token object %s", name);
     }
     *out_revision = object_revision(object);
     err = token_verify(&record, asking->token_id, asking->token_secret,
@@ -379,8 +378,8 @@ static void take_number(struct asking *asking)
         err = judge_token(asking, &revision, &error);
     }
     if (err != ERR_OK) {
-        trace(
-            TRACE_WARNING, "server", "who is at %s is not let in: %s", asking->address, error.text);
+        trace(TRACE_WARNING, "server", "rejected the join request from %s: %s", asking->address,
+            error.text);
         finish_err(asking, err, error.text);
         return;
     }
@@ -425,8 +424,8 @@ static enum err judge_server(const struct asking *asking, struct error *error)
         const struct replica_member *member = &status.members[i];
         if (member->id == asking->server_id && strcmp(member->address, asking->address) != 0) {
             return error_set(error, ERR_CONFLICT,
-                "server %s is a member at %s, not at %s: advertise that address, or remove the "
-                "server and join anew",
+                "server %s is a member at %s, not at %s: advertise the original address, or remove "
+                "the server and join it again",
                 name, member->address, asking->address);
         }
         if (member->id == asking->server_id && member->is_voter) {
@@ -435,7 +434,7 @@ static enum err judge_server(const struct asking *asking, struct error *error)
     }
     object = find(asking->doorkeeper, JOIN_RECORD_SERVERS, name);
     if (object == NULL || join_record_decode_server(object_body(object), &server) != ERR_OK) {
-        return error_set(error, ERR_GONE, "the cluster does not know server %s", name);
+        return error_set(error, ERR_GONE, "server %s is not known to the cluster", name);
     }
     if (server.is_removed) {
         return error_set(error, ERR_GONE, "server %s was removed from the cluster", name);
@@ -484,8 +483,7 @@ static bool is_refused(struct asking *asking)
         return false;
     }
     error_set(&error, ERR_FORBIDDEN,
-        "this is a fork of %.*s as of revision %llu, to try things in: no server and no node joins "
-        "it",
+        "this is a fork of %.*s as of revision %llu: servers and nodes cannot join it",
         TEXT_OF(origin.cluster), (unsigned long long)origin.revision);
     finish_err(asking, error.code, error.text);
     return true;

@@ -35,10 +35,10 @@ static void on_reply(struct client_request *request, const struct reply *reply)
         return;
     }
     if (reply->result != ERR_OK) {
-        error_set(&error, reply->result, "the cluster does not let us join: %.*s",
+        error_set(&error, reply->result, "the cluster rejected the join request: %.*s",
             (int)reply->text.size, (const char *)reply->text.base);
     } else if (join_record_decode_reply(reply->payload, &answer) != ERR_OK) {
-        error_set(&error, ERR_MALFORMED, "the cluster's answer cannot be read");
+        error_set(&error, ERR_MALFORMED, "cannot decode the cluster's response");
     }
     joining->on_joined(
         joining->data, error.code == ERR_OK ? &answer : NULL, buffer_bytes(&joining->key), &error);
@@ -158,7 +158,7 @@ enum err joining_check(struct env *env, const char *text, const char *dir, struc
     }
     if (err == ERR_OK && !is_ours) {
         err = error_set(error, ERR_INVALID,
-            "%s belongs to another cluster than the token: a server joins with an empty directory",
+            "%s belongs to a different cluster than the token: join with an empty data directory",
             dir);
     }
     token_deinit(&token);

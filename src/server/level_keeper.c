@@ -110,8 +110,8 @@ static void lead(struct level_keeper *keeper, const struct replica_status *statu
         return;
     }
     trace(TRACE_INFO, "server",
-        "all members read what version %s writes: the cluster is at level %u", level_version(least),
-        least);
+        "all members support the format of version %s: raising the cluster to level %u",
+        level_version(least), least);
     keeper->raising = least;
     put(keeper, LEVEL_CLUSTER, needed_for(least));
 }
@@ -153,8 +153,8 @@ static enum err check_level(const struct level_keeper *keeper)
         return ERR_OK;
     }
     trace(TRACE_ERROR, "server",
-        "this is version %s, and the cluster writes what only version %.*s or a newer one reads",
-        RECKON_VERSION, TEXT_OF(cluster.version));
+        "this is version %s, but the cluster's data requires version %.*s or newer", RECKON_VERSION,
+        TEXT_OF(cluster.version));
     return ERR_VERSION;
 }
 

@@ -170,7 +170,7 @@ static void on_answered(void *data, const struct api_outcome *outcome)
         pack_writer_init(&writer, &question->value);
         autoscaler_metric_write(&writer, &question->metric, outcome->doc);
         if (pack_writer_result(&writer) != ERR_OK) {
-            refuse(question, "the answer is too large");
+            refuse(question, "the response is too large");
         }
     }
     if (--inquiry->open == 0) {
@@ -197,7 +197,8 @@ static void ask(struct question *question, const struct view *view, struct bytes
     if (err == ERR_OK) {
         inquiry->open++;
     } else {
-        refuse(question, err == ERR_NOT_FOUND ? "no APIService has its group" : err_text(err));
+        refuse(question,
+            err == ERR_NOT_FOUND ? "no APIService is registered for its API group" : err_text(err));
     }
 }
 

@@ -130,18 +130,19 @@ static enum err judge_name(const struct node_claim *claim, const struct view *vi
     if (claim->expected.size > 0 && !is_api) {
         return text_is(claim->expected, claim->name)
                    ? ERR_OK
-                   : error_set(error, ERR_FORBIDDEN, "the token is for the node %.*s, not for %s",
+                   : error_set(error, ERR_FORBIDDEN, "the token is for node %.*s, not for %s",
                          TEXT_OF(claim->expected), claim->name);
     }
     if (is_api || is_server(view, status, claim->name)) {
         return error_set(error, ERR_FORBIDDEN,
-            "%s is a name of the cluster's servers: give the node another one with --name",
+            "the name %s is reserved for the cluster's servers: choose another node name with "
+            "--name",
             claim->name);
     }
     if (view_get(view, &key) != NULL) {
         return error_set(error, ERR_EXISTS,
-            "there is a node %s already: give this one another name with --name or, if it is the "
-            "same, a token of its own: reckon token create --node %s",
+            "node %s already exists: choose another name with --name or, if this is the same node, "
+            "create a token for it: reckon token create --node %s",
             claim->name, claim->name);
     }
     return ERR_OK;
@@ -162,19 +163,19 @@ enum err node_claim_judge(const struct node_claim *claim, const struct view *vie
         err = split(claim->source, source, error);
     }
     if (err == ERR_OK && !read_ip(host, &ip)) {
-        err = error_set(error, ERR_INVALID, "%s: a node is reached at an address", host);
+        err = error_set(error, ERR_INVALID, "%s: a node address must be an IP address", host);
     }
     if (err != ERR_OK || is_same_host(host, source)) {
         return err;
     }
     if (is_server(view, status, host)) {
         return error_set(error, ERR_FORBIDDEN,
-            "%s is the address of a server, and the node asks from %s", host, source);
+            "%s is the address of a server, but the node connects from %s", host, source);
     }
     neighbour = find_neighbour(view, claim->name, host);
     return neighbour.size == 0
                ? ERR_OK
                : error_set(error, ERR_FORBIDDEN,
-                     "%s is the address of the node %.*s, and the node asks from %s", host,
+                     "%s is the address of node %.*s, but this node connects from %s", host,
                      TEXT_OF(neighbour), source);
 }

@@ -67,8 +67,7 @@ static void on_file_written(struct store_job *job, enum err result)
     if (result != ERR_OK) {
         purger->is_dirty = true;
         if (!purger->is_failing) {
-            trace(
-                TRACE_ERROR, "purger", "what is to be purged cannot be kept: %s", err_text(result));
+            trace(TRACE_ERROR, "purger", "cannot save the pending purges: %s", err_text(result));
         }
     }
     purger->is_failing = result != ERR_OK;
@@ -111,7 +110,7 @@ static enum err load(struct purger *purger, struct error *error)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     }
     if (file.size % NUMBER_SIZE != 0) {
-        return error_set(error, ERR_CORRUPT, "%s/purges: its size is wrong", purger->dir);
+        return error_set(error, ERR_CORRUPT, "%s/purges: invalid file size", purger->dir);
     }
     for (size_t at = 0; at < file.size; at += NUMBER_SIZE) {
         uint64_t number = bytes_get_u64(file.base + at);
@@ -172,10 +171,10 @@ static void on_purged(struct store_job *job, enum err result)
         if (purger->on_removed != NULL) {
             purger->on_removed(purger->removed_data);
         }
-        trace(TRACE_INFO, "purger", "the body of entry %" PRIu64 " is gone", purger->index);
+        trace(TRACE_INFO, "purger", "erased the body of entry %" PRIu64, purger->index);
         go_on(purger);
     } else if (result != ERR_BUSY) {
-        trace(TRACE_WARNING, "purger", "the body of entry %" PRIu64 " cannot be removed yet: %s",
+        trace(TRACE_WARNING, "purger", "cannot erase the body of entry %" PRIu64 " yet: %s",
             purger->index, err_text(result));
     }
 }
@@ -217,14 +216,13 @@ static void on_cleaned(struct store_job *job, enum err result)
             purger->on_removed(purger->removed_data);
         }
         trace(result == ERR_OK ? TRACE_INFO : TRACE_WARNING, "purger",
-            result == ERR_OK ? "the archive was written anew, without what was removed"
-                             : "the archive is too large to be written anew: pages that are not in "
-                               "use may keep what was removed (docs/history/audit-log.md)");
+            result == ERR_OK ? "rewrote the archive without the erased data"
+                             : "the archive is too large to rewrite: unused pages may still "
+                               "contain erased data (see docs/history/audit-log.md)");
         go_on(purger);
     } else if (result != ERR_BUSY) {
         purger->retry_ms = env_now_ms(purger->env) + RETRY_MS;
-        trace(TRACE_WARNING, "purger", "the archive cannot be written anew yet: %s",
-            err_text(result));
+        trace(TRACE_WARNING, "purger", "cannot rewrite the archive yet: %s", err_text(result));
     }
 }
 
@@ -323,7 +321,8 @@ void purger_add(struct purger *purger, const struct purge *purge)
     for (uint32_t i = 0; i < purge->count; i++) {
         if (purger->count >= PURGER_PENDING_MAX) {
             trace(TRACE_ERROR, "purger",
-                "too much is to be purged: entry %" PRIu64 " keeps its body, purge it again",
+                "too many pending purges: the body of entry %" PRIu64
+                " was not erased, purge it again",
                 purge->indices[i]);
             continue;
         }

@@ -191,8 +191,7 @@ static void on_failed(
         name[i] = key.base[i] == '\0' ? '/' : (char)key.base[i];
     }
     name[size] = '\0';
-    trace(TRACE_WARNING, reactor->name, "%s: %s failed, and is tried again: %s", name, what,
-        err_text(err));
+    trace(TRACE_WARNING, reactor->name, "%s: %s failed, will retry: %s", name, what, err_text(err));
 }
 
 static struct bytes root_certificate(void *data)

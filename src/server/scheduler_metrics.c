@@ -178,14 +178,14 @@ static void add_attempts(struct metric_text *text, const struct scheduler_metric
         [SCHEDULE_NOWHERE] = {"result", "unschedulable"},
         [SCHEDULE_FAILED] = {"result", "error"}};
 
-    metric_text_family(text, total, "counter", "Pods that were given a node, or told why not.");
+    metric_text_family(text, total, "counter", "Attempts to schedule a pod, by result.");
     for (size_t i = 0; i < SCHEDULE_RESULTS; i++) {
         begin_sample(text, total, "", &results[i]);
         metric_text_label(text, "profile", bytes_of_string(profile));
         metric_text_uint(text, count_of(&figures->attempts[i]));
     }
-    metric_text_family(
-        text, duration, "histogram", "From the first look at the pods until that was written.");
+    metric_text_family(text, duration, "histogram",
+        "Time from the start of a scheduling run until its result was written.");
     for (size_t i = 0; i < SCHEDULE_RESULTS; i++) {
         add_histogram(text, duration, &results[i], &figures->attempts[i]);
     }
@@ -196,7 +196,7 @@ static void add_pending(struct metric_text *text, const struct scheduler_metrics
     static const char name[] = "scheduler_pending_pods";
     static const struct label active = {"queue", "active"}, refused = {"queue", "unschedulable"};
 
-    metric_text_family(text, name, "gauge", "Pods that wait for a node.");
+    metric_text_family(text, name, "gauge", "Pods waiting to be scheduled.");
     begin_sample(text, name, "", &active);
     metric_text_uint(text, figures->pending);
     begin_sample(text, name, "", &refused);
@@ -212,10 +212,11 @@ enum err scheduler_metrics_write(const struct scheduler_metrics *figures, struct
 
     metric_text_init(&text, out);
     add_attempts(&text, figures);
-    metric_text_family(
-        &text, thinking, "histogram", "From the first look at the pods until it was decided.");
+    metric_text_family(&text, thinking, "histogram",
+        "Time from the start of a scheduling run until its decision.");
     add_histogram(&text, thinking, NULL, &figures->thinking);
-    metric_text_family(&text, waiting, "histogram", "From a pod's creation until it had a node.");
+    metric_text_family(
+        &text, waiting, "histogram", "Time from a pod's creation until it was scheduled.");
     for (size_t i = 0; i < 2; i++) {
         add_histogram(&text, waiting, &attempts[i], &figures->waiting[i]);
     }

@@ -74,7 +74,7 @@ enum err seal_file_decode(struct bytes text, struct seal_keys *keys, struct erro
     return err == ERR_OK
                ? ERR_OK
                : error_set(error, err, "%s",
-                     err == ERR_MALFORMED ? "it has no keys of sealed values" : err_text(err));
+                     err == ERR_MALFORMED ? "the file contains no encryption keys" : err_text(err));
 }
 
 /* The file's text as well. */

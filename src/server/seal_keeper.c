@@ -229,7 +229,7 @@ static enum err tend_secret(
     keeper->has_found = true;
     err = secret_open(&keys, object_uid(object), &doc, arena, &doc);
     if (err == ERR_UNAVAILABLE || err == ERR_CORRUPT) {
-        trace(TRACE_WARNING, "seal", "a Secret cannot be opened: %s", err_text(err));
+        trace(TRACE_WARNING, "seal", "cannot decrypt a Secret: %s", err_text(err));
         return ERR_OK;
     }
     keeper->has_changed = true;
@@ -340,8 +340,7 @@ static void on_timer_expired(void *data)
     arena_init(&arena, SCRATCH_MAX);
     err = look(keeper, view, &arena);
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "seal", "Secrets are not sealed, which is tried again: %s",
-            err_text(err));
+        trace(TRACE_WARNING, "seal", "cannot encrypt Secrets, will retry: %s", err_text(err));
     } else if (keeper->is_walking && !keeper->is_proposing) {
         env_timer_start(keeper->timer, WALK_MS, LOOK_MS);
     }

@@ -129,7 +129,7 @@ static void on_transferred(struct replica_change *change, const struct error *er
 
     server->is_transferring = false;
     if (error->code != ERR_OK) {
-        trace(TRACE_WARNING, "server", "leadership was not handed over: %s", error->text);
+        trace(TRACE_WARNING, "server", "cannot transfer leadership: %s", error->text);
     }
     if (server->phase == SERVING) {
         leave(server);
@@ -220,7 +220,7 @@ static void on_refused(void *data, const struct error *error)
     struct server *server = data;
     struct error refusal = *error;
 
-    error_prefix(&refusal, "the cluster refuses this server");
+    error_prefix(&refusal, "the cluster rejected this server");
     fail(server, &refusal);
 }
 
@@ -541,10 +541,10 @@ static enum err found(struct server *server, struct error *error)
     }
     err = store_set_identity(server->store, &server->identity);
     if (err != ERR_OK) {
-        return error_set(
-            error, err, "%s: cannot be made ours: %s", server->options.dir, err_text(err));
+        return error_set(error, err, "%s: cannot store the server's identity: %s",
+            server->options.dir, err_text(err));
     }
-    trace(TRACE_INFO, "server", "a new cluster %s begins", authority.cluster_name);
+    trace(TRACE_INFO, "server", "created cluster %s", authority.cluster_name);
     return ERR_OK;
 }
 
@@ -566,7 +566,7 @@ static enum err go_on(struct server *server, struct error *error)
             server->env, server->store, &server->start, FIRST_SERVER_ID, server->address);
     }
     return err == ERR_OK ? restore(server, error)
-                         : error_set(error, err, "%s: the log cannot be begun: %s",
+                         : error_set(error, err, "%s: cannot initialize the log: %s",
                                server->options.dir, err_text(err));
 }
 
@@ -613,8 +613,8 @@ static void on_joined(
     if (err == ERR_OK) {
         err = store_set_identity(server->store, &server->identity);
         if (err != ERR_OK) {
-            error_set(
-                &error, err, "%s: cannot be made ours: %s", server->options.dir, err_text(err));
+            error_set(&error, err, "%s: cannot store the server's identity: %s",
+                server->options.dir, err_text(err));
         }
     }
     if (err == ERR_OK) {
@@ -656,7 +656,8 @@ static enum err bind_address(struct server *server, struct error *error)
     err = env_address_split(server->address, host, &port, error);
     if (err == ERR_OK && (is_wildcard(host) || port == 0)) {
         err = error_set(error, ERR_INVALID,
-            "%s is no address that others could reach: give one with --advertise", server->address);
+            "%s is not an address that other hosts can reach: specify one with --advertise",
+            server->address);
     }
     return err;
 }
@@ -714,8 +715,8 @@ static enum err begin(struct server *server, struct error *error)
     }
     if (!is_log_empty(server)) {
         return error_set(error, ERR_CORRUPT,
-            "%s has a journal with entries, and no archive that says whose they are; remove the "
-            "whole data directory and join this server again as a new one, or restore a backup",
+            "%s has a journal with entries but no archive that identifies their server; remove the "
+            "whole data directory and rejoin the cluster as a new server, or restore a backup",
             server->options.dir);
     }
     if (server->options.token != NULL) {

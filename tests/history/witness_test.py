@@ -128,7 +128,7 @@ def check(cluster, api, server):
     if not doctor(cluster).startswith("trouble "):
         raise SystemExit("the doctor says: %s" % doctor(cluster))
     with open(os.path.join(cluster.folder, "trace1"), encoding="utf-8") as trace:
-        if "somebody wrote another log" not in trace.read():
+        if "the log was rewritten" not in trace.read():
             raise SystemExit("nothing in the trace")
     print("%d answers, of which %d say that it is another log" % (
         len(Witness.answers), Witness.answers.count(422)))

@@ -38,7 +38,8 @@ static void end_draft(struct log_indexer_host *host, enum err result, bool has_m
         host->is_spoiled = true;
     }
     if (result != ERR_OK && result != ERR_SHUTDOWN && result != ERR_GONE) {
-        trace(TRACE_WARNING, "record", "no catalog for now, the past is slower to read: %s",
+        trace(TRACE_WARNING, "history",
+            "the log index is unavailable, history queries are slower for now: %s",
             err_text(result));
     }
     host->rest = result == ERR_OK && has_more ? 0 : REST_TICKS;

@@ -157,7 +157,8 @@ static void hand_over(struct snapshot_fetcher *fetcher)
         fetcher->is_whole = false;
     } else if (snapshot_writer_host_take(fetcher->options.snapshot_writer, &fetcher->draft)) {
         fetcher->is_whole = false;
-        trace(TRACE_INFO, "record", "another server gave the state behind entry %" PRIu64, index);
+        trace(TRACE_INFO, "history",
+            "received the snapshot at entry %" PRIu64 " from another server", index);
     }
 }
 

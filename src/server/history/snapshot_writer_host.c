@@ -44,7 +44,8 @@ struct snapshot_writer_host {
 static void end_draft(struct snapshot_writer_host *host, enum err result)
 {
     if (result != ERR_OK && result != ERR_SHUTDOWN && result != ERR_GONE) {
-        trace(TRACE_WARNING, "record", "no chapter at revision %llu, another will be: %s",
+        trace(TRACE_WARNING, "history",
+            "cannot write the historical snapshot at revision %llu, will write a later one: %s",
             (unsigned long long)host->looked_at, err_text(result));
     }
     snapshot_writer_draft_deinit(&host->draft);
@@ -143,7 +144,7 @@ static void on_bundled(struct store_job *job, enum err result)
     host->is_bundling = false;
     if (result != ERR_OK && result != ERR_SHUTDOWN) {
         host->is_bundled = true; /* Until there is another snapshot. */
-        trace(TRACE_WARNING, "record", "old entries stay as they are, unpacked: %s",
+        trace(TRACE_WARNING, "history", "cannot compress old entries, leaving them as they are: %s",
             err_text(result));
     }
     if (result == ERR_OK && write_load_is_low(&host->write_load, host->options.store)) {

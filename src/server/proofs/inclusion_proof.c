@@ -89,7 +89,7 @@ enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
     struct inclusion_proof inclusion_proof = {0};
     struct doc object;
     enum err err = text.size > INCLUSION_PROOF_SIZE_MAX
-                       ? error_set(error, ERR_TOO_BIG, "this is too long for a proof")
+                       ? error_set(error, ERR_TOO_BIG, "the proof is too long")
                        : doc_json_decode(text, arena, &object, error);
 
     if (err != ERR_OK) {
@@ -110,7 +110,7 @@ enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
         err = ERR_MALFORMED;
     }
     if (err != ERR_OK) {
-        return error_set(error, err, "this is no proof");
+        return error_set(error, err, "not a valid proof");
     }
     *out_inclusion_proof = inclusion_proof;
     return ERR_OK;
@@ -129,7 +129,8 @@ enum err inclusion_proof_open(const struct note_key *key, struct bytes note, con
     }
     if (checkpoint_decode(text, out_checkpoint) != ERR_OK ||
         !bytes_are_equal(out_checkpoint->origin, bytes_of_string(note_key_name(key)))) {
-        return error_set(error, ERR_CORRUPT, "%s is no checkpoint of %s", what, note_key_name(key));
+        return error_set(
+            error, ERR_CORRUPT, "%s is not a checkpoint of %s", what, note_key_name(key));
     }
     return ERR_OK;
 }
@@ -149,7 +150,7 @@ enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
     if (!merkle_has_entry(&inclusion_proof->inclusion, inclusion_proof->entry, &leaf, out_log->size,
             &out_log->root)) {
         return error_set(error, ERR_CORRUPT,
-            "this is not entry %" PRIu64 " of the log of %" PRIu64 " entries",
+            "the proof does not match entry %" PRIu64 " of the log of %" PRIu64 " entries",
             inclusion_proof->entry, out_log->size);
     }
     if (inclusion_proof->since.size == 0) {
@@ -164,7 +165,7 @@ enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
                out_log->size, &out_log->root)
                ? ERR_OK
                : error_set(error, ERR_CORRUPT,
-                     "the log of %" PRIu64 " entries does not begin with that of the earlier "
-                     "checkpoint, which has %" PRIu64,
+                     "the log of %" PRIu64 " entries does not begin with the %" PRIu64
+                     " entries of the earlier checkpoint",
                      out_log->size, out_since->size);
 }

@@ -129,7 +129,8 @@ static enum err find_content(struct asking *asking, uint64_t index, struct buffe
     enum err err = past_log_read(asking->log, index, take_content, out);
 
     if (err == ERR_GONE) {
-        return error_set(asking->error, err, "entry %" PRIu64 " is older than what is kept", index);
+        return error_set(
+            asking->error, err, "entry %" PRIu64 " is older than the retained history", index);
     }
     return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
 }
@@ -139,8 +140,8 @@ static enum err prove_prefix(struct asking *asking, uint64_t before, struct merk
 {
     if (before > asking->tree.size) {
         return error_set(asking->error, ERR_NOT_FOUND,
-            "the earlier log has %" PRIu64 " entries, and this server knows of %" PRIu64 " only",
-            before, asking->tree.size);
+            "the earlier log has %" PRIu64 " entries, but this server has only %" PRIu64, before,
+            asking->tree.size);
     }
     return merkle_prove_prefix(&asking->tree, before, out);
 }
@@ -161,7 +162,7 @@ static enum err answer_proof(struct asking *asking, struct bytes rest)
     }
     if (inclusion_proof.entry == 0 || inclusion_proof.entry > asking->tree.size) {
         return error_set(asking->error, ERR_NOT_FOUND,
-            "there is no entry %" PRIu64 ": the last is %" PRIu64, inclusion_proof.entry,
+            "entry %" PRIu64 " does not exist: the last is %" PRIu64, inclusion_proof.entry,
             asking->tree.size);
     }
     err = find_content(asking, inclusion_proof.entry, &content);
@@ -353,8 +354,8 @@ enum err prover_answer(const struct past_log *log, const struct note_key *key, s
     err = place != NULL ? place->answer(&asking, path) : ERR_NOT_FOUND;
     if (err == ERR_GONE && error->code == ERR_OK) {
         return error_set(error, err,
-            "this server has not the whole tree over the log: ask another one, or one that has "
-            "been a member for longer");
+            "this server does not have the log's complete Merkle tree: query another server, such "
+            "as one that has been a member for longer");
     }
     return err == ERR_OK || error->code != ERR_OK ? err
                                                   : error_set(error, err, "%s", err_text(err));

@@ -41,7 +41,8 @@ static enum err mark(struct store_job *job, const struct archive_ops *ops, struc
 static void on_marked(struct store_job *job, enum err result)
 {
     if (result != ERR_OK && result != ERR_SHUTDOWN) {
-        trace(TRACE_WARNING, "notary", "a checkpoint is of use for as long as its entries are: %s",
+        trace(TRACE_WARNING, "proofs",
+            "cannot store a checkpoint; it is usable only while its entries are retained: %s",
             err_text(result));
     }
     free(LIST_ITEM(job, struct marking, job));
@@ -187,7 +188,8 @@ static void on_grown(struct store_job *job, enum err result)
     host->is_busy = false;
     if (result != ERR_OK) {
         if (!host->is_failing) {
-            trace(TRACE_WARNING, "notary", "the tree over the log waits: %s", err_text(result));
+            trace(TRACE_WARNING, "proofs", "cannot update the log's Merkle tree, will retry: %s",
+                err_text(result));
         }
     } else if (host->is_done) {
         host->grown = host->seen;

@@ -45,8 +45,8 @@ static enum err read_last(struct keeping *keeping, struct error *error)
         last = note;
     }
     return last.size == 0 ? ERR_OK
-                          : inclusion_proof_open(
-                                keeping->key, last, "its last checkpoint", &keeping->last, error);
+                          : inclusion_proof_open(keeping->key, last,
+                                "the witness's last checkpoint", &keeping->last, error);
 }
 
 /* An empty line stands before each note but the first. */
@@ -82,8 +82,8 @@ static void judge(struct keeping *keeping, struct bytes text, struct witness_ans
                                next.size, &next.root)) {
         answer->verdict = WITNESS_CONTRADICTS;
         (void)error_set(&answer->error, ERR_CORRUPT,
-            "its last checkpoint, of %" PRIu64
-            " entries, is not one of this log: somebody wrote another log",
+            "the witness's last checkpoint (%" PRIu64
+            " entries) does not match this log: the log was rewritten",
             request.old);
         return;
     }

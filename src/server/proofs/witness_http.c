@@ -78,7 +78,7 @@ void witness_http_take(const char *url, struct bytes request, const struct beaco
         if (length > 0 && (size_t)length < sizeof target) {
             ask(&lib, curl, out_answer);
         } else {
-            (void)error_set(&out_answer->error, ERR_INVALID, "its URL is too long");
+            (void)error_set(&out_answer->error, ERR_INVALID, "the witness URL is too long");
         }
         lib.curl_easy_cleanup(curl);
     } else {

@@ -57,12 +57,13 @@ static void settle(
         return;
     }
     if (state == STATUS_WITNESS_CONTRADICTS) {
-        trace(TRACE_ERROR, "witness", "the log does not go on from what its witness has: %s",
+        trace(TRACE_ERROR, "witness", "the log is inconsistent with the witness's checkpoint: %s",
             error->text);
     } else if (state == STATUS_WITNESS_AWAY && keeper->stat.state != state) {
-        trace(TRACE_WARNING, "witness", "no checkpoint is handed out, later: %s", error->text);
+        trace(TRACE_WARNING, "witness", "cannot submit a checkpoint, will retry: %s", error->text);
     } else if (state == STATUS_WITNESS_GOOD && keeper->stat.state != state) {
-        trace(TRACE_INFO, "witness", "it has the log up to entry %" PRIu64, keeper->size);
+        trace(TRACE_INFO, "witness", "the witness has confirmed the log up to entry %" PRIu64,
+            keeper->size);
     }
     keeper->stat.state = state;
     if (state == STATUS_WITNESS_GOOD) {
@@ -115,19 +116,21 @@ static void learn(struct witness_keeper *keeper)
     uint64_t known = keeper->answer.size;
 
     if (known == keeper->known) {
-        put_off(keeper, ERR_CORRUPT, "its last checkpoint has as many entries and is another one");
+        put_off(keeper, ERR_CORRUPT,
+            "the witness has a different checkpoint with the same number of entries");
         return;
     }
     if (known < keeper->known) {
         trace(TRACE_WARNING, "witness",
-            "it had a checkpoint of %" PRIu64 " entries, and now one of %" PRIu64, keeper->known,
-            known);
+            "the witness's checkpoint went back from %" PRIu64 " entries to %" PRIu64,
+            keeper->known, known);
     }
     keeper->known = known;
     if (++keeper->turns < TURNS_MAX && !keeper->is_closed) {
         begin(keeper);
     } else {
-        put_off(keeper, ERR_BUSY, "others hand it checkpoints all the time");
+        put_off(
+            keeper, ERR_BUSY, "other servers submitted checkpoints concurrently on every attempt");
     }
 }
 
@@ -247,7 +250,7 @@ static void look_for_answer(struct witness_keeper *keeper)
     if (keeper->phase == HANDING && state != STATUS_WITNESS_AWAY &&
         state != STATUS_WITNESS_CONTRADICTS &&
         env_now_ms(keeper->options.env) - keeper->gave_ms >= SILENT_MS) {
-        trace(TRACE_WARNING, "witness", "it was given a checkpoint, and says nothing");
+        trace(TRACE_WARNING, "witness", "the witness did not respond to a submitted checkpoint");
         keeper->stat.state = STATUS_WITNESS_AWAY;
     }
 }

@@ -76,9 +76,9 @@ void witness_answer_read(unsigned code, struct bytes body, struct witness_answer
     } else if (code == 422) {
         out_answer->verdict = WITNESS_CONTRADICTS;
         (void)error_set(&out_answer->error, ERR_CORRUPT,
-            "its last checkpoint is not one of this log: somebody wrote another log");
+            "the witness's last checkpoint does not match this log: the log was rewritten");
     } else {
-        (void)error_set(&out_answer->error, ERR_REFUSED, "it answers %u: %.*s", code,
-            (int)(line.size < SHOWN_MAX ? line.size : SHOWN_MAX), (const char *)line.base);
+        (void)error_set(&out_answer->error, ERR_REFUSED, "the witness responded with %u: %.*s",
+            code, (int)(line.size < SHOWN_MAX ? line.size : SHOWN_MAX), (const char *)line.base);
     }
 }

@@ -86,7 +86,7 @@ static void a_member_comes_back_to_its_place_only(void **cmocka_state)
     assert_int_equal(
         reckon_rig_run(&rig, "server", "--data", rig.servers[2].data, "--join", token, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "belongs to another cluster than the token"));
+    assert_non_null(strstr(rig.err, "belongs to a different cluster than the token"));
 }
 
 static void who_finds_another_cluster_than_the_tokens_does_not_join_it(void **cmocka_state)
@@ -104,8 +104,8 @@ static void who_finds_another_cluster_than_the_tokens_does_not_join_it(void **cm
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[3].data, "--listen",
                          "127.0.0.1:0", "--join", token, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "reckon server: the cluster does not let us join: "));
-    assert_non_null(strstr(rig.err, "the peer's authority is not the one expected"));
+    assert_non_null(strstr(rig.err, "reckon server: the cluster rejected the join request: "));
+    assert_non_null(strstr(rig.err, "the peer's CA is not the expected one"));
 }
 
 /* It would begin a cluster over the log of another one. */
@@ -120,7 +120,7 @@ static void a_journal_whose_archive_is_lost_is_damage(void **cmocka_state)
     assert_int_equal(unlink(path), 0);
     assert_int_equal(
         reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, NULL), EXIT_CODE_DAMAGED);
-    assert_non_null(strstr(rig.err, "no archive that says whose they are"));
+    assert_non_null(strstr(rig.err, "no archive that identifies their server"));
 }
 
 static void a_token_may_stand_in_a_file(void **cmocka_state)

@@ -88,7 +88,7 @@ static void a_token_gives_a_number_and_a_certificate_once(void **cmocka_state)
     begin_attempt(&first, token);
     end_attempt(&first);
     assert_int_equal(first.result, ERR_UNAUTHORIZED);
-    assert_non_null(strstr(first.text, "is not known or was used already"));
+    assert_non_null(strstr(first.text, "is unknown or was already used"));
 }
 
 /* The very request, as it is sent again where the answer was lost. */
@@ -234,7 +234,7 @@ static void who_was_never_let_in_cannot_enter(void **cmocka_state)
     (void)cmocka_state;
     enter("server:9", "new.example:1", &answer);
     assert_int_equal(answer.result, ERR_GONE);
-    assert_non_null(strstr(answer.text, "does not know server 9"));
+    assert_non_null(strstr(answer.text, "server 9 is not known to the cluster"));
 }
 
 static void a_voter_enters_at_its_own_address_only(void **cmocka_state)

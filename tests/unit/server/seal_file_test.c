@@ -51,7 +51,7 @@ static void other_texts_have_no_keys(void **cmocka_state)
     (void)cmocka_state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         assert_int_equal(seal_file_decode(bytes_of_string(texts[i]), &keys, &error), ERR_MALFORMED);
-        assert_string_equal(error.text, "it has no keys of sealed values");
+        assert_string_equal(error.text, "the file contains no encryption keys");
     }
     assert_int_equal(keys.count, 0);
 }

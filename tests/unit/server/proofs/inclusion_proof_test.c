@@ -118,7 +118,7 @@ static void what_does_not_follow_is_said(void **cmocka_state)
     (void)cmocka_state;
     inclusion_proof.entry++;
     assert_int_equal(check(&inclusion_proof, &error), ERR_CORRUPT);
-    assert_string_equal(error.text, "this is not entry 31 of the log of 40 entries");
+    assert_string_equal(error.text, "the proof does not match entry 31 of the log of 40 entries");
     inclusion_proof = fixture.inclusion_proof;
     inclusion_proof.content = bytes_of_string("\x1e");
     assert_int_equal(check(&inclusion_proof, &error), ERR_CORRUPT);
@@ -126,7 +126,7 @@ static void what_does_not_follow_is_said(void **cmocka_state)
     inclusion_proof.prefix.hashes[0].bytes[0] ^= 1;
     assert_int_equal(check(&inclusion_proof, &error), ERR_CORRUPT);
     assert_string_equal(error.text,
-        "the log of 40 entries does not begin with that of the earlier checkpoint, which has 17");
+        "the log of 40 entries does not begin with the 17 entries of the earlier checkpoint");
     inclusion_proof = fixture.inclusion_proof;
     inclusion_proof.since = bytes_of(inclusion_proof.since.base, inclusion_proof.since.size - 3);
     assert_int_equal(check(&inclusion_proof, &error), ERR_CORRUPT);

@@ -120,7 +120,7 @@ static void what_retention_took_still_counts(void **cmocka_state)
     history_rig_trim(&rig, 600);
     assert_proved(ARCHIVED, 512, &old);
     assert_int_equal(ask("proof/1"), ERR_GONE);
-    assert_string_equal(error.text, "entry 1 is older than what is kept");
+    assert_string_equal(error.text, "entry 1 is older than the retained history");
 }
 
 static void a_witness_is_sent_what_goes_on_from_its_last_checkpoint(void **cmocka_state)

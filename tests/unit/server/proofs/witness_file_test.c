@@ -114,7 +114,7 @@ static void another_log_is_not_written_behind_it(void **cmocka_state)
     size = size_of_file();
     answer = hand(1, 12, ENTRIES);
     assert_int_equal(answer.verdict, WITNESS_CONTRADICTS);
-    assert_non_null(strstr(answer.error.text, "somebody wrote another log"));
+    assert_non_null(strstr(answer.error.text, "the log was rewritten"));
     assert_int_equal(hand(1, 12, 12).verdict, WITNESS_CONTRADICTS);
     assert_int_equal(hand(1, 0, ENTRIES).verdict, WITNESS_HAS);
     assert_int_equal(size_of_file(), size);

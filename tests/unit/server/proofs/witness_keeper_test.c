@@ -79,7 +79,7 @@ static void checkpoints_are_handed_out_and_prove_the_log(void **cmocka_state)
     put(3);
     await_all();
     assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--since", path, DATA, NULL), 0);
-    assert_non_null(strstr(rig.out, "they begin with those of "));
+    assert_non_null(strstr(rig.out, ", consistent with "));
     assert_int_equal(reckon_rig_run(&rig, "log", "prove", "4", "--since", path, DATA, NULL), 0);
 }
 
@@ -105,7 +105,7 @@ static void a_log_that_lost_entries_or_has_others_is_contradicted(void **cmocka_
     assert_true(reckon_rig_figure(&rig, 1, "appliedIndex") < last);
     put(40); /* Others. */
     reckon_rig_wait(&rig, "contradicts", "status", DATA, NULL);
-    assert_non_null(strstr(rig.err, "does not go on from what its witness has"));
+    assert_non_null(strstr(rig.err, "is inconsistent with the witness's checkpoint"));
     assert_int_equal(reckon_rig_figure(&rig, 1, "witnessIndex"), 0);
     assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--since", path, DATA, NULL), 4);
 }
