@@ -87,7 +87,7 @@ static void add_worker(struct agent *agent, const struct doc *pod, bool is_adopt
         }
     }
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "agent", "pod %.*s cannot be run: %s",
+        trace(TRACE_ERROR, "agent", "cannot run pod %.*s: %s",
             TEXT_OF(tree_text(doc_lookup(pod, "metadata"), "name")), err_text(err));
         return;
     }
@@ -212,7 +212,7 @@ static void on_routed(void *data, const struct error *error)
 
     agent->is_routing = false;
     if (error != NULL && error->code != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "routes to other nodes: %s", error->text);
+        trace(TRACE_WARNING, "agent", "cannot set up routes to other nodes: %s", error->text);
         agent->are_routes_due = true;
         env_timer_start(agent->timer, RETRY_MS, 0);
     } else if (agent->are_routes_due) {

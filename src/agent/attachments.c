@@ -183,7 +183,7 @@ static void on_found(void *data, const struct error *error, const struct doc *do
     }
     (void)snprintf(wait->why, sizeof wait->why, "%.*s", TEXT_OF(why));
     if (env_now_ms(wait->owner->options.env) >= wait->end_ms) {
-        error_set(&late, ERR_TIMEOUT, "volume attachment is not done yet%s%s",
+        error_set(&late, ERR_TIMEOUT, "volume attachment is not complete yet%s%s",
             wait->why[0] == '\0' ? ": waiting for the external-attacher of its driver" : ": ",
             wait->why);
         end_wait(wait, &late, NULL);
@@ -211,7 +211,7 @@ static void on_time(void *data)
         } else if (now_ms >= wait->end_ms) {
             struct error late;
 
-            error_set(&late, ERR_TIMEOUT, "the node could not say that it uses the volume");
+            error_set(&late, ERR_TIMEOUT, "timed out reporting the volume as in use by the node");
             end_wait(wait, &late, NULL);
         }
     }

@@ -170,8 +170,8 @@ static enum err resource_text(struct maker *maker, const struct doc *ref, const 
     }
     if (divisor_text.size > 0 && !text_is(divisor_text, "0") &&
         (quantity_parse(divisor_text, &divisor) != ERR_OK || divisor.nanos <= 0)) {
-        return error_set(
-            maker->error, ERR_INVALID, "divisor %.*s is no quantity", TEXT_OF(divisor_text));
+        return error_set(maker->error, ERR_INVALID, "divisor %.*s is not a valid quantity",
+            TEXT_OF(divisor_text));
     }
     units = (value.nanos + divisor.nanos - 1) / divisor.nanos;
     *out_text = copy_text(maker->arena, text_format(maker->arena, "%lld", (long long)units));
@@ -225,8 +225,8 @@ static enum err add_services(struct maker *maker)
         if (service_env_concerns(service, source->pod) &&
             !service_env_make(service, maker->arena, add_ready, maker)) {
             return error_set(maker->error, ERR_TOO_MANY,
-                "the variables of all Services are too many: enableServiceLinks: false leaves them "
-                "out");
+                "too many Service environment variables: set enableServiceLinks: false to omit "
+                "them");
         }
     }
     return ERR_OK;
@@ -272,7 +272,7 @@ static enum err value_text(
     struct maker *maker, bool is_secret, const struct doc *value, const char **out_text)
 {
     if (value->type != DOC_STRING) {
-        return error_set(maker->error, ERR_INVALID, "a value is no text");
+        return error_set(maker->error, ERR_INVALID, "a value is not a string");
     }
     if (is_secret) {
         return decode(maker, doc_bytes(value), out_text);

@@ -48,7 +48,8 @@ static struct csi_node_facts facts_of(const struct csi_node *self, struct csi_dr
             suiting[facts.count++] = self->drivers[i];
         } else {
             trace(TRACE_WARNING, "agent",
-                "the CSI driver %s is left out: it says %s=%s, and the node has another such label",
+                "skipping CSI driver %s: its topology label %s=%s conflicts with a label of the "
+                "node",
                 self->drivers[i].name, misfit->key, misfit->value);
         }
     }
@@ -86,7 +87,7 @@ static bool ask(struct csi_node *self, const char *method, const char *target,
 static void trace_failure(const struct api_outcome *outcome)
 {
     if (outcome->result != ERR_OK && outcome->result != ERR_CONFLICT) {
-        trace(TRACE_WARNING, "agent", "the node's CSI drivers cannot be told: %s", outcome->text);
+        trace(TRACE_WARNING, "agent", "cannot report the node's CSI drivers: %s", outcome->text);
     }
 }
 

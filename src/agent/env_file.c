@@ -63,12 +63,12 @@ static enum err read_value(struct reader *reader, struct bytes *out_value)
         return end_line(reader);
     }
     if (reader->rest.base[0] != '\'') {
-        return fail(reader, "the value must stand in single quotes");
+        return fail(reader, "the value must be in single quotes");
     }
     skip(reader, 1);
     end = reader->rest.size == 0 ? NULL : memchr(reader->rest.base, '\'', reader->rest.size);
     if (end == NULL) {
-        return fail(reader, "the quote has no end");
+        return fail(reader, "unterminated quote");
     }
     *out_value = bytes_of(reader->rest.base, (size_t)(end - reader->rest.base));
     for (size_t i = 0; i < out_value->size; i++) {
@@ -100,7 +100,7 @@ enum err env_file_find(struct bytes text, struct bytes name, struct arena *arena
         equals = memchr(reader.rest.base, '=', end);
         if (equals == NULL || equals == reader.rest.base || equals[-1] == ' ' ||
             equals[-1] == '\t') {
-            return fail(&reader, "a line begins with NAME=");
+            return fail(&reader, "a line must begin with NAME=");
         }
         found = bytes_of(reader.rest.base, (size_t)(equals - reader.rest.base));
         skip(&reader, found.size + 1);

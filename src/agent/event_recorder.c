@@ -225,7 +225,7 @@ void event_recorder_tell(struct event_recorder *recorder, const struct event_abo
         return;
     }
     if (recorder->busy_count >= EVENT_RECORDER_WAITING_MAX) {
-        trace(TRACE_WARNING, "agent", "an event is dropped: %s %s", reason, about->kind);
+        trace(TRACE_WARNING, "agent", "dropped an event: %s %s", reason, about->kind);
         return;
     }
     kept = keep(recorder, about, hash);

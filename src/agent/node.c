@@ -78,7 +78,7 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
         return;
     }
     if (outcome->result != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "the node's status cannot be written: %s", outcome->text);
+        trace(TRACE_WARNING, "agent", "cannot update the node status: %s", outcome->text);
         env_timer_start(node->status_timer, RETRY_MS, 0);
         return;
     }
@@ -128,7 +128,7 @@ static void on_lease_made(void *data, const struct api_outcome *outcome)
 
     node->renew_request = NULL;
     if (outcome->result != ERR_OK && outcome->result != ERR_EXISTS) {
-        trace(TRACE_WARNING, "agent", "the node's lease cannot be made: %s", outcome->text);
+        trace(TRACE_WARNING, "agent", "cannot create the node lease: %s", outcome->text);
         env_timer_start(node->renew_timer, RETRY_MS, NODE_RENEW_MS);
     }
 }
@@ -159,7 +159,7 @@ static void on_renewed(void *data, const struct api_outcome *outcome)
     if (outcome->result == ERR_NOT_FOUND) {
         make_lease(node);
     } else if (outcome->result != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "the node's lease cannot be renewed: %s", outcome->text);
+        trace(TRACE_WARNING, "agent", "cannot renew the node lease: %s", outcome->text);
         env_timer_start(node->renew_timer, RETRY_MS, NODE_RENEW_MS);
     }
 }
@@ -213,7 +213,7 @@ static void on_known(void *data, const struct api_outcome *outcome)
     node->register_request = NULL;
     if (outcome->result != ERR_OK) {
         if (outcome->result != ERR_NOT_FOUND) {
-            trace(TRACE_WARNING, "agent", "the node cannot be registered: %s", outcome->text);
+            trace(TRACE_WARNING, "agent", "cannot register the node: %s", outcome->text);
         }
         env_timer_start(node->status_timer, RETRY_MS, 0);
         return;

@@ -90,7 +90,7 @@ static void on_fetched(void *data, const struct api_outcome *outcome)
     } else if (outcome->result != ERR_OK) {
         error_set(&error, outcome->result, "%s", outcome->text);
     } else if (outcome->doc == NULL) {
-        error_set(&error, ERR_PROTOCOL, "the server's answer has no body");
+        error_set(&error, ERR_PROTOCOL, "the server's response has no body");
     }
     list_remove(&fetch->link);
     fetch->on_answered(fetch->data, &error, outcome->doc);

@@ -165,7 +165,8 @@ static void on_volumes_removed(void *data, const struct error *error)
     struct orphan *orphan = data;
 
     if (error != NULL && error->code != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "what is left of pod %s: %s", orphan->uid, error->text);
+        trace(TRACE_WARNING, "agent", "cannot clean up orphaned pod %s: %s", orphan->uid,
+            error->text);
         orphan->orphans->failures++;
     }
     list_remove(&orphan->link);
@@ -216,7 +217,8 @@ void orphans_clean(
             free(orphan);
             continue;
         }
-        trace(TRACE_INFO, "agent", "pod %s is gone: what is left of it is removed", orphan->uid);
+        trace(
+            TRACE_INFO, "agent", "pod %s no longer exists: cleaning up its resources", orphan->uid);
         list_push_back(&orphans->cleanings, &orphan->link);
         orphans->runtime->ops->sandbox_remove(
             orphans->runtime, orphan->uid, on_sandbox_removed, orphan);

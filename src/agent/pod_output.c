@@ -30,7 +30,7 @@ static void remove_file(void *data, const char *name)
     }
     snprintf(path, sizeof path, "%s/%s", folder->path, name);
     if (env_path_remove(folder->env, path) != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "%s cannot be removed", path);
+        trace(TRACE_WARNING, "agent", "cannot remove %s", path);
     }
 }
 
@@ -48,7 +48,7 @@ void pod_output_remove(struct env *env, const char *data_dir, const struct pod_s
         if (size > 0 && (size_t)size < sizeof folder.path &&
             env_dir_list(env, folder.path, remove_file, &folder) == ERR_OK &&
             env_path_remove(env, folder.path) != ERR_OK) {
-            trace(TRACE_WARNING, "agent", "%s cannot be removed", folder.path);
+            trace(TRACE_WARNING, "agent", "cannot remove %s", folder.path);
         }
     }
     (void)!env_path_remove(env, above); /* A pod that never had a container has no folder. */

@@ -271,7 +271,7 @@ static void begin_probe(struct pod_worker *worker, uint32_t i, enum pod_spec_pro
     *link = (struct prober_link){
         .worker = worker, .container = i, .probe = probe, .attempt = container->attempt};
     if (prober_create(&options, &worker->probers[i * POD_PROBES + probe]) != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "a probe of %s cannot be run", worker->uid);
+        trace(TRACE_WARNING, "agent", "cannot run a probe of pod %s", worker->uid);
     }
 }
 

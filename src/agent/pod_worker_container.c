@@ -79,7 +79,7 @@ static enum err find_target(const struct pod_call *call, const char **out_id, st
     life = target < 0 ? NULL : &call->worker->life.containers[target];
     if (life == NULL || life->stage < CONTAINER_RUNNING || life->stage > CONTAINER_TERMINATING) {
         return error_set(
-            error, ERR_NOT_FOUND, "the target container %.*s does not run", TEXT_OF(name));
+            error, ERR_NOT_FOUND, "target container %.*s is not running", TEXT_OF(name));
     }
     *out_id = life->id;
     return ERR_OK;
@@ -138,7 +138,8 @@ static void on_mounts(
             err = make_folders(worker, output);
         }
         if (err != ERR_OK) {
-            error_set(&failure, err, "the folder of the output cannot be made: %s", err_text(err));
+            error_set(
+                &failure, err, "cannot create the container log directory: %s", err_text(err));
         }
     }
     if (err == ERR_OK) {
@@ -146,7 +147,7 @@ static void on_mounts(
         container.mounts_count = mounts_count;
         err = add_images(call, &container);
         if (err != ERR_OK) {
-            error_set(&failure, err, "the mounts: %s", err_text(err));
+            error_set(&failure, err, "cannot prepare the mounts: %s", err_text(err));
         }
     }
     if (err != ERR_OK) {
@@ -357,7 +358,8 @@ static void on_done(void *data, const struct error *error)
 
     if (error != NULL && error->code != ERR_OK && error->code != ERR_NOT_FOUND &&
         call->worker != NULL) {
-        trace(TRACE_WARNING, "agent", "a container of pod %s: %s", call->worker->uid, error->text);
+        trace(TRACE_WARNING, "agent", "container operation failed in pod %s: %s", call->worker->uid,
+            error->text);
     }
     pod_worker_end_call(call);
 }

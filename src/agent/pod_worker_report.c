@@ -31,7 +31,7 @@ static void on_forgotten(void *data, const struct api_outcome *outcome)
         outcome->result == ERR_CONFLICT) {
         return; /* The watch tells when it is gone. */
     }
-    trace(TRACE_WARNING, "agent", "pod %s cannot be deleted: %s", worker->uid, outcome->text);
+    trace(TRACE_WARNING, "agent", "cannot delete pod %s: %s", worker->uid, outcome->text);
 }
 
 static void forget(struct pod_worker *worker)
@@ -85,7 +85,7 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
         pod_worker_wake(worker);
         return;
     }
-    trace(TRACE_WARNING, "agent", "the status of pod %s cannot be written: %s", worker->uid,
+    trace(TRACE_WARNING, "agent", "cannot update the status of pod %s: %s", worker->uid,
         outcome->text);
     worker->sent = doc_null();
     worker->is_status_due = true;

@@ -80,7 +80,7 @@ static void on_volumes_measured(
         return;
     }
     if (error->code != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "what pod %s has written cannot be measured: %s",
+        trace(TRACE_WARNING, "agent", "cannot measure the ephemeral storage usage of pod %s: %s",
             call->worker->uid, error->text);
     }
     for (size_t i = 0; i < count; i++) {

@@ -67,7 +67,7 @@ static void follow_pods(struct policy_source *source)
         err = follow(source, "/api/v1/namespaces", &namespaces, &source->namespaces);
     }
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "pods cannot be followed: %s", err_text(err));
+        trace(TRACE_ERROR, "policies", "cannot watch pods: %s", err_text(err));
     }
 }
 

@@ -89,11 +89,11 @@ static void on_removed(struct env_job *job)
     struct reclaim *reclaim = LIST_ITEM(job, struct reclaim, job);
 
     if (reclaim->error.code != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "a volume that nobody wants stays: %s", reclaim->error.text);
+        trace(TRACE_WARNING, "agent", "cannot remove a released volume: %s", reclaim->error.text);
         go_on(reclaim);
         return;
     }
-    trace(TRACE_INFO, "agent", "the folder of volume %s is removed",
+    trace(TRACE_INFO, "agent", "removed the directory of volume %s",
         reclaim->names[reclaim->next - 1]);
     tell_removed(reclaim);
 }

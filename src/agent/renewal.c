@@ -41,7 +41,7 @@ struct renewal {
 static void complain(struct renewal *renewal, const char *text)
 {
     renewal->failures++;
-    trace(TRACE_WARNING, "agent", "the node's certificate is not renewed: %s", text);
+    trace(TRACE_WARNING, "agent", "cannot renew the node certificate: %s", text);
 }
 
 static bool is_current(const struct renewal *renewal);
@@ -121,7 +121,7 @@ static enum err take(struct renewal *renewal, struct bytes encoded, struct error
     }
     if (!renewal->options.on_renewed(
             renewal->options.data, buffer_bytes(&certificate), buffer_bytes(&renewal->key))) {
-        return error_set(error, ERR_UNAVAILABLE, "it cannot be taken into use");
+        return error_set(error, ERR_UNAVAILABLE, "cannot load the new certificate");
     }
     renewal->due_ms = pki_identity_due_ms(&identity);
     buffer_clear(&renewal->trusted);
@@ -155,7 +155,7 @@ static void on_answered(void *data, const struct api_outcome *outcome)
     }
     if (certificate.size > 0) {
         if (take(renewal, certificate, &error) == ERR_OK) {
-            trace(TRACE_INFO, "agent", "the node's certificate is renewed");
+            trace(TRACE_INFO, "agent", "renewed the node certificate");
         } else {
             complain(renewal, error.text);
         }
@@ -167,7 +167,8 @@ static void on_answered(void *data, const struct api_outcome *outcome)
         snprintf(renewal->name, sizeof renewal->name, "%.*s",
             TEXT_OF(tree_text(tree_at(outcome->doc, "metadata"), "name")));
         trace(TRACE_WARNING, "agent",
-            "the node's next certificate waits for: kubectl certificate approve %s", renewal->name);
+            "the node's new certificate is waiting for approval: kubectl certificate approve %s",
+            renewal->name);
     }
     look_later(renewal);
 }

@@ -54,7 +54,7 @@ def pull_with_the_pods_secret(here):
         r"FailedToRetrieveImagePullSecret +\S+ +\S+ +Unable to retrieve some image pull secrets "
         r"\(reg\); attempting to pull the image may not succeed\."))
     here.k("describe", "pod", "private",
-           expect=r"Failed to pull image .*without credentials: the registry \S+ answered 401")
+           expect=r"Failed to pull image .*without credentials: registry \S+ responded with 401")
     make_secret(here, "hunter2")
     here.k("delete", "pod", "private")
     create(here, "private", secret="reg")

@@ -62,13 +62,12 @@ static void place_server(struct cluster_dns *names)
     }
     if (open_server(names, names->facts.server, &error) == ERR_OK) {
         snprintf(names->listening, sizeof names->listening, "%s", names->facts.server);
-        trace(TRACE_INFO, "names", "the cluster's names are served at %s",
-            dns_server_address(names->server));
+        trace(TRACE_INFO, "dns", "serving cluster DNS at %s", dns_server_address(names->server));
         names->has_failed = false;
         return;
     }
-    trace(names->has_failed ? TRACE_DEBUG : TRACE_WARNING, "names",
-        "the cluster's names cannot be served: %s", error.text);
+    trace(names->has_failed ? TRACE_DEBUG : TRACE_WARNING, "dns", "cannot serve cluster DNS: %s",
+        error.text);
     names->has_failed = true;
     env_timer_start(names->timer, RETRY_MS, 0);
 }
@@ -122,7 +121,8 @@ static void on_resolver_changed(void *data)
 static void tell_failure(struct bytes key, enum err err)
 {
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "names", "names of %.*s are missing: %s", TEXT_OF(key), err_text(err));
+        trace(TRACE_WARNING, "dns", "cannot update the DNS records of %.*s: %s", TEXT_OF(key),
+            err_text(err));
     }
 }
 

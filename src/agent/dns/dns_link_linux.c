@@ -61,7 +61,7 @@ enum err dns_link_linux_set(const char *address, struct error *error)
     enum err err;
 
     if (!ip_read(bytes_of_string(address), &ip) || ip.size != IP_V4_SIZE) {
-        return error_set(error, ERR_INVALID, "\"%s\" is no IPv4 address", address);
+        return error_set(error, ERR_INVALID, "\"%s\" is not an IPv4 address", address);
     }
     err = rtnetlink_open(&rtnetlink, error);
     return err == ERR_OK ? set(&rtnetlink, &ip, error) : err;

@@ -220,7 +220,7 @@ static void on_due(void *data)
         store->offset = store->size;
     }
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "names", "they cannot be kept: %s", err_text(err));
+        trace(TRACE_WARNING, "dns", "cannot save the DNS records: %s", err_text(err));
         buffer_clear(&store->writing);
         return;
     }
@@ -237,7 +237,7 @@ static void on_written(struct env_job *job)
         store->size = store->offset + store->writing.size;
         store->full_size = store->is_whole ? store->size : store->full_size;
     } else {
-        trace(TRACE_WARNING, "names", "%s: %s", store->path, err_text(store->err));
+        trace(TRACE_WARNING, "dns", "%s: %s", store->path, err_text(store->err));
         store->size = 0; /* Written anew with the next change. */
     }
     buffer_clear(&store->writing);
@@ -293,7 +293,8 @@ static enum err restore(struct dns_store *store)
     }
     store->size = dns_store_decode(bytes_of(at, got), &zone);
     if (store->size < got) {
-        trace(TRACE_WARNING, "names", "%s is damaged: the cluster tells again", store->path);
+        trace(TRACE_WARNING, "dns", "%s is corrupt: the records will be reloaded from the cluster",
+            store->path);
         store->size = 0; /* Nothing is written in front of what is damaged. */
     }
     store->full_size = store->size;

@@ -91,7 +91,7 @@ static void on_pruned(void *data, const struct error *error)
     } else if (eviction_manager->wanted != 0 && pressure_wanted_disk(&load) != 0) {
         tell(eviction_manager, true, "FreeDiskSpaceFailed",
             "Failed to garbage collect required amount of images: %lld bytes of the disk are free, "
-            "and the images that are left are in use, or were a moment ago",
+            "and the remaining images are in use or were used recently",
             (long long)load.disk.free);
     }
 }
@@ -281,7 +281,7 @@ void eviction_manager_expose(
         [PRESSURE_DISK] = "nodefs.available",
         [PRESSURE_PIDS] = "pid.available"};
 
-    metric_text_family(text, name, "counter", "Pods that had to go, by what was short");
+    metric_text_family(text, name, "counter", "Evicted pods, by eviction signal");
     for (unsigned i = 0; eviction_manager != NULL && i < PRESSURE_KINDS; i++) {
         metric_text_begin(text, name, "");
         metric_text_label(text, "eviction_signal", bytes_of_string(signals[i]));

@@ -116,7 +116,7 @@ enum err folder_read_inside(
     }
     fd = (int)syscall(SYS_openat2, folder, name, &how, sizeof how);
     if (fd < 0 || fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-        return error_set(error, ERR_NOT_FOUND, "%.300s: there is no such file", name);
+        return error_set(error, ERR_NOT_FOUND, "%.300s: no such file", name);
     }
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     return folder_read(link, out, error);
@@ -212,7 +212,7 @@ static enum pass pass_over(int dir, dev_t device, int *out_child, struct error *
     struct dirent *entry;
 
     if (stream == NULL) {
-        (void)folder_fail(error, "open", "a folder to remove");
+        (void)folder_fail(error, "open", "a directory to remove");
         folder_close(&copy);
         return PASS_FAILED;
     }
@@ -232,8 +232,7 @@ static enum pass pass_over(int dir, dev_t device, int *out_child, struct error *
         if (*out_child < 0 || fstat(*out_child, &status) != 0) {
             (void)folder_fail(error, "open", entry->d_name);
         } else if (status.st_dev != device) {
-            (void)error_set(
-                error, ERR_BUSY, "remove %s: something is mounted there", entry->d_name);
+            (void)error_set(error, ERR_BUSY, "remove %s: it is a mount point", entry->d_name);
         } else {
             pass = PASS_DESCENDED;
         }
@@ -251,7 +250,7 @@ static enum err empty(int top, struct error *error)
     struct stat status;
 
     if (dir < 0 || fstat(dir, &status) != 0) {
-        enum err err = folder_fail(error, "open", "a folder to remove");
+        enum err err = folder_fail(error, "open", "a directory to remove");
 
         folder_close(&dir);
         return err;
@@ -341,7 +340,7 @@ enum err folder_list(const char *path, folder_name_fn on_name, void *data, struc
     free(names);
     if (count > FOLDER_NAMES_MAX) {
         return error_set(
-            error, ERR_TOO_MANY, "list %s: more than %d names", path, FOLDER_NAMES_MAX);
+            error, ERR_TOO_MANY, "list %s: more than %d entries", path, FOLDER_NAMES_MAX);
     }
     return ERR_OK;
 }

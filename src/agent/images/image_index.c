@@ -70,31 +70,31 @@ enum err image_index_decode(
     const struct doc *images;
     struct doc doc;
     enum err err = text.size > IMAGE_INDEX_SIZE_MAX
-                       ? error_set(error, ERR_TOO_BIG, "index of images: too large")
+                       ? error_set(error, ERR_TOO_BIG, "image index: too large")
                        : doc_json_decode(text, arena, &doc, error);
 
     if (err != ERR_OK) {
-        error_prefix(error, "index of images");
+        error_prefix(error, "image index");
         return err;
     }
     images = doc_lookup(&doc, "images");
     if (images == NULL || images->type != DOC_ARRAY) {
-        return error_set(error, ERR_MALFORMED, "index of images: there is no array of images");
+        return error_set(error, ERR_MALFORMED, "image index: the array of images is missing");
     }
     if (images->count > IMAGE_INDEX_COUNT_MAX) {
         return error_set(
-            error, ERR_TOO_BIG, "index of images: more than %d images", IMAGE_INDEX_COUNT_MAX);
+            error, ERR_TOO_BIG, "image index: more than %d images", IMAGE_INDEX_COUNT_MAX);
     }
     index.records = arena_alloc_array(arena, images->count, sizeof *index.records);
     if (index.records == NULL) {
         return error_set(
-            error, arena_refusal(arena, sizeof *index.records), "index of images: out of memory");
+            error, arena_refusal(arena, sizeof *index.records), "image index: out of memory");
     }
     for (; index.count < images->count; index.count++) {
         err =
             read_record(&images->elements[index.count], arena, &index.records[index.count], error);
         if (err != ERR_OK) {
-            error_prefix(error, "index of images, image %zu", index.count);
+            error_prefix(error, "image index, image %zu", index.count);
             return err;
         }
     }

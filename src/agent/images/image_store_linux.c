@@ -46,7 +46,7 @@ static enum err open_lock(
             continue;
         }
         err = errno == EWOULDBLOCK
-                  ? error_set(error, ERR_BUSY, "the store of images %s is in use", store->dir)
+                  ? error_set(error, ERR_BUSY, "the image store %s is in use", store->dir)
                   : folder_fail(error, "lock", path);
         folder_close(&fd);
         return err;
@@ -174,7 +174,7 @@ static enum err write_index(struct image_store *store, const struct image_index 
     buffer_init(&text, IMAGE_INDEX_SIZE_MAX);
     err = image_index_encode(index, arena, &text);
     if (err != ERR_OK) {
-        return error_set(error, err, "index of images: %s", err_text(err));
+        return error_set(error, err, "image index: %s", err_text(err));
     }
     return folder_write(path, buffer_bytes(&text), 0600, true, error);
 }
@@ -234,7 +234,7 @@ enum err image_store_add(struct image_store *store, const struct image_record *r
     }
     err = image_index_add(&index, &arena, record, name, digest);
     if (err != ERR_OK) {
-        return error_set(error, err, "index of images: %s", err_text(err));
+        return error_set(error, err, "image index: %s", err_text(err));
     }
     return write_index(store, &index, &arena, error);
 }
@@ -341,7 +341,7 @@ static enum err blob_path(struct image_store *store, const char *digest,
     char out_path[FOLDER_PATH_MAX], struct error *error)
 {
     if (!reference_is_digest(bytes_of_string(digest))) {
-        return error_set(error, ERR_INVALID, "%.80s is no digest", digest);
+        return error_set(error, ERR_INVALID, "%.80s is not a valid digest", digest);
     }
     return folder_path(out_path, error, "%s/blobs/%s", store->dir, hex_of(digest));
 }
@@ -368,7 +368,7 @@ enum err image_store_put_blob(
         return err;
     }
     if (!has_digest(blob, digest)) {
-        return error_set(error, ERR_CORRUPT, "%s: the blob has another digest", digest);
+        return error_set(error, ERR_CORRUPT, "%s: the blob does not match its digest", digest);
     }
     return folder_has(path) ? ERR_OK : folder_write(path, blob, 0600, true, error);
 }
@@ -396,7 +396,7 @@ enum err image_store_config(struct image_store *store, const char *id, struct ar
         return error_set(error, err, "image %s is not present", id);
     }
     if (err == ERR_OK && !has_digest(buffer_bytes(&text), id)) {
-        err = error_set(error, ERR_CORRUPT, "%s: damaged", path);
+        err = error_set(error, ERR_CORRUPT, "%s: corrupt", path);
     }
     return err == ERR_OK ? image_config_decode(buffer_bytes(&text), arena, out_config, error) : err;
 }
@@ -405,7 +405,7 @@ enum err image_store_layer_path(struct image_store *store, const char *diff_id,
     char out_path[FOLDER_PATH_MAX], struct error *error)
 {
     if (!reference_is_digest(bytes_of_string(diff_id))) {
-        return error_set(error, ERR_INVALID, "%.80s is no digest", diff_id);
+        return error_set(error, ERR_INVALID, "%.80s is not a valid digest", diff_id);
     }
     return folder_path(out_path, error, "%s/layers/%s", store->dir, hex_of(diff_id));
 }
@@ -500,7 +500,7 @@ static enum err part_path(struct image_store *store, const char *digest,
     char out_path[FOLDER_PATH_MAX], struct error *error)
 {
     if (!reference_is_digest(bytes_of_string(digest))) {
-        return error_set(error, ERR_INVALID, "%.80s is no digest", digest);
+        return error_set(error, ERR_INVALID, "%.80s is not a valid digest", digest);
     }
     return folder_path(out_path, error, "%s/parts/%s", store->dir, hex_of(digest));
 }

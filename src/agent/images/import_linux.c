@@ -56,11 +56,12 @@ static enum err open_inside(struct import *import, const char *path, int *out_fd
     struct stat status;
 
     if (fd < 0) {
-        return folder_fail(import->error, "open in the archive", path);
+        return folder_fail(import->error, "open archive member", path);
     }
     if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
         (void)close(fd);
-        return error_set(import->error, ERR_MALFORMED, "%.200s in the archive is no file", path);
+        return error_set(
+            import->error, ERR_MALFORMED, "%.200s in the archive is not a regular file", path);
     }
     *out_fd = fd;
     return ERR_OK;
@@ -96,7 +97,7 @@ static const char *blob_path(struct import *import, const char *digest)
 
 static enum err full(struct import *import)
 {
-    return error_set(import->error, ERR_TOO_BIG, "the archive's lists are too long");
+    return error_set(import->error, ERR_TOO_BIG, "the archive's manifests are too large");
 }
 
 /* -- An image into the store ------------------------------------------------------------------- */
@@ -133,7 +134,8 @@ static enum err take_layers(struct import *import, struct import_image *image)
     }
     if (count != image->config.layers_count) {
         return error_set(import->error, ERR_CORRUPT,
-            "the archive has %zu layers of an image of %zu", count, image->config.layers_count);
+            "the archive has %zu layers, but the image configuration has %zu", count,
+            image->config.layers_count);
     }
     for (size_t i = 0; i < count; i++) {
         AUTO(folder_close) int fd = -1;
@@ -167,8 +169,8 @@ static enum err enter(struct import *import, const struct import_image *image, c
         return err;
     }
     if (reference.digest[0] != '\0') {
-        return error_set(
-            import->error, ERR_INVALID, "%s: the digest of an archive is its own", name);
+        return error_set(import->error, ERR_INVALID,
+            "%s: the name of an imported image cannot include a digest", name);
     }
     reference_write(&reference, text);
     reference.tag[0] = '\0';
@@ -193,7 +195,7 @@ static enum err take_image(
 
     if (err == ERR_OK && (names == NULL || names[0] == NULL)) {
         err = error_set(
-            import->error, ERR_INVALID, "the archive does not name its image: give it a name");
+            import->error, ERR_INVALID, "the archive does not name its image: specify a name");
     }
     if (err == ERR_OK) {
         err = take_layers(import, image);
@@ -256,7 +258,7 @@ static enum err take_docker(struct import *import)
     }
     if (import->name != NULL && doc.count > 1) {
         return error_set(import->error, ERR_INVALID,
-            "the archive has %u images, which cannot all have one name", doc.count);
+            "the archive has %u images, which cannot share one name", doc.count);
     }
     for (uint32_t i = 0; i < doc.count && err == ERR_OK; i++) {
         err = take_docker_image(import, &doc.elements[i]);
@@ -290,7 +292,7 @@ static enum err find_manifest(struct import *import, const char **digest, struct
         }
         *digest = entry->manifest.digest;
     }
-    return error_set(import->error, ERR_UNSUPPORTED, "lists of images lie in one another");
+    return error_set(import->error, ERR_UNSUPPORTED, "manifest lists are nested too deeply");
 }
 
 static enum err take_oci_image(struct import *import, const struct doc *entry)
@@ -353,7 +355,7 @@ static enum err take_oci(struct import *import)
     }
     if (import->name != NULL && list->count > 1) {
         return error_set(import->error, ERR_INVALID,
-            "the archive has %u images, which cannot all have one name", list->count);
+            "the archive has %u images, which cannot share one name", list->count);
     }
     for (uint32_t i = 0; i < list->count && err == ERR_OK; i++) {
         err = take_oci_image(import, &list->elements[i]);

@@ -129,7 +129,7 @@ static enum err add_all(
     struct runtime_credential *longer;
 
     if (entries == NULL || entries->type != DOC_OBJECT) {
-        return error_set(error, ERR_MALFORMED, "there is no object of registries");
+        return error_set(error, ERR_MALFORMED, "the registry credentials are not a JSON object");
     }
     if (entries->count > KEYRING_COUNT_MAX - count) {
         return error_set(error, ERR_TOO_MANY, "more than %d registries", KEYRING_COUNT_MAX);

@@ -72,7 +72,7 @@ static enum err read_layers(
             return err;
         }
         if (type == NULL || type->type != DOC_STRING || !is_layer_type(type)) {
-            return error_set(error, ERR_UNSUPPORTED, "manifest: the layer %s is of an unknown type",
+            return error_set(error, ERR_UNSUPPORTED, "manifest: layer %s has an unknown media type",
                 read[i].digest);
         }
     }
@@ -156,12 +156,13 @@ enum err manifest_decode(
     }
     version = doc_lookup(&doc, "schemaVersion");
     if (version == NULL || version->type != DOC_INT || version->integer != 2) {
-        return error_set(error, ERR_UNSUPPORTED, "manifest: not of schema version 2");
+        return error_set(error, ERR_UNSUPPORTED, "manifest: the schema version is not 2");
     }
     list = doc_lookup(&doc, "manifests");
     config = doc_lookup(&doc, "config");
     if (list != NULL && config != NULL) {
-        return error_set(error, ERR_MALFORMED, "manifest: both of an image and a list");
+        return error_set(
+            error, ERR_MALFORMED, "manifest: both an image manifest and a manifest list");
     }
     if (list != NULL) {
         err = read_entries(list, arena, &manifest, error);

@@ -22,11 +22,11 @@ static enum err copy(const struct doc *value, const char *path, struct arena *ar
     const char *made;
 
     if (value->type != DOC_STRING) {
-        return error_set(error, ERR_MALFORMED, "%s: not a text", path);
+        return error_set(error, ERR_MALFORMED, "%s: not a string", path);
     }
     text = doc_bytes(value);
     if (text.size > 0 && memchr(text.base, '\0', text.size) != NULL) {
-        return error_set(error, ERR_MALFORMED, "%s: has a NUL inside", path);
+        return error_set(error, ERR_MALFORMED, "%s: contains a NUL byte", path);
     }
     made = plain_text_copy(text, arena);
     if (made == NULL) {

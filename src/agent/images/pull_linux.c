@@ -134,7 +134,7 @@ static enum err find_manifest(struct pull *pull)
     }
     if (err == ERR_OK && pull->manifest.is_list) {
         err = error_set(
-            pull->error, ERR_UNSUPPORTED, "lists of images lead to more than %d others", LISTS_MAX);
+            pull->error, ERR_UNSUPPORTED, "manifest lists are nested more than %d deep", LISTS_MAX);
     }
     return err;
 }
@@ -276,8 +276,8 @@ static enum err fetch(struct pull *pull, const struct descriptor *blob, struct a
     }
     if (arrival->size != blob->size || !has_digest(arrival, blob->digest)) {
         image_store_drop_part(pull->store, blob->digest);
-        return error_set(
-            pull->error, ERR_CORRUPT, "%s: what came has another digest", blob->digest);
+        return error_set(pull->error, ERR_CORRUPT,
+            "%s: the downloaded data does not match the digest", blob->digest);
     }
     return ERR_OK;
 }
@@ -395,7 +395,8 @@ static enum err pull_all(
         err = get_config(pull);
     }
     if (err == ERR_OK && pull->config.layers_count != pull->manifest.layers_count) {
-        err = error_set(pull->error, ERR_CORRUPT, "the manifest has %zu layers, its image %zu",
+        err = error_set(pull->error, ERR_CORRUPT,
+            "the manifest has %zu layers, but the image configuration has %zu",
             pull->manifest.layers_count, pull->config.layers_count);
     }
     for (size_t i = 0; i < pull->manifest.layers_count && err == ERR_OK; i++) {
@@ -504,7 +505,7 @@ static enum err find_present(struct pull *pull, const struct runtime_image_reque
         }
     }
     if (!is_open(&record, reference, image_request)) {
-        return error_set(error, ERR_NOT_FOUND, "the image came with other credentials");
+        return error_set(error, ERR_NOT_FOUND, "the image was pulled with different credentials");
     }
     /* A container is made of it soon. On a full disk that cannot be noted, and need not fail. */
     (void)!image_store_note_use(pull->store, &record, wall_ms, &ignored);

@@ -239,7 +239,7 @@ static const char *cut_tag_and_digest(struct bytes *rest, struct reference *out)
         struct bytes tag = bytes_of(rest->base + at + 1, rest->size - at - 1);
 
         if (!is_tag(tag)) {
-            return "the tag is not made of at most 128 letters, digits, \"_\", \".\" and \"-\"";
+            return "the tag must consist of at most 128 letters, digits, \"_\", \".\" and \"-\"";
         }
         set_text(out->tag, tag);
         rest->size = at;
@@ -268,7 +268,7 @@ static const char *set_name(struct bytes rest, struct reference *out)
         return "the name is longer than 255 bytes";
     }
     if (!is_domain(domain)) {
-        return "the registry is no host name";
+        return "the registry is not a valid host name";
     }
     for (size_t i = 0; i < rest.size; i++) {
         if (rest.base[i] >= 'A' && rest.base[i] <= 'Z') {
@@ -276,7 +276,7 @@ static const char *set_name(struct bytes rest, struct reference *out)
         }
     }
     if (!is_path(rest)) {
-        return "the repository's name is not made of lower-case letters, digits and separators";
+        return "the repository name must consist of lowercase letters, digits and separators";
     }
     set_text(out->domain, domain);
     set_text(out->path, bytes_of_string(is_library ? LIBRARY : ""));

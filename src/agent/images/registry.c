@@ -324,10 +324,11 @@ static enum err refuse(struct exchange *exchange, struct error *error)
         !repeats_secrets(registry, doc_bytes(message))) {
         int shown = message->count > MESSAGE_SHOWN_MAX ? MESSAGE_SHOWN_MAX : (int)message->count;
 
-        return error_set(error, err, "the registry %s answered %ld: %.*s",
+        return error_set(error, err, "registry %s responded with %ld: %.*s",
             registry->reference.domain, http, shown, (const char *)message->text);
     }
-    return error_set(error, err, "the registry %s answered %ld", registry->reference.domain, http);
+    return error_set(
+        error, err, "registry %s responded with %ld", registry->reference.domain, http);
 }
 
 /* -- Tokens ------------------------------------------------------------------------------------ */
@@ -375,11 +376,11 @@ static enum err read_token(struct registry *registry, struct bytes answer, struc
     }
     if (token == NULL || token->type != DOC_STRING || token->count == 0) {
         return error_set(
-            error, ERR_PROTOCOL, "the registry %s gave no token", registry->reference.domain);
+            error, ERR_PROTOCOL, "registry %s returned no token", registry->reference.domain);
     }
     for (uint32_t i = 0; i < token->count; i++) {
         if (token->text[i] <= 0x20 || token->text[i] >= 0x7f) {
-            return error_set(error, ERR_PROTOCOL, "the registry %s gave a malformed token",
+            return error_set(error, ERR_PROTOCOL, "registry %s returned a malformed token",
                 registry->reference.domain);
         }
     }
@@ -392,7 +393,7 @@ static enum err read_token(struct registry *registry, struct bytes answer, struc
         err = buffer_append(&registry->header, "", 1);
     }
     return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "the registry %s: token: %s",
+                         : error_set(error, err, "registry %s: token: %s",
                                registry->reference.domain, err_text(err));
 }
 
@@ -422,7 +423,7 @@ static enum err fetch_token(
     }
     if (err != ERR_OK) {
         return error_set(
-            error, err, "the registry %s: token: %s", registry->reference.domain, err_text(err));
+            error, err, "registry %s: token: %s", registry->reference.domain, err_text(err));
     }
     prepare(registry, (const char *)url.base, &exchange);
     use_credential(registry);
@@ -537,7 +538,7 @@ enum err registry_find_digest(struct registry *registry, const char *tag,
 
     if (err == ERR_OK && exchange.digest[0] == '\0') {
         err = error_set(
-            error, ERR_UNSUPPORTED, "the registry %s tells no digest", registry->reference.domain);
+            error, ERR_UNSUPPORTED, "registry %s returned no digest", registry->reference.domain);
     }
     if (err == ERR_OK) {
         memcpy(out_digest, exchange.digest, sizeof exchange.digest);

@@ -424,7 +424,7 @@ static enum err enter_folder_of(struct unpack *unpack, const char *path)
     folder_close(&unpack->parent);
     unpack->parent = open_or_make(unpack, folder);
     if (unpack->parent < 0) {
-        return fail_entry(unpack, "open the folder of");
+        return fail_entry(unpack, "open the parent directory of");
     }
     memcpy(unpack->parent_path, folder, strlen(folder) + 1);
     return ERR_OK;
@@ -440,19 +440,20 @@ static enum err make_whiteout(struct unpack *unpack)
     struct stat status;
 
     if (strcmp(unpack->name, OPAQUE) == 0) {
-        return mark_opaque(unpack->parent) ? ERR_OK
-                                           : fail_entry(unpack, "mark as opaque the folder of");
+        return mark_opaque(unpack->parent)
+                   ? ERR_OK
+                   : fail_entry(unpack, "mark as opaque the parent directory of");
     }
     if (strncmp(unpack->name, WHITEOUT_META, sizeof WHITEOUT_META - 1) == 0) {
         return ERR_OK; /* Of aufs; nothing for us. */
     }
     if (hidden[0] == '\0' || strcmp(hidden, ".") == 0 || strcmp(hidden, "..") == 0) {
-        return refuse(unpack, unpack->path, "hides nothing");
+        return refuse(unpack, unpack->path, "is a whiteout without a valid target");
     }
     if (fstatat(unpack->parent, hidden, &status, AT_SYMLINK_NOFOLLOW) != 0) {
         return mknodat(unpack->parent, hidden, S_IFCHR, makedev(0, 0)) == 0
                    ? ERR_OK
-                   : fail_entry(unpack, "make a whiteout for");
+                   : fail_entry(unpack, "create a whiteout for");
     }
     if (S_ISDIR(status.st_mode)) {
         own = openat(unpack->parent, hidden, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -478,7 +479,7 @@ static enum err write_file(struct unpack *unpack, int fd, uint64_t size)
         unpack->written += count;
         if (offset < 0 || (uint64_t)offset > size || count > size - (uint64_t)offset ||
             unpack->written > UNPACK_SIZE_MAX) {
-            return refuse(unpack, unpack->path, "is larger than it says");
+            return refuse(unpack, unpack->path, "is larger than its declared size");
         }
         if (lseek(fd, offset, SEEK_SET) < 0 ||
             folder_write_all(fd, bytes_of(base, count)) != ERR_OK) {
@@ -586,7 +587,7 @@ static enum err make_folder(struct unpack *unpack, struct archive_entry *entry)
             &unpack->arena, bytes_of(unpack->path, strlen(unpack->path) + 1));
     }
     if (dated == NULL || dated->path == NULL) {
-        return error_set(unpack->error, ERR_TOO_BIG, "layer: too many folders");
+        return error_set(unpack->error, ERR_TOO_BIG, "layer: too many directories");
     }
     times_of(entry, dated->times);
     list_push_back(&unpack->dated, &dated->link);
@@ -628,7 +629,7 @@ static enum err make_special(struct unpack *unpack, struct archive_entry *entry)
             return fail_entry(unpack, "link");
         }
     } else if (type == AE_IFCHR && device == 0) {
-        return refuse(unpack, unpack->path, "is a whiteout in overlayfs' own form");
+        return refuse(unpack, unpack->path, "is a native overlayfs whiteout");
     } else if (mknodat(unpack->parent, unpack->name, type | 0600, device) != 0) {
         return fail_entry(unpack, "create");
     }
@@ -658,13 +659,13 @@ static enum err make_entry(struct unpack *unpack, struct archive_entry *entry)
     }
     if (archive_entry_uid(entry) < 0 || archive_entry_uid(entry) >= UINT32_MAX ||
         archive_entry_gid(entry) < 0 || archive_entry_gid(entry) >= UINT32_MAX) {
-        return refuse(unpack, unpack->path, "has an owner that cannot be");
+        return refuse(unpack, unpack->path, "has an invalid owner");
     }
     if (hard_link == NULL && type == AE_IFDIR) {
         return make_folder(unpack, entry);
     }
     if (unpack->name[0] == '\0') {
-        return refuse(unpack, "/", "is no folder");
+        return refuse(unpack, "/", "is not a directory");
     }
     err = folder_remove_at(unpack->parent, unpack->name, unpack->error);
     if (err != ERR_OK) {
@@ -682,7 +683,7 @@ static enum err make_entry(struct unpack *unpack, struct archive_entry *entry)
     case AE_IFIFO:
         return make_special(unpack, entry);
     default:
-        return refuse(unpack, unpack->path, "is of an unknown type");
+        return refuse(unpack, unpack->path, "has an unknown type");
     }
 }
 

@@ -64,7 +64,7 @@ static struct member *add_member(struct balancer *balancer, struct bytes key)
         err = map_set(&balancer->members, bytes_of(member->key, key.size), member);
     }
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "balancer", "%.*s is left out: %s", TEXT_OF(key), err_text(err));
+        trace(TRACE_ERROR, "balancer", "skipping %.*s: %s", TEXT_OF(key), err_text(err));
         free(member);
         return NULL;
     }
@@ -268,7 +268,7 @@ static void add_slice(struct balancer *balancer, const struct doc *slice)
         capacity = member->slices_capacity * 2 + 1;
         slices = realloc(member->slices, capacity * sizeof *slices);
         if (slices == NULL) {
-            trace(TRACE_ERROR, "balancer", "%.*s lacks endpoints: out of memory",
+            trace(TRACE_ERROR, "balancer", "cannot add endpoints to %.*s: out of memory",
                 (int)member->key_size, (const char *)member->key);
             return;
         }

@@ -63,7 +63,7 @@ static enum err remember(struct call *call, const struct pod_record *record)
     struct call_pod *pods = realloc(call->pods, (call->pods_count + 1) * sizeof *call->pods);
 
     if (pods == NULL) {
-        return error_set(&call->error, ERR_NO_MEMORY, "no memory for the list of pods");
+        return error_set(&call->error, ERR_NO_MEMORY, "out of memory for the list of pods");
     }
     call->pods = pods;
     memcpy(pods[call->pods_count].pod_uid, record->pod_uid, sizeof record->pod_uid);
@@ -156,7 +156,7 @@ static enum err prune_routes(const struct bridge *bridge, const struct call *cal
     enum err err = rtnetlink_list_routes(rtnetlink, judge_route, &routes, error);
 
     if (err == ERR_OK && routes.is_short_of_memory) {
-        err = error_set(error, ERR_NO_MEMORY, "no memory for the list of routes");
+        err = error_set(error, ERR_NO_MEMORY, "out of memory for the list of routes");
     }
     for (size_t i = 0; i < routes.unwanted_count && err == ERR_OK; i++) {
         err = rtnetlink_remove_route(rtnetlink, &routes.unwanted[i], error);
@@ -376,13 +376,13 @@ static void pod_stop(
 static void read_routes(struct call *call, const struct network_route *routes, size_t count)
 {
     if (count > NETWORK_ROUTES_MAX) {
-        error_set(
-            &call->error, ERR_TOO_MANY, "%zu routes; %d is the limit", count, NETWORK_ROUTES_MAX);
+        error_set(&call->error, ERR_TOO_MANY, "too many routes: %zu, the limit is %d", count,
+            NETWORK_ROUTES_MAX);
         return;
     }
     call->routes = calloc(count + 1, sizeof *call->routes);
     if (call->routes == NULL) {
-        error_set(&call->error, ERR_NO_MEMORY, "no memory for %zu routes", count);
+        error_set(&call->error, ERR_NO_MEMORY, "out of memory for %zu routes", count);
         return;
     }
     for (size_t i = 0; i < count; i++) {
@@ -393,8 +393,8 @@ static void read_routes(struct call *call, const struct network_route *routes, s
                 (!ip_read(bytes_of_string(routes[i].gateway), &route->gateway) ||
                     route->gateway.size != route->to.base.size))) {
             error_set(&call->error, ERR_INVALID,
-                "route to \"%.64s\" via \"%.64s\" is not of one family", routes[i].cidr,
-                routes[i].gateway == NULL ? "" : routes[i].gateway);
+                "route to \"%.64s\" via \"%.64s\": invalid address or mixed IP families",
+                routes[i].cidr, routes[i].gateway == NULL ? "" : routes[i].gateway);
             return;
         }
     }
@@ -466,7 +466,8 @@ static void run_look(struct env_job *job)
     struct error error;
 
     if (bridge->is_configured && forward_rules_open(bridge->bridge_name, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "network", "pods behind another packet filter: %s", error.text);
+        trace(TRACE_WARNING, "network", "cannot allow pod traffic through the host firewall: %s",
+            error.text);
     }
 }
 
@@ -523,7 +524,7 @@ static enum err bridge_create(struct env *env, const struct bridge_linux_options
     enum err err;
 
     if (bridge == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory for the network");
+        return error_set(error, ERR_NO_MEMORY, "cannot set up the network: out of memory");
     }
     bridge->network.ops = &bridge_ops;
     bridge->env = env;
@@ -535,12 +536,12 @@ static enum err bridge_create(struct env *env, const struct bridge_linux_options
             error, err_from_errno(errno), "/proc/thread-self/ns/net: %s", strerror(errno));
     }
     if (name[0] == '\0' || strlen(name) >= IF_NAMESIZE || strpbrk(name, "/\"\n ") != NULL) {
-        return error_set(error, ERR_INVALID, "\"%.64s\" is no name of a bridge", name);
+        return error_set(error, ERR_INVALID, "\"%.64s\" is not a valid bridge name", name);
     }
     memcpy(bridge->bridge_name, name, strlen(name) + 1);
     if (!read_cluster(bridge, options->cluster_cidr)) {
         return error_set(error, ERR_INVALID,
-            "\"%.128s\" is no prefix like 10.244.0.0/16, with one of IPv6 behind a comma",
+            "\"%.128s\" is not a CIDR such as 10.244.0.0/16; append \",IPV6_CIDR\" for dual-stack",
             options->cluster_cidr);
     }
     err = make_dir(env, options->dir, "netns", bridge->netns_dir, error);
@@ -566,12 +567,12 @@ enum err bridge_linux_create(struct env *env, const struct bridge_linux_options 
     if (err == ERR_OK) {
         err = env_worker_create(env, "network", &bridge->worker);
         if (err != ERR_OK) {
-            return error_set(error, err, "the network's worker: %s", err_text(err));
+            return error_set(error, err, "cannot start the network worker: %s", err_text(err));
         }
         bridge->look = (struct env_job){.run = run_look, .on_done = on_looked};
         err = env_timer_create(env, on_look_due, bridge, &bridge->timer);
         if (err != ERR_OK) {
-            return error_set(error, err, "the network's timer: %s", err_text(err));
+            return error_set(error, err, "cannot create the network timer: %s", err_text(err));
         }
         env_timer_start(bridge->timer, LOOK_MS, LOOK_MS);
         *out_network = &bridge->network;

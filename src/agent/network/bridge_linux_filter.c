@@ -27,7 +27,7 @@ enum err bridge_filter_update(struct bridge *bridge, struct error *error)
         err = buffer_append(&text, "", 1);
     }
     if (err != ERR_OK) {
-        return error_set(error, err, "the rules of all host ports: %s", err_text(err));
+        return error_set(error, err, "cannot build the hostPort rules: %s", err_text(err));
     }
     err = nftables_run((const char *)text.base, error);
     return err == ERR_OK ? forward_rules_open(bridge->bridge_name, error) : err;

@@ -38,7 +38,7 @@ enum err bridge_pin(const struct bridge *bridge, const char *path, struct error 
         code = errno;
         unlink(path);
         return error_set(
-            error, err_from_errno(code), "a network namespace cannot be made: %s", strerror(code));
+            error, err_from_errno(code), "cannot create a network namespace: %s", strerror(code));
     }
     if (mount("/proc/thread-self/ns/net", path, "none", MS_BIND, NULL) != 0) {
         code = errno;
@@ -47,7 +47,7 @@ enum err bridge_pin(const struct bridge *bridge, const char *path, struct error 
     if (code != 0) {
         unlink(path);
         return error_set(error, err_from_errno(code),
-            "the network namespace cannot be mounted at %s: %s", path, strerror(code));
+            "cannot mount the network namespace at %s: %s", path, strerror(code));
     }
     return ERR_OK;
 }

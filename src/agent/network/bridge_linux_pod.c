@@ -101,7 +101,7 @@ static void load_record(void *data, const char *name)
         err = pod_record_read(name, buffer_bytes(&text), &record);
     }
     if (err == ERR_CORRUPT) {
-        trace(TRACE_WARNING, "network", "%s cannot be read and is removed", path);
+        trace(TRACE_WARNING, "network", "removing unreadable file %s", path);
         err = env_path_remove(bridge->env, path);
     }
     if (err != ERR_OK) {
@@ -359,7 +359,7 @@ enum err bridge_pod_start(struct bridge *bridge, struct pod_record *record, stru
     }
     if (err != ERR_OK) {
         pod_record_destroy(&record);
-        return error_set(error, err, "no address of the node's podCIDR is left");
+        return error_set(error, err, "no free IP address in the node's podCIDR");
     }
     list_push_back(&bridge->pods, &record->link);
     bridge->pods_count++;
@@ -368,7 +368,7 @@ enum err bridge_pod_start(struct bridge *bridge, struct pod_record *record, stru
         err = set_up(bridge, record, error);
     }
     if (err != ERR_OK && bridge_pod_stop(bridge, record->pod_uid, &ignored) != ERR_OK) {
-        trace(TRACE_WARNING, "network", "taking a pod's network back: %s", ignored.text);
+        trace(TRACE_WARNING, "network", "cannot clean up a pod's network: %s", ignored.text);
     }
     return err;
 }
@@ -382,7 +382,7 @@ enum err bridge_pod_stop(struct bridge *bridge, const char *pod_uid, struct erro
     enum err err;
 
     if (!pod_record_is_uid(pod_uid)) {
-        return error_set(error, ERR_INVALID, "\"%.64s\" is no uid", pod_uid);
+        return error_set(error, ERR_INVALID, "\"%.64s\" is not a valid UID", pod_uid);
     }
     err = rtnetlink_open(&rtnetlink, error);
     if (err == ERR_OK) {
@@ -424,7 +424,7 @@ static enum err reserve_addresses(
 
         if (address_pool_reserve(pool, record->address) != ERR_OK) {
             cidr_write_address(record->address, text);
-            return error_set(error, ERR_CONFLICT, "pod %s has the address %s, which is not of %s",
+            return error_set(error, ERR_CONFLICT, "pod %s has the address %s, which is not in %s",
                 record->pod_uid, text, pod_cidr);
         }
     }
@@ -562,11 +562,12 @@ static enum err read_ipv6(
     if (!ip_network_read(text, &network) || network.base.size != IP_V6_SIZE ||
         IP_V6_SIZE * 8 - network.bits < IP_V4_SIZE * 8 - first->bits) {
         return error_set(error, ERR_INVALID,
-            "podCIDR \"%.*s\" is no IPv6 prefix like fd00:10:244:1::/64, or a small one",
+            "podCIDR \"%.*s\" is not an IPv6 CIDR such as fd00:10:244:1::/64, or is too small",
             TEXT_OF(text));
     }
     if (!bridge_has_ipv6()) {
-        trace(TRACE_WARNING, "network", "this machine has no IPv6: its pods have none");
+        trace(TRACE_WARNING, "network",
+            "IPv6 is not available on this machine: its pods get no IPv6 addresses");
         return ERR_OK;
     }
     bridge->pods6 = network;
@@ -584,7 +585,7 @@ enum err bridge_configure(struct bridge *bridge, const char *pod_cidrs, struct e
     (void)snprintf(pod_cidr, sizeof pod_cidr, "%.*s", (int)(comma - pod_cidrs), pod_cidrs);
     if (!cidr_read(pod_cidr, &cidr)) {
         return error_set(error, ERR_INVALID,
-            "podCIDR \"%.64s\" is no IPv4 prefix like 10.244.1.0/24", pod_cidrs);
+            "podCIDR \"%.64s\" is not an IPv4 CIDR such as 10.244.1.0/24", pod_cidrs);
     }
     err = address_pool_init(&pool, &cidr);
     if (err != ERR_OK) {

@@ -159,7 +159,7 @@ void health_ports_set(
     snprintf(address, sizeof address, "0.0.0.0:%u", number);
     if (port->listener == NULL &&
         env_listen(ports->env, address, on_accepted, port, &port->listener, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "balancer", "the health of %.*s cannot be asked for: %s",
+        trace(TRACE_WARNING, "balancer", "cannot serve the health check node port of %.*s: %s",
             TEXT_OF(service), error.text);
     }
 }

@@ -138,7 +138,7 @@ enum err packet_filter_linux_create(
     }
     if (err != ERR_OK) {
         free(filter);
-        return error_set(error, err, "the packet filter's worker: %s", err_text(err));
+        return error_set(error, err, "cannot start the nftables worker: %s", err_text(err));
     }
     *out_filter = &filter->filter;
     return ERR_OK;

@@ -38,15 +38,15 @@ enum err pod_record_create(
     AUTO(pod_record_destroy) struct pod_record *record = NULL;
 
     if (!pod_record_is_uid(pod->pod_uid)) {
-        return error_set(error, ERR_INVALID, "\"%.64s\" is no uid", pod->pod_uid);
+        return error_set(error, ERR_INVALID, "\"%.64s\" is not a valid UID", pod->pod_uid);
     }
     if (pod->ports_count > NETWORK_PORTS_MAX) {
-        return error_set(error, ERR_TOO_MANY, "%zu host ports; %d is the limit", pod->ports_count,
-            NETWORK_PORTS_MAX);
+        return error_set(error, ERR_TOO_MANY, "too many host ports: %zu, the limit is %d",
+            pod->ports_count, NETWORK_PORTS_MAX);
     }
     record = allocate(pod->pod_uid, pod->ports_count);
     if (record == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory for a pod");
+        return error_set(error, ERR_NO_MEMORY, "out of memory for a pod");
     }
     for (; record->ports_count < pod->ports_count; record->ports_count++) {
         const struct network_port *from = &pod->ports[record->ports_count];
@@ -58,7 +58,7 @@ enum err pod_record_create(
         if (from->host_ip != NULL && from->host_ip[0] != '\0' &&
             !cidr_read_address(from->host_ip, &to->host_ip)) {
             return error_set(
-                error, ERR_INVALID, "hostIP \"%.64s\" is no IPv4 address", from->host_ip);
+                error, ERR_INVALID, "hostIP \"%.64s\" is not an IPv4 address", from->host_ip);
         }
     }
     *out_record = record;

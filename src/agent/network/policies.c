@@ -59,7 +59,7 @@ static struct member *find_member(struct map *map, struct bytes key)
     member->key_size = (uint32_t)key.size;
     err = map_set(map, key_of(member), member);
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "%.*s is left out: %s", TEXT_OF(key), err_text(err));
+        trace(TRACE_ERROR, "policies", "skipping %.*s: %s", TEXT_OF(key), err_text(err));
         free(member);
         return NULL;
     }
@@ -131,8 +131,8 @@ static bool write_lines(const struct policies *policies, const struct policy_pod
         err = buffer_append(buffer, "drop", 4);
     }
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "%s is cut off, its rules do not fit: %s", pod->address,
-            err_text(err));
+        trace(TRACE_ERROR, "policies", "dropping the traffic of %s: cannot build its rules: %s",
+            pod->address, err_text(err));
         buffer_clear(buffer);
     }
     return is_isolated;
@@ -300,8 +300,8 @@ void policies_take_policy(struct policies *policies, struct bytes key, const str
     enum err err = now == NULL ? ERR_OK : policy_create(now, &policy);
 
     if (member == NULL || err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "the NetworkPolicy %.*s cannot be followed: %s",
-            TEXT_OF(key), err_text(err == ERR_OK ? ERR_NO_MEMORY : err));
+        trace(TRACE_ERROR, "policies", "cannot enforce NetworkPolicy %.*s: %s", TEXT_OF(key),
+            err_text(err == ERR_OK ? ERR_NO_MEMORY : err));
         policy_destroy(&policy);
         return;
     }

@@ -203,7 +203,7 @@ static enum err check_name(const char *name, struct error *error)
 
     return size > 0 && size <= RTNETLINK_NAME_MAX
                ? ERR_OK
-               : error_set(error, ERR_INVALID, "\"%s\" is no name of a link", name);
+               : error_set(error, ERR_INVALID, "\"%s\" is not a valid link name", name);
 }
 
 struct finding {
@@ -227,7 +227,7 @@ enum err rtnetlink_find(
     enum err err = rtnetlink_list_links(rtnetlink, match_link, &finding, error);
 
     if (err == ERR_OK && finding.index == 0) {
-        err = error_set(error, ERR_NOT_FOUND, "there is no link %s", name);
+        err = error_set(error, ERR_NOT_FOUND, "link %s does not exist", name);
     }
     if (err == ERR_OK) {
         *out_index = finding.index;
@@ -335,7 +335,7 @@ enum err rtnetlink_set_master(
 
     (void)ask_link(&ask, RTM_NEWLINK, index);
     mnl_attr_put_u32(&ask.message.head, IFLA_MASTER, master);
-    return ask_send(&ask, rtnetlink, "putting a link on a bridge", error);
+    return ask_send(&ask, rtnetlink, "attaching a link to a bridge", error);
 }
 
 enum err rtnetlink_set_hardware(struct rtnetlink *rtnetlink, uint32_t index,
@@ -374,7 +374,7 @@ enum err rtnetlink_set_port(
     mnl_attr_put_u8(head, IFLA_BRPORT_ISOLATED, is_apart);
     mnl_attr_nest_end(head, data);
     mnl_attr_nest_end(head, info);
-    return ask_send(&ask, rtnetlink, "setting a port of the bridge", error);
+    return ask_send(&ask, rtnetlink, "configuring a bridge port", error);
 }
 
 /* -- Addresses and routes ---------------------------------------------------------------------- */
@@ -430,7 +430,7 @@ enum err rtnetlink_set_neighbour(struct rtnetlink *rtnetlink, uint32_t index,
     body->ndm_state = NUD_REACHABLE;
     put_ip(&ask, NDA_DST, address);
     mnl_attr_put(&ask.message.head, NDA_LLADDR, RTNETLINK_HARDWARE_SIZE, hardware);
-    return ask_send(&ask, rtnetlink, "telling of a neighbour", error);
+    return ask_send(&ask, rtnetlink, "adding a neighbor entry", error);
 }
 
 static enum err change_route(struct rtnetlink *rtnetlink, const struct rtnetlink_route *route,

@@ -33,7 +33,7 @@ static void step(void *data);
 
 static void fail(struct table_keeper *keeper, const char *text)
 {
-    trace(TRACE_WARNING, "balancer", "%s; next try in %u ms", text, (unsigned)keeper->pause_ms);
+    trace(TRACE_WARNING, "balancer", "%s; retrying in %u ms", text, (unsigned)keeper->pause_ms);
     keeper->is_known = false;
     env_timer_start(keeper->timer, keeper->pause_ms, 0);
     keeper->pause_ms = keeper->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : keeper->pause_ms * 2;
@@ -132,7 +132,8 @@ static void on_checked(void *data, const struct error *error, struct bytes listi
     (void)listing;
     keeper->is_asking = false;
     if (error->code != ERR_OK) {
-        trace(TRACE_WARNING, "balancer", "somebody has removed the rules: they are made again");
+        trace(TRACE_WARNING, "balancer",
+            "the nftables rules were removed by another process: recreating them");
         keeper->is_known = false;
     }
     step(keeper);
@@ -234,7 +235,8 @@ void table_keeper_claim(struct table_keeper *keeper, struct bytes owner, struct 
     enum err err = rule_table_claim(&keeper->table, owner, rank, rules);
 
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "balancer", "%.*s keeps its rules of before: %s", TEXT_OF(owner),
+        trace(TRACE_ERROR, "balancer",
+            "cannot update the rules of %.*s, keeping the previous ones: %s", TEXT_OF(owner),
             err_text(err));
     }
     wake(keeper);

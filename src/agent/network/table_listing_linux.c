@@ -337,7 +337,7 @@ enum err table_listing_read(const char *table, struct buffer *out_listing, struc
     } else if (err == ERR_OK && reason != 0) {
         err = err_from_errno(reason);
     }
-    return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "the table %s of the packet filter: %s", table,
-                               err_text(err));
+    return err == ERR_OK
+               ? ERR_OK
+               : error_set(error, err, "cannot list nftables table %s: %s", table, err_text(err));
 }

@@ -133,7 +133,8 @@ enum err udp_flows_forget(const struct udp_end *ends, size_t count, struct error
         code = forget(socket, &search);
     }
     if (code < 0) {
-        err = error_set(error, err_from_errno(errno), "flows of UDP: %s", strerror(errno));
+        err = error_set(error, err_from_errno(errno), "cannot delete UDP conntrack entries: %s",
+            strerror(errno));
     }
     buffer_deinit(&search.stale);
     if (socket != NULL) {

@@ -147,7 +147,7 @@ static void on_exec_ended(void *data, int exit_code, int signal)
     }
     handler->has_failed = true;
     if (signal != 0) {
-        snprintf(handler->text, sizeof handler->text, "command was ended by signal %d", signal);
+        snprintf(handler->text, sizeof handler->text, "command was killed by signal %d", signal);
     } else {
         snprintf(handler->text, sizeof handler->text, "command exited with %d", exit_code);
     }

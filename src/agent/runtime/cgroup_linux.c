@@ -111,7 +111,7 @@ enum err cgroup_create(const char *parent, struct cgroup **out_cgroup, struct er
     enum err err;
 
     if (cgroup == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "control groups: out of memory");
+        return error_set(error, ERR_NO_MEMORY, "cgroups: out of memory");
     }
     (void)snprintf(cgroup->parent, sizeof cgroup->parent, "%s", parent);
     buffer_init(&text, TEXT_MAX);
@@ -124,8 +124,7 @@ enum err cgroup_create(const char *parent, struct cgroup **out_cgroup, struct er
     for (size_t i = 0; i < sizeof CONTROLLERS / sizeof *CONTROLLERS && err == ERR_OK; i++) {
         if (find_mount(cgroup, CONTROLLERS[i]) == NULL) {
             err = error_set(error, ERR_UNSUPPORTED,
-                "control groups: no hierarchy with the controller %s is mounted below "
-                "/sys/fs/cgroup",
+                "cgroups: no hierarchy with the %s controller is mounted under /sys/fs/cgroup",
                 CONTROLLERS[i]);
         }
     }
@@ -464,11 +463,11 @@ static enum err remove_from(const struct mount *mount, const char *path, struct 
             return ERR_OK;
         }
         if (err == ERR_OK && command_now_ms() >= until) {
-            return error_set(error, ERR_BUSY, "control group %s: processes in it do not end", top);
+            return error_set(error, ERR_BUSY, "cgroup %s: its processes did not exit", top);
         }
         (void)poll(NULL, 0, KILL_PAUSE_MS); /* A killed process needs a moment to go. */
     }
-    return error_set(error, err, "control group %s: %s", path, err_text(err));
+    return error_set(error, err, "cgroup %s: %s", path, err_text(err));
 }
 
 enum err cgroup_remove(struct cgroup *cgroup, const char *path, struct error *error)

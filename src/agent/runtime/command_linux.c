@@ -214,10 +214,10 @@ enum err command_run(const char *const *args, int timeout_ms, struct error *erro
     }
     code = command_wait(pid);
     if (err != ERR_OK) {
-        return error_set(error, err, "%s %s: no end after %d ms", args[0], args[1], timeout_ms);
+        return error_set(error, err, "%s %s: timed out after %d ms", args[0], args[1], timeout_ms);
     }
     said = last_line(buffer_bytes(&output));
     return code == 0 ? ERR_OK
-                     : error_set(error, ERR_IO, "%s ended with %d: %.*s", args[0], code,
+                     : error_set(error, ERR_IO, "%s exited with %d: %.*s", args[0], code,
                            (int)(said.size > 400 ? 400 : said.size), (const char *)said.base);
 }

@@ -40,7 +40,7 @@ static enum err read_answer(int fd, struct buffer *out, struct error *error)
         ssize_t size;
 
         if (count == 0) {
-            return error_set(error, ERR_TIMEOUT, "conmon does not answer");
+            return error_set(error, ERR_TIMEOUT, "conmon is not responding");
         }
         room = buffer_reserve(out, 4096);
         size = room == NULL ? 0 : read(fd, room, 4096);
@@ -119,7 +119,7 @@ static enum err read_pid(struct bytes answer, int *out_pid, struct error *error)
 
     arena_init(&arena, 4 * ANSWER_MAX);
     if (answer.size == 0) {
-        return error_set(error, ERR_IO, "conmon ended without an answer");
+        return error_set(error, ERR_IO, "conmon exited without a response");
     }
     if (doc_json_decode(answer, &arena, &doc, error) != ERR_OK) {
         error_prefix(error, "conmon");
@@ -202,7 +202,7 @@ static enum err run_conmon(
     }
     /* It goes on in a child of its own. */
     code = command_wait(pid);
-    return code == 0 ? ERR_OK : error_set(error, ERR_IO, "conmon ended with %d", code);
+    return code == 0 ? ERR_OK : error_set(error, ERR_IO, "conmon exited with %d", code);
 }
 
 enum err conmon_create(const struct conmon_container *container, int *out_pid, struct error *error)
@@ -269,7 +269,7 @@ enum err conmon_start(const struct conmon_container *container, int pid, struct 
     }
     if (conmon_start_ticks(pid) == 0) {
         return error_set(
-            error, ERR_NOT_FOUND, "container %s has ended before its start", container->id);
+            error, ERR_NOT_FOUND, "container %s exited before it was started", container->id);
     }
     return command_run(args, START_TIMEOUT_MS, error);
 }

@@ -122,7 +122,7 @@ enum err devices_linux_add(const struct runtime_container *container, struct are
             return folder_fail(error, "find the device", mount->source);
         }
         if (!S_ISBLK(status.st_mode)) {
-            return error_set(error, ERR_INVALID, "%.300s is no block device", mount->source);
+            return error_set(error, ERR_INVALID, "%.300s is not a block device", mount->source);
         }
         while (place < *count && strcmp(list[place].path, mount->target) != 0) {
             place++;

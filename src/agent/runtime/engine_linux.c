@@ -66,9 +66,10 @@ static enum err try_overlay(struct engine *engine, struct error *error)
     (void)snprintf(options, sizeof options, "lowerdir=%s,upperdir=%s,workdir=%s", paths[0],
         paths[1], paths[2]);
     if (mount("overlay", paths[3], "overlay", MS_NODEV, options) != 0) {
-        err = error_set(error, ERR_UNSUPPORTED, "overlayfs cannot be mounted in %s: %s%s",
-            engine->dir, strerrordesc_np(errno),
-            errno == EPERM ? " (are we root?)" : " (is that folder itself on an overlay?)");
+        err = error_set(error, ERR_UNSUPPORTED, "cannot mount overlayfs in %s: %s%s", engine->dir,
+            strerrordesc_np(errno),
+            errno == EPERM ? " (is the agent running as root?)"
+                           : " (is that directory itself on overlayfs?)");
     } else {
         err = namespaces_unmount(paths[3], error);
     }
@@ -128,7 +129,8 @@ static enum err make_folders(struct engine *engine, const char *data, struct err
 
     if (strpbrk(data, ",:\\\n") != NULL) {
         return error_set(error, ERR_INVALID,
-            "the data directory %s has one of , : \\ in its name, which overlayfs cannot take",
+            "the path of the data directory %s contains one of , : \\ which overlayfs does not "
+            "support",
             data);
     }
     for (size_t i = 0; i < sizeof names / sizeof *names && err == ERR_OK; i++) {
@@ -213,7 +215,7 @@ enum err engine_create(struct env *env, const struct engine_options *options,
     engine->handlers = options->handlers;
     engine->has_deep_read_only = host_linux_has_deep_read_only();
     engine->cancel = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    err = engine->cancel < 0 ? folder_fail(error, "create", "an event descriptor")
+    err = engine->cancel < 0 ? folder_fail(error, "create", "an eventfd")
                              : folder_make(options->dir, error);
     if (err == ERR_OK) {
         err = set_up(engine, options, error);
@@ -323,7 +325,7 @@ static enum err path_in(struct engine *engine, const char *folder, const char *t
 {
     if (!engine_is_name(thing)) {
         return error_set(
-            error, ERR_INVALID, "\"%.80s\" is no name of a thing of the runtime", thing);
+            error, ERR_INVALID, "\"%.80s\" is not a valid name for a runtime object", thing);
     }
     return folder_path(out_path, error, "%s/%s/%s%s%s", engine->dir, folder, thing,
         name != NULL ? "/" : "", name != NULL ? name : "");

@@ -76,7 +76,7 @@ static enum err tell(
     empty.fd = pipe;
     if (pipe < 0 || fcntl(pipe, F_SETPIPE_SZ, PIPE_BUF) < 0 ||
         poll(&empty, 1, TELL_TIMEOUT_MS) != 1 || write(pipe, line, (size_t)size) != size) {
-        return folder_fail(error, "tell the conmon of", id);
+        return folder_fail(error, "write to the conmon of", id);
     }
     return ERR_OK;
 }

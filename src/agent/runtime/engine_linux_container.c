@@ -56,7 +56,7 @@ enum err engine_read_running(struct engine *engine, const char *id, struct arena
     }
     if (record.status.phase != RUNTIME_RUNNING || record.start_ticks == 0 ||
         conmon_start_ticks(record.status.pid) != record.start_ticks) {
-        return error_set(error, ERR_NOT_FOUND, "container %s does not run", id);
+        return error_set(error, ERR_NOT_FOUND, "container %s is not running", id);
     }
     *out_record = record;
     return ERR_OK;
@@ -292,7 +292,7 @@ static enum err list_images(const struct runtime_container *container, struct ar
     size_t count = 0;
 
     if (ids == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "images of volumes: out of memory");
+        return error_set(error, ERR_NO_MEMORY, "image volumes: out of memory");
     }
     for (size_t i = 0; i < container->mounts_count; i++) {
         if (container->mounts[i].image_id != NULL) {
@@ -324,10 +324,10 @@ static enum err make_record(struct engine *engine, const struct runtime_containe
     enum err err = engine_container_path(engine, id, NULL, path, error);
 
     if (err == ERR_OK && strlen(container->pod_uid) >= sizeof status->pod_uid) {
-        err = error_set(error, ERR_INVALID, "the uid of the pod is too long");
+        err = error_set(error, ERR_INVALID, "the pod UID is too long");
     }
     if (err == ERR_OK && strlen(container->name) >= sizeof status->name) {
-        err = error_set(error, ERR_INVALID, "the name of the container is too long");
+        err = error_set(error, ERR_INVALID, "the container name is too long");
     }
     if (err == ERR_OK) {
         err = folder_make(path, error);
@@ -453,7 +453,7 @@ enum err engine_container_start(
     }
     if (record.status.phase != RUNTIME_CREATED) {
         engine_status_set(out_status, &record);
-        return error_set(error, ERR_EXISTS, "container %s was started before", id);
+        return error_set(error, ERR_EXISTS, "container %s was already started", id);
     }
     if (engine->log_links != NULL) {
         log_link_add(engine->log_links, record.log_path, id);
@@ -646,7 +646,7 @@ enum err engine_container_remove(struct engine *engine, const char *id, struct e
 
     if (engine_container_look(engine, id, &status, &ignored) == ERR_OK &&
         status.status.phase == RUNTIME_RUNNING) {
-        return error_set(error, ERR_BUSY, "container %s runs", id);
+        return error_set(error, ERR_BUSY, "container %s is still running", id);
     }
     return engine_drop_container(engine, id, error);
 }

@@ -129,7 +129,7 @@ static enum err start(struct engine *engine, const char *program, const struct r
     for (size_t i = 0; exec->command[i] != NULL; i++) {
         if (count == ARGS_MAX - 1) {
             return error_set(
-                launch->error, ERR_TOO_BIG, "the command has more than %d words", ARGS_MAX / 2);
+                launch->error, ERR_TOO_BIG, "the command has more than %d arguments", ARGS_MAX / 2);
         }
         args[count++] = exec->command[i];
     }
@@ -194,7 +194,7 @@ static enum err await_ready(struct launch *launch)
 
         if (count == 0) {
             return error_set(
-                launch->error, ERR_TIMEOUT, "the OCI runtime does not start the command");
+                launch->error, ERR_TIMEOUT, "the OCI runtime did not start the command");
         }
         if (folder_has(launch->pid_file)) {
             return ERR_OK;

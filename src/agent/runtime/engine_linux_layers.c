@@ -264,7 +264,7 @@ enum err engine_have_images(struct engine *engine, const char *id, struct arena 
     enum err err = ERR_OK;
 
     if (mounts == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "images of volumes: out of memory");
+        return error_set(error, ERR_NO_MEMORY, "image volumes: out of memory");
     }
     for (size_t i = 0; i < container->mounts_count && err == ERR_OK; i++) {
         mounts[i] = container->mounts[i];

@@ -74,7 +74,7 @@ enum err engine_read_sandbox(struct engine *engine, const char *pod_uid, struct 
         err = folder_read(path, &text, error);
     }
     if (err == ERR_NOT_FOUND) {
-        return error_set(error, err, "there is no sandbox of the pod %s", pod_uid);
+        return error_set(error, err, "pod %s has no sandbox", pod_uid);
     }
     return err == ERR_OK
                ? runtime_record_decode_sandbox(buffer_bytes(&text), arena, out_sandbox, error)

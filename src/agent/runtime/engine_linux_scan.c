@@ -50,7 +50,8 @@ static void look_at_container(void *data, const char *id)
     /* Without a record it was half made or half removed. */
     error = (struct error){0};
     if (engine_drop_container(scan->engine, id, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "runtime", "what is left of container %s: %s", id, error.text);
+        trace(
+            TRACE_WARNING, "runtime", "cannot clean up orphaned container %s: %s", id, error.text);
     }
 }
 
@@ -78,7 +79,8 @@ static void look_at_sandbox(void *data, const char *pod_uid)
     }
     error = (struct error){0};
     if (engine_sandbox_remove(scan->engine, pod_uid, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "runtime", "what is left of sandbox %s: %s", pod_uid, error.text);
+        trace(TRACE_WARNING, "runtime", "cannot clean up orphaned sandbox %s: %s", pod_uid,
+            error.text);
     }
 }
 

@@ -64,7 +64,7 @@ enum err log_link_begin(const char *dir, const char *logs, struct error *error)
     /* A link of a node that was here before, or the empty folder of a kubelet. */
     if (unlink(path) != 0 && errno != ENOENT && rmdir(path) != 0) {
         return error_set(error, ERR_EXISTS,
-            "%s is in use: log shippers do not find what pods write (%s)", path,
+            "%s is in use: log shippers will not find the container logs (%s)", path,
             strerrordesc_np(errno));
     }
     return symlink(logs, path) == 0 ? ERR_OK : folder_fail(error, "create", path);

@@ -36,7 +36,7 @@ static enum err pin_new(
     enum err err = ERR_OK;
 
     if (unshare(flags) != 0) {
-        return folder_fail(error, "make namespaces for", uts != NULL ? uts : ipc);
+        return folder_fail(error, "create namespaces for", uts != NULL ? uts : ipc);
     }
     if (uts != NULL && hostname != NULL && sethostname(hostname, strlen(hostname)) != 0) {
         err = folder_fail(error, "set the host name", hostname);

@@ -617,7 +617,7 @@ static enum err check(const struct oci_config *config, struct error *error)
         if (container->mounts[i].read_only_depth == RUNTIME_MOUNT_DEEP &&
             !config->has_deep_read_only) {
             return error_set(error, ERR_UNSUPPORTED,
-                "recursiveReadOnly: the kernel of this node cannot do it (mount_setattr)");
+                "recursiveReadOnly is not supported by this node's kernel (mount_setattr)");
         }
     }
     return ERR_OK;
@@ -658,7 +658,7 @@ static enum err add_groups(
         bool is_there = false;
 
         if (security->groups[i] < 0 || security->groups[i] > INT32_MAX) {
-            return error_set(error, ERR_INVALID, "a group's number is out of range");
+            return error_set(error, ERR_INVALID, "a group ID is out of range");
         }
         for (size_t k = 0; k < user->groups_count; k++) {
             is_there = is_there || user->groups[k] == (uint32_t)security->groups[i];
@@ -700,7 +700,7 @@ enum err oci_config_user(const struct runtime_security *security, const struct i
             security->user == 0 ? "its security context says it" : "image");
     }
     if (security->group > INT32_MAX) {
-        return error_set(error, ERR_INVALID, "the group's number is out of range");
+        return error_set(error, ERR_INVALID, "the group ID is out of range");
     }
     if (security->group >= 0) {
         user.gid = (uint32_t)security->group;

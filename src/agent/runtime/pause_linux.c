@@ -153,13 +153,13 @@ static _Noreturn void make_first(const struct pause *pause, int channel)
         _exit(1);
     }
     if (!enter_namespaces(pause)) {
-        give_up(channel, "the pod's namespaces");
+        give_up(channel, "entering namespaces");
     }
     if (!change_root(pause->dir)) {
-        give_up(channel, "a root of its own");
+        give_up(channel, "changing the root");
     }
     if (unshare(CLONE_NEWPID) != 0) {
-        give_up(channel, "a PID namespace");
+        give_up(channel, "new PID namespace");
     }
     answer.pid = fork();
     if (answer.pid == 0) {
@@ -181,13 +181,13 @@ static enum err read_answers(int channel, int *out_pid, struct error *error)
 
     while (read(channel, &answer, sizeof answer) == (ssize_t)sizeof answer) {
         if (answer.pid == 0) {
-            return error_set(error, err_from_errno(answer.code),
-                "the first process of the pod: %s: %s", answer.what, strerrordesc_np(answer.code));
+            return error_set(error, err_from_errno(answer.code), "the pod's pause process: %s: %s",
+                answer.what, strerrordesc_np(answer.code));
         }
         pid = answer.pid;
     }
     if (pid == 0) {
-        return error_set(error, ERR_IO, "the first process of the pod ended before it began");
+        return error_set(error, ERR_IO, "the pod's pause process exited during startup");
     }
     *out_pid = pid;
     return ERR_OK;
@@ -203,7 +203,7 @@ enum err pause_start(
 
     if (MACHINE == EM_NONE) {
         return error_set(error, ERR_UNSUPPORTED,
-            "containers cannot share a process namespace on machines of this kind");
+            "shareProcessNamespace is not supported on this CPU architecture");
     }
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
         return folder_fail(error, "socketpair for", pause->group);
@@ -221,7 +221,7 @@ enum err pause_start(
     if (err == ERR_OK && send(channel, "", 1, MSG_NOSIGNAL) == 1) {
         err = read_answers(channel, out_pid, error);
     } else if (err == ERR_OK) {
-        err = folder_fail(error, "start the first process of", pause->group);
+        err = folder_fail(error, "start the pause process of", pause->group);
     }
     folder_close(&channel); /* It ends where it still waits. */
     (void)command_wait(maker);

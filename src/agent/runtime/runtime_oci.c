@@ -62,14 +62,14 @@ struct call *runtime_oci_call(struct oci *oci, void (*run)(struct call *),
 void runtime_oci_refuse(struct call *call, enum err err)
 {
     if (err != ERR_OK) {
-        (void)error_set(&call->error, err, "the request: %s", err_text(err));
+        (void)error_set(&call->error, err, "cannot copy the request: %s", err_text(err));
     }
 }
 
 void runtime_oci_set_id(struct call *call, const char *id)
 {
     if (strlen(id) > RUNTIME_ID_MAX) {
-        (void)error_set(&call->error, ERR_INVALID, "the id %.80s is too long", id);
+        (void)error_set(&call->error, ERR_INVALID, "the ID %.80s is too long", id);
     } else {
         (void)snprintf(call->id, sizeof call->id, "%s", id);
     }
@@ -377,7 +377,7 @@ struct call *runtime_oci_begin(struct runtime *runtime, const char *id, void (*r
 
     runtime_oci_set_id(call, id);
     if (call->error.code == ERR_OK && runtime_oci_find(&call->oci->containers, id) == NULL) {
-        (void)error_set(&call->error, ERR_NOT_FOUND, "there is no container %s", id);
+        (void)error_set(&call->error, ERR_NOT_FOUND, "container %s does not exist", id);
     }
     return call;
 }

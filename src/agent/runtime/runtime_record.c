@@ -126,7 +126,7 @@ static int64_t get_number(struct reader *reader, const char *key, int64_t max)
 
     if (reader->err == ERR_OK &&
         (value == NULL || value->type != DOC_INT || value->integer < 0 || value->integer > max)) {
-        reader->err = error_set(reader->error, ERR_MALFORMED, "%s: not a number that can be", key);
+        reader->err = error_set(reader->error, ERR_MALFORMED, "%s: not a valid number", key);
     }
     return reader->err == ERR_OK ? value->integer : 0;
 }
@@ -163,7 +163,7 @@ static void get_short(struct reader *reader, const char *key, char *out, size_t 
     const char *text = get_text(reader, key);
 
     if (reader->err == ERR_OK && (text == NULL || text[0] == '\0' || strlen(text) >= size)) {
-        reader->err = error_set(reader->error, ERR_MALFORMED, "%s: not a name that can be", key);
+        reader->err = error_set(reader->error, ERR_MALFORMED, "%s: not a valid name", key);
     }
     if (reader->err == ERR_OK) {
         memcpy(out, text, strlen(text) + 1);
@@ -175,7 +175,7 @@ static void reader_init(
 {
     *reader = (struct reader){.arena = arena, .error = error};
     reader->err = text.size > RUNTIME_RECORD_SIZE_MAX
-                      ? error_set(error, ERR_TOO_BIG, "a record of the runtime is too large")
+                      ? error_set(error, ERR_TOO_BIG, "a runtime record is too large")
                       : doc_json_decode(text, arena, &reader->doc, error);
 }
 

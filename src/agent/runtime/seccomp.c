@@ -18,8 +18,8 @@ static const char *const architectures[][2] = {
 
 enum form { TEXT, NUMBER, RELEASE, OBJECT, TEXTS, OBJECTS };
 
-static const char *const form_names[] = {"a text", "a natural number", "a kernel's release",
-    "an object", "an array of texts", "an array of objects"};
+static const char *const form_names[] = {"a string", "a non-negative integer", "a kernel version",
+    "an object", "an array of strings", "an array of objects"};
 
 struct field {
     const char *key;

@@ -209,7 +209,7 @@ static void on_made(void *data, const struct api_outcome *outcome)
     if (outcome->result == ERR_OK) {
         env_timer_start(stats_collector->timer, SOON_MS, STATS_COLLECTOR_MS);
     } else if (outcome->result != ERR_EXISTS) {
-        trace(TRACE_WARNING, "agent", "what pods use cannot be told: %s", outcome->text);
+        trace(TRACE_WARNING, "agent", "cannot report resource metrics: %s", outcome->text);
     }
 }
 
@@ -251,7 +251,7 @@ static void on_told(void *data, const struct api_outcome *outcome)
     if (outcome->result == ERR_NOT_FOUND) {
         make(stats_collector);
     } else if (outcome->result != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "what pods use cannot be told: %s", outcome->text);
+        trace(TRACE_WARNING, "agent", "cannot report resource metrics: %s", outcome->text);
     }
 }
 

@@ -62,43 +62,40 @@ struct family {
 #define AT(member) offsetof(struct runtime_gauge, member)
 
 static const struct family resource_families[] = {
-    {"container_cpu_usage_seconds_total", "Processor time that the container has used",
-        OF_CONTAINER, true, false, AT(cpu_ns)},
-    {"container_memory_working_set_bytes", "Memory that the container uses", OF_CONTAINER, false,
-        true, AT(memory)},
-    {"container_swap_usage_bytes", "Swap that the container uses", OF_CONTAINER, false, true,
+    {"container_cpu_usage_seconds_total", "CPU time used by the container", OF_CONTAINER, true,
+        false, AT(cpu_ns)},
+    {"container_memory_working_set_bytes", "Memory working set of the container", OF_CONTAINER,
+        false, true, AT(memory)},
+    {"container_swap_usage_bytes", "Swap used by the container", OF_CONTAINER, false, true,
         AT(swap)},
-    {"pod_cpu_usage_seconds_total", "Processor time that the pod has used", OF_POD, true, false,
-        AT(cpu_ns)},
-    {"pod_memory_working_set_bytes", "Memory that the pod uses", OF_POD, false, true, AT(memory)},
-    {"node_cpu_usage_seconds_total", "Processor time that the node has used", OF_NODE, true, false,
-        AT(cpu_ns)},
-    {"node_memory_working_set_bytes", "Memory that the node uses", OF_NODE, false, true,
+    {"pod_cpu_usage_seconds_total", "CPU time used by the pod", OF_POD, true, false, AT(cpu_ns)},
+    {"pod_memory_working_set_bytes", "Memory working set of the pod", OF_POD, false, true,
+        AT(memory)},
+    {"node_cpu_usage_seconds_total", "CPU time used by the node", OF_NODE, true, false, AT(cpu_ns)},
+    {"node_memory_working_set_bytes", "Memory working set of the node", OF_NODE, false, true,
         AT(memory)},
 };
 
 static const struct family cadvisor_families[] = {
-    {"container_cpu_usage_seconds_total", "Processor time used", OF_CONTAINER, true, false,
-        AT(cpu_ns)},
-    {"container_cpu_user_seconds_total", "The same outside of the kernel", OF_CONTAINER, true,
-        false, AT(user_ns)},
-    {"container_cpu_system_seconds_total", "The same in the kernel", OF_CONTAINER, true, false,
+    {"container_cpu_usage_seconds_total", "Total CPU time", OF_CONTAINER, true, false, AT(cpu_ns)},
+    {"container_cpu_user_seconds_total", "User CPU time", OF_CONTAINER, true, false, AT(user_ns)},
+    {"container_cpu_system_seconds_total", "System CPU time", OF_CONTAINER, true, false,
         AT(system_ns)},
-    {"container_cpu_cfs_periods_total", "Periods of the limit of processor time", OF_CONTAINER,
-        false, false, AT(periods)},
-    {"container_cpu_cfs_throttled_periods_total", "Those in which it was held back", OF_CONTAINER,
+    {"container_cpu_cfs_periods_total", "Elapsed CPU limit periods", OF_CONTAINER, false, false,
+        AT(periods)},
+    {"container_cpu_cfs_throttled_periods_total", "Throttled CPU limit periods", OF_CONTAINER,
         false, false, AT(throttled_periods)},
-    {"container_cpu_cfs_throttled_seconds_total", "For how long it was held back", OF_CONTAINER,
-        true, false, AT(throttled_ns)},
-    {"container_memory_working_set_bytes", "Memory without files that were not used lately",
-        OF_CONTAINER, false, true, AT(memory)},
-    {"container_memory_usage_bytes", "All memory", OF_CONTAINER, false, true, AT(memory_used)},
-    {"container_memory_max_usage_bytes", "The most that it ever was", OF_CONTAINER, false, true,
+    {"container_cpu_cfs_throttled_seconds_total", "Total time throttled", OF_CONTAINER, true, false,
+        AT(throttled_ns)},
+    {"container_memory_working_set_bytes", "Memory working set", OF_CONTAINER, false, true,
+        AT(memory)},
+    {"container_memory_usage_bytes", "Total memory usage", OF_CONTAINER, false, true,
+        AT(memory_used)},
+    {"container_memory_max_usage_bytes", "Peak memory usage", OF_CONTAINER, false, true,
         AT(memory_peak)},
-    {"container_memory_rss", "Memory that is no file's", OF_CONTAINER, false, true, AT(rss)},
-    {"container_memory_cache", "Memory that is files'", OF_CONTAINER, false, true, AT(cache)},
-    {"container_memory_mapped_file", "Files that are mapped", OF_CONTAINER, false, true,
-        AT(mapped)},
+    {"container_memory_rss", "Anonymous memory (RSS)", OF_CONTAINER, false, true, AT(rss)},
+    {"container_memory_cache", "Page cache memory", OF_CONTAINER, false, true, AT(cache)},
+    {"container_memory_mapped_file", "Memory-mapped files", OF_CONTAINER, false, true, AT(mapped)},
     {"container_memory_swap", "Swap", OF_CONTAINER, false, true, AT(swap)},
     {"container_processes", "Processes", OF_CONTAINER, false, true, AT(processes)},
     {"container_fs_reads_total", "Reads from disks", OF_CONTAINER, false, false, AT(reads)},
@@ -246,7 +243,7 @@ static void add_starts(struct page *page)
     uint32_t cursor = 0;
 
     page->family = &family;
-    metric_text_family(&page->text, family.name, "gauge", "When the container was started");
+    metric_text_family(&page->text, family.name, "gauge", "Start time of the container");
     while ((worker = page->source->on_pod_wanted(page->source->data, &cursor)) != NULL) {
         walk_pod(page->source, worker, add_start, page);
     }
@@ -275,7 +272,7 @@ static enum err write_page(
     }
     add_starts(&page);
     if (is_resource) {
-        add_figure(&page.text, "resource_scrape_error", "Whether the figures could not be read", 0);
+        add_figure(&page.text, "resource_scrape_error", "1 if the metrics could not be read", 0);
     } else {
         add_figure(&page.text, "machine_cpu_cores", "Processors", source->host->cpu_millis / 1000);
         add_figure(&page.text, "machine_memory_bytes", "Memory", source->host->memory);
@@ -333,17 +330,17 @@ static const struct volume_family {
     const char *help;
     size_t at; /* In struct volumes_gauge. */
 } volume_families[] = {
-    {"kubelet_volume_stats_capacity_bytes", "Size of the claim's volume",
+    {"kubelet_volume_stats_capacity_bytes", "Capacity of the volume in bytes",
         offsetof(struct volumes_gauge, size)},
-    {"kubelet_volume_stats_available_bytes", "What can still be written to it",
+    {"kubelet_volume_stats_available_bytes", "Available bytes in the volume",
         offsetof(struct volumes_gauge, free)},
-    {"kubelet_volume_stats_used_bytes", "What its file system has used",
+    {"kubelet_volume_stats_used_bytes", "Used bytes in the volume",
         offsetof(struct volumes_gauge, used)},
-    {"kubelet_volume_stats_inodes", "Files that its file system has room for",
+    {"kubelet_volume_stats_inodes", "Total inodes in the volume",
         offsetof(struct volumes_gauge, files)},
-    {"kubelet_volume_stats_inodes_free", "Those that can still be made",
+    {"kubelet_volume_stats_inodes_free", "Free inodes in the volume",
         offsetof(struct volumes_gauge, files_free)},
-    {"kubelet_volume_stats_inodes_used", "Those that are there",
+    {"kubelet_volume_stats_inodes_used", "Used inodes in the volume",
         offsetof(struct volumes_gauge, files_used)},
 };
 
@@ -426,8 +423,8 @@ static enum err write_agent(const struct stats_export_source *source, struct buf
     metric_text_begin(&text, node, "");
     metric_text_label(&text, "node", bytes_of_string(source->node));
     metric_text_uint(&text, 1);
-    add_figure(&text, "kubelet_running_pods", "Pods with a container that runs", pods);
-    metric_text_family(&text, states, "gauge", "Containers of pods that are looked after");
+    add_figure(&text, "kubelet_running_pods", "Pods with a running container", pods);
+    metric_text_family(&text, states, "gauge", "Containers of the node's pods, by state");
     metric_text_begin(&text, states, "");
     metric_text_label(&text, "container_state", bytes_of_string("running"));
     metric_text_int(&text, running);

@@ -342,7 +342,7 @@ static void on_ready(void *data, const struct error *error, const struct runtime
         err = adopt(session, RELAY_PIPE, io->in, out, &session->in);
     }
     if (err != ERR_OK) {
-        error_set(&failure, err, "its streams cannot be used: %s", err_text(err));
+        error_set(&failure, err, "cannot set up the command's streams: %s", err_text(err));
         fail(session, &failure);
         return;
     }
@@ -382,7 +382,7 @@ static void on_attached(void *data, const struct error *error, int socket)
     }
     err = adopt(session, RELAY_MESSAGES, socket, &session->sources[0], &session->sources[0].relay);
     if (err != ERR_OK) {
-        error_set(&failure, err, "the container cannot be attached to: %s", err_text(err));
+        error_set(&failure, err, "cannot attach to the container: %s", err_text(err));
         fail(session, &failure);
         return;
     }
@@ -580,7 +580,7 @@ enum err command_session_create(
     if (err == ERR_OK) {
         err = conversation_init(&session->conversation, options, &channels_hooks, session, error);
     } else {
-        error_set(error, err, "the command cannot be run: %s", err_text(err));
+        error_set(error, err, "cannot run the command: %s", err_text(err));
     }
     if (err != ERR_OK) {
         destroy(&session->session);

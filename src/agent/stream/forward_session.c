@@ -425,7 +425,7 @@ enum err forward_session_create(
         }
     }
     if (err != ERR_OK) {
-        error_set(error, err, "no port can be reached: %s", err_text(err));
+        error_set(error, err, "cannot forward ports: %s", err_text(err));
     } else {
         err = conversation_init(&session->conversation, options, &channels_hooks, session, error);
     }

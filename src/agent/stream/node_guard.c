@@ -70,7 +70,7 @@ static void proceed(struct node_plea *plea)
     enum err err = go_on(plea);
 
     if (err != ERR_OK) {
-        fail(plea, err, "who asks cannot be found out");
+        fail(plea, err, "cannot authenticate the client");
     }
 }
 

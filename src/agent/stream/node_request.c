@@ -27,8 +27,8 @@ static enum err read_number(const struct url *url, const char *name, uint64_t le
         return ERR_OK;
     }
     if (!text_read_uint(text, out) || *out < least || *out > INT64_MAX) {
-        return error_set(error, ERR_INVALID, "%s: \"%.*s\" is no number from %llu on", name,
-            TEXT_OF(text), (unsigned long long)least);
+        return error_set(error, ERR_INVALID, "%s: \"%.*s\" is not an integer of at least %llu",
+            name, TEXT_OF(text), (unsigned long long)least);
     }
     *out_has = true;
     return ERR_OK;
@@ -53,7 +53,7 @@ static enum err read_since(
     }
     if (text.size > 0 && moment_parse(text, &filter->since) != ERR_OK) {
         return error_set(
-            error, ERR_INVALID, "sinceTime: \"%.*s\" is no time of RFC 3339", TEXT_OF(text));
+            error, ERR_INVALID, "sinceTime: \"%.*s\" is not an RFC 3339 timestamp", TEXT_OF(text));
     }
     if (has_seconds) {
         filter->since.seconds = (int64_t)(wall_ms / 1000) - (int64_t)seconds;
@@ -89,7 +89,7 @@ static enum err read_output(
     filter->hides_stdout = text_is(stream, "Stderr");
     if (err == ERR_OK && stream.size > 0 && !text_is(stream, "All") && !filter->hides_stderr &&
         !filter->hides_stdout) {
-        err = error_set(error, ERR_INVALID, "stream: \"%.*s\" is none of All, Stdout and Stderr",
+        err = error_set(error, ERR_INVALID, "stream: \"%.*s\" is not one of All, Stdout and Stderr",
             TEXT_OF(stream));
     }
     return err;
@@ -160,10 +160,12 @@ static enum err read_ports(const struct url *url, struct node_request *request, 
         while (text_next(&rest, ',', &text)) {
             uint64_t port;
             if (!text_read_uint(text, &port) || port == 0 || port > UINT16_MAX) {
-                return error_set(error, ERR_INVALID, "port: \"%.*s\" is no port", TEXT_OF(text));
+                return error_set(
+                    error, ERR_INVALID, "port: \"%.*s\" is not a valid port", TEXT_OF(text));
             }
             if (request->ports_count == NODE_REQUEST_PORTS_MAX) {
-                return error_set(error, ERR_TOO_MANY, "port: more than %d", NODE_REQUEST_PORTS_MAX);
+                return error_set(
+                    error, ERR_TOO_MANY, "port: more than %d ports", NODE_REQUEST_PORTS_MAX);
             }
             request->ports[request->ports_count++] = (uint16_t)port;
         }
@@ -213,13 +215,13 @@ static enum err read_path(const struct http_head *head, const struct url *url,
         request->container = url->segments[3];
         return text_is(head->method, "GET") || (paths[i].may_post && text_is(head->method, "POST"))
                    ? ERR_OK
-                   : error_set(error, ERR_UNSUPPORTED, "the method is not allowed here");
+                   : error_set(error, ERR_UNSUPPORTED, "method not allowed");
     }
     if (is_figures(url, &request->form)) {
         request->kind = NODE_REQUEST_FIGURES;
         return text_is(head->method, "GET")
                    ? ERR_OK
-                   : error_set(error, ERR_UNSUPPORTED, "the method is not allowed here");
+                   : error_set(error, ERR_UNSUPPORTED, "method not allowed");
     }
     return error_set(error, ERR_NOT_FOUND, "404 page not found");
 }
@@ -251,7 +253,7 @@ enum err node_request_decode(const struct http_head *head, uint64_t wall_ms, str
     enum err err = url_decode(head->target, arena, &url);
 
     if (err != ERR_OK) {
-        return error_set(error, err, "the request's target: %s", err_text(err));
+        return error_set(error, err, "invalid request target: %s", err_text(err));
     }
     err = read_path(head, &url, &request, error);
     if (err == ERR_OK && request.kind == NODE_REQUEST_OUTPUT) {

@@ -101,7 +101,8 @@ static enum err begin_figures(
                                                   : "text/plain; version=0.0.4; charset=utf-8",
             &text, &connection->session);
     }
-    return err == ERR_OK ? err : error_set(error, err, "what was measured: %s", err_text(err));
+    return err == ERR_OK ? err
+                         : error_set(error, err, "cannot export the metrics: %s", err_text(err));
 }
 
 static enum err begin_session(struct node_connection *connection, const struct http_head *head,
@@ -131,7 +132,7 @@ static enum err begin_session(struct node_connection *connection, const struct h
     case NODE_REQUEST_FIGURES:
         break;
     }
-    return error_set(error, ERR_UNSUPPORTED, "there is no such session");
+    return error_set(error, ERR_UNSUPPORTED, "unsupported session type");
 }
 
 static enum err serve(
@@ -239,12 +240,12 @@ static enum err authorize(
         return ERR_OK;
     }
     if (guard == NULL) {
-        return error_set(error, ERR_FORBIDDEN, "nobody but the API server may ask this node");
+        return error_set(error, ERR_FORBIDDEN, "only the API server may access this node");
     }
     connection->phase = ASKING;
     env_timer_start(connection->timer, NODE_SERVER_HEAD_MS, 0);
     err = node_guard_ask(guard, &question, on_decided, connection, &connection->plea);
-    return err == ERR_OK ? err : error_set(error, err, "who asks cannot be found out");
+    return err == ERR_OK ? err : error_set(error, err, "cannot authenticate the client");
 }
 
 /* The head is whole. */
@@ -254,10 +255,10 @@ static enum err begin(struct node_connection *connection, struct error *error)
     enum err err = http_head_decode(bytes_of(connection->input.base, connection->head_size), &head);
 
     if (err != ERR_OK) {
-        return error_set(error, err, "the request cannot be read: %s", err_text(err));
+        return error_set(error, err, "cannot parse the request: %s", err_text(err));
     }
     if (head.has_body) {
-        return error_set(error, ERR_INVALID, "no body is expected here");
+        return error_set(error, ERR_INVALID, "the request must not have a body");
     }
     return authorize(connection, &head, error);
 }
@@ -295,7 +296,7 @@ static void on_input(void *data, struct bytes chunk)
     env_timer_stop(connection->timer);
     if (connection->head_size == 0 || connection->head_size > HTTP_HEAD_SIZE_MAX) {
         node_guard_cancel(&connection->plea);
-        err = error_set(&error, ERR_TOO_BIG, "the request's head is too large");
+        err = error_set(&error, ERR_TOO_BIG, "the request headers are too large");
     } else {
         err = begin(connection, &error);
     }

@@ -132,7 +132,8 @@ static void on_reopened(void *data, const struct error *error)
 {
     (void)data;
     if (error != NULL && error->code != ERR_NOT_FOUND) {
-        trace(TRACE_WARNING, "agent", "output goes on in the old file: %s", error->text);
+        trace(TRACE_WARNING, "agent",
+            "cannot reopen a container log, still writing to the old file: %s", error->text);
     }
 }
 

@@ -78,9 +78,7 @@ static enum err list_files(struct output_reader *reader, struct files *out_files
     if (err == ERR_OK && out_files->count == 0 && !out_files->has_newest) {
         err = ERR_NOT_FOUND;
     }
-    return err == ERR_OK
-               ? err
-               : error_set(&reader->error, err, "the output of the container: %s", err_text(err));
+    return err == ERR_OK ? err : error_set(&reader->error, err, "container log: %s", err_text(err));
 }
 
 /* The first suffix behind `suffix`; NULL: none. */
@@ -238,7 +236,7 @@ static void run_read(struct env_job *job)
         err = read_piece(reader);
     }
     if (err != ERR_OK && reader->error.code == ERR_OK) {
-        error_set(&reader->error, err, "the output cannot be read: %s", err_text(err));
+        error_set(&reader->error, err, "cannot read the container log: %s", err_text(err));
     }
 }
 
@@ -296,7 +294,7 @@ static void on_read_done(struct env_job *job)
     }
     err = output_lines_decode(&reader->lines, buffer_bytes(&reader->raw), &reader->text, &used);
     if (err != ERR_OK) {
-        error_set(&reader->error, err, "the output cannot be shown: %s", err_text(err));
+        error_set(&reader->error, err, "cannot decode the container log: %s", err_text(err));
         end(reader, &reader->error);
         return;
     }

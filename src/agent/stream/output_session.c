@@ -151,7 +151,7 @@ enum err output_session_create(
     }
     if (err != ERR_OK) {
         free(session);
-        return error_set(error, err, "the output cannot be read: %s", err_text(err));
+        return error_set(error, err, "cannot read the container log: %s", err_text(err));
     }
     if (request->is_following) {
         send_head(session); /* The client wants to know that it is served, and text may be late. */

@@ -26,16 +26,16 @@ static enum err make_socket(const char *netns, int family, int *out_socket, stru
         there = open(netns, O_RDONLY | O_CLOEXEC);
         if (home < 0 || there < 0 || setns(there, CLONE_NEWNET) != 0) {
             return error_set(error, err_from_errno(errno),
-                "the pod's network cannot be entered: %s", strerrordesc_np(errno));
+                "cannot enter the pod's network namespace: %s", strerrordesc_np(errno));
         }
     }
     *out_socket = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     code = errno;
     /* A thread that cannot come back would work for the wrong network from now on. */
     CHECK(home < 0 || setns(home, CLONE_NEWNET) == 0);
-    return *out_socket >= 0
-               ? ERR_OK
-               : error_set(error, err_from_errno(code), "no socket: %s", strerrordesc_np(code));
+    return *out_socket >= 0 ? ERR_OK
+                            : error_set(error, err_from_errno(code), "cannot create a socket: %s",
+                                  strerrordesc_np(code));
 }
 
 /* 0, or why not (errno). */

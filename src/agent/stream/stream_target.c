@@ -125,7 +125,9 @@ static enum err find_container(const struct pod_spec *spec, const struct pod_lif
             TEXT_OF(spec->containers[i].name)) >= (int)sizeof target->folder - size) {
         err = ERR_TOO_BIG;
     }
-    return err == ERR_OK ? err : error_set(error, err, "the output's path: %s", err_text(err));
+    return err == ERR_OK
+               ? err
+               : error_set(error, err, "cannot build the container log path: %s", err_text(err));
 }
 
 enum err stream_target_find(const struct pod_spec *spec, const struct pod_life *life,
@@ -138,7 +140,7 @@ enum err stream_target_find(const struct pod_spec *spec, const struct pod_life *
     if (request->kind != NODE_REQUEST_FORWARD) {
         err = find_container(spec, life, data_dir, request, &target, error);
     } else if (life->stage != POD_RUNNING || (netns[0] == '\0' && !spec->is_host_network)) {
-        err = error_set(error, ERR_NOT_FOUND, "pod not found (\"%.*s_%.*s\"): it does not run",
+        err = error_set(error, ERR_NOT_FOUND, "pod not found (\"%.*s_%.*s\"): it is not running",
             TEXT_OF(spec->name), TEXT_OF(spec->namespace));
     } else {
         snprintf(target.netns, sizeof target.netns, "%s", netns);

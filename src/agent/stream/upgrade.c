@@ -73,9 +73,7 @@ static enum err choose_protocol(const struct http_head *head, const struct node_
     }
     if (has_any) {
         return error_set(error, ERR_FORBIDDEN,
-            "unable to upgrade: none of the protocols in %s is "
-            "spoken here",
-            name);
+            "unable to upgrade: none of the protocols in %s is supported", name);
     }
     upgrade->transport = is_socket ? UPGRADE_WEB_SOCKET : UPGRADE_SPDY;
     upgrade->protocol = "";
@@ -98,7 +96,8 @@ enum err upgrade_choose(const struct http_head *head, const struct node_request 
     }
     if (is_socket && (key.size != WEB_SOCKET_KEY_SIZE || !text_is(head->method, "GET") ||
                          !text_is(http_head_value(head, "Sec-WebSocket-Version"), "13"))) {
-        return error_set(error, ERR_INVALID, "unable to upgrade: no WebSocket of version 13");
+        return error_set(
+            error, ERR_INVALID, "unable to upgrade: not a valid WebSocket version 13 request");
     }
     err = choose_protocol(head, request, is_socket, &upgrade, error);
     if (err != ERR_OK) {

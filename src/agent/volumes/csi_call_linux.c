@@ -17,7 +17,7 @@ void csi_call_deinit(struct csi_call *call)
 enum err csi_call_ask(struct csi_call *call, const char *method, struct error *error)
 {
     if (call->writer.err != ERR_OK) {
-        return error_set(error, call->writer.err, "the question is too long");
+        return error_set(error, call->writer.err, "the CSI request is too large");
     }
     return grpc_call(
         &call->line, method, protobuf_writer_bytes(&call->writer), &call->answer, error);

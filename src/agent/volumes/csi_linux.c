@@ -135,7 +135,7 @@ static enum err write_note(const struct place *place, struct arena *arena, struc
         if (file != NULL) {
             (void)fclose(file);
         }
-        return error_set(error, ERR_INVALID, "the volumeHandle is no line of text");
+        return error_set(error, ERR_INVALID, "the volumeHandle is not a single line of text");
     }
     if (file == NULL) {
         return fail(error, folder);
@@ -273,7 +273,7 @@ static enum err find_place(
     place->attributes = doc_lookup(csi, "volumeAttributes");
     place->is_device = mode != NULL && strcmp(mode, "Block") == 0;
     if (!is_name(place->driver) || !is_name(volume->name) || place->handle == NULL) {
-        return error_set(error, ERR_INVALID, "the volume has no proper driver or volumeHandle");
+        return error_set(error, ERR_INVALID, "the volume has no valid driver or volumeHandle");
     }
     place->socket =
         volume->way.socket != NULL
@@ -284,7 +284,7 @@ static enum err find_place(
                         .base;
     place->target = place->folder == NULL ? NULL : path_of(arena, place->folder, "mount");
     if (place->socket == NULL || place->target == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     line = line_to(&volume->way, place->socket);
     err = find_abilities(&line, &place->abilities, error);
@@ -297,8 +297,9 @@ static enum err find_place(
             : (const char *)text_format(arena, "%s/plugins/kubernetes.io/csi/%s/%s/globalmount",
                   root, place->driver, volume->name)
                   .base;
-    return err == ERR_OK && place->staging == NULL ? error_set(error, ERR_NO_MEMORY, "no memory")
-                                                   : err;
+    return err == ERR_OK && place->staging == NULL
+               ? error_set(error, ERR_NO_MEMORY, "out of memory")
+               : err;
 }
 
 enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
@@ -414,7 +415,7 @@ static enum err unpublish_one(const struct kept *kept, struct arena *arena, stru
     enum err err;
 
     if (path == NULL || target == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     err = undo(&line, "/csi.v1.Node/NodeUnpublishVolume", note->handle, target, error);
     if (err == ERR_OK && note->staging[0] != '\0' && !is_shared(kept, arena)) {
@@ -444,7 +445,7 @@ enum err csi_unpublish(const struct csi_driver_way *way, const char *name, const
     enum err err = ERR_OK;
 
     if (volumes == NULL || path == NULL || note == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     if (read_note(path, note)) { /* Else it was taken back before. */
         const struct kept kept = {

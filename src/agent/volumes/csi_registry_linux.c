@@ -66,7 +66,8 @@ static enum err read_topology(struct bytes topology, struct csi_driver *driver, 
             !syntax_is_right(SCHEMA_FORMAT_label_value, value) ||
             !copy_text(key, own->key, sizeof own->key) ||
             !copy_text(value, own->value, sizeof own->value)) {
-            return error_set(error, ERR_PROTOCOL, "the driver's topology is no label of a node");
+            return error_set(
+                error, ERR_PROTOCOL, "the driver's topology is not a valid node label");
         }
         driver->topology_count++;
     }
@@ -95,7 +96,7 @@ static enum err read_node(
     return copy_text(name, driver->node_id, sizeof driver->node_id) && name.size > 0 &&
                    utf8_is_valid(name) && driver->volumes_max >= 0
                ? read_topology(csi_call_find(answer, 3).bytes, driver, error)
-               : error_set(error, ERR_PROTOCOL, "the driver gives the node no proper name");
+               : error_set(error, ERR_PROTOCOL, "the driver returned an invalid node ID");
 }
 
 /* Versions are those of CSI: 1 is the one that we speak. */
@@ -119,15 +120,16 @@ static enum err read_about(
     struct bytes endpoint = csi_call_find(about, 3).bytes;
 
     if (!text_is(type, "CSIPlugin")) {
-        return error_set(error, ERR_UNSUPPORTED, "this node has no plugins of type \"%.*s\"",
+        return error_set(error, ERR_UNSUPPORTED,
+            "this node does not support plugins of type \"%.*s\"",
             (int)(type.size < 64 ? type.size : 64), (const char *)type.base);
     }
     if (!speaks_ours(about)) {
-        return error_set(error, ERR_UNSUPPORTED, "the driver does not speak version 1 of CSI");
+        return error_set(error, ERR_UNSUPPORTED, "the driver does not support CSI version 1");
     }
     if (name.size == 0 || !syntax_is_right(SCHEMA_FORMAT_label_value, name) ||
         !copy_text(name, driver->name, sizeof driver->name)) {
-        return error_set(error, ERR_INVALID, "the driver has no proper name");
+        return error_set(error, ERR_INVALID, "the driver has no valid name");
     }
     return copy_text(endpoint.size > 0 ? endpoint : bytes_of_string(socket), driver->socket,
                sizeof driver->socket)
@@ -176,7 +178,7 @@ static enum err register_driver(
     }
     error->code = err;
     return tell(&line, error) != ERR_OK && err == ERR_OK
-               ? error_set(error, ERR_IO, "the side-car takes no answer")
+               ? error_set(error, ERR_IO, "cannot send the registration status to the sidecar")
                : err;
 }
 
@@ -248,7 +250,7 @@ static bool drop_unseen(struct csi_registry *registry)
 
         if (!slot->is_seen) {
             if (slot->is_registered) {
-                trace(TRACE_INFO, "agent", "the CSI driver %s is gone", slot->driver.name);
+                trace(TRACE_INFO, "agent", "CSI driver %s was unregistered", slot->driver.name);
             }
             has_changed = has_changed || slot->is_registered;
             free(slot);
@@ -266,7 +268,7 @@ static bool try_slot(struct csi_registry *registry, struct slot *slot)
         return false;
     }
     if (register_driver(registry, slot, &error) == ERR_OK) {
-        trace(TRACE_INFO, "agent", "the CSI driver %s is registered at %s", slot->driver.name,
+        trace(TRACE_INFO, "agent", "registered CSI driver %s at %s", slot->driver.name,
             slot->driver.socket);
         slot->is_registered = true;
         slot->order = ++registry->orders;

@@ -49,10 +49,11 @@ static enum err set_rights(int file, uint32_t mode, int64_t group, struct error 
     if (group != VOLUME_NO_GROUP) {
         mode |= 02000 | (mode & 0700) >> 3;
         if (fchown(file, (uid_t)-1, (gid_t)group) != 0) {
-            return fail_errno(error, "giving a volume to group %lld", (long long)group);
+            return fail_errno(error, "changing the group of a volume to %lld", (long long)group);
         }
     }
-    return fchmod(file, mode) == 0 ? ERR_OK : fail_errno(error, "permissions of a volume");
+    return fchmod(file, mode) == 0 ? ERR_OK
+                                   : fail_errno(error, "setting the permissions of a volume");
 }
 
 static enum err open_folder(const char *path, int *out_file, struct error *error)
@@ -100,7 +101,7 @@ enum err volume_disk_memory(
         snprintf(options, sizeof options, "mode=0700,size=%llu", (unsigned long long)size_max);
     }
     if (mount("tmpfs", path, "tmpfs", MS_NOSUID | MS_NODEV, options) != 0) {
-        return fail_errno(error, "mounting memory at %s", path);
+        return fail_errno(error, "mounting tmpfs at %s", path);
     }
     err = open_folder(path, &file, error);
     return err == ERR_OK ? set_rights(file, mode, group, error) : err;
@@ -268,7 +269,7 @@ enum err volume_disk_sub_path(
     file = open_or_make_inside(root_file, sub_path);
     if (file < 0 && (errno == EXDEV || errno == ELOOP)) {
         return error_set(
-            error, ERR_FORBIDDEN, "subPath \"%.200s\" leads out of its volume", sub_path);
+            error, ERR_FORBIDDEN, "subPath \"%.200s\" points outside its volume", sub_path);
     }
     if (file < 0 || fstat(file, &about) != 0) {
         return fail_errno(error, "subPath \"%.200s\"", sub_path);

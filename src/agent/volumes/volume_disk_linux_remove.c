@@ -201,7 +201,7 @@ static enum err empty(const char *path, unsigned *moved, struct error *error)
     int code = 0;
 
     if (descent == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory to remove %.300s", path);
+        return error_set(error, ERR_NO_MEMORY, "cannot remove %.300s: out of memory", path);
     }
     descent->moved = moved;
     if (enter(descent, AT_FDCWD, path) != ERR_OK) {
@@ -235,7 +235,7 @@ enum err volume_disk_remove(const char *path, struct error *error)
         return err;
     }
     if (volume_disk_is_mount(path)) {
-        return error_set(error, ERR_CONFLICT, "removing %.300s: something is mounted there", path);
+        return error_set(error, ERR_CONFLICT, "removing %.300s: it is a mount point", path);
     }
     if (!S_ISDIR(about.st_mode)) {
         return unlink(path) == 0 ? ERR_OK : fail(error, path);

@@ -211,7 +211,7 @@ enum err volume_downward_item(const struct doc *pod, const struct doc *item,
     }
     copy = err == ERR_OK ? arena_copy(arena, buffer_bytes(&buffer)) : NULL;
     if (err == ERR_OK && copy == NULL && buffer.size > 0) {
-        err = error_set(error, ERR_NO_MEMORY, "downwardAPI: no memory");
+        err = error_set(error, ERR_NO_MEMORY, "downwardAPI: out of memory");
     }
     if (err == ERR_OK) {
         *out_content = bytes_of(copy, buffer.size);

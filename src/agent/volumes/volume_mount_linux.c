@@ -123,12 +123,12 @@ static enum err make_own(
 
     while (err == ERR_OK && text_next(&rest, '/', &part)) {
         if (part.size == 0 || text_is(part, ".") || text_is(part, "..")) {
-            return error_set(
-                error, ERR_INVALID, "\"%.200s\" is no path inside the node's data", path);
+            return error_set(error, ERR_INVALID,
+                "\"%.200s\" is not a path inside the node's data directory", path);
         }
         made = (const char *)text_format(arena, "%s/%.*s", made, TEXT_OF(part)).base;
         if (made == NULL) {
-            return error_set(error, ERR_NO_MEMORY, "no memory");
+            return error_set(error, ERR_NO_MEMORY, "out of memory");
         }
         err = rest.size > 0 ? volume_disk_folder(made, 0711, VOLUME_NO_GROUP, error)
                             : volume_disk_folder(made, FOLDER_MODE, mount->group, error);
@@ -156,7 +156,7 @@ static enum err mount_local(const struct volume_mount *mount, const struct doc *
         return error_set(error, ERR_NOT_FOUND, "path \"%.300s\" does not exist", path);
     }
     if (!S_ISDIR(about.st_mode)) {
-        return error_set(error, ERR_UNSUPPORTED, "path \"%.300s\" is no folder", path);
+        return error_set(error, ERR_UNSUPPORTED, "path \"%.300s\" is not a directory", path);
     }
     err = give_to_group(mount, path, error);
     return err == ERR_OK ? bind(mount, path, error) : err;
@@ -222,7 +222,7 @@ static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nf
     enum err err;
 
     if (share == NULL || options == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     if (!command_find("mount.nfs", helper, sizeof helper)) {
         return error_set(error, ERR_UNSUPPORTED,
@@ -352,7 +352,7 @@ static enum err place_device(
         return error_set(error, ERR_NOT_FOUND, "path \"%.300s\" does not exist", path);
     }
     if (!S_ISBLK(about.st_mode)) {
-        return error_set(error, ERR_INVALID, "path \"%.300s\" is no block device", path);
+        return error_set(error, ERR_INVALID, "path \"%.300s\" is not a block device", path);
     }
     if (lstat(mount->path, &there) == 0 && S_ISBLK(there.st_mode) &&
         there.st_rdev == about.st_rdev) {
@@ -411,6 +411,6 @@ enum err volume_mount(const struct volume_mount *mount, struct arena *arena, str
             return err == ERR_OK ? place_device(mount, path, error) : err;
         }
     }
-    return error_set(error, ERR_UNSUPPORTED, "its kind is not supported by this node%s",
+    return error_set(error, ERR_UNSUPPORTED, "the volume type is not supported by this node%s",
         is_device ? " as a block device" : "");
 }

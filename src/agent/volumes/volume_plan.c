@@ -115,9 +115,7 @@ static enum err plan_projected(const struct doc *pod, const struct doc *projecte
         }
         if (plan->parts_count == count) {
             return error_set(error, ERR_UNSUPPORTED,
-                "source %u of the projected volume is of a "
-                "kind that is not supported",
-                i);
+                "source %u of the projected volume has an unsupported type", i);
         }
     }
     return ERR_OK;
@@ -131,7 +129,7 @@ static enum err plan_files(const struct doc *pod, const struct doc *volume, stru
     plan->type = VOLUME_FILES;
     plan->parts = arena_alloc_array(arena, VOLUME_PARTS_MAX, sizeof *plan->parts);
     if (plan->parts == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     if (projected != NULL) {
         plan->mode = (uint32_t)number_at(projected, "defaultMode", MODE_DEFAULT);
@@ -181,7 +179,7 @@ static enum err plan_claim(const struct doc *pod, const struct doc *volume, stru
     plan->is_read_only = is_true(claim, "readOnly");
     plan->parts = arena_alloc_array(arena, 1, sizeof *plan->parts);
     if (plan->parts == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     plan->parts_count = 1;
     plan->parts[0] = (struct volume_part){.kind = VOLUME_PART_CLAIM,
@@ -192,7 +190,8 @@ static enum err plan_claim(const struct doc *pod, const struct doc *volume, stru
             .name = claim != NULL
                         ? text_or_empty(claim, "claimName", arena)
                         : (const char *)text_format(arena, "%s-%s", pod_name, plan->name).base}};
-    return plan->parts[0].ask.name == NULL ? error_set(error, ERR_NO_MEMORY, "no memory") : ERR_OK;
+    return plan->parts[0].ask.name == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory")
+                                           : ERR_OK;
 }
 
 static bool is_of_pod(const struct doc *claim, const struct doc *pod)
@@ -243,7 +242,7 @@ static enum err plan_csi(const struct doc *pod, const struct doc *csi, struct ar
     struct csi_plan *driver = NULL;
 
     if (part == NULL || csi_plan_make_inline(pod, plan->name, csi, arena, &driver) != ERR_OK) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     *part = (struct volume_part){
         .kind = VOLUME_PART_PERSISTENT, .has_ask = true, .answer = driver->volume, .csi = driver};
@@ -263,10 +262,10 @@ static enum err refuse_kind(const struct doc *volume, struct error *error)
 
         if (!text_is(key, "name")) {
             return error_set(error, ERR_UNSUPPORTED,
-                "volumes of kind %.*s are not supported by this node", TEXT_OF(key));
+                "volumes of type %.*s are not supported by this node", TEXT_OF(key));
         }
     }
-    return error_set(error, ERR_INVALID, "the volume has no kind");
+    return error_set(error, ERR_INVALID, "the volume has no type");
 }
 
 enum err volume_plan_make(const struct doc *pod, const struct doc *volume, struct arena *arena,
@@ -279,7 +278,7 @@ enum err volume_plan_make(const struct doc *pod, const struct doc *volume, struc
 
     if (plan.name == NULL || plan.name[0] == '\0' || plan.name[0] == '.' ||
         strchr(plan.name, '/') != NULL || strlen(plan.name) > 63) {
-        return error_set(error, ERR_INVALID, "a volume has no proper name");
+        return error_set(error, ERR_INVALID, "a volume has no valid name");
     }
     if (empty != NULL) {
         err = plan_empty(empty, arena, &plan, error);
@@ -347,7 +346,7 @@ static enum err add_file(
 
     if (!is_inside(path)) {
         return error_set(collector->error, ERR_INVALID,
-            "the path \"%.*s\" is not one inside the volume", TEXT_OF(path));
+            "the path \"%.*s\" is not inside the volume", TEXT_OF(path));
     }
     for (size_t i = 0; i < collector->count && file == NULL; i++) {
         if (text_is(path, collector->files[i].path)) {
@@ -364,7 +363,8 @@ static enum err add_file(
     file->mode = mode & 0777;
     file->user = 0;
     file->content = content;
-    return file->path == NULL ? error_set(collector->error, ERR_NO_MEMORY, "no memory") : ERR_OK;
+    return file->path == NULL ? error_set(collector->error, ERR_NO_MEMORY, "out of memory")
+                              : ERR_OK;
 }
 
 static enum err decode(struct collector *collector, const struct doc *value, struct bytes *out)
@@ -547,7 +547,7 @@ static enum err refuse_overlaps(const struct collector *collector)
 
             if (text_begins(bytes_of_string(other), path) && other[strlen(path)] == '/') {
                 return error_set(collector->error, ERR_INVALID,
-                    "\"%s\" is a file, and the folder of \"%s\"", path, other);
+                    "\"%s\" is both a file and a parent directory of \"%s\"", path, other);
             }
         }
     }
@@ -562,7 +562,7 @@ enum err volume_plan_files(const struct doc *pod, const struct volume_plan *plan
 
     collector.files = arena_alloc_array(arena, VOLUME_FILES_MAX, sizeof *collector.files);
     if (collector.files == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "no memory");
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     for (size_t i = 0; i < plan->parts_count && err == ERR_OK; i++) {
         const struct volume_part *part = &plan->parts[i];

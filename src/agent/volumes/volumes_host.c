@@ -52,7 +52,7 @@ static void release_removal(struct volumes_host *host, const char *pod_uid)
             continue;
         }
         if (host->is_ending) {
-            error_set(&call->error, ERR_CANCELED, "the volumes' agent ends");
+            error_set(&call->error, ERR_CANCELED, "the volume manager is shutting down");
             call->on_done(call->data, &call->error);
             destroy_call(call);
         } else {
@@ -165,14 +165,14 @@ static void read_pod(struct volumes_call *call, const struct doc *pod)
     enum err err = doc_copy(pod, &call->arena, &call->pod);
 
     if (err != ERR_OK) {
-        error_set(&call->error, err, "the pod: %s", err_text(err));
+        error_set(&call->error, err, "cannot copy the pod: %s", err_text(err));
         call->pod = doc_null();
         return;
     }
     call->pod_uid = volume_text(&call->pod, "metadata.uid", &call->arena);
     if (!is_uid(call->pod_uid)) {
         call->pod_uid = NULL;
-        error_set(&call->error, ERR_INVALID, "the pod has no proper uid");
+        error_set(&call->error, ERR_INVALID, "the pod has no valid UID");
     }
 }
 
@@ -209,7 +209,7 @@ static void get_mounts(struct volumes *volumes, const struct doc *pod, const str
     read_pod(call, pod);
     err = doc_copy(container, &call->arena, &call->container);
     if (err != ERR_OK) {
-        error_set(&call->error, err, "the container: %s", err_text(err));
+        error_set(&call->error, err, "cannot copy the container: %s", err_text(err));
     } else if (call->error.code == ERR_OK) {
         call->error.code = volumes_host_plan_mounts(call, env);
     }
@@ -227,7 +227,7 @@ static void read_text(struct volumes *volumes, const struct doc *pod, struct byt
     call->folder = (const char *)text_format(&call->arena, "%.*s", TEXT_OF(volume)).base;
     call->file = (const char *)text_format(&call->arena, "%.*s", TEXT_OF(path)).base;
     if (call->error.code == ERR_OK && (call->folder == NULL || call->file == NULL)) {
-        error_set(&call->error, ERR_NO_MEMORY, "no memory");
+        error_set(&call->error, ERR_NO_MEMORY, "out of memory");
     }
     volumes_host_submit(call);
 }
@@ -268,7 +268,7 @@ static void remove_pod(
         }
         other->is_late = true;
         if (!other->is_submitted && other->error.code == ERR_OK) {
-            error_set(&other->error, ERR_CANCELED, "the pod is removed");
+            error_set(&other->error, ERR_CANCELED, "the pod is being removed");
         }
     }
     volumes_host_forget_tokens(host, pod_uid);
@@ -277,7 +277,7 @@ static void remove_pod(
     call->on_done = on_done;
     call->pod_uid = (const char *)text_format(&call->arena, "%s", pod_uid).base;
     if (!is_uid(call->pod_uid)) {
-        error_set(&call->error, ERR_INVALID, "the pod has no proper uid");
+        error_set(&call->error, ERR_INVALID, "the pod has no valid UID");
     }
     if (call->error.code != ERR_OK || !is_busy(host, call->pod_uid)) {
         volumes_host_submit(call);
@@ -320,7 +320,7 @@ static void destroy(struct volumes *volumes)
         if (!call->is_submitted && call->kind != VOLUMES_CALL_REMOVE) {
             struct error canceled;
 
-            error_set(&canceled, ERR_CANCELED, "the volumes' agent ends");
+            error_set(&canceled, ERR_CANCELED, "the volume manager is shutting down");
             list_remove(&call->link);
             call->host = NULL;
             call->on_ready(call->data, &canceled, 0);
@@ -354,7 +354,7 @@ enum err volumes_host_create(
 
     if (err != ERR_OK) {
         free(host);
-        return error_set(error, err, "the volumes: %s", err_text(err));
+        return error_set(error, err, "cannot start the volume manager: %s", err_text(err));
     }
     host->volumes.ops = &host_ops;
     host->env = env;
@@ -377,7 +377,7 @@ enum err volumes_host_create(
             err = env_worker_create(env, "gauge", &host->gauge);
         }
         if (err != ERR_OK) {
-            error_set(error, err, "the volumes' workers: %s", err_text(err));
+            error_set(error, err, "cannot start the volume workers: %s", err_text(err));
         }
     }
     if (err != ERR_OK) {

@@ -256,7 +256,8 @@ static void on_answered(void *data, const struct error *error, const struct doc 
                 return;
             }
         } else {
-            error_set(&cause, cause.code, "its content: %s", err_text(cause.code));
+            error_set(&cause, cause.code, "cannot prepare the volume's content: %s",
+                err_text(cause.code));
         }
     }
     /* What is missing is judged when the files are made: it may be optional. */
@@ -294,13 +295,13 @@ static void plan_volumes(struct volumes_call *call)
     struct error cause;
 
     if (count > VOLUMES_COUNT_MAX) {
-        error_set(
-            &call->error, ERR_TOO_MANY, "%zu volumes; %d is the limit", count, VOLUMES_COUNT_MAX);
+        error_set(&call->error, ERR_TOO_MANY, "too many volumes: %zu, the limit is %d", count,
+            VOLUMES_COUNT_MAX);
         return;
     }
     call->plans = arena_alloc_array(&call->arena, count + 1, sizeof *call->plans);
     if (call->plans == NULL) {
-        error_set(&call->error, ERR_NO_MEMORY, "no memory for %zu volumes", count);
+        error_set(&call->error, ERR_NO_MEMORY, "out of memory for %zu volumes", count);
         return;
     }
     for (size_t i = 0; i < count && call->error.code == ERR_OK; i++) {
@@ -338,7 +339,7 @@ static bool list_fetches(struct volumes_call *call)
 
     call->fetches = arena_alloc_array(&call->arena, call->fetches_count + 1, sizeof *call->fetches);
     if (call->fetches == NULL) {
-        error_set(&call->error, ERR_NO_MEMORY, "no memory for the contents of volumes");
+        error_set(&call->error, ERR_NO_MEMORY, "out of memory for volume contents");
         call->fetches_count = 0;
         return false;
     }

@@ -52,8 +52,7 @@ void volumes_host_add(struct volumes_call *call, const struct csi_kept *volume)
     if (call->volumes_count < CSI_VOLUMES_MAX) {
         call->volumes[call->volumes_count++] = *volume;
     } else {
-        error_set(
-            &call->error, ERR_TOO_MANY, "more than %d volumes of CSI drivers", CSI_VOLUMES_MAX);
+        error_set(&call->error, ERR_TOO_MANY, "more than %d CSI volumes", CSI_VOLUMES_MAX);
     }
 }
 
@@ -105,7 +104,7 @@ bool volumes_host_go_on(struct volumes_call *call)
     }
     if (host->is_ending || call->is_late) {
         error_set(&call->error, ERR_CANCELED, "%s",
-            host->is_ending ? "the volumes' agent ends" : "the pod is removed");
+            host->is_ending ? "the volume manager is shutting down" : "the pod is being removed");
         return false;
     }
     call->volume = &call->volumes[call->volumes_next++];
@@ -116,7 +115,7 @@ bool volumes_host_go_on(struct volumes_call *call)
     }
     call->lane = find_lane(host, call->volume);
     if (call->lane == NULL) {
-        error_set(&call->error, ERR_NO_MEMORY, "no worker for the volume");
+        error_set(&call->error, ERR_NO_MEMORY, "cannot start a worker for the volume");
         return false;
     }
     call->lane->jobs_count++;

@@ -163,7 +163,7 @@ static enum err run_prepare(struct volumes_call *call)
     enum err err;
 
     if (dir == NULL) {
-        return error_set(&call->error, ERR_NO_MEMORY, "no memory for a pod's volumes");
+        return error_set(&call->error, ERR_NO_MEMORY, "out of memory for a pod's volumes");
     }
     err = volume_disk_folder(dir, 0750, VOLUME_NO_GROUP, &call->error);
     for (size_t i = 0; i < call->plans_count && err == ERR_OK; i++) {
@@ -213,7 +213,7 @@ static enum err expand(
             }
             if (value == NULL) {
                 return error_set(&call->error, ERR_INVALID,
-                    "subPathExpr \"%.200s\" names a variable that is not set", text);
+                    "subPathExpr \"%.200s\" refers to a variable that is not set", text);
             }
             err = buffer_append(&buffer, value, strlen(value));
             at = end;
@@ -222,9 +222,10 @@ static enum err expand(
         err = buffer_append(&buffer, at, 1);
     }
     *out_text = (const char *)text_format(&call->arena, "%.*s", (int)buffer.size, buffer.base).base;
-    return err != ERR_OK || *out_text == NULL ? error_set(&call->error, ERR_TOO_BIG,
-                                                    "subPathExpr \"%.200s\" becomes too long", text)
-                                              : ERR_OK;
+    return err != ERR_OK || *out_text == NULL
+               ? error_set(&call->error, ERR_TOO_BIG,
+                     "subPathExpr \"%.200s\" is too long after expansion", text)
+               : ERR_OK;
 }
 
 static const struct doc *find_volume(const struct doc *pod, const char *name)
@@ -266,12 +267,12 @@ static enum err plan_sub_path(
         return err;
     }
     if (container == NULL || strchr(container, '/') != NULL) {
-        return error_set(&call->error, ERR_INVALID, "the container has no proper name");
+        return error_set(&call->error, ERR_INVALID, "the container has no valid name");
     }
     wanted->bind = (const char *)text_format(
         &call->arena, "%s/..paths/%s-%zu", pod_dir(call), container, place)
                        .base;
-    return wanted->bind == NULL ? error_set(&call->error, ERR_NO_MEMORY, "no memory") : ERR_OK;
+    return wanted->bind == NULL ? error_set(&call->error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
 
 /* What is read-only with all that is mounted below (Kubernetes, "Recursive read-only mounts"). */
@@ -360,13 +361,13 @@ enum err volumes_host_plan_mounts(struct volumes_call *call, const char *const *
     enum err err = ERR_OK;
 
     if (count > VOLUMES_MOUNTS_MAX) {
-        return error_set(
-            &call->error, ERR_TOO_MANY, "%zu mounts; %d is the limit", count, VOLUMES_MOUNTS_MAX);
+        return error_set(&call->error, ERR_TOO_MANY, "too many mounts: %zu, the limit is %d", count,
+            VOLUMES_MOUNTS_MAX);
     }
     call->mounts = arena_alloc_array(&call->arena, count + 1, sizeof *call->mounts);
     call->wanted = arena_alloc_array(&call->arena, count + 1, sizeof *call->wanted);
     if (call->mounts == NULL || call->wanted == NULL) {
-        return error_set(&call->error, ERR_NO_MEMORY, "no memory for %zu mounts", count);
+        return error_set(&call->error, ERR_NO_MEMORY, "out of memory for %zu mounts", count);
     }
     for (size_t i = 0; i < count && err == ERR_OK; i++) {
         err = i < mounts_count ? plan_mount(call, &list->elements[i], i, env)
@@ -389,7 +390,7 @@ static enum err run_mounts(struct volumes_call *call)
         }
         if (paths == NULL) {
             paths = join(call, pod_dir(call), "..paths");
-            err = paths == NULL ? error_set(&call->error, ERR_NO_MEMORY, "no memory")
+            err = paths == NULL ? error_set(&call->error, ERR_NO_MEMORY, "out of memory")
                                 : volume_disk_folder(paths, 0750, VOLUME_NO_GROUP, &call->error);
         }
         if (err == ERR_OK) {
@@ -415,7 +416,7 @@ static enum err run_read(struct volumes_call *call)
 
     if (volume == NULL || tree_at(volume, "emptyDir") == NULL) {
         return error_set(&call->error, volume == NULL ? ERR_NOT_FOUND : ERR_INVALID,
-            volume == NULL ? "cannot find the volume \"%s\"" : "volume \"%s\" is no emptyDir",
+            volume == NULL ? "cannot find the volume \"%s\"" : "volume \"%s\" is not an emptyDir",
             call->folder);
     }
     return folder_read_inside(path, call->file, &call->text, &call->error);
@@ -429,12 +430,12 @@ static enum err run_measure(struct volumes_call *call)
     size_t count = volumes == NULL || volumes->type != DOC_ARRAY ? 0 : volumes->count;
 
     if (count > VOLUMES_COUNT_MAX) {
-        return error_set(
-            &call->error, ERR_TOO_MANY, "%zu volumes; %d is the limit", count, VOLUMES_COUNT_MAX);
+        return error_set(&call->error, ERR_TOO_MANY, "too many volumes: %zu, the limit is %d",
+            count, VOLUMES_COUNT_MAX);
     }
     call->bytes = arena_alloc_array(&call->arena, count + 1, sizeof *call->bytes);
     if (call->bytes == NULL) {
-        return error_set(&call->error, ERR_NO_MEMORY, "no memory for %zu volumes", count);
+        return error_set(&call->error, ERR_NO_MEMORY, "out of memory for %zu volumes", count);
     }
     for (size_t i = 0; i < count; i++) {
         struct volume_plan plan;

@@ -49,15 +49,15 @@ static void a_value_is_what_stands_between_the_quotes(void **cmocka_state)
 static void what_a_shell_would_read_in_another_way_is_refused(void **cmocka_state)
 {
     (void)cmocka_state;
-    assert_finds("NAME=a", NULL, "line 1: the value must stand in single quotes");
+    assert_finds("NAME=a", NULL, "line 1: the value must be in single quotes");
     assert_finds("NAME=\"a\"", NULL, "single quotes");
-    assert_finds("\nNAME = 'a'", NULL, "line 2: a line begins with NAME=");
-    assert_finds("='a'", NULL, "a line begins with NAME=");
-    assert_finds("word", NULL, "a line begins with NAME=");
+    assert_finds("\nNAME = 'a'", NULL, "line 2: a line must begin with NAME=");
+    assert_finds("='a'", NULL, "a line must begin with NAME=");
+    assert_finds("word", NULL, "a line must begin with NAME=");
     assert_finds("NAME= 'a'", NULL, "only a comment may follow");
     assert_finds("NAME='a'b", NULL, "only a comment may follow");
     assert_finds("NAME='a'#b", NULL, "only a comment may follow");
-    assert_finds("X='1\n2'\nNAME='a", NULL, "line 3: the quote has no end");
+    assert_finds("X='1\n2'\nNAME='a", NULL, "line 3: unterminated quote");
 }
 
 int main(void)

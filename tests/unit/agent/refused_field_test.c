@@ -343,11 +343,11 @@ static void what_is_refused_is_named(void **cmocka_state)
             "hostUsers: user namespaces are not supported by this node"},
         {"\"hostUsers\":true,\"containers\":[{\"name\":\"c\"}]", NULL},
         {"\"resourceClaims\":[{\"name\":\"card\"}],\"containers\":[{\"name\":\"c\"}]",
-            "resourceClaims: this node has no devices that could be claimed"},
+            "resourceClaims: dynamic resource allocation is not supported by this node"},
         {"\"resourceClaims\":[],\"containers\":[{\"name\":\"c\"}]", NULL},
         {"\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seLinuxOptions\":{"
          "\"type\":\"svirt_lxc_net_t\"}}}]",
-            "securityContext.seLinuxOptions.type: this node has no SELinux"},
+            "securityContext.seLinuxOptions.type: SELinux is not supported by this node"},
         {"\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seLinuxOptions\":{"
          "\"type\":\"spc_t\",\"level\":\"s0\"}}}]",
             NULL},

@@ -102,8 +102,8 @@ static void a_private_image_comes_with_the_credentials_of_a_file(void **cmocka_s
     image_rig_run((const char *const[]){"sh", "-c", script, NULL});
 
     assert_int_equal(reckon_rig_run(&rig, "image", "pull", reference, "--data", data, NULL), 1);
-    assert_non_null(strstr(rig.err, "without credentials: the registry"));
-    assert_non_null(strstr(rig.err, "answered 401"));
+    assert_non_null(strstr(rig.err, "without credentials: registry"));
+    assert_non_null(strstr(rig.err, "responded with 401"));
     assert_int_equal(reckon_rig_run(&rig, "image", "pull", reference, "--data", data,
                          "--docker-config", path, NULL),
         0);

@@ -58,7 +58,7 @@ static void what_is_no_address_is_refused(void **cmocka_state)
 
     (void)cmocka_state;
     assert_int_equal(dns_link_linux_set("fd00::10", &error), ERR_INVALID);
-    assert_string_equal(error.text, "\"fd00::10\" is no IPv4 address");
+    assert_string_equal(error.text, "\"fd00::10\" is not an IPv4 address");
 }
 
 int main(void)

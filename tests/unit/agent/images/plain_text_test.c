@@ -60,7 +60,7 @@ static void what_is_no_plain_text_is_refused(void **cmocka_state)
     doc = decode(&arena, "{\"a\":1,\"b\":\"x\\u0000y\",\"c\":[\"1\",2],\"d\":[\"1\",\"2\",\"3\"]}");
     assert_int_equal(plain_text_get(&doc, "a", &arena, &text, &error), ERR_MALFORMED);
     assert_int_equal(plain_text_get(&doc, "b", &arena, &text, &error), ERR_MALFORMED);
-    assert_string_equal(error.text, "b: has a NUL inside");
+    assert_string_equal(error.text, "b: contains a NUL byte");
     assert_int_equal(plain_text_list(&doc, "a", 2, &arena, &list, &error), ERR_MALFORMED);
     assert_int_equal(plain_text_list(&doc, "c", 2, &arena, &list, &error), ERR_MALFORMED);
     assert_int_equal(plain_text_list(&doc, "d", 2, &arena, &list, &error), ERR_TOO_BIG);

@@ -320,7 +320,7 @@ static void a_guarded_image_is_for_those_who_may_pull_it(void **cmocka_state)
     snprintf(reference, sizeof reference, "%s/web:1", scene->rig.guarded.address);
     assert_int_equal(pull_as(scene, &nobody, RUNTIME_PULL_MISSING), ERR_UNAUTHORIZED);
     assert_non_null(strstr(scene->error.text, "without credentials"));
-    assert_non_null(strstr(scene->error.text, "answered 401"));
+    assert_non_null(strstr(scene->error.text, "responded with 401"));
     assert_int_equal(pull_as(scene, &stranger, RUNTIME_PULL_ALWAYS), ERR_UNAUTHORIZED);
     assert_null(strstr(scene->error.text, "without credentials"));
     assert_int_equal(pull_as(scene, &known, RUNTIME_PULL_MISSING), ERR_OK);

@@ -243,7 +243,7 @@ static void what_a_registry_says_is_told_but_no_secret(void **cmocka_state)
         AUTO(buffer_deinit) struct buffer text = {0};
 
         assert_int_equal(get_manifest(paths[i], &options, &text, &error), ERR_FORBIDDEN);
-        assert_non_null(strstr(error.text, "answered 403"));
+        assert_non_null(strstr(error.text, "responded with 403"));
         assert_true((strstr(error.text, ": not for user") != NULL) == (i == 0));
         assert_null(strstr(error.text, "with T"));
         assert_null(strstr(error.text, "secret"));

@@ -19,7 +19,7 @@ static void the_last_line_tells_why_a_program_failed(void **cmocka_state)
     assert_int_equal(command_run(ARGS("sh", "-c", "echo fine"), 30000, &error), ERR_OK);
     assert_int_equal(
         command_run(ARGS("sh", "-c", "echo first; echo last >&2; exit 4"), 30000, &error), ERR_IO);
-    assert_string_equal(error.text, "sh ended with 4: last");
+    assert_string_equal(error.text, "sh exited with 4: last");
     assert_int_equal(command_run(ARGS("sh", "-c", "head -c 300000 /dev/zero | tr '\\0' x; exit 1"),
                          30000, &error),
         ERR_IO);

@@ -48,7 +48,7 @@ static void a_folder_that_overlayfs_cannot_take_is_told(void **cmocka_state)
 
     snprintf(data, sizeof data, "%s/a:b", dir);
     assert_int_equal(engine_create(env, &options, &engine, &error), ERR_INVALID);
-    assert_non_null(strstr(error.text, "which overlayfs cannot take"));
+    assert_non_null(strstr(error.text, "which overlayfs does not support"));
     assert_null(engine);
 }
 

@@ -112,7 +112,7 @@ static void what_it_cannot_enter_is_told_and_leaves_nothing(void **cmocka_state)
     (void)cmocka_state;
 
     assert_int_equal(pause_start(cgroup, &pause, &pid, &error), ERR_NOT_FOUND);
-    assert_non_null(strstr(error.text, "the pod's namespaces: No such file"));
+    assert_non_null(strstr(error.text, "entering namespaces: No such file"));
     assert_int_equal(pid, 0);
     assert_false(cgroup_has_process(cgroup, group));
     pause = (struct pause){.group = group, .dir = "/no/such/folder"};

@@ -144,26 +144,26 @@ static void what_is_no_list_is_refused_with_the_place(void **cmocka_state)
 {
     static const struct {
         const char *list, *message;
-    } cases[] = {{"[]", "defaultAction is not a text"},
+    } cases[] = {{"[]", "defaultAction is not a string"},
         {"{\"defaultAction\":\"x\"}", "syscalls is not an array of objects"},
         {"{\"defaultAction\":\"x\",\"syscalls\":[1]}", "syscalls is not an array of objects"},
         {"{\"defaultAction\":\"x\",\"defaultErrnoRet\":-1,\"syscalls\":[]}",
-            "defaultErrnoRet is not a natural number"},
+            "defaultErrnoRet is not a non-negative integer"},
         {"{\"defaultAction\":\"x\",\"archMap\":[{\"architecture\":1}],\"syscalls\":[]}",
-            "archMap.0.architecture is not a text"},
+            "archMap.0.architecture is not a string"},
         {"{\"defaultAction\":\"x\",\"syscalls\":[{\"names\":[\"a\",2],\"action\":\"x\"}]}",
-            "syscalls.0.names is not an array of texts"},
+            "syscalls.0.names is not an array of strings"},
         {"{\"defaultAction\":\"x\",\"syscalls\":[{\"names\":[],\"action\":\"x\",\"args\":[{}]}]}",
-            "syscalls.0.args.0.index is not a natural number"},
+            "syscalls.0.args.0.index is not a non-negative integer"},
         {"{\"defaultAction\":\"x\",\"syscalls\":[{\"names\":[],\"action\":\"x\","
          "\"includes\":[]}]}",
             "syscalls.0.includes is not an object"},
         {"{\"defaultAction\":\"x\",\"syscalls\":[{\"names\":[],\"action\":\"x\","
          "\"includes\":{\"minKernel\":\"new\"}}]}",
-            "syscalls.0.includes.minKernel is not a kernel's release"},
+            "syscalls.0.includes.minKernel is not a kernel version"},
         {"{\"defaultAction\":\"x\",\"syscalls\":[{\"names\":[],\"action\":\"x\","
          "\"excludes\":{\"caps\":\"CAP_CHOWN\"}}]}",
-            "syscalls.0.excludes.caps is not an array of texts"}};
+            "syscalls.0.excludes.caps is not an array of strings"}};
     struct scene *scene = *cmocka_state;
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

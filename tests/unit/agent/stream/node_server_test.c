@@ -31,7 +31,7 @@ static void members_and_api_servers_are_served_and_others_refused(void **cmocka_
     node_rig_ask(&rig, "/healthz", "", false);
     assert_answer(&rig, 401, "\"reason\":\"Unauthorized\"");
     node_rig_ask(&rig, "/healthz", "system:node:n", false);
-    assert_answer(&rig, 403, "nobody but the API server may ask");
+    assert_answer(&rig, 403, "only the API server may access");
     node_rig_deinit(&rig);
 }
 
@@ -70,9 +70,9 @@ static void what_cannot_be_served_is_said(void **cmocka_state)
     assert_answer(&rig, 400, "you must specify at least 1 of stdin");
     node_rig_ask(&rig, "/healthz HTTP/1.1\r\nContent-Length: 3\r\nA: b", "", false);
     assert_answer(&rig, 400, "BadRequest");
-    error_set(&rig.refusal, ERR_NOT_FOUND, "pod \"b\" does not exist here");
+    error_set(&rig.refusal, ERR_NOT_FOUND, "pod \"b\" does not exist on this node");
     node_rig_ask(&rig, "/containerLogs/a/b/c", "", false);
-    assert_answer(&rig, 404, "pod \\\"b\\\" does not exist here");
+    assert_answer(&rig, 404, "pod \\\"b\\\" does not exist on this node");
     node_rig_deinit(&rig);
 }
 

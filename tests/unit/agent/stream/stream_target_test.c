@@ -114,12 +114,12 @@ static void ports_are_those_of_a_pod_that_runs(void **cmocka_state)
     request.kind = NODE_REQUEST_FORWARD;
     assert_int_equal(find("/run/ns"), ERR_OK);
     assert_string_equal(target.netns, "/run/ns");
-    assert_refused(ERR_NOT_FOUND, "pod not found (\"p_n\"): it does not run");
+    assert_refused(ERR_NOT_FOUND, "pod not found (\"p_n\"): it is not running");
     spec.is_host_network = true;
     assert_int_equal(find(""), ERR_OK);
     assert_string_equal(target.netns, "");
     life.stage = POD_ENDED;
-    assert_refused(ERR_NOT_FOUND, "pod not found (\"p_n\"): it does not run");
+    assert_refused(ERR_NOT_FOUND, "pod not found (\"p_n\"): it is not running");
 }
 
 static void a_terminal_is_the_containers_own(void **cmocka_state)

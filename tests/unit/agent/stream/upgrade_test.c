@@ -110,7 +110,7 @@ static void what_we_do_not_speak_is_refused(void **cmocka_state)
     head = (struct http_head){.method = bytes_of_string("GET")};
     assert_refused(NODE_REQUEST_EXEC, ERR_INVALID, "Upgrade request required");
     begin("websocket");
-    assert_refused(NODE_REQUEST_EXEC, ERR_INVALID, "no WebSocket of version 13");
+    assert_refused(NODE_REQUEST_EXEC, ERR_INVALID, "not a valid WebSocket version 13 request");
     begin_socket("v9.channel.k8s.io");
     assert_refused(
         NODE_REQUEST_EXEC, ERR_FORBIDDEN, "none of the protocols in Sec-WebSocket-Protocol");

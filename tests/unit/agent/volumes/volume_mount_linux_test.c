@@ -180,7 +180,8 @@ static void a_block_volume_is_a_node_with_the_devices_numbers(void **cmocka_stat
     assert_int_equal(mount_at("b", DEVICE("none"), false), ERR_NOT_FOUND);
     assert_int_equal(
         mount_at("b", "{\"volumeMode\":\"Block\",\"nfs\":{}}", false), ERR_UNSUPPORTED);
-    assert_string_equal(error.text, "its kind is not supported by this node as a block device");
+    assert_string_equal(
+        error.text, "the volume type is not supported by this node as a block device");
 }
 
 int main(void)

@@ -88,7 +88,7 @@ static void kinds_are_told_apart(void **cmocka_state)
     assert_int_equal(plan.type, VOLUME_CLAIM);
     assert_string_equal(plan.parts[0].ask.name, "c");
     assert_int_equal(make("{\"name\":\"v\",\"rbd\":{}}"), ERR_UNSUPPORTED);
-    assert_string_equal(error.text, "volumes of kind rbd are not supported by this node");
+    assert_string_equal(error.text, "volumes of type rbd are not supported by this node");
     assert_int_equal(make("{\"name\":\"v\"}"), ERR_INVALID);
     assert_int_equal(make("{\"name\":\"../v\",\"emptyDir\":{}}"), ERR_INVALID);
     assert_int_equal(make("{\"emptyDir\":{}}"), ERR_INVALID);

@@ -434,7 +434,7 @@ static void what_is_missing_is_named(void **cmocka_state)
     assert_string_equal(rig->error.text, "");
     prepare(rig, "{\"name\":\"x\",\"iscsi\":{}}");
     assert_int_equal(rig->error.code, ERR_UNSUPPORTED);
-    assert_non_null(strstr(rig->error.text, "kind iscsi"));
+    assert_non_null(strstr(rig->error.text, "type iscsi"));
     prepare(rig, "{\"name\":\"x\",\"hostPath\":{\"path\":\"/none\",\"type\":\"File\"}}");
     assert_string_equal(rig->error.text, "MountVolume.SetUp failed for volume \"x\" : "
                                          "hostPath type check failed: /none is not a file");
