@@ -52,7 +52,7 @@ static void on_signal(void *data, int number)
 {
     struct running *running = data;
 
-    trace(TRACE_INFO, "agent", "stops: signal %d; pods run on", number);
+    trace(TRACE_INFO, "agent", "stopping on signal %d; pods keep running", number);
     env_posix_stop(running->env);
 }
 
@@ -108,7 +108,7 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     }
     if (env_posix_on_signal(running->env, SIGTERM, on_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
-        return error_set(&running->error, ERR_NO_MEMORY, "cannot catch signals");
+        return error_set(&running->error, ERR_NO_MEMORY, "cannot install signal handlers");
     }
     err = env_timer_create(running->env, on_thrift_due, NULL, &timer);
     if (err != ERR_OK) {
@@ -135,7 +135,7 @@ static enum err run_down(struct running *running, struct agent_host_options *opt
     }
     if (err == ERR_OK) {
         running->error = (struct error){0}; /* What was not there is not missed. */
-        printf("nothing runs over %s any more; its data is still there\n", options->dir);
+        printf("stopped everything that used %s; the data is kept\n", options->dir);
     }
     return err;
 }
@@ -163,11 +163,11 @@ enum exit_code run_agent(const struct arguments *arguments)
         .data = &running};
 
     if (arguments->data == NULL) {
-        fprintf(stderr, "reckon agent: --data is missing\n");
+        fprintf(stderr, "reckon agent: --data is required\n");
         return EXIT_CODE_USAGE;
     }
     if (arguments->join != NULL && arguments->token_file != NULL) {
-        fprintf(stderr, "reckon agent: --join and --token-file exclude each other\n");
+        fprintf(stderr, "reckon agent: --join and --token-file are mutually exclusive\n");
         return EXIT_CODE_USAGE;
     }
     if (env_posix_create(&env) != ERR_OK) {

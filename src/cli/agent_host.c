@@ -127,7 +127,7 @@ static enum err find_address(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK && host->address[0] == '\0') {
         err = error_set(error, ERR_INVALID,
-            "no server can be reached from here: give the node's address with --address");
+            "no server is reachable from this host: set the node's address with --address");
     }
     return err;
 }
@@ -139,8 +139,8 @@ static enum err join(struct agent_host *host, struct error *error)
 
     if (host->options.token == NULL) {
         return error_set(error, ERR_INVALID,
-            "%s has no certificate: join with --join TOKEN or --token-file FILE (a token is made "
-            "by: reckon token create)",
+            "%s has no certificate: join with --join TOKEN or --token-file FILE (to create a "
+            "token: reckon token create)",
             host->options.dir);
     }
     err = find_address(host, error);
@@ -168,12 +168,12 @@ static enum err read_identity(struct agent_host *host, struct bytes certificate,
     }
     if (strncmp(out_identity->common_name, NODE_PREFIX, prefix) != 0) {
         return error_set(
-            error, ERR_INVALID, "%s/pki/node.crt is no node's certificate", host->options.dir);
+            error, ERR_INVALID, "%s/pki/node.crt is not a node certificate", host->options.dir);
     }
     snprintf(host->name, sizeof host->name, "%s", out_identity->common_name + prefix);
     if (host->options.name != NULL && strcmp(host->options.name, host->name) != 0) {
         return error_set(error, ERR_CONFLICT,
-            "%s belongs to the node %s, not to %s: use another directory, or that name",
+            "%s belongs to node %s, not to %s: use another directory or the original name",
             host->options.dir, host->name, host->options.name);
     }
     return ERR_OK;
@@ -303,9 +303,9 @@ static enum err find_servers(struct agent_host *host, struct error *error)
     if (err != ERR_OK && err != ERR_TOO_MANY) { /* So many are enough. */
         return err;
     }
-    return host->servers.count > 0
-               ? ERR_OK
-               : error_set(error, ERR_INVALID, "no server is known: name one with --server");
+    return host->servers.count > 0 ? ERR_OK
+                                   : error_set(error, ERR_INVALID,
+                                         "no server address is known: specify one with --server");
 }
 
 static enum err make_parts(struct agent_host *host, struct error *error)
@@ -366,8 +366,8 @@ static enum err find_target(void *data, const struct node_request *request,
         host->agent == NULL ? NULL : agent_find(host->agent, request->namespace, request->pod);
 
     if (worker == NULL) {
-        return error_set(
-            error, ERR_NOT_FOUND, "pod \"%.*s\" does not exist here", TEXT_OF(request->pod));
+        return error_set(error, ERR_NOT_FOUND, "pod \"%.*s\" does not exist on this node",
+            TEXT_OF(request->pod));
     }
     return stream_target_find(pod_worker_spec(worker), pod_worker_life(worker),
         pod_worker_netns(worker), host->options.dir, request, out_target, error);
@@ -387,10 +387,10 @@ static enum err add_host_figures(const struct agent_host *host, struct buffer *o
 
     metric_text_init(&text, out);
     for (size_t i = 0; i < 2; i++) {
-        metric_text_family(&text, lives[i], "gauge", "How long the certificate is good");
+        metric_text_family(&text, lives[i], "gauge", "Seconds until the certificate expires");
         metric_text_begin(&text, lives[i], "");
         metric_text_int(&text, left_ms / 1000);
-        metric_text_family(&text, failures[i], "counter", "How often it was not renewed");
+        metric_text_family(&text, failures[i], "counter", "Failed certificate renewals");
         metric_text_begin(&text, failures[i], "");
         metric_text_uint(&text, renewal_failures(host->renewal));
     }
@@ -431,7 +431,7 @@ static enum err make_server(struct agent_host *host, struct error *error)
 
     format_address(host, host->options.port == 0 ? NODE_SERVER_PORT : host->options.port, address);
     err = node_server_create(&options, &host->server, error);
-    error_prefix(error, "the node's own server (--port)");
+    error_prefix(error, "cannot start the kubelet API server (--port)");
     return err;
 }
 
@@ -451,7 +451,7 @@ static enum err make_keeper(struct agent_host *host, struct error *error)
         .env = host->env, .runtime = host->runtime, .on_looked = find_outputs, .data = host};
     enum err err = output_keeper_create(&options, &host->keeper);
 
-    return err == ERR_OK ? err : error_set(error, err, "the agent cannot start: %s", err_text(err));
+    return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
 }
 
 static enum err make_agent(struct agent_host *host, struct error *error)
@@ -509,7 +509,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         agent.client = host->client;
         err = agent_create(&agent, &host->agent);
     }
-    return err == ERR_OK ? err : error_set(error, err, "the agent cannot start: %s", err_text(err));
+    return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
 }
 
 static enum err serve(struct agent_host *host, struct error *error)

@@ -27,8 +27,8 @@ enum err agent_lock_take(const char *dir, int *out_fd, struct error *error)
         ssize_t size = pread(fd, process, sizeof process - 1, 0);
         process[size > 0 ? size : 0] = '\0';
         folder_close(&fd);
-        return error_set(
-            error, ERR_BUSY, "process %s runs the agent of %s: stop it first", process, dir);
+        return error_set(error, ERR_BUSY,
+            "process %s is already running an agent in %s: stop it first", process, dir);
     }
     snprintf(process, sizeof process, "%d", getpid());
     if (ftruncate(fd, 0) != 0 || pwrite(fd, process, strlen(process), 0) < 0) {

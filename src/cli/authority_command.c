@@ -62,7 +62,7 @@ static enum err on_object(void *data, struct bytes payload, struct error *error)
         err = ca_rotation_decode(record.body, &rotation->arena, &rotation->ca_rotation);
     }
     rotation->is_there = err == ERR_OK;
-    return err == ERR_OK ? err : error_set(error, err, "the next authority cannot be read");
+    return err == ERR_OK ? err : error_set(error, err, "cannot read the new CA");
 }
 
 /* A cluster that was restored from a backup has another authority: what its former one was about to
@@ -91,8 +91,8 @@ static enum err open_rotation(
     arena_init(&rotation->arena, ARENA_MAX);
     rotation->behind = doc_array();
     if (err == ERR_OK && arguments->data == NULL) {
-        err =
-            error_set(error, ERR_INVALID, "give --data of a server: its authority's key is needed");
+        err = error_set(error, ERR_INVALID,
+            "this command needs the CA key: set --data to a server's data directory");
     }
     if (err == ERR_OK) {
         authority_init(&rotation->authority, rotation->console.cluster_id);
@@ -375,8 +375,8 @@ static enum err take_step(
         err = probe_all(rotation, error);
         if (err == ERR_OK && rotation->behind.count > 0) {
             return error_set(error, ERR_BUSY,
-                "%u of the cluster are not ready for the next step: see above, and try again; a "
-                "server that is gone for good is to be removed (reckon member remove)",
+                "%u servers or nodes are not ready for the next step: see above and try again; "
+                "remove a permanently lost server with reckon member remove",
                 rotation->behind.count);
         }
         rotation->ca_rotation.phase++;
@@ -387,13 +387,12 @@ static enum err take_step(
 enum exit_code run_authority_rotate(const struct arguments *arguments)
 {
     static const char *const told[] = {
-        [CA_ROTATION_TRUSTED] =
-            "a new authority is trusted beside the present one; the next step lets it sign",
+        [CA_ROTATION_TRUSTED] = "the new CA is trusted in addition to the current one; the next "
+                                "step makes it the signing CA",
         [CA_ROTATION_SIGNING] =
-            "the new authority signs: servers and nodes get their certificates "
-            "from it. Give people new kubeconfigs; the next step ends the trust "
-            "in the former one",
-        [CA_ROTATION_ALONE] = "the former authority is trusted no more"};
+            "the new CA is now the signing CA and issues the certificates of servers and nodes. "
+            "Give users new kubeconfigs: the next step removes trust in the old CA",
+        [CA_ROTATION_ALONE] = "the old CA is no longer trusted"};
     AUTO(rotation_deinit) struct rotation rotation = {0};
     struct console_outcome outcome = {0};
     struct error error = {0};
@@ -433,11 +432,11 @@ static enum err print_json(struct rotation *rotation, const char *end, struct er
 
 static void print_text(const struct rotation *rotation, const char *end)
 {
-    printf("the authority that signs ends at %s\n", end);
+    printf("the signing CA expires at %s\n", end);
     if (is_over(rotation)) {
-        printf("no other one follows it: reckon authority rotate begins that\n");
+        printf("no CA rotation is in progress; start one with: reckon authority rotate\n");
     } else {
-        printf("the next authority is %s; %u of the cluster are not ready for the next step\n",
+        printf("the new CA is %s; %u servers or nodes are not ready for the next step\n",
             ca_rotation_phase_name(rotation->ca_rotation.phase), rotation->behind.count);
     }
 }

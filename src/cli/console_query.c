@@ -51,7 +51,7 @@ static enum err on_page(void *data, struct bytes payload, struct error *error)
             err = reading->on_record(reading->data, &record, error);
         }
         if (err != ERR_OK) {
-            return error_set(error, err, "the answer cannot be read");
+            return error_set(error, err, "cannot decode the server's response");
         }
     }
     reading->after.size = (uint16_t)answer.after.size;
@@ -60,7 +60,7 @@ static enum err on_page(void *data, struct bytes payload, struct error *error)
     }
     return pack_reader_end(&reader) == ERR_OK
                ? ERR_OK
-               : error_set(error, ERR_MALFORMED, "the answer cannot be read");
+               : error_set(error, ERR_MALFORMED, "cannot decode the server's response");
 }
 
 enum err console_query_read(struct console *console, const struct state_query *query,
@@ -91,7 +91,7 @@ static enum err on_found(void *data, struct bytes payload, struct error *error)
     }
     if (pack_reader_end(&reader) != ERR_OK || answer.records_count > 1 ||
         (answer.records_count == 1 && record.uid.size != OBJECT_UID_SIZE)) {
-        return error_set(error, ERR_MALFORMED, "the answer cannot be read");
+        return error_set(error, ERR_MALFORMED, "cannot decode the server's response");
     }
     if (answer.records_count == 1) {
         object->is_found = true;

@@ -23,11 +23,11 @@ static enum err take_lock(struct data_log *data_log, struct error *error)
     err = env_file_open(data_log->env, path, ENV_FILE_LOCK, &data_log->lock, error);
     if (err == ERR_BUSY) {
         return error_set(error, err,
-            "%s: a server has this data directory open: stop it, or ask it with --server",
+            "%s: the data directory is in use by a server: stop it, or query it with --server",
             data_log->dir);
     }
     if (err == ERR_NOT_FOUND) {
-        return error_set(error, err, "%s: no server's data directory", data_log->dir);
+        return error_set(error, err, "%s: not a server data directory", data_log->dir);
     }
     return err;
 }
@@ -178,7 +178,7 @@ static enum err read_archive(
 
     if (reading->next < data_log->stat.index_first) {
         return error_set(error, ERR_GONE,
-            "entry %" PRIu64 " is no longer kept: the oldest is %" PRIu64, reading->next,
+            "entry %" PRIu64 " is no longer retained: the oldest is %" PRIu64, reading->next,
             data_log->stat.index_first);
     }
     err = data_log->ops->read(data_log->archive, reading->next, UINT64_MAX, on_archived, reading);

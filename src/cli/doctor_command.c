@@ -45,7 +45,7 @@ static void print_finding(void *data, const struct doctor_finding *finding)
     printf("%-8s %-13s ", states[finding->state], finding->name);
     shown_text_print(stdout, bytes_of_string(finding->text), false);
     if (finding->next[0] != '\0') {
-        printf("; type: ");
+        printf("; run: ");
         shown_text_print(stdout, bytes_of_string(finding->next), false);
     }
     printf("\n");
@@ -63,8 +63,8 @@ static void look_at_members(const struct replica_status *status, struct report *
         if (!member->is_connected) {
             away++;
             snprintf(finding.text, sizeof finding.text,
-                "server %" PRIu64 " at %s is not reached; if it is lost for good: reckon member "
-                "remove %" PRIu64,
+                "server %" PRIu64
+                " at %s is unreachable; if it is permanently lost: reckon member remove %" PRIu64,
                 member->id, member->address, member->id);
             snprintf(finding.next, sizeof finding.next, "systemctl start reckon-server");
         }
@@ -72,7 +72,7 @@ static void look_at_members(const struct replica_status *status, struct report *
     if (away > 0) {
         finding.state = DOCTOR_TROUBLE;
     } else {
-        snprintf(finding.text, sizeof finding.text, "%u of %u servers are reached",
+        snprintf(finding.text, sizeof finding.text, "%u of %u servers are reachable",
             status->members_count, status->members_count);
     }
     print_finding(report, &finding);
@@ -80,12 +80,12 @@ static void look_at_members(const struct replica_status *status, struct report *
 
 static void look_at_store(const struct status_record *record, struct report *report)
 {
-    struct doctor_finding finding = {.name = "store", .text = "writes are taken"};
+    struct doctor_finding finding = {.name = "store", .text = "writes are accepted"};
 
     if (record->is_full) {
         finding = (struct doctor_finding){.name = "store",
             .state = DOCTOR_TROUBLE,
-            .text = "the disk is full: writes are refused until there is room again",
+            .text = "the disk is full: writes are rejected until space is freed",
             .next = "df -h"};
     }
     print_finding(report, &finding);
@@ -98,18 +98,20 @@ static void look_at_witness(const struct status_witness *witness, struct report 
     if (witness->state == STATUS_WITNESS_NONE) {
         return;
     }
-    snprintf(
-        finding.text, sizeof finding.text, "it has the log up to entry %" PRIu64, witness->index);
+    snprintf(finding.text, sizeof finding.text,
+        "the witness has confirmed the log up to entry %" PRIu64, witness->index);
     if (witness->state == STATUS_WITNESS_CONTRADICTS) {
         finding.state = DOCTOR_TROUBLE;
         snprintf(finding.text, sizeof finding.text,
-            "the log does not go on from what its witness has: it lost entries, or somebody wrote "
-            "another one; the server's trace says more");
+            "the log is inconsistent with the witness's checkpoint: entries were lost or the log "
+            "was rewritten; see the server's log output for details");
         snprintf(finding.next, sizeof finding.next, "journalctl -u reckon-server -g witness");
     } else if (witness->state == STATUS_WITNESS_AWAY) {
         finding.state = DOCTOR_WARNING;
         snprintf(finding.text, sizeof finding.text,
-            "it takes no checkpoints now, the last one up to entry %" PRIu64, witness->index);
+            "the witness is not accepting checkpoints; the last one covers the log up to entry "
+            "%" PRIu64,
+            witness->index);
         snprintf(finding.next, sizeof finding.next, "journalctl -u reckon-server -g witness");
     }
     print_finding(report, &finding);
@@ -119,7 +121,7 @@ static void look_at_witness(const struct status_witness *witness, struct report 
 static void look_at_certificates(struct console *console, struct report *report)
 {
     AUTO(buffer_deinit) struct buffer server = {0};
-    const char *const names[] = {"administrator's", "authority's", "server's"};
+    const char *const names[] = {"admin", "CA", "server"};
     struct doctor_finding finding = {.name = "certificates"};
     struct bytes texts[] = {
         buffer_bytes(&console->certificate), buffer_bytes(&console->authority), {0}};
@@ -143,7 +145,7 @@ static void look_at_certificates(struct console *console, struct report *report)
             first = i;
         }
     }
-    snprintf(finding.text, sizeof finding.text, "the %s certificate ends in %" PRIu64 " days",
+    snprintf(finding.text, sizeof finding.text, "the %s certificate expires in %" PRIu64 " days",
         names[first], first_ms > now_ms ? (first_ms - now_ms) / DAY_MS : 0);
     if (first_ms < now_ms + life_ms / LIFE_PARTS) {
         finding.state = DOCTOR_WARNING;
@@ -174,7 +176,8 @@ static enum err look_at_level(struct console *console, struct report *report, st
 {
     struct state_query query = {.kind = STATE_QUERY_GET,
         .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER)};
-    struct doctor_finding finding = {.name = "level", .text = "all servers read the same"};
+    struct doctor_finding finding = {
+        .name = "level", .text = "all servers support the newest cluster level"};
     enum err err = console_query_read(console, &query, on_cluster_level, &finding, error);
 
     if (err == ERR_OK) {
@@ -241,7 +244,7 @@ static enum err look_at_nodes(struct console *console, struct report *report, st
         finding.text, sizeof finding.text, "%u of %u nodes are ready", nodes.ready, nodes.count);
     if (nodes.count == 0) {
         finding.state = DOCTOR_WARNING;
-        snprintf(finding.text, sizeof finding.text, "there is no node: pods have to wait");
+        snprintf(finding.text, sizeof finding.text, "the cluster has no nodes: pods stay Pending");
         snprintf(finding.next, sizeof finding.next, "reckon token create --data %s",
             console->arguments->data != NULL ? console->arguments->data
                                              : DEFAULT_DATA_ROOT "/server");

@@ -45,11 +45,11 @@ __attribute__((format(printf, 2, 3))) static void advise(
 static void look_at_root(const char *dir, struct doctor_finding *finding)
 {
     if (geteuid() == 0) {
-        say(finding, "reckon runs as root");
+        say(finding, "reckon is running as root");
         return;
     }
     finding->state = DOCTOR_TROUBLE;
-    say(finding, "nodes need root; --nodes 0 runs servers alone");
+    say(finding, "nodes require root; use --nodes 0 to run only servers");
     advise(finding, "sudo reckon up --data %s", dir);
 }
 
@@ -62,11 +62,11 @@ static void look_at_runtime(const char *dir, struct doctor_finding *finding)
 
     (void)dir;
     if (has_runtime && has_conmon) {
-        say(finding, "runc or crun, and conmon are installed");
+        say(finding, "conmon and an OCI runtime (runc or crun) are installed");
         return;
     }
     finding->state = DOCTOR_TROUBLE;
-    say(finding, "%s not installed: containers need it",
+    say(finding, "%s not installed: containers cannot run",
         has_runtime  ? "conmon is"
         : has_conmon ? "runc is"
                      : "runc and conmon are");
@@ -100,13 +100,13 @@ static void look_at_kernel(const char *dir, struct doctor_finding *finding)
         close(netfilter);
     }
     if (has_spaces && netfilter >= 0 && file_has("/proc/filesystems", "overlay")) {
-        say(finding, "namespaces, overlayfs and the packet filter are there");
+        say(finding, "namespaces, overlayfs and nftables are available");
         return;
     }
     finding->state = DOCTOR_WARNING;
-    say(finding, "the kernel lacks %s now",
+    say(finding, "the running kernel does not provide %s",
         !has_spaces     ? "namespaces"
-        : netfilter < 0 ? "the packet filter"
+        : netfilter < 0 ? "nftables"
                         : "overlayfs");
     advise(finding, !has_spaces     ? "uname -r"
                     : netfilter < 0 ? "modprobe nf_tables"
@@ -121,11 +121,12 @@ static void look_at_cgroups(const char *dir, struct doctor_finding *finding)
 
     (void)dir;
     if (has_memory) {
-        say(finding, "control groups, version %d", is_unified ? 2 : 1);
+        say(finding, "cgroup v%d", is_unified ? 2 : 1);
         return;
     }
     finding->state = DOCTOR_WARNING;
-    say(finding, "there is no control group for memory: limits of containers are not kept");
+    say(finding,
+        "the memory cgroup controller is not available: container limits are not enforced");
     advise(finding, "mount -t cgroup2 none /sys/fs/cgroup");
 }
 
@@ -152,14 +153,17 @@ static void look_at_disk(const char *dir, struct doctor_finding *finding)
 
     if (!read_room(dir, &status)) {
         finding->state = DOCTOR_WARNING;
-        say(finding, "%s: how much room there is cannot be read", dir);
+        say(finding, "%s: cannot determine the free disk space", dir);
         return;
     }
     free_mib = (unsigned long long)status.f_bavail * status.f_frsize >> 20;
-    say(finding, "%s has %llu MiB of free disk, %u are wanted", dir, free_mib, ROOM_WANTED_MIB);
+    say(finding, "%s has %llu MiB of free disk space (%u MiB recommended)", dir, free_mib,
+        ROOM_WANTED_MIB);
     if (free_mib < ROOM_WANTED_MIB) {
         finding->state = free_mib < ROOM_LEAST_MIB ? DOCTOR_TROUBLE : DOCTOR_WARNING;
-        say(finding, "%s has %llu MiB of free disk, %u are wanted; --data DIR takes another place",
+        say(finding,
+            "%s has %llu MiB of free disk space (%u MiB recommended); use --data DIR to choose "
+            "another location",
             dir, free_mib, ROOM_WANTED_MIB);
         advise(finding, "df -h");
     }
@@ -189,11 +193,12 @@ static void look_at_ports(const char *dir, struct doctor_finding *finding)
     } ports[] = {{7420, "--listen"}, {6443, "--api"}, {10250, "--port"}};
 
     (void)dir;
-    say(finding, "7420, 6443 and 10250 are free for servers and nodes");
+    say(finding, "ports 7420, 6443 and 10250 are free for servers and nodes");
     for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++) {
         if (is_taken(ports[i].port)) {
             finding->state = DOCTOR_WARNING;
-            say(finding, "port %u is taken: by reckon, or give it another one with %s",
+            say(finding,
+                "port %u is in use; unless reckon is using it, choose another port with %s",
                 ports[i].port, ports[i].flag);
             advise(finding, "ss -ltnp sport = :%u", ports[i].port);
             return;
@@ -210,15 +215,15 @@ static void look_at_docker(const char *dir, struct doctor_finding *finding)
 
     (void)dir;
     if (if_nametoindex("docker0") == 0) {
-        say(finding, "no firewall of Docker's");
+        say(finding, "no Docker firewall found");
     } else if (geteuid() != 0) {
-        say(finding, "Docker's firewall is seen by root alone");
+        say(finding, "checking Docker's firewall requires root");
     } else if (!file_has("/proc/thread-self/net/ip_tables_names", "filter") ||
                nftables_ask("list chain ip filter DOCKER-USER", &chain, &error) == ERR_OK) {
-        say(finding, "nodes pass Docker's firewall");
+        say(finding, "Docker's firewall lets pod traffic through");
     } else {
         finding->state = DOCTOR_WARNING;
-        say(finding, "Docker's firewall may drop what pods send to other machines");
+        say(finding, "Docker's firewall may drop traffic from pods to other machines");
         advise(finding, "iptables-legacy -I DOCKER-USER -i reckon+ -j ACCEPT && "
                         "iptables-legacy -I DOCKER-USER -o reckon+ -j ACCEPT");
     }
@@ -230,11 +235,11 @@ static void look_at_clock(const char *dir, struct doctor_finding *finding)
 
     (void)dir;
     if (adjtimex(&status) != TIME_ERROR) {
-        say(finding, "the clock is kept right");
+        say(finding, "the clock is synchronized");
         return;
     }
     finding->state = DOCTOR_WARNING;
-    say(finding, "nothing keeps the clock right: certificates and leases are read by it");
+    say(finding, "the clock is not synchronized: certificates and leases depend on it");
     advise(finding, "apt install systemd-timesyncd && timedatectl set-ntp true");
 }
 
@@ -246,11 +251,11 @@ static void look_at_libraries(const char *dir, struct doctor_finding *finding)
     } libraries[] = {{"libcurl.so.4", "libcurl4"}, {"libnftables.so.1", "libnftables1"}};
 
     (void)dir;
-    say(finding, "all that nodes load is there");
+    say(finding, "all libraries that nodes need are installed");
     for (size_t i = 0; i < sizeof libraries / sizeof libraries[0]; i++) {
         if (library_load(libraries[i].name, NULL, 0, NULL, NULL) != ERR_OK) {
             finding->state = DOCTOR_WARNING;
-            say(finding, "nodes need %s", libraries[i].name);
+            say(finding, "nodes need the missing library %s", libraries[i].name);
             advise(finding, "apt install %s", libraries[i].package);
             return;
         }

@@ -47,7 +47,7 @@ static void on_exited(void *data, int exit_code, int signal)
         error_set(&error, ERR_UNAVAILABLE, "%s %s failed with exit code %d", options->args[0],
             options->args[1] != NULL ? options->args[1] : "", exit_code);
     } else if (options->is_good != NULL && !options->is_good(options->data)) {
-        error_set(&error, ERR_TIMEOUT, "%s %s did not say what was waited for", options->args[0],
+        error_set(&error, ERR_TIMEOUT, "%s %s did not print the expected output", options->args[0],
             options->args[1] != NULL ? options->args[1] : "");
     }
     if (error.code != ERR_OK) {

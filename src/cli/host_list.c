@@ -10,7 +10,7 @@ enum err host_list_read(struct host_list *list, struct bytes text, struct error 
     *list = (struct host_list){0};
     if (text.size >= sizeof list->text) {
         return error_set(
-            error, ERR_TOO_BIG, "a list of hosts has more than %zu bytes", sizeof list->text - 1);
+            error, ERR_TOO_BIG, "the host list is longer than %zu bytes", sizeof list->text - 1);
     }
     if (text.size > 0) {
         memcpy(list->text, text.base, text.size);
@@ -18,7 +18,7 @@ enum err host_list_read(struct host_list *list, struct bytes text, struct error 
     for (char *at = strtok_r(list->text, ",\n", &rest); at != NULL;
          at = strtok_r(NULL, ",\n", &rest)) {
         if (list->count == HOST_LIST_MAX) {
-            return error_set(error, ERR_TOO_MANY, "a list names more than %d hosts", HOST_LIST_MAX);
+            return error_set(error, ERR_TOO_MANY, "the list has more than %d hosts", HOST_LIST_MAX);
         }
         list->items[list->count++] = at;
     }

@@ -38,7 +38,8 @@ static enum err work_open(struct image_work *work, const struct arguments *argum
     enum err err;
 
     if (arguments->data == NULL) {
-        return error_set(&work->error, ERR_INVALID, "which node? Give --data");
+        return error_set(
+            &work->error, ERR_INVALID, "--data is required: specify the node's data directory");
     }
     err = folder_path(dir, &work->error, "%s/images", arguments->data);
     if (err == ERR_OK) {

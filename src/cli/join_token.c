@@ -73,7 +73,7 @@ static enum err refuse_fork(struct console *console, struct error *error)
     return err != ERR_OK || words[0] == '\0'
                ? err
                : error_set(
-                     error, ERR_FORBIDDEN, "this is %s: no server and no node joins it", words);
+                     error, ERR_FORBIDDEN, "this is %s: servers and nodes cannot join it", words);
 }
 
 enum exit_code join_token_print(
@@ -87,13 +87,13 @@ enum exit_code join_token_print(
     enum err err;
 
     if (arguments->node != NULL && strlen(arguments->node) > JOIN_RECORD_NODE_MAX) {
-        fprintf(stderr, "reckon %s: --node: a node's name has at most %d bytes\n", words,
+        fprintf(stderr, "reckon %s: --node: a node name must not exceed %d bytes\n", words,
             JOIN_RECORD_NODE_MAX);
         return EXIT_CODE_USAGE;
     }
     if (arguments->node != NULL && authority_is_api_name(arguments->node)) {
-        fprintf(stderr, "reckon %s: --node: %s is a name of the cluster's API, and of no node\n",
-            words, arguments->node);
+        fprintf(stderr, "reckon %s: --node: the name %s is reserved for the API server\n", words,
+            arguments->node);
         return EXIT_CODE_USAGE;
     }
     err = console_open(&console, arguments, &error);

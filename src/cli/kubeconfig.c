@@ -177,13 +177,13 @@ static enum err read_config(
         *out_config = doc_object();
     }
     if (out_config->type != DOC_OBJECT) {
-        return error_set(error, ERR_MALFORMED, "this is no kubeconfig");
+        return error_set(error, ERR_MALFORMED, "not a valid kubeconfig");
     }
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         const struct doc *list = tree_at(out_config, parts[i].list);
         if (list != NULL && list->type != DOC_ARRAY) {
             return error_set(
-                error, ERR_MALFORMED, "this is no kubeconfig: %s is no list", parts[i].list);
+                error, ERR_MALFORMED, "not a valid kubeconfig: %s is not a list", parts[i].list);
         }
     }
     return ERR_OK;

@@ -38,7 +38,8 @@ static enum err read_address(
         return add_text(out, arguments->api);
     }
     if (arguments->data == NULL) {
-        return error_set(error, ERR_INVALID, "where is the API? Give --api or --data");
+        return error_set(
+            error, ERR_INVALID, "the API server address is unknown: specify --api or --data");
     }
     return admin_api_address(env, arguments->data, out, error);
 }

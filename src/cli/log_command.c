@@ -82,7 +82,7 @@ static enum err settle_range(struct walk *walk, uint64_t first, uint64_t last, s
     }
     if (walk->to != 0 && walk->to < first) {
         return error_set(error, ERR_GONE,
-            "entry %" PRIu64 " is no longer kept: the oldest is %" PRIu64, walk->to, first);
+            "entry %" PRIu64 " is no longer retained: the oldest is %" PRIu64, walk->to, first);
     }
     walk->from = walk->from < first ? first : walk->from;
     walk->ahead = walk->ahead < walk->from - first ? walk->ahead : walk->from - first;
@@ -97,7 +97,9 @@ static enum exit_code walk_offline(struct walk *walk)
     enum err err;
 
     if (walk->arguments->data == NULL || walk->is_following) {
-        fprintf(stderr, "reckon %s: --offline needs --data and excludes --follow\n", walk->words);
+        fprintf(stderr,
+            "reckon %s: --offline requires --data and cannot be combined with --follow\n",
+            walk->words);
         return EXIT_CODE_USAGE;
     }
     err = env_posix_create(&env);
@@ -182,7 +184,7 @@ static enum exit_code walk_log(struct walk *walk)
     const struct arguments *arguments = walk->arguments;
 
     if (arguments->last != 0 && (arguments->from != 0 || arguments->to != 0)) {
-        fprintf(stderr, "reckon %s: --last excludes --from and --to\n", walk->words);
+        fprintf(stderr, "reckon %s: --last cannot be combined with --from or --to\n", walk->words);
         return EXIT_CODE_USAGE;
     }
     if (arguments->to != 0 && arguments->to < arguments->from) {
@@ -229,7 +231,7 @@ static enum err print_entry(
     if (printf("%.*s", (int)printing->text.size, (const char *)printing->text.base) < 0 ||
         fflush(stdout) != 0) {
         printing->walk->is_enough = errno == EPIPE;
-        return error_set(error, ERR_IO, "standard output cannot be written");
+        return error_set(error, ERR_IO, "cannot write to standard output");
     }
     return ERR_OK;
 }
@@ -319,13 +321,13 @@ enum exit_code run_log_verify(const struct arguments *arguments)
     }
     if (code != EXIT_CODE_OK) {
         if (verify.index != 0) {
-            fprintf(stderr, "entries %" PRIu64 " to %" PRIu64 " are as they were written\n",
-                verify.first, verify.index);
+            fprintf(stderr, "entries %" PRIu64 " to %" PRIu64 " are intact\n", verify.first,
+                verify.index);
         }
         return code;
     }
     if (verify.index == 0) {
-        printf("there is no entry\n");
+        printf("no entries\n");
         return EXIT_CODE_OK;
     }
     printf("entries %" PRIu64 " to %" PRIu64 " verified: %" PRIu64 " bodies, %" PRIu64
@@ -334,7 +336,7 @@ enum exit_code run_log_verify(const struct arguments *arguments)
     for (size_t i = 0; i < sizeof verify.chain.hash; i++) {
         printf("%02x", verify.chain.hash[i]);
     }
-    printf(verify.since != NULL ? ", and they begin with those of %s\n" : "\n", arguments->since);
+    printf(verify.since != NULL ? ", consistent with %s\n" : "\n", arguments->since);
     return arguments->decisions ? log_decisions_verify(arguments) : EXIT_CODE_OK;
 }
 
@@ -365,7 +367,7 @@ static enum exit_code stat_offline(const struct arguments *arguments)
     enum err err;
 
     if (arguments->data == NULL) {
-        fprintf(stderr, "reckon log stat: --offline needs --data\n");
+        fprintf(stderr, "reckon log stat: --offline requires --data\n");
         return EXIT_CODE_USAGE;
     }
     err = env_posix_create(&env);
@@ -458,15 +460,15 @@ static enum err check_purgeable(
     purging->is_there = true;
     if (entry->entry.type != ENTRY_COMMAND) {
         return error_set(error, ERR_INVALID,
-            "entry %" PRIu64 " is no command: there is nothing to remove", entry->index);
+            "entry %" PRIu64 " is not a command: there is nothing to purge", entry->index);
     }
     err = entry_header_decode(entry->entry.header, &header);
     if (err != ERR_OK) {
-        return error_set(error, err, "entry %" PRIu64 ": the header cannot be read", entry->index);
+        return error_set(error, err, "entry %" PRIu64 ": cannot decode the header", entry->index);
     }
     if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {
-        return error_set(error, ERR_INVALID, "entry %" PRIu64 " tells what was removed: that stays",
-            entry->index);
+        return error_set(error, ERR_INVALID,
+            "entry %" PRIu64 " records a purge or redaction and cannot be purged", entry->index);
     }
     err = keep_taken(&purging->taken, entry, &header);
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
@@ -480,7 +482,7 @@ static enum err find_purgeable(
     enum err err = ask_entries(&walk, console, error);
 
     return err == ERR_OK && !purging->is_there
-               ? error_set(error, ERR_NOT_FOUND, "there is no entry %" PRIu64, index)
+               ? error_set(error, ERR_NOT_FOUND, "entry %" PRIu64 " does not exist", index)
                : err;
 }
 
@@ -510,9 +512,9 @@ enum exit_code run_log_purge(const struct arguments *arguments)
 
     if (err != ERR_OK || !arguments->yes) {
         fprintf(stderr,
-            err != ERR_OK ? "reckon log purge: \"%s\" is no entry's index\n"
-                          : "reckon log purge: what entry %s says is gone for good then: "
-                            "say so with --yes\n",
+            err != ERR_OK ? "reckon log purge: \"%s\" is not a valid entry index\n"
+                          : "reckon log purge: this permanently erases the body of entry %s: add "
+                            "--yes to proceed\n",
             arguments->operands[0]);
         return EXIT_CODE_USAGE;
     }
@@ -527,7 +529,8 @@ enum exit_code run_log_purge(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&console, "log purge", &error);
     }
-    printf("entry %" PRIu64 " has it that every server removes the body of entry %" PRIu64 "\n",
+    printf("purge committed as entry %" PRIu64
+           "; every server will erase the body of entry %" PRIu64 "\n",
         outcome.index, index);
     return EXIT_CODE_OK;
 }

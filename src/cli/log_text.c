@@ -73,7 +73,7 @@ static void open_body(struct command_body *body, uint32_t kind, const struct arc
 /* Why it changed nothing, for people. */
 static const char *refusal_text(enum err refused)
 {
-    return refused == ERR_DUPLICATE ? "carried out by an entry before" : err_text(refused);
+    return refused == ERR_DUPLICATE ? "duplicate of an earlier entry" : err_text(refused);
 }
 
 /* Where the entry says it comes from; nowhere, if it does not or cannot be read. The key that a
@@ -194,7 +194,7 @@ static void add_operations(struct text *text, const struct archive_entry *entry,
         add(text, "\n");
     }
     if (command_reader_end(&reader) != ERR_OK) {
-        add(text, "  (a body that cannot be read: it changed nothing)\n");
+        add(text, "  (unreadable body: nothing was changed)\n");
     }
 }
 
@@ -219,11 +219,11 @@ static void add_purge(struct text *text, const struct archive_entry *entry, uint
     struct purge purge;
 
     if (purge_decode(unsalted(entry), kind == COMMAND_REDACTION, &purge) != ERR_OK) {
-        add(text, "  (a body that cannot be read: it changed nothing)\n");
+        add(text, "  (unreadable body: nothing was changed)\n");
         return;
     }
     for (uint32_t i = 0; i < purge.count; i++) {
-        add(text, "  purge  what entry %" PRIu64 " changed\n", purge.indices[i]);
+        add(text, "  purge  body of entry %" PRIu64 "\n", purge.indices[i]);
         if (purge.has_taken) {
             add_taken(text, purge.taken[i]);
         }
@@ -277,7 +277,7 @@ static void add_access(struct text *text, const struct archive_entry *entry)
 
     arena_init(&arena, ARENA_MAX);
     if (decode_access(entry, &arena, &access) != ERR_OK) {
-        add(text, "  (a body that cannot be read)\n");
+        add(text, "  (unreadable body)\n");
         return;
     }
     add_access_verb(text, &access);
@@ -324,10 +324,10 @@ static void add_origin(struct text *text, const struct command_body *body)
     struct object_key key;
 
     if (origin.has_look) {
-        add(text, ", looking at %" PRIu64, origin.look.seen);
+        add(text, ", based on entry %" PRIu64, origin.look.seen);
     }
     if (origin.state_hash.index != 0) {
-        add(text, ", vouching for the state behind %" PRIu64, origin.state_hash.index);
+        add(text, ", recording the state hash after entry %" PRIu64, origin.state_hash.index);
     }
     if (object_key_decode(origin.tombstone.key, &key) == ERR_OK) {
         add(text, ", redacting %.*s %.*s%s%.*s up to revision %" PRIu64, TEXT_OF(key.resource),

@@ -9,7 +9,7 @@ static enum err check_header(
     enum err err = entry_header_decode(entry->entry.header, out_header);
 
     if (err != ERR_OK) {
-        return error_set(error, ERR_CORRUPT, "entry %" PRIu64 ": the header cannot be read: %s",
+        return error_set(error, ERR_CORRUPT, "entry %" PRIu64 ": cannot decode the header: %s",
             entry->index, err_text(err));
     }
     if (out_header->operations != entry->operations) {
@@ -32,7 +32,7 @@ static enum err check_body(struct log_verify *verify, const struct archive_entry
     entry_body_hash(entry->entry.body, hash);
     if (memcmp(hash, header->body_hash, sizeof hash) != 0) {
         return error_set(error, ERR_CORRUPT,
-            "entry %" PRIu64 ": the body does not have the hash in its header", entry->index);
+            "entry %" PRIu64 ": the body does not match the hash in its header", entry->index);
     }
     verify->bodies++;
     return ERR_OK;
@@ -47,7 +47,7 @@ static enum err check_order(
     }
     if (verify->index != 0 && entry->revision != verify->revision) {
         return error_set(error, ERR_CORRUPT,
-            "entry %" PRIu64 ": it begins at revision %" PRIu64 ", not %" PRIu64, entry->index,
+            "entry %" PRIu64 ": starts at revision %" PRIu64 ", expected %" PRIu64, entry->index,
             entry->revision, verify->revision);
     }
     return ERR_OK;
@@ -64,8 +64,8 @@ static enum err check_since(
     }
     if (verify->index == 0 && entry->index != 1) {
         return error_set(error, ERR_GONE,
-            "the log before entry %" PRIu64 " is no longer kept: reckon log prove --since proves "
-            "the checkpoint all the same",
+            "the log before entry %" PRIu64
+            " is no longer retained: verify the checkpoint with reckon log prove --since instead",
             entry->index);
     }
     hash = merkle_leaf(&entry->entry);
@@ -75,8 +75,7 @@ static enum err check_since(
         hash = merkle_row_root(&verify->row);
         if (memcmp(&hash, &verify->since[verify->since_next].root, sizeof hash) != 0) {
             return error_set(error, ERR_CORRUPT,
-                "entries 1 to %" PRIu64
-                " are not those of the checkpoint: somebody wrote another log",
+                "entries 1 to %" PRIu64 " do not match the checkpoint: the log was rewritten",
                 entry->index);
         }
         verify->since_next++;
@@ -103,8 +102,8 @@ enum err log_verify_step(
     if (verify->index != 0 || entry->index == 1) {
         chain_step(&chain, &entry->entry);
         if (memcmp(chain.hash, entry->chain.hash, sizeof chain.hash) != 0) {
-            return error_set(error, ERR_CORRUPT,
-                "entry %" PRIu64 ": the chain does not continue here", entry->index);
+            return error_set(
+                error, ERR_CORRUPT, "entry %" PRIu64 ": the hash chain is broken", entry->index);
         }
     }
     err = check_since(verify, entry, error);
@@ -125,6 +124,7 @@ enum err log_verify_end(const struct log_verify *verify, struct error *error)
     return verify->since_next == verify->since_count
                ? ERR_OK
                : error_set(error, ERR_CORRUPT,
-                     "the log ends with entry %" PRIu64 ", that of the checkpoint has %" PRIu64,
+                     "the log ends at entry %" PRIu64 ", but the checkpoint covers %" PRIu64
+                     " entries",
                      verify->index, verify->since[verify->since_count - 1].size);
 }

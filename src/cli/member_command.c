@@ -102,14 +102,14 @@ static void warn_of_end(
         return;
     }
     timestamp_write(identity->not_after_ms, end);
-    fprintf(stderr, "reckon status: the certificate of %s ends at %s\n", whose, end);
+    fprintf(stderr, "reckon status: the certificate of %s expires at %s\n", whose, end);
 }
 
 static void warn_of_witness(const struct status_witness *witness)
 {
     if (witness->state == STATUS_WITNESS_CONTRADICTS) {
-        fprintf(stderr, "reckon status: the log does not go on from what its witness has: the "
-                        "server's trace says more\n");
+        fprintf(stderr, "reckon status: the log is inconsistent with the witness's checkpoint: see "
+                        "the server's log output for details\n");
     }
 }
 
@@ -119,8 +119,7 @@ static void warn_of_ends(struct console *console)
     const struct {
         const char *whose;
         const struct buffer *certificate;
-    } own[] = {
-        {"the cluster's authority", &console->authority}, {"who asks", &console->certificate}};
+    } own[] = {{"the cluster CA", &console->authority}, {"this client", &console->certificate}};
 
     if (server != NULL) {
         warn_of_end(console, server->common_name, server);
@@ -183,7 +182,7 @@ static enum err parse_id(const char *text, uint64_t *out_id, struct error *error
 {
     return number_text_parse(text, out_id) == ERR_OK
                ? ERR_OK
-               : error_set(error, ERR_INVALID, "\"%s\" is no server id", text);
+               : error_set(error, ERR_INVALID, "\"%s\" is not a valid server ID", text);
 }
 
 static enum err on_done(void *data, struct bytes payload, struct error *error)
@@ -263,12 +262,12 @@ static enum err check_majority(
             reached += member->is_connected;
         }
     }
-    return reached > voters / 2
-               ? ERR_OK
-               : error_set(error, ERR_FORBIDDEN,
-                     "without server %" PRIu64 " %u members would vote, of which %u can be "
-                     "reached: that is no majority, and nothing could be written any more",
-                     id, voters, reached);
+    return reached > voters / 2 ? ERR_OK
+                                : error_set(error, ERR_FORBIDDEN,
+                                      "removing server %" PRIu64
+                                      " would lose quorum and block all writes: %u voting members "
+                                      "would remain, with only %u reachable",
+                                      id, voters, reached);
 }
 
 static const struct replica_member *find_member(const struct replica_status *status, uint64_t id)
@@ -355,9 +354,9 @@ static enum err transfer(struct console *console, uint64_t id, struct error *err
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    return id == 0 ? error_set(error, err, "there is no other member that votes")
+    return id == 0 ? error_set(error, err, "there is no other voting member")
                    : error_set(error, err,
-                         "server %" PRIu64 " leads already, or is no member that votes", id);
+                         "server %" PRIu64 " is already the leader or is not a voting member", id);
 }
 
 enum exit_code run_member_transfer(const struct arguments *arguments)
@@ -381,6 +380,6 @@ enum exit_code run_member_transfer(const struct arguments *arguments)
     if (err != ERR_OK) {
         return console_fail(&console, "member transfer", &error);
     }
-    printf("leadership was handed over\n");
+    printf("leadership was transferred\n");
     return EXIT_CODE_OK;
 }

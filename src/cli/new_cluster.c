@@ -37,7 +37,7 @@ static enum err write_members(
     }
     return err == ERR_OK
                ? ERR_OK
-               : error_set(error, err, "the members cannot be written: %s", err_text(err));
+               : error_set(error, err, "cannot write the cluster membership: %s", err_text(err));
 }
 
 /* Earlier programs do not make the server's: they shall get as far as to say that they are too old.
@@ -76,7 +76,7 @@ static enum err set_up(struct env *env, const char *dir, const char *address,
     enum err err = store_open(env, &options, &store, &start, error);
 
     if (err == ERR_OK && !start.has_identity) {
-        err = error_set(error, ERR_INVALID, "the backup does not say whose it is");
+        err = error_set(error, ERR_INVALID, "the backup has no cluster identity");
     }
     if (err == ERR_OK) {
         err = make_certificates(env, dir, address, &start.identity, error);
@@ -134,7 +134,7 @@ enum err new_cluster_make(
     }
     if (env_dir_list(env, made.dir, ignore_name, NULL) != ERR_NOT_FOUND) {
         return error_set(error, ERR_EXISTS,
-            "%s: already exists: a new cluster needs a directory of its own", made.dir);
+            "%s: already exists: a new cluster needs its own directory", made.dir);
     }
     err = data_dir_remove(env, fresh, error);
     if (err != ERR_OK) {

@@ -156,7 +156,7 @@ static enum err enter(const struct node_space_options *options, struct error *er
         return err;
     }
     if (unshare(CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWPID) != 0) {
-        return fail(error, "namespaces for a node");
+        return fail(error, "cannot create the node's namespaces");
     }
     inside = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (inside < 0) {
@@ -193,7 +193,7 @@ static void start_agent(struct first *first)
         _exit(EXIT_NOT_STARTED);
     }
     if (first->agent < 0) {
-        trace(TRACE_ERROR, "node", "the agent cannot be started: %s", strerrordesc_np(errno));
+        trace(TRACE_ERROR, "node", "cannot start the agent: %s", strerrordesc_np(errno));
         first->agent = 0;
     }
 }
@@ -226,7 +226,7 @@ static void reap(struct first *first)
         if (!was_early(first)) {
             first->delay_ms = DELAY_MIN_MS;
         }
-        trace(TRACE_WARNING, "node", "the agent ended (%s %d): it is started again in %u ms",
+        trace(TRACE_WARNING, "node", "the agent exited (%s %d); restarting it in %u ms",
             WIFEXITED(status) ? "exit code" : "signal",
             WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status), first->delay_ms);
     }
@@ -319,7 +319,7 @@ enum err node_space_run(
     sigaddset(&awaited, SIGCHLD);
     if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 ||
         sigprocmask(SIG_BLOCK, &awaited, &first.usual) != 0) {
-        return fail(error, "a node");
+        return fail(error, "cannot set up the node's signal handling");
     }
     err = enter(options, error);
     if (err != ERR_OK) {
@@ -327,11 +327,12 @@ enum err node_space_run(
     }
     pid = fork();
     if (pid < 0) {
-        return fail(error, "the first process of a node");
+        return fail(error, "cannot start the node's init process");
     }
     if (pid == 0) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || !mount_inside(options)) {
-            trace(TRACE_ERROR, "node", "mounts inside: %s", strerrordesc_np(errno));
+            trace(
+                TRACE_ERROR, "node", "cannot set up the node's mounts: %s", strerrordesc_np(errno));
             _exit(EXIT_NOT_STARTED);
         }
         be_first(&first, &awaited);

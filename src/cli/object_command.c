@@ -40,7 +40,7 @@ static enum err parse_key(
     }
     if (count < parts_min) {
         return error_set(error, ERR_INVALID,
-            "\"%s\" has %d of %d parts (the core group and no namespace are empty: "
+            "\"%s\" has %d of %d parts (leave the core group and an absent namespace empty: "
             "/configmaps/default/x, reckon.dev/servers//1)",
             text, count, parts_min);
     }
@@ -53,7 +53,7 @@ static enum err parse_whole_key(const char *text, struct object_key *out_key, st
     enum err err = parse_key(text, 4, out_key, error);
 
     if (err == ERR_OK && object_key_validate(out_key) != ERR_OK) {
-        err = error_set(error, ERR_INVALID, "\"%s\" names no object", text);
+        err = error_set(error, ERR_INVALID, "\"%s\" does not identify an object", text);
     }
     return err;
 }
@@ -69,7 +69,7 @@ static enum err encode_value(const char *json, struct buffer *out, struct error 
     arena_init(&arena, ARENA_MAX);
     err = doc_json_decode(bytes_of_string(json), &arena, &doc, error);
     if (err == ERR_OK && doc.type != DOC_OBJECT) {
-        return error_set(error, ERR_INVALID, "it is no JSON object");
+        return error_set(error, ERR_INVALID, "not a JSON object");
     }
     return err == ERR_OK ? doc_msgpack_encode(&doc, DOC_WALK_CANONICAL, out) : err;
 }
@@ -133,7 +133,7 @@ enum exit_code run_object_put(const struct arguments *arguments)
         return usage("object put", &error);
     }
     if (arguments->create && arguments->expect != 0) {
-        error_set(&error, ERR_INVALID, "--create and --expect exclude each other");
+        error_set(&error, ERR_INVALID, "--create and --expect are mutually exclusive");
         return usage("object put", &error);
     }
     buffer_init(&value, OBJECT_BODY_MAX);
@@ -211,7 +211,7 @@ static enum err print_record(void *data, const struct state_record *record, stru
     enum err err = object_key_decode(record->key, &key);
 
     if (err != ERR_OK) {
-        return error_set(error, err, "the answer's key cannot be read");
+        return error_set(error, err, "cannot decode the key in the server's response");
     }
     reading->found++;
     if (!reading->arguments->json && !reading->is_single) {

@@ -35,17 +35,17 @@ static enum err read_certificate(const struct console *console, struct bytes tex
     }
     if (identity.is_authority) {
         return error_set(error, ERR_INVALID,
-            "a CA certificate cannot be revoked; replace the CA (docs/security/certificates.md)");
+            "a CA certificate cannot be revoked: replace it with reckon authority rotate");
     }
     if (identity.role == PKI_ROLE_SERVER) {
         return error_set(error, ERR_INVALID,
-            "it is the certificate of server %" PRIu64 ", which ends with: reckon member remove",
+            "this is the certificate of server %" PRIu64 ": revoke it with reckon member remove",
             identity.server_id);
     }
     err = pki_certificate_verify(
         buffer_bytes(&console->authority), text, env_wall_ms(console->env), error);
     if (err != ERR_OK) {
-        error_prefix(error, "it opens nothing here");
+        error_prefix(error, "the credential is not valid in this cluster");
         return err;
     }
     snprintf(out_id, CREDENTIAL_ID_MAX + 1, "%s", identity.serial);
@@ -88,7 +88,7 @@ static enum err read_token(
     uint8_t hash[SHA256_SIZE];
 
     if (!is_token(text)) {
-        return error_set(error, ERR_INVALID, "it is no certificate, token or kubeconfig");
+        return error_set(error, ERR_INVALID, "not a certificate, token or kubeconfig");
     }
     if (token_decode(text, &token, NULL) == ERR_OK) {
         join_record_name_token(token.id, out_id);
@@ -109,7 +109,7 @@ static enum err read_config(const struct console *console, const struct doc *con
 
     if (tree_count(users) != 1) {
         return error_set(error, ERR_INVALID,
-            "it is a kubeconfig with %u users: give the certificate or token of one",
+            "the kubeconfig has %u users: specify the certificate or token of one of them",
             tree_count(users));
     }
     user = tree_at(&users->elements[0], "user");
@@ -118,8 +118,7 @@ static enum err read_config(const struct console *console, const struct doc *con
     }
     if (base64_decode(tree_text(user, "client-certificate-data"), &pem) != ERR_OK ||
         pem.size == 0) {
-        return error_set(
-            error, ERR_INVALID, "it is a kubeconfig without a certificate or token in it");
+        return error_set(error, ERR_INVALID, "the kubeconfig contains no certificate or token");
     }
     return read_certificate(console, buffer_bytes(&pem), out_id, error);
 }
@@ -153,10 +152,10 @@ static enum err read_operand(struct console *console, const char *operand,
         *error = (struct error){0};
         if (credential_read(bytes_of_string(operand), out_id) != ERR_OK) {
             return error_set(error, ERR_INVALID,
-                "\"%s\" is neither a file nor the id of a certificate or token", operand);
+                "\"%s\" is neither a file nor a certificate or token ID", operand);
         }
         return text_begins(bytes_of_string(out_id), "server-")
-                   ? error_set(error, ERR_INVALID, "servers end with: reckon member remove")
+                   ? error_set(error, ERR_INVALID, "to revoke a server, use reckon member remove")
                    : ERR_OK;
     }
     if (err != ERR_OK) {
@@ -190,7 +189,7 @@ static enum err renew_admin(struct console *console, struct error *error)
 
     if (console->arguments->cert != NULL || dir == NULL) {
         return error_set(error, ERR_INVALID,
-            "this command itself comes with that certificate: use another one, or --data");
+            "this command is authenticated with that certificate: use another one, or --data");
     }
     authority_init(&authority, console->cluster_id);
     err = authority_load(console->env, dir, &authority, error);
@@ -234,7 +233,7 @@ static enum err revoke(struct console *console, const char *id, struct console_o
         return err;
     }
     if (known.is_found) {
-        return error_set(error, ERR_EXISTS, "%s is revoked already", id);
+        return error_set(error, ERR_EXISTS, "%s is already revoked", id);
     }
     buffer_init(&object, BODY_MAX);
     err = revocation_encode(env_wall_ms(console->env), reason != NULL ? reason : "", &object);
@@ -279,8 +278,8 @@ enum exit_code run_revoke(const struct arguments *arguments)
     }
     printf("%s is revoked\n", id);
     if (is_renewed) {
-        printf(
-            "%s has a new administrator's certificate: make kubeconfigs anew\n", arguments->data);
+        printf("%s has a new admin certificate: recreate the kubeconfigs that use the old one\n",
+            arguments->data);
     }
     return EXIT_CODE_OK;
 }

@@ -38,7 +38,7 @@ enum exit_code run_seal_list(const struct arguments *arguments)
         char name[SEAL_KEYS_NAME_MAX];
         seal_keys_name(query.keys[i].id, name);
         printf("%s  %-10" PRIu64 "  %" PRIu64 "%s\n", name, query.keys[i].revision,
-            query.keys[i].secrets, query.keys[i].is_made ? "" : " (is being made)");
+            query.keys[i].secrets, query.keys[i].is_made ? "" : " (being created)");
     }
     if (query.plain > 0) {
         printf("%-16s  %-10s  %" PRIu64 "\n", "none", "", query.plain);
@@ -119,8 +119,8 @@ static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_S
         }
         if (err == ERR_OK && env_now_ms(console->env) - changed_ms > console->timeout_ms) {
             err = error_set(error, ERR_TIMEOUT,
-                "the leader goes on in the background, %" PRIu64 " of %" PRIu64
-                " Secrets are sealed anew; see reckon seal list",
+                "the leader continues in the background; %" PRIu64 " of %" PRIu64
+                " Secrets are re-encrypted so far, see reckon seal list",
                 done, query->secrets);
         }
         err = err == ERR_OK ? wait_a_moment(console, error) : err;
@@ -149,7 +149,7 @@ enum exit_code run_seal_rotate(const struct arguments *arguments)
     }
     seal_keys_name(id, name);
     printf("%" PRIu64
-           " Secrets are sealed with the key %s: keep it for backups (reckon seal key)\n",
+           " Secrets are encrypted with key %s: save it to restore backups (reckon seal key)\n",
         query.secrets, name);
     return EXIT_CODE_OK;
 }
@@ -168,12 +168,12 @@ static enum err print_keys(
             err = seal_file_encode(key, &text);
         } else if (query->keys[i].is_made) {
             return error_set(error, ERR_INVALID,
-                "what opens the keys of this cluster is in no such directory: give --data of one "
-                "of its servers");
+                "this directory cannot decrypt the cluster's encryption keys: set --data to the "
+                "data directory of one of its servers");
         }
     }
     if (err != ERR_OK) {
-        return error_set(error, err, "the keys cannot be written: %s", err_text(err));
+        return error_set(error, err, "cannot write the encryption keys: %s", err_text(err));
     }
     printf("%.*s", (int)text.size, (const char *)text.base);
     return ERR_OK;
@@ -188,7 +188,7 @@ enum exit_code run_seal_key(const struct arguments *arguments)
     enum err err;
 
     if (arguments->data == NULL) {
-        fprintf(stderr, "reckon seal key: --data is missing\n");
+        fprintf(stderr, "reckon seal key: --data is required\n");
         return EXIT_CODE_USAGE;
     }
     err = console_open(&console, arguments, &error);

@@ -37,7 +37,7 @@ static enum err note_key(void *data, const struct state_record *record, struct e
 
     if (query->count == SEAL_KEYS_MAX || object_key_decode(record->key, &key) != ERR_OK ||
         seal_keys_decode(key.name, record->body, &read) != ERR_OK) {
-        return error_set(error, ERR_MALFORMED, "the cluster's keys cannot be read");
+        return error_set(error, ERR_MALFORMED, "cannot read the cluster's encryption keys");
     }
     memcpy(made.id, read.id, SEAL_ID_SIZE);
     made.is_made = read.count > 0;

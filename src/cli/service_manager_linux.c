@@ -29,7 +29,7 @@ void service_manager_tell(const char *message)
     if (file < 0 ||
         sendto(file, message, strlen(message), MSG_NOSIGNAL, (const struct sockaddr *)&address,
             (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size)) < 0) {
-        trace(TRACE_WARNING, "cli", "the service manager does not listen at %s", path);
+        trace(TRACE_WARNING, "cli", "the service manager is not listening at %s", path);
     }
     if (file >= 0) {
         close(file);

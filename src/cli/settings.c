@@ -52,14 +52,14 @@ enum err settings_take(struct bytes text, const struct subcommand *subcommand,
         return err;
     }
     if (doc.type != DOC_OBJECT) {
-        return error_set(error, ERR_MALFORMED, "settings are lines like \"name: value\"");
+        return error_set(error, ERR_MALFORMED, "expected settings in the form \"name: value\"");
     }
     for (uint32_t i = 0; i < doc.count && err == ERR_OK; i++) {
         struct bytes name = doc_key(&doc.members[i]);
         struct bytes value;
         err = write_value(&doc.members[i].value, false, arena, &value);
         if (err != ERR_OK) {
-            return error_set(error, err, "%.*s: a text, a number or a list is wanted",
+            return error_set(error, err, "%.*s: expected a string, a number or a list",
                 name.size < 64 ? (int)name.size : 64, (const char *)name.base);
         }
         if (value.base != NULL) {

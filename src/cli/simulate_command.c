@@ -51,7 +51,7 @@ static void on_tell_due(void *data)
 
     if (running != simulation->told) {
         simulation->told = running;
-        snprintf(text, sizeof text, "%" PRIu32 " pods run", running);
+        snprintf(text, sizeof text, "%" PRIu32 " pods are running", running);
         tell(simulation, text);
     }
 }
@@ -80,7 +80,7 @@ static void on_nodes_ready(void *data)
         err = hollow_deploy(simulation->hollow, text, left < DEPLOYMENT ? left : DEPLOYMENT);
     }
     if (err != ERR_OK) {
-        (void)error_set(&error, err, "the pods cannot be made: %s", err_text(err));
+        (void)error_set(&error, err, "cannot create the pods: %s", err_text(err));
         fail(simulation, &error);
         return;
     }
@@ -236,6 +236,6 @@ enum exit_code run_simulate(const struct arguments *arguments)
         fprintf(stderr, "reckon simulate: %s\n", simulation.error.text);
         return EXIT_CODE_FAILED;
     }
-    printf("the data stays in %s\n", simulation.dir);
+    printf("the data is kept in %s\n", simulation.dir);
     return EXIT_CODE_OK;
 }

@@ -180,11 +180,11 @@ static void on_expired(void *data)
         look(up);
         return;
     }
-    error_set(&error, ERR_TIMEOUT, "not everything was up after %d s; see %s/*.trace",
+    error_set(&error, ERR_TIMEOUT, "the cluster was not ready after %d s; see %s/*.trace",
         START_MS / 1000, up->options.dir);
     for (unsigned i = 0; i < up->members_count; i++) {
         if (up->members[i]->phase != UP) {
-            error_set(&error, ERR_TIMEOUT, "%s was not up after %d s; see %s",
+            error_set(&error, ERR_TIMEOUT, "%s was not ready after %d s; see %s",
                 up->members[i]->member.name, START_MS / 1000, up->members[i]->member.trace);
             break;
         }
@@ -226,7 +226,7 @@ static void on_member_ended(void *data, const struct error *error, int exit_code
     up_member_say(&running->member, &up->member_options);
     up_member_last_words(&running->member, up->env, last_words);
     if (error->code == ERR_OK) {
-        error_set(&failure, ERR_UNAVAILABLE, "%s ended (%s %d): %s", running->member.name,
+        error_set(&failure, ERR_UNAVAILABLE, "%s exited (%s %d): %s", running->member.name,
             signal != 0 ? "signal" : "exit code", signal != 0 ? signal : exit_code, last_words);
     }
     running->phase = STARTING;
@@ -235,7 +235,7 @@ static void on_member_ended(void *data, const struct error *error, int exit_code
         fail(up, &failure);
         return;
     }
-    tell(up, "%s; it is started again", failure.text);
+    tell(up, "%s; restarting it", failure.text);
     if (!running->was_ready && running->asking == NULL && running->member.number > 1) {
         /* Its token may have been used by a run that was interrupted. */
         ask_token(running);
@@ -292,7 +292,8 @@ static void on_asked(void *data, const struct error *outcome)
         }
     } else {
         up_member_last_words(&running->member, up->env, last_words);
-        error_set(&error, error.code, "no token for %s: %s", running->member.name, last_words);
+        error_set(&error, error.code, "cannot create a join token for %s: %s", running->member.name,
+            last_words);
     }
     if (error.code != ERR_OK) {
         fail(up, &error);
@@ -392,7 +393,8 @@ static void on_voting(void *data, const struct error *error)
         return;
     }
     up->are_voters = true;
-    tell(up, up->servers > 1 ? "all %u servers vote" : "the server leads", up->servers);
+    tell(up, up->servers > 1 ? "all %u servers are voting members" : "the server is the leader",
+        up->servers);
     advance(up);
 }
 
@@ -414,7 +416,7 @@ static bool add_kubeconfig(struct up *up)
         err = kubeconfig_add(up->env, up->options.kubeconfig, &added, &error);
     }
     if (err != ERR_OK) {
-        tell(up, "left as it is: %s", error.text);
+        tell(up, "the kubeconfig was not modified: %s", error.text);
         return false;
     }
     return true;
@@ -437,9 +439,9 @@ static void hash_certificates(struct up *up, uint8_t out_hash[SHA256_SIZE])
 static void on_renewed(struct up *up, const struct error *error)
 {
     if (error->code != ERR_OK) {
-        tell(up, "the kubeconfig is not renewed: %s", error->text);
+        tell(up, "cannot renew the kubeconfig: %s", error->text);
     } else if (up->options.kubeconfig == NULL || add_kubeconfig(up)) {
-        tell(up, "the kubeconfig has the new certificate");
+        tell(up, "updated the kubeconfig with the new certificate");
     }
 }
 
@@ -503,7 +505,8 @@ static void look(struct up *up)
     struct error error = {0};
 
     if (up->is_host_open && up_host_let_pass(&up->record, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "up", "nodes behind another packet filter: %s", error.text);
+        trace(TRACE_WARNING, "up", "cannot allow node traffic through the host firewall: %s",
+            error.text);
     }
     hash_certificates(up, hash);
     if (up->errand == NULL && memcmp(hash, up->shown, sizeof hash) != 0) {
@@ -579,14 +582,14 @@ static enum err continue_record(struct up *up, struct error *error)
     up->nodes = up->options.has_nodes ? (unsigned)up->options.nodes : record->nodes;
     if (up->servers < record->servers) {
         return error_set(error, ERR_INVALID,
-            "the cluster in %s has %" PRIu32 " servers, and needs most of them: give --servers "
-            "%" PRIu32 " or more",
+            "the cluster in %s has %" PRIu32 " servers and needs a quorum: use --servers %" PRIu32
+            " or more",
             up->options.dir, record->servers, record->servers);
     }
     if (record->nodes == 0 && up->nodes > 0) {
         return error_set(error, ERR_INVALID,
-            "the servers in %s listen on loopback, where no node reaches them: begin with --nodes "
-            "in a new directory",
+            "the servers in %s listen on loopback, which nodes cannot reach: use --nodes with a "
+            "new directory",
             up->options.dir);
     }
     record->servers = up->servers;
@@ -602,7 +605,7 @@ static enum err take_dir(struct up *up, struct error *error)
     enum err err = env_dir_make(up->env, up->options.dir);
 
     if (err != ERR_OK && err != ERR_EXISTS) {
-        return error_set(error, err, "%s: cannot be made: %s", up->options.dir, err_text(err));
+        return error_set(error, err, "%s: cannot create: %s", up->options.dir, err_text(err));
     }
     err = up_host_resolve(up->options.dir, up->dir, error);
     if (err == ERR_OK && strlen(up->dir) > UP_DIR_MAX) {
@@ -615,8 +618,8 @@ static enum err take_dir(struct up *up, struct error *error)
     err = env_file_open(up->env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &up->lock, error);
     if (err == ERR_BUSY) {
         return error_set(error, err,
-            "reckon up runs in %s already; reckon up --down --data %s ends it", up->options.dir,
-            up->options.dir);
+            "reckon up is already running in %s; stop it with reckon up --down --data %s",
+            up->options.dir, up->options.dir);
     }
     if (err != ERR_OK) {
         return err;
@@ -644,12 +647,12 @@ static enum err open_host(struct up *up, struct error *error)
     }
     up->is_host_open = true;
     if (!is_routed) {
-        tell(up, "10.244.0.0/16 leads elsewhere: pods are not reached from this machine, only from "
-                 "nodes");
+        tell(up, "10.244.0.0/16 leads elsewhere (conflicting route): pods are reachable only from "
+                 "nodes, not from this machine");
     }
     err = up_host_lead_out(&up->record, error);
     if (err != ERR_OK) {
-        tell(up, "nodes do not reach other machines: %s", error->text);
+        tell(up, "nodes cannot reach other machines: %s", error->text);
         *error = (struct error){0};
     }
     return ERR_OK;
@@ -732,7 +735,7 @@ static void undo(struct up *up)
         up_dir_remove(up->env, path);
     }
     if (up->is_new && env_path_remove(up->env, up->dir) != ERR_OK) {
-        trace(TRACE_INFO, "up", "%s holds other things and stays", up->dir);
+        trace(TRACE_INFO, "up", "%s contains other files and was not removed", up->dir);
     }
 }
 

@@ -75,7 +75,8 @@ static enum err catch_signals(struct running *running)
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0] && err == ERR_OK; i++) {
         err = env_posix_on_signal(running->env, numbers[i], on_signal, running);
     }
-    return err == ERR_OK ? ERR_OK : error_set(&running->error, err, "cannot catch signals");
+    return err == ERR_OK ? ERR_OK
+                         : error_set(&running->error, err, "cannot install signal handlers");
 }
 
 static enum exit_code run_until_stopped(struct running *running, const struct arguments *arguments)
@@ -128,7 +129,7 @@ static void on_look(void *data)
     ending->error = (struct error){0};
     err = up_dir_holder(ending->env, ending->dir, &pid, &ending->error);
     if (err == ERR_OK && pid != 0) {
-        err = error_set(&ending->error, ERR_BUSY, "process %d does not end", pid);
+        err = error_set(&ending->error, ERR_BUSY, "process %d did not exit", pid);
     } else if (err == ERR_OK) {
         err = up_dir_clean(ending->env, ending->dir, &ending->error);
     }
@@ -172,7 +173,7 @@ static enum exit_code bring_down(struct env *env, const char *dir)
         fprintf(stderr, "reckon up: %s\n", ending.error.text);
         return EXIT_CODE_FAILED;
     }
-    printf("nothing runs over %s any more; its data is still there\n", dir);
+    printf("stopped everything that used %s; the data is kept\n", dir);
     return EXIT_CODE_OK;
 }
 
@@ -200,7 +201,7 @@ enum exit_code run_up(const struct arguments *arguments)
         return bring_down(env, dir_of(arguments));
     }
     if (doctor_machine_stops_up(dir_of(arguments), wants_nodes(env, arguments), &finding)) {
-        fprintf(stderr, "reckon up: %s\ntype: %s\n", finding.text, finding.next);
+        fprintf(stderr, "reckon up: %s\nrun: %s\n", finding.text, finding.next);
         return EXIT_CODE_FAILED;
     }
     running.env = env;
@@ -267,7 +268,7 @@ enum exit_code run_up_node(const struct arguments *arguments)
 
     if (arguments->data == NULL || sscanf(arguments->operands[0], "node%2u", &number) != 1 ||
         number == 0 || number > UP_NODES_MAX) {
-        fprintf(stderr, "reckon up node: needs --data, and a NAME like node1\n");
+        fprintf(stderr, "reckon up node: requires --data and a NAME such as node1\n");
         return EXIT_CODE_USAGE;
     }
     if (env_posix_create(&env) != ERR_OK) {

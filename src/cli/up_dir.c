@@ -15,7 +15,7 @@ void up_dir_remove(struct env *env, const char *path)
     enum err err = env_path_remove(env, path);
 
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
-        trace(TRACE_WARNING, "up", "%s cannot be removed: %s", path, err_text(err));
+        trace(TRACE_WARNING, "up", "cannot remove %s: %s", path, err_text(err));
     }
 }
 
@@ -62,9 +62,10 @@ enum err up_dir_read(
         return err;
     }
     err = up_record_decode(buffer_bytes(&text), out_record);
-    return err == ERR_OK ? ERR_OK
-                         : error_set(error, err, "%s/up: %s: is this a directory of reckon up?",
-                               dir, err_text(err));
+    return err == ERR_OK
+               ? ERR_OK
+               : error_set(error, err, "%s/up: %s: was this directory created by reckon up?", dir,
+                     err_text(err));
 }
 
 enum err up_dir_holder(struct env *env, const char *dir, int *out_pid, struct error *error)
@@ -92,7 +93,8 @@ enum err up_dir_holder(struct env *env, const char *dir, int *out_pid, struct er
     *out_pid = (int)strtol(text, NULL, 10);
     return err == ERR_OK && *out_pid > 1
                ? ERR_OK
-               : error_set(error, err == ERR_OK ? ERR_MALFORMED : err, "%s: whose is it?", path);
+               : error_set(error, err == ERR_OK ? ERR_MALFORMED : err,
+                     "%s: cannot read the process ID of the lock holder", path);
 }
 
 static bool is_held(struct env *env, const char *path)
@@ -132,7 +134,7 @@ enum err up_dir_clean(struct env *env, const char *dir, struct error *error)
         return ERR_OK;
     }
     if (err == ERR_OK && do_members_run(env, dir, &record)) {
-        err = error_set(error, ERR_BUSY, "something of %s still runs", dir);
+        err = error_set(error, ERR_BUSY, "processes that use %s are still running", dir);
     }
     if (err == ERR_OK) {
         err = up_dir_sweep(env, dir, error);

@@ -137,7 +137,8 @@ enum err up_host_choose(uint8_t *subnet, struct error *error)
             return ERR_OK;
         }
     }
-    return error_set(error, ERR_EXISTS, "every network of 10.201.0.0/16 is in use here");
+    return error_set(
+        error, ERR_EXISTS, "every subnet of 10.201.0.0/16 is already in use on this machine");
 }
 
 /* -- The bridge -------------------------------------------------------------------------------- */
@@ -153,7 +154,7 @@ static enum err open_bridge(struct rtnetlink *host, const struct up_record *reco
     err = rtnetlink_add_bridge(host, name, error);
     if (err == ERR_FORBIDDEN) {
         return error_set(error, err,
-            "nodes need root (CAP_NET_ADMIN, CAP_SYS_ADMIN); --nodes 0 runs servers alone");
+            "nodes require root (CAP_NET_ADMIN, CAP_SYS_ADMIN); use --nodes 0 to run only servers");
     }
     if (err != ERR_OK && err != ERR_EXISTS) {
         return err;
@@ -212,7 +213,7 @@ enum err up_host_open(const struct up_record *record, bool *out_is_routed, struc
         err = open_route(&host, &route, out_is_routed, error);
     }
     if (err != ERR_OK && up_host_close(record, &ignored) != ERR_OK) {
-        error_prefix(error, "%s, after", ignored.text);
+        error_prefix(error, "%s, while cleaning up after", ignored.text);
     }
     return err;
 }
@@ -295,10 +296,9 @@ static enum err remove_cgroups(const char *path, struct error *error)
         return ERR_OK;
     }
     code = nftw(path, remove_folder, FOLDERS_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-    return code == 0
-               ? ERR_OK
-               : error_set(error, err_from_errno(code < 0 ? errno : code),
-                     "%s cannot be removed: %s", path, strerrordesc_np(code < 0 ? errno : code));
+    return code == 0 ? ERR_OK
+                     : error_set(error, err_from_errno(code < 0 ? errno : code),
+                           "cannot remove %s: %s", path, strerrordesc_np(code < 0 ? errno : code));
 }
 
 static enum err close_cgroups(const struct up_record *record, struct error *error)

@@ -97,8 +97,7 @@ static void print_servers(
         printf("{\"level\":%u,\"neededVersion\":\"%s\",\"servers\":[", cluster->level,
             cluster->version);
     } else {
-        printf("level %u: servers need version %s or a newer one\n\n", cluster->level,
-            cluster->version);
+        printf("level %u: servers need version %s or newer\n\n", cluster->level, cluster->version);
         printf("%-6s %-28s %-12s %s\n", "SERVER", "ADDRESS", "VERSION", "READS LEVEL");
     }
     for (uint32_t i = 0; i < status->members_count; i++) {

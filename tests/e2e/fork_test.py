@@ -363,7 +363,7 @@ def it_reaches_nobody(fork, there, stranger):
     there.expect("fork of", "get --raw /api/v1/nodes/node1/proxy/healthz", code=1)
     there.expect("-fork-of-", "version")
     for words in (("member", "add"), ("token", "create")):
-        if "no server and no node joins" not in fork.run(*words, code=1):
+        if "servers and nodes cannot join" not in fork.run(*words, code=1):
             raise SystemExit("others may join the fork")
     if "a fork of" not in fork.run("status"):
         raise SystemExit("the fork does not say that it is one")

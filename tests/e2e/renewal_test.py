@@ -54,7 +54,7 @@ def outlives_its_certificates(here):
         last = max(map(end_of, files))
         for line in here.up.stdout:
             print(line, end="", flush=True)
-            if "kubeconfig has the new certificate" in line:
+            if "kubeconfig with the new certificate" in line:
                 break
         here.until(lambda: is_past(here, last), "the first certificates have ended")
         if min(map(end_of, files)) <= last:
@@ -82,7 +82,7 @@ def gets_another_authority(here):
     """Server, node, pods and the kubeconfig follow; tokens of service accounts stay good."""
     before = container(here)
     token = here.k("create", "token", "default", tells=False).strip()
-    for told in ["trusted beside", "new authority signs", "trusted no more"]:
+    for told in ["trusted in addition", "now the signing CA", "no longer trusted"]:
         here.until(lambda told=told: told in step(here), "the authority is %s" % told)
     here.until(lambda: subprocess.run(here.command(["get", "nodes"]), capture_output=True,
                                       check=False).returncode == 0, "the kubeconfig follows")

@@ -117,7 +117,7 @@ def brings_back_what_dies(reckon, data, network, flags):
         victim = [pid for pid in children(up.process.pid)
                   if pattern.search(traces.read("/proc/%d/cmdline" % pid))]
         os.kill(victim[0], signal.SIGKILL)
-        up.wait_for("%s ended" % name)
+        up.wait_for("%s exited" % name)
         if up.wait_for("%s: the API is at (.*)" % name).group(1) != place:
             raise SystemExit("it came back elsewhere:\n%s" % up.text)
     if up.end(signal.SIGINT) != 0:
@@ -174,7 +174,7 @@ def says_what_is_missing(reckon, data, network):
                            data, "--servers", "1", "--nodes", "1"], text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TIMEOUT_S,
                           env=calm)
-    if done.returncode != 1 or not done.stdout.endswith("type: apt install runc\n"):
+    if done.returncode != 1 or not done.stdout.endswith("run: apt install runc\n"):
         raise SystemExit("without a runtime it ends with %d:\n%s" % (done.returncode, done.stdout))
     expect_clean(data, network)
 

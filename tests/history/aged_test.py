@@ -82,7 +82,7 @@ def check(cluster, api):
     cluster.start(1)
     revision = write_until(world.Api(cluster), lambda: revision_for_all(cluster))
     told = cluster.run("log", "verify", "--decisions", "--data", cluster.data(1))
-    if "the whole state is what a leader has written" not in told:
+    if "the replayed state matches the state hash" not in told:
         raise SystemExit("no state was compared:\n" + told)
 
     cluster.start(2)
@@ -93,7 +93,7 @@ def check(cluster, api):
 
     apis[0].ask("PATCH", PATH + "/keys", {"data": {"p": "new"}}, form=world.PATCHES["merge"])
     told = cluster.run("redact", "cm/keys", "--yes", "--data", cluster.data(1))
-    if "from before the oldest entry" not in told:
+    if "older than the oldest retained entry" not in told:
         raise SystemExit("the oldest version is not named:\n" + told)
     for one in apis:
         wait_for(one, revision, is_redacted)

@@ -68,7 +68,7 @@ static void on_ready(void *data)
         env_posix_stop(browsing->env);
         return;
     }
-    printf("%s\nCtrl-C ends it.\n", browse_http_url(browsing->http));
+    printf("%s\nPress Ctrl-C to stop.\n", browse_http_url(browsing->http));
     fflush(stdout);
     open_browser(browsing);
 }
@@ -80,7 +80,7 @@ static void on_ended(void *data)
     struct browsing *browsing = data;
 
     if (!browsing->is_stopping) {
-        (void)error_set(&browsing->error, ERR_REFUSED, "kubectl proxy has ended");
+        (void)error_set(&browsing->error, ERR_REFUSED, "kubectl proxy exited");
     }
     env_posix_stop(browsing->env);
 }

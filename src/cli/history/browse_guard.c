@@ -91,20 +91,22 @@ struct browse_ruling browse_guard_judge(
     const struct browse_guard *guard, const struct http_head *head, const struct url *url)
 {
     if (!is_loopback(http_head_value(head, "host"))) {
-        return refuse(403, "This page is served to 127.0.0.1 and localhost alone.");
+        return refuse(403, "This page is served only to 127.0.0.1 and localhost.");
     }
     if (!is_of_api(url)) {
         return text_is(head->method, "GET") ? (struct browse_ruling){.what = BROWSE_FILE}
-                                            : refuse(405, "A page can only be read.");
+                                            : refuse(405, "Pages support only GET requests.");
     }
     if (!is_from_page(head) ||
         (text_is(head->method, "POST") && http_head_value(head, "origin").size == 0)) {
-        return refuse(403, "Another page asked for this.");
+        return refuse(403, "Cross-origin requests are not allowed.");
     }
     if (!has_token(guard, head)) {
-        return refuse(401, "Open the address that reckon browse has printed: it lets you in.");
+        return refuse(
+            401, "Open the URL that reckon browse printed: it contains the access token.");
     }
     return is_needed(head, url)
                ? (struct browse_ruling){.what = BROWSE_API}
-               : refuse(403, "reckon browse passes on only what its page needs: use kubectl.");
+               : refuse(403,
+                     "reckon browse forwards only the requests that its page needs: use kubectl.");
 }

@@ -132,7 +132,7 @@ static void answer_file(struct visit *visit, const struct url *url)
             return;
         }
     }
-    fail(visit, 404, "There is no such page.");
+    fail(visit, 404, "Page not found.");
 }
 
 /* -- The API ----------------------------------------------------------------------------------- */
@@ -188,7 +188,7 @@ static void hand_on(struct visit *visit)
     part = buffer_bytes(&visit->asked);
     err = err == ERR_OK ? env_stream_write(visit->api, &part, 1, on_asked, visit) : err;
     if (err != ERR_OK) {
-        fail(visit, 502, "kubectl proxy does not answer: start reckon browse again.");
+        fail(visit, 502, "kubectl proxy is not responding: restart reckon browse.");
         return;
     }
     visit->writes++;
@@ -206,7 +206,7 @@ static void serve(struct visit *visit)
     env_timer_stop(visit->timer);
     arena_init(&arena, ARENA_MAX);
     if (url_decode(visit->head.target, &arena, &url) != ERR_OK) {
-        fail(visit, 400, "This is no address.");
+        fail(visit, 400, "Invalid URL.");
         arena_deinit(&arena);
         return;
     }
@@ -258,7 +258,7 @@ static void on_read(void *data, enum err result, struct bytes chunk)
     result = result == ERR_OK ? take_request(visit, &is_whole) : result;
     visit->is_served = is_whole || result != ERR_OK;
     if (result != ERR_OK) {
-        fail(visit, result == ERR_TOO_BIG ? 413 : 400, "This is no request that is understood.");
+        fail(visit, result == ERR_TOO_BIG ? 413 : 400, "Malformed or oversized request.");
     } else if (is_whole) {
         serve(visit);
     }

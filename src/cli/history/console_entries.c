@@ -29,7 +29,7 @@ static enum err on_reply(void *data, struct bytes payload, struct error *error)
     enum err err = log_cursor_decode_all(payload, pass_on, data);
 
     return err == ERR_MALFORMED && error->code == ERR_OK
-               ? error_set(error, err, "the server's answer cannot be read")
+               ? error_set(error, err, "cannot decode the server's response")
                : err;
 }
 

@@ -232,8 +232,9 @@ static enum err read_head(struct env *env, const char *dir, struct received *rec
         err = fork_stream_read(buffer_bytes(&forking->text), &stream, &size);
     }
     if (err != ERR_OK) {
-        return error_set(error, err, "the server's answer: %s",
-            err == ERR_VERSION ? "it has a newer version than this program" : err_text(err));
+        return error_set(error, err, "cannot decode the server's response: %s",
+            err == ERR_VERSION ? "its format is newer than this version of reckon supports"
+                               : err_text(err));
     }
     received->at = size;
     forking->origin = stream.origin;
@@ -271,8 +272,8 @@ static enum err make_path(const struct arguments *arguments, const struct kubect
 
     if (arguments->at != NULL && when_parse(bytes_of_string(arguments->at), 0, &when) != ERR_OK) {
         return error_set(error, ERR_INVALID,
-            "--at %.100s: a revision is expected, a time such as 2026-01-02T03:04:05Z, or how long "
-            "ago, such as -15m",
+            "--at %.100s: expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
+            "relative time such as -15m",
             arguments->at);
     }
     arena_init(&arena, ARENA_MAX);
@@ -353,7 +354,7 @@ static enum err past_read(const struct data_log *source, const struct arguments 
     choice->origin.time_ms = point.time_ms;
     return err == ERR_OK ? ERR_OK
                          : error_set(error, err, "--at %.100s: %s", at,
-                               err == ERR_GONE ? "that is older than what is kept" : err_text(err));
+                               err == ERR_GONE ? "older than the retained history" : err_text(err));
 }
 
 /* Keep beside the archive what the fork needs of the other directory. */
@@ -374,9 +375,9 @@ static enum err keep_beside(struct env *env, const char *dir, const char *source
     if (err == ERR_OK) {
         err = seal_keys_write(&keys, view, &text);
     }
-    return err == ERR_OK
-               ? keep_keys(env, dir, buffer_bytes(&text), error)
-               : error_set(error, err, "%s: the keys of its Secrets: %s", source, err_text(err));
+    return err == ERR_OK ? keep_keys(env, dir, buffer_bytes(&text), error)
+                         : error_set(error, err, "%s: cannot copy the Secret encryption keys: %s",
+                               source, err_text(err));
 }
 
 static enum err take_over(void *data, struct env *env, const char *dir, struct error *error)
@@ -425,7 +426,7 @@ static void print_made(const struct forking *forking, const struct new_cluster *
            "  reckon server --data %s --api 127.0.0.1:7443 &\n"
            "  reckon kubeconfig --data %s > %s/kubeconfig\n"
            "  export KUBECONFIG=%s/kubeconfig\n"
-           "What turned out well there happens here by:\n"
+           "To apply the fork's changes to the original cluster:\n"
            "  reckon diff %" PRIu64 ".. -o plan > plan.json\n"
            "  KUBECONFIG=%s reckon rollback --plan plan.json --dry-run\n",
         made->dir, made->dir, made->dir, made->dir, forking->origin.revision, here);
@@ -445,7 +446,7 @@ enum exit_code run_fork(const struct arguments *arguments)
     enum err err;
 
     if (arguments->data == NULL) {
-        fprintf(stderr, "reckon fork: --data is missing: which directory shall it have?\n");
+        fprintf(stderr, "reckon fork: --data is required: specify a new directory for the fork\n");
         return EXIT_CODE_USAGE;
     }
     buffer_init(&forking.text, FORK_STREAM_HEAD_MAX);

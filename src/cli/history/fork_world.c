@@ -65,8 +65,7 @@ enum err fork_world_enter(struct env *env, const char *dir, bool *out_is_fork, s
         return ERR_OK;
     }
     if (err == ERR_OK && fork_decode(buffer_bytes(&mark), &origin) != ERR_OK) {
-        err = error_set(
-            error, ERR_CORRUPT, "%s/fork: it does not say where the fork comes from", dir);
+        err = error_set(error, ERR_CORRUPT, "%s/fork: cannot decode the fork's origin", dir);
     }
     if (err == ERR_OK) {
         env_posix_seclude();

@@ -41,7 +41,7 @@ enum err log_decisions_tell(const struct decision_check *decision_check, struct 
     enum err err = ERR_OK;
 
     if (decision_check->last == 0) {
-        add(out, &err, "there is no entry\n");
+        add(out, &err, "no entries\n");
         return err;
     }
     if (decision_check->difference.size > 0) {
@@ -51,38 +51,40 @@ enum err log_decisions_tell(const struct decision_check *decision_check, struct 
                   : err;
         add(out, &err, "\n");
     }
-    add(out, &err, "entries %" PRIu64 " to %" PRIu64 ": %" PRIu64 " decision%s made again, %s\n",
+    add(out, &err, "entries %" PRIu64 " to %" PRIu64 ": %" PRIu64 " decision%s replayed, %s\n",
         decision_check->first, decision_check->last, decision_check->same,
         plural(decision_check->same),
-        decision_check->difference.size > 0 ? "the same up to there" : "all the same");
+        decision_check->difference.size > 0 ? "all matching up to that entry" : "all matching");
     if (decision_check->fixes > 0) {
         add(out, &err,
-            "%" PRIu64 " time%s the whole state is what a leader has written that it was\n",
+            "%" PRIu64 " time%s the replayed state matches the state hash that a leader recorded\n",
             decision_check->fixes, plural(decision_check->fixes));
     }
     if (decision_check->events > 0) {
-        add(out, &err, "%" PRIu64 " more record%s Events of what took effect\n",
+        add(out, &err, "%" PRIu64 " more record%s Events for changes that took effect\n",
             decision_check->events, decision_check->events == 1 ? "s" : "");
     }
     if (decision_check->silent > 0) {
-        add(out, &err, "%" PRIu64 " more: an older program did not write what it looked at\n",
+        add(out, &err,
+            "%" PRIu64 " more not checked: an older version did not record their inputs\n",
             decision_check->silent);
     }
     if (decision_check->early > 0) {
-        add(out, &err, "%" PRIu64 " more were made from a state that is no longer kept\n",
+        add(out, &err, "%" PRIu64 " more were based on a state that is no longer retained\n",
             decision_check->early);
     }
     if (decision_check->purged > 0) {
-        add(out, &err, "%" PRIu64 " more depend on what was purged\n", decision_check->purged);
+        add(out, &err, "%" PRIu64 " more depend on purged data\n", decision_check->purged);
     }
     for (uint32_t i = 0; i < decision_check->strangers_count; i++) {
         const struct decision_check_stranger *stranger = &decision_check->strangers[i];
 
-        add(out, &err, "%" PRIu64 " more by %s %u, which this program does not have: ask %s\n",
+        add(out, &err,
+            "%" PRIu64 " more by %s %u, which this binary does not include: verify them with %s\n",
             stranger->decisions, stranger->reactor, stranger->version, stranger->program);
     }
     if (decision_check->others > 0) {
-        add(out, &err, "%" PRIu64 " more by others that this program does not have\n",
+        add(out, &err, "%" PRIu64 " more by other controllers that this binary does not include\n",
             decision_check->others);
     }
     return err;

@@ -87,7 +87,7 @@ static enum exit_code run_asking(const struct arguments *arguments, const char *
     enum err err;
 
     if (arguments->offline && arguments->data == NULL) {
-        fprintf(stderr, "reckon %s: --offline needs --data\n", words);
+        fprintf(stderr, "reckon %s: --offline requires --data\n", words);
         return EXIT_CODE_USAGE;
     }
     if (arguments->offline) {
@@ -142,13 +142,13 @@ static enum err finish_proof(struct buffer *answer, struct bytes since, struct e
     if (since.size > 0) {
         if (checkpoint_decode(since, &before) != ERR_OK ||
             checkpoint_decode(inclusion_proof.checkpoint, &log) != ERR_OK) {
-            return error_set(error, ERR_MALFORMED, "there is no checkpoint");
+            return error_set(error, ERR_MALFORMED, "cannot decode the checkpoint");
         }
         if (!merkle_has_prefix(
                 &inclusion_proof.prefix, before.size, &before.root, log.size, &log.root)) {
             return error_set(error, ERR_CORRUPT,
                 "this log of %" PRIu64 " entries does not begin with the %" PRIu64
-                " of that checkpoint: it is another one, or was changed",
+                " entries of that checkpoint: it is a different log or was modified",
                 log.size, before.size);
         }
     }
@@ -169,7 +169,8 @@ enum exit_code run_log_prove(const struct arguments *arguments)
     enum err err = number_text_parse(arguments->operands[0], &index);
 
     if (err != ERR_OK) {
-        fprintf(stderr, "reckon log prove: \"%s\" is no entry's index\n", arguments->operands[0]);
+        fprintf(stderr, "reckon log prove: \"%s\" is not a valid entry index\n",
+            arguments->operands[0]);
         return EXIT_CODE_USAGE;
     }
     if (arguments->since != NULL) {
@@ -255,7 +256,8 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
     }
     if (err == ERR_OK && arguments->since != NULL && !has_checkpoint(&checking->since, &before)) {
         err = error_set(error, ERR_CORRUPT,
-            "nothing in it is about %s: make one with reckon log prove --since", arguments->since);
+            "the proof does not cover %s: create one that does with reckon log prove --since",
+            arguments->since);
     }
     if (err != ERR_OK) {
         return err;
@@ -269,7 +271,8 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
     if (err != ERR_OK || before.size == 0) {
         return err;
     }
-    size = snprintf(text, sizeof text, ", which begins with the %" PRIu64 " of ", before.size);
+    size =
+        snprintf(text, sizeof text, ", which begins with the %" PRIu64 " entries of ", before.size);
     err = buffer_append(out, text, (size_t)size);
     if (err == ERR_OK) {
         const char *name = arguments->since != NULL ? arguments->since : "an earlier checkpoint";
@@ -327,7 +330,8 @@ enum exit_code run_log_check(const struct arguments *arguments)
     enum err err;
 
     if (arguments->public_key == NULL) {
-        fprintf(stderr, "reckon log check: --key is missing: the file that reckon log key wrote\n");
+        fprintf(stderr,
+            "reckon log check: --key is required: specify the file that reckon log key wrote\n");
         return EXIT_CODE_USAGE;
     }
     err = check(arguments, &checking, &text, &error);

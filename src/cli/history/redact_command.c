@@ -53,7 +53,7 @@ static enum err find_subject(
     (void)text_next(&question.name, '/', &question.type);
     err = query_question_resolve(&question, out_subject, error);
     return err == ERR_OK && (out_subject->kind == NULL || out_subject->name.size == 0)
-               ? error_set(error, ERR_INVALID, "name one object: TYPE/NAME")
+               ? error_set(error, ERR_INVALID, "specify one object as TYPE/NAME")
                : err;
 }
 
@@ -74,7 +74,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry, struct e
 
     return err == ERR_OK ? err
                          : error_set(error, err,
-                               "there is more than can go at once: begin with a lower --to");
+                               "too many versions to redact at once: start with a lower --to");
 }
 
 /* Where retention has taken the log's beginning, a version may be in no entry any more. */
@@ -101,7 +101,7 @@ static enum err see_oldest(struct redacting *redacting, struct error *error)
     }
     return err == ERR_OK || error->code != ERR_OK
                ? err
-               : error_set(error, err, "the oldest state cannot be read: %s", err_text(err));
+               : error_set(error, err, "cannot read the oldest snapshot: %s", err_text(err));
 }
 
 /* Who still has what is to be forgotten? */
@@ -110,20 +110,21 @@ static enum err check_rest(const struct redacting *redacting, struct error *erro
     const struct redaction *redaction = &redacting->redaction;
 
     if (redaction->count == 0 && redaction->oldest == 0) {
-        return error_set(error, ERR_NOT_FOUND, "no version of it up to there is in the log");
+        return error_set(
+            error, ERR_NOT_FOUND, "the log has no version of the object up to that revision");
     }
     if (redacting->revision > 0 &&
         redaction_is_present(redaction, buffer_bytes(&redacting->body), redacting->revision)) {
         return error_set(error, ERR_INVALID,
-            "the object has the same data now, at revision %" PRIu64
-            " (kubectl apply repeats it in an annotation): change that first",
+            "the object still has the same data at its current revision %" PRIu64
+            " (kubectl apply copies it to an annotation): change the object first",
             redacting->revision);
     }
-    return redaction->later == 0
-               ? ERR_OK
-               : error_set(error, ERR_INVALID,
-                     "revision %" PRIu64 " has some of the same data: it must go, too, with --to",
-                     redaction->later);
+    return redaction->later == 0 ? ERR_OK
+                                 : error_set(error, ERR_INVALID,
+                                       "revision %" PRIu64
+                                       " contains some of the same data: raise --to to include it",
+                                       redaction->later);
 }
 
 static enum err find(struct redacting *redacting, uint64_t to, struct error *error)
@@ -186,8 +187,8 @@ static enum err redact_some(struct redacting *redacting, uint32_t *inout_next, s
     }
     err = console_entries_purge(&redacting->console, purge, &outcome, error);
     if (err == ERR_OK) {
-        printf("entry %" PRIu64 " has it that every server forgets the data of %" PRIu32
-               " entries\n",
+        printf("redaction committed as entry %" PRIu64
+               "; every server will erase the data of %" PRIu32 " entries\n",
             outcome.index, purge->count);
     }
     return err;
@@ -218,7 +219,8 @@ static enum err tombstone(struct redacting *redacting, struct error *error)
         return ERR_OK; /* An older server: its snapshots were deleted with the entries. */
     }
     if (err == ERR_OK && redaction->oldest != 0) {
-        printf("entry %" PRIu64 " has it that every server takes it out of the oldest state\n",
+        printf("redaction committed as entry %" PRIu64
+               "; every server will erase the object from its oldest snapshot\n",
             outcome.index);
     }
     return err;
@@ -232,7 +234,7 @@ static enum err redact(struct redacting *redacting, struct error *error)
 
     if (err == ERR_OK && !tells) {
         err = error_set(
-            error, ERR_VERSION, "not all servers can do that: see reckon version --cluster");
+            error, ERR_VERSION, "not all servers support this: see reckon version --cluster");
     }
     while (err == ERR_OK && next < redacting->redaction.count) {
         err = redact_some(redacting, &next, error);
@@ -252,18 +254,19 @@ static void print_plan(const struct redacting *redacting, const char *name)
     const struct redaction *redaction = &redacting->redaction;
 
     if (is_older(redaction)) {
-        printf("revision %" PRIu64 ", from before the oldest entry\n", redaction->oldest);
+        printf("revision %" PRIu64 ", older than the oldest retained entry\n", redaction->oldest);
     }
     for (uint32_t i = 0; i < redaction->count; i++) {
         const struct redaction_entry *entry = &redaction->entries[i];
         printf("revision %" PRIu64 ", entry %" PRIu64, entry->revision, entry->index);
         if (entry->others > 0) {
-            printf(", with the data of %" PRIu32 " other objects of that moment", entry->others);
+            printf(", including the data of %" PRIu32 " other objects in the same entry",
+                entry->others);
         }
         printf("\n");
     }
-    printf("%" PRIu32
-           " versions of %s lose their data in the log; who changed it, and when, stays\n",
+    printf("the data of %" PRIu32 " versions of %s will be erased from the log; the record of who "
+                                  "changed it and when is kept\n",
         redaction->count + is_older(redaction), name);
 }
 
@@ -280,7 +283,7 @@ enum exit_code run_redact(const struct arguments *arguments)
     }
     if (arguments->redacted_to != NULL &&
         number_text_parse(arguments->redacted_to, &to) != ERR_OK) {
-        fprintf(stderr, "reckon redact: --to is a revision, as reckon history shows them\n");
+        fprintf(stderr, "reckon redact: --to must be a revision, as shown by reckon history\n");
         return EXIT_CODE_USAGE;
     }
     err = find_subject(arguments, &redacting->subject, &error);
@@ -297,13 +300,14 @@ enum exit_code run_redact(const struct arguments *arguments)
     }
     print_plan(redacting, arguments->operands[0]);
     if (!arguments->yes) {
-        printf("Nothing was done. It cannot be undone: to do it, add --yes\n");
+        printf("Nothing was changed. Redaction cannot be undone: add --yes to proceed\n");
         return EXIT_CODE_OK;
     }
     err = redact(redacting, &error);
     if (err != ERR_OK) {
         return console_fail(&redacting->console, "redact", &error);
     }
-    printf("Backups that were made before still have it, and journals until they wrap.\n");
+    printf(
+        "Earlier backups still contain the data, and so do journals until they are overwritten.\n");
     return EXIT_CODE_OK;
 }

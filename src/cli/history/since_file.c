@@ -51,7 +51,7 @@ enum err since_file_read(const char *path, struct since_file *out_file, struct e
         err = add(out_file, note);
     }
     if (err == ERR_OK && out_file->count == 0) {
-        return error_set(error, ERR_INVALID, "%s is no checkpoint", path);
+        return error_set(error, ERR_INVALID, "%s is not a checkpoint", path);
     }
     if (err != ERR_OK) {
         return error->code != ERR_OK ? err : error_set(error, err, "%s", err_text(err));

@@ -40,7 +40,7 @@ static void wrong_arguments_are_named(void **cmocka_state)
     assert_int_equal(
         reckon_rig_run(&rig, "agent", "--data", "x", "--join", text, "--token-file", "b", NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "exclude each other"));
+    assert_non_null(strstr(rig.err, "are mutually exclusive"));
 }
 
 static void a_file_without_a_token_is_refused(void **cmocka_state)
@@ -52,7 +52,7 @@ static void a_file_without_a_token_is_refused(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "agent", "--data", dir, "--token-file", "/etc/passwd",
                          "--address", "127.0.0.1", NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "reckon agent: this is not a join token"));
+    assert_non_null(strstr(rig.err, "reckon agent: not a join token"));
 }
 
 int main(void)

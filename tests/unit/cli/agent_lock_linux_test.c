@@ -26,7 +26,7 @@ static void one_agent_has_the_directory(void **cmocka_state)
     assert_non_null(mkdtemp(dir));
     assert_int_equal(agent_lock_take(dir, &first, &error), ERR_OK);
     assert_int_equal(agent_lock_take(dir, &second, &error), ERR_BUSY);
-    snprintf(words, sizeof words, "process %d runs the agent", getpid());
+    snprintf(words, sizeof words, "process %d is already running an agent", getpid());
     assert_non_null(strstr(error.text, words));
     assert_int_equal(second, -1);
     folder_close(&first);

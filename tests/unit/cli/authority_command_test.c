@@ -47,9 +47,9 @@ static void an_authority_is_replaced_while_servers_come_and_go(void **cmocka_sta
     (void)cmocka_state;
     reckon_rig_start_cluster(&rig, 3);
     assert_int_equal(run("status"), 0);
-    assert_non_null(strstr(rig.out, "no other one follows it"));
+    assert_non_null(strstr(rig.out, "no CA rotation is in progress"));
     assert_int_equal(run("rotate"), 0);
-    assert_non_null(strstr(rig.out, "is trusted beside the present one"));
+    assert_non_null(strstr(rig.out, "is trusted in addition to the current one"));
 
     /* A server that is away holds the next step up, and catches up when it comes back. */
     reckon_rig_stop(&rig, 3, SIGKILL);
@@ -61,15 +61,15 @@ static void an_authority_is_replaced_while_servers_come_and_go(void **cmocka_sta
     assert_non_null(strstr(rig.out, "\"phase\":\"trusted\",\"notReady\":[{\"name\":\"server 3\""));
     assert_int_equal(rig.out[0], '{');
     assert_int_equal(reckon_rig_start(&rig, 3, NULL, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "the new authority signs", "authority", "rotate", "--data",
+    reckon_rig_wait(&rig, "the new CA is now the signing CA", "authority", "rotate", "--data",
         rig.servers[1].data, NULL);
     expect_all();
     reckon_rig_stop(&rig, 2, SIGTERM);
     assert_int_equal(run("rotate"), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.out, "server 2 is not ready"));
     assert_int_equal(reckon_rig_start(&rig, 2, NULL, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(
-        &rig, "is trusted no more", "authority", "rotate", "--data", rig.servers[1].data, NULL);
+    reckon_rig_wait(&rig, "the old CA is no longer trusted", "authority", "rotate", "--data",
+        rig.servers[1].data, NULL);
     expect_all();
 
     for (int i = 1; i <= 3; i++) {
@@ -78,7 +78,7 @@ static void an_authority_is_replaced_while_servers_come_and_go(void **cmocka_sta
     }
     expect_all();
     assert_int_equal(run("status"), 0);
-    assert_non_null(strstr(rig.out, "no other one follows it"));
+    assert_non_null(strstr(rig.out, "no CA rotation is in progress"));
     /* Others join by the new one. */
     assert_int_equal(
         reckon_rig_start(&rig, 4, reckon_rig_token(&rig, 1), NULL), RECKON_RIG_SERVING);
@@ -97,9 +97,9 @@ static void a_cluster_from_a_backup_replaces_its_authority_from_the_beginning(vo
     assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[2].data, NULL), 0);
     snprintf(rig.servers[2].address, sizeof rig.servers[2].address, "127.0.0.1:0");
     assert_int_equal(reckon_rig_start(&rig, 2, NULL, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "is trusted beside the present one", "authority", "rotate", "--data",
-        rig.servers[2].data, NULL);
-    reckon_rig_wait(&rig, "the new authority signs", "authority", "rotate", "--data",
+    reckon_rig_wait(&rig, "is trusted in addition to the current one", "authority", "rotate",
+        "--data", rig.servers[2].data, NULL);
+    reckon_rig_wait(&rig, "the new CA is now the signing CA", "authority", "rotate", "--data",
         rig.servers[2].data, NULL);
 }
 

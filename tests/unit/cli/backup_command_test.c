@@ -59,7 +59,7 @@ static void a_backup_of_a_live_cluster_begins_a_new_one(void **cmocka_state)
         0);
     assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[4].data, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "directory of its own"));
+    assert_non_null(strstr(rig.err, "needs its own directory"));
     for (int i = 1; i <= 3; i++) {
         (void)reckon_rig_stop(&rig, i, SIGKILL);
     }
@@ -189,7 +189,7 @@ static void without_room_a_restore_is_refused_at_once(void **cmocka_state)
         skip();
     }
     assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", data, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "no room: 8796093022208 bytes are needed"));
+    assert_non_null(strstr(rig.err, "not enough disk space: 8796093022208 bytes are needed"));
     snprintf(half, sizeof half, "%s.restoring", data);
     assert_int_equal(access(half, F_OK), -1);
 }
@@ -199,7 +199,7 @@ static void expect_refusal(const char *file, const char *data, const char *place
     char expected[256];
 
     assert_int_equal(reckon_rig_run(&rig, "backup", file, "--data", data, NULL), EXIT_CODE_FAILED);
-    snprintf(expected, sizeof expected, "reckon backup: %s: no room: ", place);
+    snprintf(expected, sizeof expected, "reckon backup: %s: not enough disk space: ", place);
     assert_int_equal(strncmp(rig.err, expected, strlen(expected)), 0);
     assert_non_null(strstr(rig.err, " bytes are needed, 16384 are free\n"));
     assert_int_equal(access(file, F_OK), -1);

@@ -35,7 +35,7 @@ static void an_empty_directory_has_no_log(void **cmocka_state)
     (void)cmocka_state;
     assert_int_equal(reckon_rig_run(&rig, "log", "stat", "--offline", "--data", rig.dir, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "no server's data directory"));
+    assert_non_null(strstr(rig.err, "not a server data directory"));
 }
 
 static void what_a_follower_has_is_read_from_its_directory(void **cmocka_state)

@@ -46,10 +46,10 @@ static void a_cluster_in_good_order_is_fine(void **cmocka_state)
     reckon_rig_start_cluster(&rig, 1);
     put_node("True");
     assert_int_equal(reckon_rig_run(&rig, ASK, NULL), 0);
-    assert_non_null(strstr(rig.out, "1 of 1 servers are reached"));
+    assert_non_null(strstr(rig.out, "1 of 1 servers are reachable"));
     assert_non_null(strstr(rig.out, "1 of 1 nodes are ready"));
-    assert_non_null(strstr(rig.out, "certificate ends in "));
-    assert_null(strstr(rig.out, "; type: "));
+    assert_non_null(strstr(rig.out, "certificate expires in "));
+    assert_null(strstr(rig.out, "; run: "));
 }
 
 static void what_is_away_is_named_with_what_to_type(void **cmocka_state)

@@ -65,7 +65,7 @@ static void no_token_is_for_a_node_that_is_called_like_the_api(void **cmocka_sta
     (void)cmocka_state;
     assert_int_equal(
         reckon_rig_run(&rig, "token", "create", "--node", "kubernetes.default.svc", NULL), 2);
-    assert_non_null(strstr(rig.err, "--node: kubernetes.default.svc is a name of the"));
+    assert_non_null(strstr(rig.err, "--node: the name kubernetes.default.svc is reserved"));
 }
 
 int main(void)

@@ -100,7 +100,7 @@ static void a_stopped_directory_tells_the_same(void **cmocka_state)
     fill(3);
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--offline", DATA, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "a server has this data directory open"));
+    assert_non_null(strstr(rig.err, "the data directory is in use by a server"));
     assert_int_equal(reckon_rig_run(&rig, "log", "export", DATA, NULL), 0);
     live = strdup(rig.out);
     assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
@@ -158,16 +158,16 @@ static void decisions_are_made_again_live_and_offline(void **cmocka_state)
     /* Every namespace gets an account: decided once the cluster has its first objects. */
     reckon_rig_wait(&rig, "service-account-controller", "log", "show", DATA, NULL);
     assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--decisions", DATA, NULL), 0);
-    assert_non_null(strstr(rig.out, " made again, all the same"));
+    assert_non_null(strstr(rig.out, " replayed, all matching"));
     assert_null(strstr(rig.out, ": 0 decisions"));
     assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
     assert_int_equal(
         reckon_rig_run(&rig, "log", "verify", "--decisions", "--offline", DATA, NULL), 0);
-    assert_non_null(strstr(rig.out, " made again, all the same"));
+    assert_non_null(strstr(rig.out, " replayed, all matching"));
     assert_int_equal(reckon_rig_run(&rig, "log", "verify", "--decisions", "--from", "2", "--to",
                          "2", "--offline", DATA, NULL),
         0);
-    assert_non_null(strstr(rig.out, "entries 2 to 2: 0 decisions made again"));
+    assert_non_null(strstr(rig.out, "entries 2 to 2: 0 decisions replayed"));
 }
 
 static void a_flipped_byte_is_found_and_the_entry_named(void **cmocka_state)
@@ -185,8 +185,8 @@ static void a_flipped_byte_is_found_and_the_entry_named(void **cmocka_state)
     assert_true(flip(path, "needle") > 0);
     assert_int_equal(
         reckon_rig_run(&rig, "log", "verify", "--offline", DATA, NULL), EXIT_CODE_DAMAGED);
-    assert_non_null(strstr(rig.err, "entry 4: the body does not have the hash in its header"));
-    assert_non_null(strstr(rig.err, "entries 1 to 3 are as they were written"));
+    assert_non_null(strstr(rig.err, "entry 4: the body does not match the hash in its header"));
+    assert_non_null(strstr(rig.err, "entries 1 to 3 are intact"));
 }
 
 /* An entry that the server itself does not need any more: its image holds what that did. */
@@ -226,11 +226,11 @@ static void the_very_entry_is_named_where_the_archive_does_not_open(void **cmock
     assert_true(flip(path, "haystack") > 0);
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--offline", DATA, NULL), EXIT_CODE_DAMAGED);
-    assert_non_null(strstr(rig.err, "a check fails"));
+    assert_non_null(strstr(rig.err, "integrity check failed"));
     assert_int_equal(
         reckon_rig_run(&rig, "log", "verify", "--offline", DATA, NULL), EXIT_CODE_DAMAGED);
-    assert_non_null(strstr(rig.err, "entry 7: the body does not have the hash in its header"));
-    assert_non_null(strstr(rig.err, "entries 1 to 6 are as they were written"));
+    assert_non_null(strstr(rig.err, "entry 7: the body does not match the hash in its header"));
+    assert_non_null(strstr(rig.err, "entries 1 to 6 are intact"));
 }
 
 static void the_figures_agree(void **cmocka_state)
@@ -262,12 +262,12 @@ static void a_purged_body_is_gone_everywhere_and_the_chain_is_whole(void **cmock
         reckon_rig_run(&rig, "log", "purge", "0", "--yes", DATA, NULL), EXIT_CODE_USAGE);
     assert_int_equal(
         reckon_rig_run(&rig, "log", "purge", "9999", "--yes", DATA, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "there is no entry 9999"));
+    assert_non_null(strstr(rig.err, "entry 9999 does not exist"));
     assert_int_equal(
         reckon_rig_run(&rig, "log", "purge", "1", "--yes", DATA, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "entry 1 is no command"));
+    assert_non_null(strstr(rig.err, "entry 1 is not a command"));
     assert_int_equal(reckon_rig_run(&rig, "log", "purge", index, "--yes", DATA, NULL), 0);
-    assert_int_equal(sscanf(rig.out, "entry %15s has it", purge), 1);
+    assert_int_equal(sscanf(rig.out, "purge committed as entry %15[0-9];", purge), 1);
     assert_int_equal(reckon_rig_start(&rig, 3, NULL, NULL), RECKON_RIG_SERVING);
     for (int i = 1; i <= 3; i++) {
         reckon_rig_wait(&rig, " 1 purged,", "log", "verify", "--data", rig.servers[i].data,
@@ -280,11 +280,11 @@ static void a_purged_body_is_gone_everywhere_and_the_chain_is_whole(void **cmock
     /* The purge itself is told, and cannot be hidden by another one. */
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--from", purge, "--to", purge, DATA, NULL), 0);
-    assert_non_null(strstr(rig.out, "  purge  what entry "));
+    assert_non_null(strstr(rig.out, "  purge  body of entry "));
     assert_non_null(strstr(rig.out, "           put    /a/b/c\n"));
     assert_int_equal(
         reckon_rig_run(&rig, "log", "purge", purge, "--yes", DATA, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "tells what was removed"));
+    assert_non_null(strstr(rig.err, "records a purge or redaction"));
     /* What the entry did stays, over a restart as well. */
     for (int i = 1; i <= 3; i++) {
         (void)reckon_rig_stop(&rig, i, SIGKILL);
@@ -318,14 +318,14 @@ static void what_is_no_longer_kept_is_said(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "log", "show", "--from", "1", "--to", "2", DATA, NULL),
         EXIT_CODE_FAILED);
     assert_string_equal(rig.out, "");
-    assert_non_null(strstr(rig.err, "entry 2 is no longer kept: the oldest is "));
+    assert_non_null(strstr(rig.err, "entry 2 is no longer retained: the oldest is "));
     /* The purge's image is not the last: more may go while it is read. */
     reckon_rig_wait(&rig, " verified: ", "log", "verify", "--from", "1", DATA, NULL);
     assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--offline", "--from", "1", "--to", "2", DATA, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "entry 2 is no longer kept"));
+    assert_non_null(strstr(rig.err, "entry 2 is no longer retained"));
 }
 
 static void wrong_ranges_are_named(void **cmocka_state)
@@ -333,7 +333,7 @@ static void wrong_ranges_are_named(void **cmocka_state)
     (void)cmocka_state;
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--last", "1", "--from", "1", NULL), EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "--last excludes"));
+    assert_non_null(strstr(rig.err, "--last cannot be combined with"));
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--from", "3", "--to", "2", NULL), EXIT_CODE_USAGE);
     assert_int_equal(reckon_rig_run(&rig, "log", "show", "--offline", NULL), EXIT_CODE_USAGE);

@@ -132,7 +132,7 @@ static void a_purge_says_of_which_entries(void **cmocka_state)
         .body = buffer_bytes(&body)};
     assert_int_equal(log_text_human(&entry, &options, &out), ERR_OK);
     assert_text(&out, "       9  term 3  1970-01-01T00:00:00.000Z by ann\n"
-                      "  purge  what entry 3 changed\n  purge  what entry 8 changed\n");
+                      "  purge  body of entry 3\n  purge  body of entry 8\n");
     buffer_clear(&out);
     assert_int_equal(log_text_json(&entry, &options, &out), ERR_OK);
     assert_non_null(memmem(out.base, out.size, "\"purges\":[3,8]", 14));
@@ -140,7 +140,7 @@ static void a_purge_says_of_which_entries(void **cmocka_state)
     entry.entry.body = bytes_of_string("nonsense");
     assert_int_equal(log_text_human(&entry, &options, &out), ERR_OK);
     assert_text(&out, "       9  term 3  1970-01-01T00:00:00.000Z by ann\n"
-                      "  (a body that cannot be read: it changed nothing)\n");
+                      "  (unreadable body: nothing was changed)\n");
 }
 
 /* Have the sample be of `kind`. */
@@ -224,7 +224,7 @@ static void an_entry_says_what_was_asked_for_and_what_was_seen(void **cmocka_sta
     set_kind(&sample, COMMAND_ORIGIN);
     buffer_clear(&out);
     assert_int_equal(log_text_human(&sample.entry, &options, &out), ERR_OK);
-    assert_has(&out, " by ann from ::1, looking at 11\n");
+    assert_has(&out, " by ann from ::1, based on entry 11\n");
     buffer_clear(&out);
     assert_int_equal(log_text_json(&sample.entry, &options, &out), ERR_OK);
     assert_has(&out, "\"look\":{\"seen\":11,\"about\":{\"group\":\"\",\"resource\":"
@@ -252,7 +252,7 @@ static void a_purge_says_what_it_took(void **cmocka_state)
     assert_int_equal(purge_encode(&purge, &sample.body), ERR_OK);
     set_kind(&sample, COMMAND_REDACTION);
     assert_int_equal(log_text_human(&sample.entry, &options, &out), ERR_OK);
-    assert_has(&out, "  purge  what entry 3 changed\n"
+    assert_has(&out, "  purge  body of entry 3\n"
                      "           put    /configmaps/default/a\n");
     buffer_clear(&out);
     assert_int_equal(log_text_json(&sample.entry, &options, &out), ERR_OK);
@@ -432,7 +432,7 @@ static void a_body_that_cannot_be_read_is_said_to_be_so(void **cmocka_state)
     sample_init(&sample, 1, 0);
     sample.entry.entry.body.size = ENTRY_SALT_SIZE;
     assert_int_equal(log_text_human(&sample.entry, &options, &out), ERR_OK);
-    assert_non_null(memmem(out.base, out.size, "cannot be read", 14));
+    assert_non_null(memmem(out.base, out.size, "unreadable body", 15));
 }
 
 static void a_users_name_is_text_on_a_terminal(void **cmocka_state)

@@ -92,7 +92,7 @@ static void a_body_that_was_changed_is_named(void **cmocka_state)
     sample_init(&sample, 1, 1);
     sample.body.base[sample.body.size - 1] ^= 1;
     assert_int_equal(log_verify_step(&verify, &sample.entry, &error), ERR_CORRUPT);
-    assert_string_equal(error.text, "entry 1: the body does not have the hash in its header");
+    assert_string_equal(error.text, "entry 1: the body does not match the hash in its header");
 }
 
 static void a_header_that_was_changed_breaks_the_chain(void **cmocka_state)
@@ -113,7 +113,7 @@ static void a_header_that_was_changed_breaks_the_chain(void **cmocka_state)
         assert_int_equal(
             log_verify_step(&verify, &sample.entry, &error), i == 3 ? ERR_CORRUPT : ERR_OK);
     }
-    assert_string_equal(error.text, "entry 3: the chain does not continue here");
+    assert_string_equal(error.text, "entry 3: the hash chain is broken");
     assert_int_equal(verify.index, 2);
 }
 

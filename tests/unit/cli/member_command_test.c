@@ -126,7 +126,7 @@ static void no_member_goes_whom_the_others_need(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "member", "remove", id, "--data", rig.servers[asked].data,
                          "--server", rig.servers[asked].address, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "2 members would vote, of which 1 can be reached"));
+    assert_non_null(strstr(rig.err, "2 voting members would remain, with only 1 reachable"));
     snprintf(id, sizeof id, "%d", dead);
     assert_int_equal(reckon_rig_run(&rig, "member", "remove", id, "--data", rig.servers[asked].data,
                          "--server", rig.servers[asked].address, NULL),
@@ -191,11 +191,11 @@ static void the_last_member_stays(void **cmocka_state)
     assert_int_equal(
         reckon_rig_run(&rig, "member", "transfer", "--data", rig.servers[1].data, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "there is no other member that votes"));
+    assert_non_null(strstr(rig.err, "there is no other voting member"));
     assert_int_equal(
         reckon_rig_run(&rig, "member", "transfer", "7", "--data", rig.servers[1].data, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "server 7 leads already, or is no member that votes"));
+    assert_non_null(strstr(rig.err, "server 7 is already the leader or is not a voting member"));
 }
 
 int main(void)

@@ -48,7 +48,7 @@ static void what_fails_leaves_nothing_and_what_is_there_stays(void **cmocka_stat
     was_filled = false;
     options.dir = rig.dir;
     assert_int_equal(new_cluster_make(&options, &made, &error), ERR_EXISTS);
-    assert_non_null(strstr(error.text, "needs a directory of its own"));
+    assert_non_null(strstr(error.text, "needs its own directory"));
     assert_false(was_filled);
     reckon_rig_deinit(&rig);
 }

@@ -105,7 +105,7 @@ static void wrong_names_and_values_are_named(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "object", "get", "a//c/d", NULL), EXIT_CODE_USAGE);
     assert_int_equal(
         reckon_rig_run(&rig, "object", "put", "a/b/c/d", "--value", "[1]", NULL), EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "no JSON object"));
+    assert_non_null(strstr(rig.err, "not a JSON object"));
     assert_int_equal(
         reckon_rig_run(&rig, "object", "put", "a/b/c/d", "--value", "{", NULL), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.err, "--value"));

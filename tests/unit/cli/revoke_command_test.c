@@ -64,9 +64,9 @@ static void an_id_is_revoked_once(void **cmocka_state)
     assert_int_equal(revoke("0A:1B"), 0);
     assert_string_equal(rig.out, "0a1b is revoked\n");
     assert_int_equal(revoke("0a1b"), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "0a1b is revoked already"));
+    assert_non_null(strstr(rig.err, "0a1b is already revoked"));
     assert_int_equal(revoke("no/such/file"), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "neither a file nor the id"));
+    assert_non_null(strstr(rig.err, "neither a file nor a certificate or token ID"));
     assert_int_equal(revoke("server-1"), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "reckon member remove"));
 }
@@ -87,9 +87,9 @@ static void a_lost_certificate_opens_nothing_and_another_takes_its_place(void **
     assert_int_equal(reckon_rig_run(&rig, "revoke", certificate, "--server", rig.servers[1].address,
                          "--cert", certificate, "--key", key, "--ca", authority, NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "comes with that certificate"));
+    assert_non_null(strstr(rig.err, "authenticated with that certificate"));
     assert_int_equal(revoke(certificate), 0);
-    assert_non_null(strstr(rig.out, "a new administrator's certificate"));
+    assert_non_null(strstr(rig.out, "a new admin certificate"));
     assert_int_not_equal(
         reckon_rig_run(&rig, "status", "--server", rig.servers[1].address, "--cert", certificate,
             "--key", key, "--ca", authority, "--timeout", "1", NULL),
@@ -109,20 +109,20 @@ static void a_kubeconfig_says_what_is_meant(void **cmocka_state)
     assert_string_equal(rig.out, "ba7816bf8f01cfea414140de5dae2223 is revoked\n");
     write_file(path, "{users: [{name: a, user: {token: abc}}, {name: b, user: {token: abd}}]}");
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "a kubeconfig with 2 users"));
+    assert_non_null(strstr(rig.err, "the kubeconfig has 2 users"));
     write_file(path, "token,alice,u7\n");
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "no certificate, token or kubeconfig"));
+    assert_non_null(strstr(rig.err, "not a certificate, token or kubeconfig"));
     assert_int_equal(reckon_rig_run(&rig, "kubeconfig", "--api", "192.0.2.1:1", "--data",
                          rig.servers[1].data, NULL),
         0);
     write_file(path, rig.out);
     assert_int_equal(revoke(path), 0);
-    assert_non_null(strstr(rig.out, "a new administrator's certificate"));
+    assert_non_null(strstr(rig.out, "a new admin certificate"));
     snprintf(id, sizeof id, "%.*s", (int)strcspn(rig.out, " "), rig.out);
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, id));
-    assert_non_null(strstr(rig.err, "is revoked already"));
+    assert_non_null(strstr(rig.err, "is already revoked"));
 }
 
 static void servers_and_authorities_are_not_revoked_but_replaced(void **cmocka_state)
@@ -135,7 +135,7 @@ static void servers_and_authorities_are_not_revoked_but_replaced(void **cmocka_s
     assert_non_null(strstr(rig.err, "reckon member remove"));
     snprintf(path, sizeof path, "%s/pki/ca.crt", rig.servers[1].data);
     assert_int_equal(revoke(path), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "cannot be revoked"));
+    assert_non_null(strstr(rig.err, "cannot be revoked: replace it"));
 }
 
 static void a_token_to_join_with_ends(void **cmocka_state)

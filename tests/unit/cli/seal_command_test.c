@@ -48,7 +48,7 @@ static void a_new_key_seals_all_secrets_the_old_ones_too(void **cmocka_state)
     put_secret("/secrets/default/one");
     put_secret("/secrets/default/two");
     assert_int_equal(reckon_rig_run(&rig, "seal", "rotate", DATA), 0);
-    assert_memory_equal(rig.out, "2 Secrets are sealed with the key ", 34);
+    assert_memory_equal(rig.out, "2 Secrets are encrypted with key ", 33);
     assert_int_equal(reckon_rig_run(&rig, "seal", "list", DATA), 0);
     assert_non_null(strstr(rig.out, "  2\n"));
     assert_non_null(strstr(rig.out, first)); /* Older backups need it. */

@@ -75,9 +75,9 @@ static void a_cluster_of_hollow_nodes_runs_its_pods_until_it_is_stopped(void **c
     pid = start(data, &says);
     await(says, "ready: export KUBECONFIG=");
     await(says, "3 nodes are ready");
-    await(says, " 7 pods run");
+    await(says, " 7 pods are running");
     assert_int_equal(kill(pid, SIGTERM), 0);
-    await(says, "the data stays in ");
+    await(says, "the data is kept in ");
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 0);

@@ -66,7 +66,7 @@ static void who_cannot_log_in_is_told(void **cmocka_state)
     (void)cmocka_state;
     kubectl_paper_answer(&paper, "", 1);
     assert_int_equal(reckon_rig_run(&rig, "browse", "--no-open", NULL), EXIT_CODE_FAILED);
-    assert_string_equal(rig.err, "reckon browse: kubectl proxy has ended\n");
+    assert_string_equal(rig.err, "reckon browse: kubectl proxy exited\n");
     assert_string_equal(rig.out, "");
 }
 

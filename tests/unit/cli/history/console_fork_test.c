@@ -54,7 +54,7 @@ static void everything_that_asks_says_that_it_is_a_fork(void **cmocka_state)
 
     /* Neither a new token nor one from before lets anybody in. */
     assert_int_equal(reckon_rig_run(&rig, "member", "add", DATA, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "no server and no node joins it"));
+    assert_non_null(strstr(rig.err, "servers and nodes cannot join it"));
     assert_int_equal(reckon_rig_run(&rig, "token", "create", DATA, NULL), EXIT_CODE_FAILED);
     assert_int_equal(reckon_rig_start(&rig, 2, token, NULL), EXIT_CODE_FAILED);
 }

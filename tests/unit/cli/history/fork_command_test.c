@@ -45,7 +45,7 @@ static void the_state_is_asked_for_and_no_other_answer_is_taken(void **cmocka_st
         EXIT_CODE_FAILED);
     assert_string_equal(kubectl_paper_words(&paper),
         "--context shop get --raw /record/fork?at=4703&cluster=my%20shop&secrets=true\n");
-    assert_non_null(strstr(rig.err, "the server's answer"));
+    assert_non_null(strstr(rig.err, "the server's response"));
     assert_int_equal(access(dir, F_OK), -1);
 }
 
@@ -96,7 +96,7 @@ static void what_is_no_moment_is_refused(void **cmocka_state)
     kubectl_paper_answer(&paper, "{}", 0);
     assert_int_equal(reckon_rig_run(&rig, "fork", "--at", "7&secrets=true", "--data", dir, NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "a revision is expected"));
+    assert_non_null(strstr(rig.err, "expected a revision"));
     assert_int_equal(reckon_rig_run(&rig, "fork", "--at", "7", NULL), EXIT_CODE_USAGE);
 }
 

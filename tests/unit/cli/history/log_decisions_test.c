@@ -37,24 +37,26 @@ static void what_could_not_be_decided_again_is_said(void **cmocka_state)
 
     (void)cmocka_state;
     assert_told(&decision_check,
-        "entries 1 to 90: 40 decisions made again, all the same\n"
-        "1 more records Events of what took effect\n"
-        "2 more: an older program did not write what it looked at\n"
-        "3 more were made from a state that is no longer kept\n"
-        "4 more depend on what was purged\n"
-        "5 more by job-controller 1, which this program does not have: ask reckon/0.0.9\n");
-    assert_told(&(struct decision_check){0}, "there is no entry\n");
+        "entries 1 to 90: 40 decisions replayed, all matching\n"
+        "1 more records Events for changes that took effect\n"
+        "2 more not checked: an older version did not record their inputs\n"
+        "3 more were based on a state that is no longer retained\n"
+        "4 more depend on purged data\n"
+        "5 more by job-controller 1, which this binary does not include: verify them with "
+        "reckon/0.0.9\n");
+    assert_told(&(struct decision_check){0}, "no entries\n");
 }
 
 static void a_difference_stands_first_and_moves_no_cursor(void **cmocka_state)
 {
-    static uint8_t text[] = "x 1, looking at entry 8, decides to \x1b[2J";
+    static uint8_t text[] = "x 1, based on entry 8, decides to \x1b[2J";
     struct decision_check decision_check = {
         .first = 1, .last = 9, .same = 1, .difference = {.base = text, .size = sizeof text - 1}};
 
     (void)cmocka_state;
-    assert_told(&decision_check, "entry 9: x 1, looking at entry 8, decides to \\u001b[2J\n"
-                                 "entries 1 to 9: 1 decision made again, the same up to there\n");
+    assert_told(&decision_check,
+        "entry 9: x 1, based on entry 8, decides to \\u001b[2J\n"
+        "entries 1 to 9: 1 decision replayed, all matching up to that entry\n");
 }
 
 int main(void)

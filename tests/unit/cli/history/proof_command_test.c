@@ -92,7 +92,7 @@ static void a_proof_is_checked_without_the_cluster(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "log", "check", path_of("proof"), "--since",
                          path_of("tuesday"), "--key", path_of("key"), NULL),
         EXIT_CODE_DAMAGED);
-    assert_non_null(strstr(rig.err, "nothing in it is about"));
+    assert_non_null(strstr(rig.err, "the proof does not cover"));
 }
 
 #define RUN(...)                                                                                   \
