@@ -266,7 +266,7 @@ static void print_plan(const struct redacting *redacting, const char *name)
         printf("\n");
     }
     printf("the data of %" PRIu32 " versions of %s will be erased from the log; the record of who "
-                                  "changed it and when is kept\n",
+           "changed it and when is kept\n",
         redaction->count + is_older(redaction), name);
 }
 

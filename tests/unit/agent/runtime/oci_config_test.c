@@ -276,9 +276,9 @@ static void the_systems_list_of_calls_is_for_who_asks(void **cmocka_state)
     assert_true(has(scene, "linux.seccomp.syscalls.0.names", "mount"));
     scene->config.seccomp = bytes_of_string("{}");
     assert_int_equal(write_config(scene), ERR_MALFORMED);
-    assert_string_equal(
-        scene->error.text, "seccompProfile RuntimeDefault: /usr/share/containers/seccomp.json: "
-                           "defaultAction is not a string");
+    assert_string_equal(scene->error.text,
+        "seccompProfile RuntimeDefault: /usr/share/containers/seccomp.json: "
+        "defaultAction is not a string");
     scene->container.security.is_privileged = true;
     assert_int_equal(write_config(scene), ERR_OK);
     assert_null(doc_lookup(&scene->doc, "linux.seccomp"));
