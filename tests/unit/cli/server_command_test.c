@@ -45,7 +45,7 @@ static void wrong_flags_are_named_and_nothing_begins(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--heartbeat-ms",
                          "100", NULL),
         EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "100 ms is too seldom for elections after 150 ms"));
+    assert_non_null(strstr(rig.err, "(100) must be at most half of --election-ms (150)"));
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[2].data, "--listen",
                          "0.0.0.0:0", NULL),
         EXIT_CODE_FAILED);
