@@ -81,7 +81,8 @@ add_custom_command(OUTPUT ${schema_constants}
     BYPRODUCTS ${CMAKE_CURRENT_BINARY_DIR}/generated/schema/builtin.def
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py
         ${schema_constants} ${schema_tables}
-    DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py ${schema_tables} VERBATIM)
+    DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py
+        ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_constraints.py ${schema_tables} VERBATIM)
 # So do the time zones of this machine.
 set(time_zones ${CMAKE_CURRENT_BINARY_DIR}/generated/time_zones.c)
 add_custom_command(OUTPUT ${time_zones}

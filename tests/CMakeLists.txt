@@ -137,3 +137,8 @@ add_test(NAME schema/kinds-page COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tools/schema_tables.py --check ${PROJECT_SOURCE_DIR}/docs/reference/api-resources.md
     ${schema_tables})
 set_tests_properties(schema/kinds-page PROPERTIES LABELS unit)
+
+# Field descriptions state the defaults and constraints of the tables.
+add_test(NAME schema/constraints COMMAND ${Python3_EXECUTABLE} -B
+    ${PROJECT_SOURCE_DIR}/tests/tools/schema_constraints_test.py)
+set_tests_properties(schema/constraints PROPERTIES LABELS unit)

@@ -17,6 +17,9 @@ import re
 import shlex
 import sys
 
+sys.dont_write_bytecode = True  # The build must not write into the source tree.
+import schema_constraints  # noqa: E402 - after the line above
+
 DEPTH_MAX = 24
 FIELDS_MAX = 64
 COMMON = "io.k8s.apimachinery."  # Structures that belong to no group.
@@ -347,9 +350,10 @@ class Tables:
     def type_meta(self):
         found = []
         for name, doc in (
-                ("apiVersion", "The group and version in which the object is written, such as "
-                 "apps/v1. May be left out where the path of the request says it."),
-                ("kind", "The kind of the object. May be left out where the path says it.")):
+                ("apiVersion", "API group and version of the object, such as apps/v1. If it is "
+                 "omitted, the server takes it from the request path."),
+                ("kind", "Kind of the object, such as Deployment. If it is omitted, the server "
+                 "takes it from the request path.")):
             field = Field(name, self.where)
             field.type, field.doc = "STRING", doc
             found.append(field)
@@ -357,10 +361,11 @@ class Tables:
 
     def make_list(self, package, kind):
         made = Struct(package, kind.name + "List", kind.where)
-        made.doc = "Objects of kind %s, and the revision at which they were read." % kind.name
+        made.doc = "A list of %s objects." % kind.name
         made.fields = self.type_meta()
         meta = Field("metadata", kind.where)
-        meta.type, meta.target, meta.doc = "OBJECT", "ListMeta", "The revision and the next page."
+        meta.type, meta.target = "OBJECT", "ListMeta"
+        meta.doc = "Resource version of the list, and the token for its next page."
         meta.flags, meta.numbers = ["ALWAYS"], (0, 1)
         items = Field("items", kind.where)
         items.type, items.target, items.shape = "OBJECT", kind.name, "LIST"
@@ -432,11 +437,22 @@ class Writer:
             self.lines.append("static const struct doc %s = {%s};" % (name, body))
         return "&" + self.docs[key]
 
+    def description(self, field):
+        self.tables.where = field.where
+        try:
+            return schema_constraints.describe(field.doc, schema_constraints.Constraints(
+                default=field.fallback, values=field.values, format=field.format,
+                minimum=field.minimum if "HAS_MIN" in field.flags else None,
+                maximum=field.maximum if "HAS_MAX" in field.flags else None,
+                is_collection=field.shape != "ONE"))
+        except ValueError as error:
+            raise Bad(str(error)) from error
+
     def field(self, field):
         flags = " | ".join("SCHEMA_" + flag for flag in field.flags) or "0"
         self.pending.append("    {%s}," % ", ".join([
             ".name = " + quote(field.name),
-            ".doc = " + quote(field.doc),
+            ".doc = " + quote(self.description(field)),
             ".object = " + ("&" + field.target.symbol if field.target else "NULL"),
             ".fallback = " + self.constant(field.fallback),
             ".values = " + self.string_list(field.values),
