@@ -117,7 +117,7 @@ static void write_text(struct pack_writer *writer, const char *key, struct bytes
     pack_write_str(writer, text);
 }
 
-/* As docs/internals/formats/entry.md has it under "An access". */
+/* As docs/internals/formats/entry.md has it under "Access records". */
 static enum err encode(struct memo *memo)
 {
     const struct audit_sight *sight = &memo->sight;
