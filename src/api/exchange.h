@@ -34,6 +34,7 @@
 #include "base/env.h"
 #include "security/tls.h"
 #include "security/user_tokens.h"
+#include "writer/writing.h"
 
 #define EXCHANGE_BODY_MAX (3u << 20)    /* As Kubernetes: 413 beyond. */
 #define EXCHANGE_MEMORY_MAX (64u << 20) /* Of one request's arena. */
@@ -68,6 +69,7 @@ struct exchange_shared {
     struct seal_keys seal_keys;            /* With which Secrets are sealed. */
     const struct user_tokens *user_tokens; /* Of the server's file; NULL: there are none. */
     const char *address;                   /* Where clients reach the server; "" at first. */
+    struct writing_external_ips external_ips;
     struct tls_context *node_tls;  /* For connections to nodes; NULL: not secured, for tests. */
     struct tls_context *pod_tls;   /* The same to pods, whom nobody vouches for. */
     struct tls_context *proxy_tls; /* What extension API servers are shown. */

@@ -20,7 +20,8 @@ bool exchange_begin_writing(struct exchange *exchange, struct writing *out_writi
         .now_ms = env_wall_ms(exchange->shared->env),
         .on_chance_wanted = fill_chance,
         .data = exchange,
-        .arena = &exchange->arena};
+        .arena = &exchange->arena,
+        .external_ips = exchange->shared->external_ips};
     enum err err = exchange_find_seal(exchange, &source.seal);
 
     if (err != ERR_OK) {

@@ -196,6 +196,7 @@ enum err front_create_beside(
     front->shared.seal_keys.base = first->shared.seal_keys.base;
     front->shared.signer = first->shared.signer;
     front->shared.user_tokens = first->shared.user_tokens;
+    front->shared.external_ips = first->shared.external_ips;
     front->shared.address = first->shared.address;
     front->shared.node_tls = first->shared.node_tls;
     front->shared.pod_tls = first->shared.pod_tls;
@@ -225,6 +226,12 @@ void front_set_signer(struct front *front, struct signer *signer)
 void front_set_user_tokens(struct front *front, const struct user_tokens *tokens)
 {
     front->shared.user_tokens = tokens;
+}
+
+void front_set_external_ips(struct front *front, bool is_denied, uint16_t peer_port)
+{
+    front->shared.external_ips =
+        (struct writing_external_ips){.is_denied = is_denied, .peer_port = peer_port};
 }
 
 void front_set_relay_tls(

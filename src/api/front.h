@@ -59,6 +59,10 @@ void front_set_signer(struct front *front, struct signer *signer);
 /* Before the front runs: take these tokens of users as well. They must outlive the front. */
 void front_set_user_tokens(struct front *front, const struct user_tokens *tokens);
 
+/* Before the front runs: refuse all new external IPs of Services, or only those that would take a
+ * port of the cluster, such as `peer_port`. */
+void front_set_external_ips(struct front *front, bool is_denied, uint16_t peer_port);
+
 /* Before the front runs: how nodes and pods are reached, whose output, commands and ports clients
  * ask for. `node_tls` shows the server's certificate and trusts the cluster's authority; `pod_tls`
  * trusts anybody. Both must outlive the front. Without them connections are not secured. */

@@ -178,6 +178,7 @@ enum exit_code run_server(const struct arguments *arguments)
         .api = is_api_off(arguments) ? NULL : arguments->serve_api,
         .has_default_api = arguments->serve_api == NULL,
         .token_auth_file = arguments->token_auth_file,
+        .denies_external_ips = arguments->deny_external_ips,
         .service_cidr = arguments->service_cidr,
         .witness = arguments->witness,
         .witness_entries = arguments->witness_entries,

@@ -356,6 +356,7 @@ static enum err find_address(struct api_host *host, struct error *error)
         snprintf(host->address, sizeof host->address,
             strchr(used, ':') != NULL ? "[%s]:%u" : "%s:%u", used, port);
         front_set_address(host->fronts[0].front, host->address);
+        front_set_external_ips(host->fronts[0].front, host->options.denies_external_ips, own_port);
     }
     return err;
 }

@@ -28,6 +28,7 @@ struct api_host_options {
     const char *token_auth_file; /* With tokens of users (user_tokens.h); NULL: there is none. */
     const char *service_cidr;    /* Where the addresses of a new cluster's Services come from; NULL:
                                     the usual network. */
+    bool denies_external_ips;    /* Services get no new ones. */
     const char *advertise;       /* Where the server itself is reached: one more name of it. */
     /* Appends what the server tells Prometheus of itself. */
     enum err (*on_figures_asked)(void *data, struct buffer *out);

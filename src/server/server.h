@@ -27,6 +27,7 @@ struct server_options {
     const char *api;       /* Address of the Kubernetes API; NULL: see below. */
     bool has_default_api; /* Without `api`: serve it at port 6443 of the listen address, if free. */
     const char *token_auth_file; /* Tokens of its users (user_tokens.h); NULL: none. */
+    bool denies_external_ips;    /* Services get no new ones. */
     const char *service_cidr;    /* Of a new cluster; NULL: the usual one. */
     bool is_fork;                /* The process is what one needs (cli/history/fork_world.h). */
     const char *witness;         /* Who keeps its checkpoints (witness_keeper.h); NULL: nobody. */

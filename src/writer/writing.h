@@ -29,6 +29,12 @@
 #include "writer/failure.h"
 #include "writer/field_manager.h"
 
+/* A server's settings for admission_external_ips.h. */
+struct writing_external_ips {
+    bool is_denied;     /* No Service gets a new external IP. */
+    uint16_t peer_port; /* Where this server's peers connect; 0: not known. */
+};
+
 /* What commands are made of. */
 struct writing_source {
     const struct view *view;
@@ -37,6 +43,7 @@ struct writing_source {
     void *data;
     struct arena *arena;
     const struct seal_key *seal; /* For what is secret (secret.h); NULL: it stays as it is given. */
+    struct writing_external_ips external_ips;
 };
 
 struct writing {

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/job_identity.h"
+#include "writer/admission/admission_external_ips.h"
 #include "writer/admission/admission_limits.h"
 #include "writer/admission/admission_pod.h"
 #include "writer/admission/admission_priority.h"
@@ -175,6 +176,10 @@ static enum err admit_service(const struct admission *admission)
 
     if (admission->old != NULL && is_same(admission, "spec")) {
         return ERR_OK;
+    }
+    err = admission_external_ips_check(admission);
+    if (err != ERR_OK) {
+        return err;
     }
     writing->source.on_chance_wanted(writing->source.data, grant.seed, sizeof grant.seed);
     err = service_alloc_make(

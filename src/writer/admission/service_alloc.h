@@ -21,8 +21,6 @@
 #include "state/view.h"
 
 #define SERVICE_ALLOC_SEED_SIZE 16
-#define SERVICE_ALLOC_PORT_MIN 30000 /* The NodePort range. */
-#define SERVICE_ALLOC_PORT_MAX 32767
 #define SERVICE_ALLOC_RANGE "10.96.0.0/12" /* The default Service IP range. */
 
 struct service_alloc {

@@ -8,13 +8,14 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "schema/system_ports.h"
 #include "state/object_peek.h"
 
 #define GROUP "reckon.dev"
 #define RESOURCE "nodeports"
 
 enum {
-    PORT_COUNT = SERVICE_ALLOC_PORT_MAX - SERVICE_ALLOC_PORT_MIN + 1,
+    PORT_COUNT = SYSTEM_PORTS_NODE_LAST - SYSTEM_PORTS_NODE_FIRST + 1,
     ASKED = 86, /* The first ones are left to who asks for one, while there are others. */
     NUMBER_COUNT = 65536
 };
@@ -28,7 +29,7 @@ struct claims {
 
 static bool is_in_range(int64_t number)
 {
-    return number >= SERVICE_ALLOC_PORT_MIN && number <= SERVICE_ALLOC_PORT_MAX;
+    return number >= SYSTEM_PORTS_NODE_FIRST && number <= SYSTEM_PORTS_NODE_LAST;
 }
 
 static struct object_key key_of(struct granting *granting, int64_t number)
@@ -61,11 +62,11 @@ static bool take(struct granting *granting, struct claims *claims, int64_t numbe
     const struct object *object = key.name.size == 0 ? NULL : view_get(grant->view, &key);
     struct doc doc = doc_object(), said = doc_object(), spec = doc_null();
 
-    if (claims->had[number - SERVICE_ALLOC_PORT_MIN]) {
-        claims->has[number - SERVICE_ALLOC_PORT_MIN] = true;
+    if (claims->had[number - SYSTEM_PORTS_NODE_FIRST]) {
+        claims->has[number - SYSTEM_PORTS_NODE_FIRST] = true;
         return true;
     }
-    if (claims->has[number - SERVICE_ALLOC_PORT_MIN] || granting->err != ERR_OK) {
+    if (claims->has[number - SYSTEM_PORTS_NODE_FIRST] || granting->err != ERR_OK) {
         return false;
     }
     if (object != NULL) {
@@ -80,7 +81,7 @@ static bool take(struct granting *granting, struct claims *claims, int64_t numbe
     tree_set(granting->tree, &said, "name", doc_string(grant->name));
     tree_set(granting->tree, &doc, "spec", said);
     service_alloc_put(granting, &key, object, &doc);
-    claims->has[number - SERVICE_ALLOC_PORT_MIN] = granting->err == ERR_OK;
+    claims->has[number - SYSTEM_PORTS_NODE_FIRST] = granting->err == ERR_OK;
     return granting->err == ERR_OK;
 }
 
@@ -94,8 +95,8 @@ static int64_t pick(struct granting *granting, struct claims *claims)
                             ? ASKED + (int64_t)((start + i) % (PORT_COUNT - ASKED))
                             : (int64_t)(PORT_COUNT - 1 - i);
 
-        if (!claims->had[place] && take(granting, claims, SERVICE_ALLOC_PORT_MIN + place)) {
-            return SERVICE_ALLOC_PORT_MIN + place;
+        if (!claims->had[place] && take(granting, claims, SYSTEM_PORTS_NODE_FIRST + place)) {
+            return SYSTEM_PORTS_NODE_FIRST + place;
         }
     }
     if (granting->err == ERR_OK) {
@@ -114,7 +115,7 @@ static void take_asked(
     if (!is_in_range(number)) {
         (void)snprintf(detail, sizeof detail,
             "provided port is not in the valid range. The range of valid ports is %d-%d",
-            SERVICE_ALLOC_PORT_MIN, SERVICE_ALLOC_PORT_MAX);
+            SYSTEM_PORTS_NODE_FIRST, SYSTEM_PORTS_NODE_LAST);
         issues_invalid(granting->issues, at, &value, detail);
     } else if (!take(granting, claims, number) && granting->err == ERR_OK) {
         issues_invalid(granting->issues, at, &value, "provided port is already allocated");
@@ -132,11 +133,11 @@ static void note_had(struct granting *granting, struct claims *claims)
         int64_t number = tree_int(&ports->elements[i], "nodePort");
 
         if (is_in_range(number)) {
-            claims->had[number - SERVICE_ALLOC_PORT_MIN] = true;
+            claims->had[number - SYSTEM_PORTS_NODE_FIRST] = true;
         }
     }
     if (is_in_range(health)) {
-        claims->had[health - SERVICE_ALLOC_PORT_MIN] = true;
+        claims->had[health - SYSTEM_PORTS_NODE_FIRST] = true;
     }
 }
 
@@ -230,11 +231,11 @@ void service_alloc_release_ports(struct granting *granting)
                                                : tree_int(granting->before, "healthCheckNodePort");
         struct object_key key;
 
-        if (!is_in_range(number) || is_seen[number - SERVICE_ALLOC_PORT_MIN] ||
+        if (!is_in_range(number) || is_seen[number - SYSTEM_PORTS_NODE_FIRST] ||
             has_port(granting->spec, number)) {
             continue;
         }
-        is_seen[number - SERVICE_ALLOC_PORT_MIN] = true;
+        is_seen[number - SYSTEM_PORTS_NODE_FIRST] = true;
         key = key_of(granting, number);
         service_alloc_delete(granting, &key);
     }

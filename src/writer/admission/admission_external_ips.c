@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_external_ips.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/ip.h"
+#include "base/pick.h"
+#include "base/text.h"
+#include "schema/system_ports.h"
+#include "writer/metadata.h"
+
+/* The external IPs and ports of one version of a Service. */
+struct exposure {
+    struct ip *ips; /* Sorted. */
+    uint32_t count;
+    const struct doc *ports;
+    uint8_t has_port[2][(UINT16_MAX + 1) / 8]; /* A bit for each; first TCP, then the others. */
+};
+
+struct check {
+    const struct admission *admission;
+    struct arena *arena;
+    struct exposure old, now;
+    char why[160]; /* Empty while nothing is refused. */
+};
+
+static int compare_ips(const void *a, const void *b)
+{
+    return ip_compare(a, b);
+}
+
+static bool has_ip(const struct exposure *exposure, const struct ip *ip)
+{
+    return bsearch(ip, exposure->ips, exposure->count, sizeof *ip, compare_ips) != NULL;
+}
+
+static bool is_tcp(const struct doc *port)
+{
+    return text_is(tree_text(port, "protocol"), "TCP");
+}
+
+static bool has_port(const struct exposure *exposure, const struct doc *port)
+{
+    uint16_t number = (uint16_t)tree_int(port, "port");
+
+    return (exposure->has_port[!is_tcp(port)][number / 8] >> number % 8 & 1) != 0;
+}
+
+static enum err read_exposure(const struct doc *service, struct arena *arena, struct exposure *out)
+{
+    const struct doc *list = tree_at(service, "spec.externalIPs");
+
+    out->ports = tree_at(service, "spec.ports");
+    out->ips = arena_alloc_array(arena, tree_count(list), sizeof *out->ips);
+    if (out->ips == NULL) {
+        return arena_refusal(arena, tree_count(list) * sizeof *out->ips);
+    }
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        out->count += ip_read(doc_bytes(&list->elements[i]), &out->ips[out->count]);
+    }
+    qsort(out->ips, out->count, sizeof *out->ips, compare_ips);
+    for (uint32_t i = 0; i < tree_count(out->ports); i++) {
+        const struct doc *port = &out->ports->elements[i];
+        uint16_t number = (uint16_t)tree_int(port, "port");
+
+        out->has_port[!is_tcp(port)][number / 8] |= (uint8_t)(1 << number % 8);
+    }
+    return ERR_OK;
+}
+
+/* -- What the cluster uses --------------------------------------------------------------------- */
+
+static void check_networks(struct check *check, const struct doc *cidrs, const char *what)
+{
+    for (uint32_t i = 0; i < tree_count(cidrs); i++) {
+        struct bytes cidr = doc_bytes(&cidrs->elements[i]);
+        struct ip_network network;
+        char text[IP_TEXT_MAX];
+        uint32_t count = ip_network_read(cidr, &network) ? check->now.count : 0;
+
+        for (uint32_t k = 0; k < count; k++) {
+            const struct ip *ip = &check->now.ips[k];
+
+            if (ip_network_contains(&network, ip) && !has_ip(&check->old, ip)) {
+                ip_write(ip, text);
+                (void)snprintf(check->why, sizeof check->why, "%s is in the %s network %.*s", text,
+                    what, TEXT_OF(cidr));
+                return;
+            }
+        }
+    }
+}
+
+/* `address` is that of a node or a server, which serves at `own_port`. */
+static void check_machine(struct check *check, struct bytes address, int64_t own_port)
+{
+    uint16_t peer_port = check->admission->writing->source.external_ips.peer_port;
+    struct ip ip;
+
+    if (!ip_read(address, &ip) || !has_ip(&check->now, &ip)) {
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(check->now.ports); i++) {
+        const struct doc *port = &check->now.ports->elements[i];
+        int64_t number = tree_int(port, "port");
+        bool is_system = is_tcp(port) && (system_ports_is_reserved(number) || number == own_port ||
+                                             number == peer_port);
+        bool is_node_port =
+            system_ports_is_node_port(number) && number != tree_int(port, "nodePort");
+
+        if ((is_system || is_node_port) &&
+            !(has_ip(&check->old, &ip) && has_port(&check->old, port))) {
+            (void)snprintf(check->why, sizeof check->why, "port %lld of %.*s is reserved for %s",
+                (long long)number, TEXT_OF(address), is_system ? "the cluster" : "NodePorts");
+            return;
+        }
+    }
+}
+
+static void check_service_cidr(struct check *check, const struct doc *doc)
+{
+    check_networks(check, tree_at(doc, "spec.cidrs"), "Service");
+}
+
+static void check_node(struct check *check, const struct doc *node)
+{
+    const struct doc *addresses = tree_at(node, "status.addresses");
+    int64_t port = tree_int(tree_at(node, "status.daemonEndpoints.kubeletEndpoint"), "Port");
+
+    check_networks(check, tree_at(node, "spec.podCIDRs"), "pod");
+    for (uint32_t i = 0; i < tree_count(addresses); i++) {
+        check_machine(check, tree_text(&addresses->elements[i], "address"), port);
+    }
+}
+
+/* The Endpoints of default/kubernetes list the API servers. */
+static void check_servers(struct check *check, const struct doc *endpoints)
+{
+    const struct doc *subsets = tree_at(endpoints, "subsets");
+
+    for (uint32_t i = 0; i < tree_count(subsets); i++) {
+        const struct doc *addresses = tree_at(&subsets->elements[i], "addresses");
+        int64_t port = tree_int(tree_at(&subsets->elements[i], "ports.0"), "port");
+
+        for (uint32_t k = 0; k < tree_count(addresses); k++) {
+            check_machine(check, tree_text(&addresses->elements[k], "ip"), port);
+        }
+    }
+}
+
+typedef void (*check_fn)(struct check *check, const struct doc *doc);
+
+static enum err check_object(struct check *check, const struct object *object, check_fn on_read)
+{
+    static const struct pick spec[] = {{"cidrs", NULL}, {"podCIDRs", NULL}, {NULL, NULL}};
+    static const struct pick status[] = {
+        {"addresses", NULL}, {"daemonEndpoints", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {
+        {"spec", spec}, {"status", status}, {"subsets", NULL}, {NULL, NULL}};
+    struct arena_mark mark = arena_mark(check->arena);
+    struct doc doc;
+    enum err err = pick_read(object_body(object), wanted, check->arena, &doc);
+
+    if (err == ERR_OK) {
+        on_read(check, &doc);
+    }
+    arena_release(check->arena, mark);
+    return err;
+}
+
+static enum err check_all(
+    struct check *check, const char *group, const char *resource, check_fn on_read)
+{
+    const struct view *view = check->admission->writing->source.view;
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    enum err err = object_key_range_of(
+        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && check->why[0] == '\0' && (object = view_list_next(&list)) != NULL) {
+        err = check_object(check, object, on_read);
+    }
+    return err;
+}
+
+static enum err find_conflict(struct check *check)
+{
+    const struct writing_source *source = &check->admission->writing->source;
+    struct object_key key = object_key_of("", "endpoints", "default", "kubernetes");
+    const struct object *servers = view_get(source->view, &key);
+    enum err err;
+
+    for (uint32_t i = 0; i < check->now.count && source->external_ips.is_denied; i++) {
+        if (!has_ip(&check->old, &check->now.ips[i])) {
+            (void)snprintf(check->why, sizeof check->why,
+                "Use of external IPs is denied by admission control (--deny-external-ips)");
+            return ERR_OK;
+        }
+    }
+    err = check_all(check, "networking.k8s.io", "servicecidrs", check_service_cidr);
+    if (err == ERR_OK) {
+        err = check_all(check, "", "nodes", check_node);
+    }
+    return err != ERR_OK || servers == NULL ? err : check_object(check, servers, check_servers);
+}
+
+enum err admission_external_ips_check(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct check check = {.admission = admission, .arena = writing->source.arena};
+    enum err err;
+
+    if (tree_count(tree_at(admission->object, "spec.externalIPs")) == 0) {
+        return ERR_OK;
+    }
+    err = read_exposure(admission->old, check.arena, &check.old);
+    if (err == ERR_OK) {
+        err = read_exposure(admission->object, check.arena, &check.now);
+    }
+    if (err == ERR_OK) {
+        err = find_conflict(&check);
+    }
+    if (err != ERR_OK || check.why[0] == '\0') {
+        return err;
+    }
+    writing->failure =
+        failure_forbidden(check.arena, admission->kind, metadata_told_name(admission->object),
+            text_format(check.arena, "spec.externalIPs: %s", check.why));
+    return ERR_FORBIDDEN;
+}

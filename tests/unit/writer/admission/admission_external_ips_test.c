@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_external_ips.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "support/api_rig.h"
+
+#define SERVICES "/api/v1/namespaces/default/services"
+#define NODE                                                                                       \
+    "{\"metadata\":{\"name\":\"n1\"},\"spec\":{\"podCIDR\":\"10.244.1.0/24\",\"podCIDRs\":"        \
+    "[\"10.244.1.0/24\"]},\"status\":{\"addresses\":[{\"type\":\"InternalIP\",\"address\":"        \
+    "\"192.0.2.1\"}],\"daemonEndpoints\":{\"kubeletEndpoint\":{\"Port\":10251}}}}"
+#define SERVERS                                                                                    \
+    "{\"metadata\":{\"name\":\"kubernetes\"},\"subsets\":[{\"addresses\":[{\"ip\":"                \
+    "\"192.0.2.9\"}],\"ports\":[{\"port\":6443}]}]}"
+
+static struct api_rig rig;
+
+/* `refusal` is a part of the message of a 403; NULL: the request succeeds. */
+static void expect(const char *method, const char *path, const char *body, const char *refusal)
+{
+    struct api_answer answer;
+    struct bytes message;
+
+    api_rig_request(&rig, method, path,
+        method[1] == 'A' ? "Content-Type: application/merge-patch+json\r\n"
+                         : "Content-Type: application/json\r\n",
+        bytes_of_string(body), &answer);
+    message = api_answer_text(&answer, "message");
+    if (refusal == NULL ? answer.code >= 300
+                        : answer.code != 403 || memmem(message.base, message.size, refusal,
+                                                    strlen(refusal)) == NULL) {
+        fail_msg("%s: %.*s", body, (int)answer.text.size, (const char *)answer.text.base);
+    }
+    api_answer_deinit(&answer);
+}
+
+static void create(const char *name, const char *ip, int port, const char *refusal)
+{
+    char body[256];
+
+    (void)snprintf(body, sizeof body,
+        "{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"externalIPs\":[\"%s\"],\"ports\":"
+        "[{\"port\":%d}]}}",
+        name, ip, port);
+    expect("POST", SERVICES, body, refusal);
+}
+
+static int set_up(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    api_rig_make_cluster(&rig);
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_deinit(&rig);
+    return 0;
+}
+
+static void the_addresses_and_ports_of_the_cluster_are_refused(void **cmocka_state)
+{
+    (void)cmocka_state;
+    front_set_external_ips(rig.front, false, 7500);
+    expect("POST", "/api/v1/nodes", NODE, NULL);
+    expect("POST", "/api/v1/namespaces/default/endpoints", SERVERS, NULL);
+    create("a", "10.96.0.10", 53, "10.96.0.10 is in the Service network 10.96.0.0/12");
+    create("a", "10.244.1.7", 80, "10.244.1.7 is in the pod network 10.244.1.0/24");
+    create("a", "192.0.2.1", 10250, "port 10250 of 192.0.2.1 is reserved for the cluster");
+    create("a", "192.0.2.1", 10251, "port 10251 of 192.0.2.1");
+    create("a", "192.0.2.1", 30080, "reserved for NodePorts");
+    create("a", "192.0.2.9", 6443, "port 6443 of 192.0.2.9");
+    create("a", "192.0.2.9", 7500, "port 7500 of 192.0.2.9");
+    create("a", "192.0.2.1", 443, NULL);
+    create("b", "198.51.100.1", 10250, NULL);
+    expect("PATCH", SERVICES "/a", "{\"spec\":{\"ports\":[{\"port\":22}]}}", "port 22 of");
+}
+
+static void a_stored_service_can_be_updated_in_other_fields(void **cmocka_state)
+{
+    (void)cmocka_state;
+    create("a", "192.0.2.1", 10250, NULL);
+    expect("POST", "/api/v1/nodes", NODE, NULL);
+    expect("PATCH", SERVICES "/a", "{\"spec\":{\"selector\":{\"app\":\"a\"}}}", NULL);
+}
+
+static void a_server_can_deny_all_new_external_ips(void **cmocka_state)
+{
+    (void)cmocka_state;
+    create("a", "198.51.100.1", 80, NULL);
+    front_set_external_ips(rig.front, true, 0);
+    create("b", "198.51.100.2", 80, "--deny-external-ips");
+    expect("PATCH", SERVICES "/a", "{\"spec\":{\"externalIPs\":[\"198.51.100.3\"]}}", "denied");
+    expect("PATCH", SERVICES "/a", "{\"spec\":{\"selector\":{\"app\":\"a\"}}}", NULL);
+    expect("PATCH", SERVICES "/a", "{\"spec\":{\"externalIPs\":null}}", NULL);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(the_addresses_and_ports_of_the_cluster_are_refused),
+        TEST(a_stored_service_can_be_updated_in_other_fields),
+        TEST(a_server_can_deny_all_new_external_ips),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
