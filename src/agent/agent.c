@@ -58,6 +58,7 @@ struct agent {
     bool is_configuring;
     bool is_routing;
     bool are_routes_due;
+    bool are_nodes_due;                 /* The balancer has not been told of the newest routes. */
     bool has_begun;                     /* Pods are being looked after. */
     char pod_cidrs[64];                 /* As network.h has them. */
     char address6[NETWORK_ADDRESS_MAX]; /* The node's, once its pods have IPv6. */
@@ -289,6 +290,7 @@ static void on_route_changed(
     (void)key;
     (void)before;
     (void)now;
+    ((struct agent *)data)->are_nodes_due = true;
     on_routes_synced(data);
 }
 
@@ -338,6 +340,10 @@ static void on_timer_expired(void *data)
     struct agent *agent = data;
 
     configure(agent);
+    if (agent->are_nodes_due && agent->services != NULL) {
+        agent->are_nodes_due = false;
+        service_source_set_routes(agent->services, agent->routes);
+    }
     if (agent->are_routes_due && agent->is_network_ready) {
         route(agent);
     }
@@ -432,7 +438,9 @@ static enum err create_services(struct agent *agent)
         .client = agent->options.client,
         .filter = agent->options.filter,
         .node = agent->options.name,
-        .bridge = NETWORK_BRIDGE};
+        .bridge = NETWORK_BRIDGE,
+        .recorder = agent->recorder,
+        .port = agent->options.port};
 
     const struct pod_drain_options pod_drain = {.env = agent->options.env,
         .is_served = is_served,
@@ -460,6 +468,7 @@ static enum err create_names(struct agent *agent)
         .resolv_conf = agent->options.resolv_conf,
         .on_address_needed = agent->options.on_address_needed,
         .on_known = on_names_known,
+        .recorder = agent->recorder,
         .data = agent};
 
     return cluster_dns_create(&options, &agent->names);

@@ -13,7 +13,7 @@
 #include "schema/moment.h"
 #include "schema/tree.h"
 
-enum { MESSAGE_MAX = 1024, NAME_MAX_SIZE = 300, WORK_MAX = 64 << 10 };
+enum { MESSAGE_MAX = 1024, NAME_MAX_SIZE = 300, NAME_PREFIX_MAX = 253 - 17, WORK_MAX = 64 << 10 };
 
 /* An Event that was written, or is being written. */
 struct kept {
@@ -131,7 +131,8 @@ static struct doc make_event(struct tree *tree, struct kept *kept, const struct 
     }
     tree_set(tree, &involved, "name", doc_string(about->name));
     tree_set(tree, &involved, "uid", doc_string(about->uid));
-    tree_set(tree, &involved, "apiVersion", doc_text("v1"));
+    tree_set(tree, &involved, "apiVersion",
+        doc_text(about->api_version == NULL ? "v1" : about->api_version));
     if (about->field_path.size > 0) {
         tree_set(tree, &involved, "fieldPath", doc_string(about->field_path));
     }
@@ -182,9 +183,14 @@ static struct kept *keep(
 {
     struct kept *kept = calloc(1, sizeof *kept);
     uint64_t now_ns = env_wall_ms(recorder->env) * 1000000;
+    struct bytes prefix = about->name;
 
     if (kept == NULL) {
         return NULL;
+    }
+    while (prefix.size > NAME_PREFIX_MAX ||
+           (prefix.size > 0 && strchr(".-", prefix.base[prefix.size - 1]) != NULL)) {
+        prefix.size--;
     }
     recorder->last_ns = now_ns > recorder->last_ns ? now_ns : recorder->last_ns + 1;
     kept->recorder = recorder;
@@ -193,7 +199,7 @@ static struct kept *keep(
     snprintf(kept->namespace, sizeof kept->namespace, "%.*s",
         about->namespace.size > 0 ? (int)about->namespace.size : 7,
         about->namespace.size > 0 ? (const char *)about->namespace.base : "default");
-    snprintf(kept->name, sizeof kept->name, "%.*s.%llx", TEXT_OF(about->name),
+    snprintf(kept->name, sizeof kept->name, "%.*s.%llx", TEXT_OF(prefix),
         (unsigned long long)recorder->last_ns);
     list_push_back(&recorder->kept, &kept->link);
     recorder->kept_count++;
@@ -240,6 +246,21 @@ void event_recorder_tell(struct event_recorder *recorder, const struct event_abo
         send_event(kept, "POST", target, &event);
     } else {
         drop(recorder, kept);
+    }
+}
+
+void event_recorder_warn(struct event_recorder *recorder, struct event_about about,
+    const struct doc *object, const char *reason, const char *message)
+{
+    const struct doc *metadata = tree_at(object, "metadata");
+
+    about.namespace = tree_text(metadata, "namespace");
+    about.name = tree_text(metadata, "name");
+    about.uid = tree_text(metadata, "uid");
+    trace(TRACE_WARNING, "agent", "%s %.*s/%.*s: %s", about.kind, TEXT_OF(about.namespace),
+        TEXT_OF(about.name), message);
+    if (recorder != NULL) {
+        event_recorder_tell(recorder, &about, true, reason, bytes_of_string(message));
     }
 }
 

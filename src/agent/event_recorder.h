@@ -20,7 +20,8 @@ struct event_recorder;
 
 /* Texts are copied. */
 struct event_about {
-    const char *kind; /* "Pod", "Node". */
+    const char *kind;        /* "Pod", "Node". */
+    const char *api_version; /* NULL: "v1". */
     struct bytes namespace, name, uid;
     struct bytes field_path; /* "spec.containers{web}"; empty: none. */
 };
@@ -34,5 +35,9 @@ void event_recorder_destroy(struct event_recorder **recorder);
 /* Write down what happened. */
 void event_recorder_tell(struct event_recorder *recorder, const struct event_about *about,
     bool is_warning, const char *reason, struct bytes message);
+
+/* A Warning about `object`, whose kind and version are in `about`. Accepts a NULL recorder. */
+void event_recorder_warn(struct event_recorder *recorder, struct event_about about,
+    const struct doc *object, const char *reason, const char *message);
 
 #endif

@@ -109,6 +109,11 @@ enum err policy_source_create(struct env *env, struct api_client *client,
     return ERR_OK;
 }
 
+void policy_source_set_sink(struct policy_source *source, struct warning_sink sink)
+{
+    policies_set_sink(source->policies, sink);
+}
+
 void policy_source_destroy(struct policy_source **pointer)
 {
     struct policy_source *source = *pointer;

@@ -10,6 +10,7 @@
 #define AGENT_POLICY_SOURCE_H
 
 #include "agent/network/table_keeper.h"
+#include "agent/network/warning_sink.h"
 #include "api/client/api_client.h"
 
 struct policy_source;
@@ -18,6 +19,8 @@ struct policy_source;
 MUST_USE enum err policy_source_create(struct env *env, struct api_client *client,
     struct table_keeper *const keepers[SERVICE_RULES_FAMILIES], const char *node,
     struct policy_source **out_source);
+
+void policy_source_set_sink(struct policy_source *source, struct warning_sink sink);
 
 /* Leaves NULL; accepts NULL inside. */
 void policy_source_destroy(struct policy_source **source);

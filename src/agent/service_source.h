@@ -11,6 +11,7 @@
 #ifndef AGENT_SERVICE_SOURCE_H
 #define AGENT_SERVICE_SOURCE_H
 
+#include "agent/event_recorder.h"
 #include "agent/network/packet_filter.h"
 #include "agent/service_feed.h"
 
@@ -22,8 +23,10 @@ struct service_source_options {
     struct service_feed *feed;
     struct api_client *client;
     struct packet_filter *filter;
-    const char *node;   /* Its name. */
-    const char *bridge; /* The pods'. */
+    const char *node;                /* Its name. */
+    const char *bridge;              /* The pods'. */
+    struct event_recorder *recorder; /* Outlives the source; NULL: no Events. */
+    uint16_t port;                   /* Where the agent serves. */
 };
 
 /* Begin at once. ERR_NO_MEMORY. */
@@ -35,6 +38,9 @@ void service_source_destroy(struct service_source **source);
 
 /* Whether a Service leads to a ready pod of this node at that address. */
 bool service_source_serves(const struct service_source *source, struct bytes address);
+
+/* The NodeRoutes have changed. The reflector is not used after the source is destroyed. */
+void service_source_set_routes(struct service_source *source, const struct reflector *routes);
 
 /* Our Node has changed. */
 void service_source_look(struct service_source *source, const struct doc *node);

@@ -274,6 +274,9 @@ static enum err add_change(
         return exchange_append_kept(
             exchange, change->before != NULL ? "MODIFIED" : "ADDED", change->after, out);
     }
+    if (exchange_neighbour_hides(exchange, change)) {
+        return ERR_OK;
+    }
     arena_reset(&exchange->watch.arena);
     err = match(exchange, change->before, &before, &was);
     if (err == ERR_OK) {

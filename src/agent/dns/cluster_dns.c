@@ -118,12 +118,18 @@ static void on_resolver_changed(void *data)
 
 /* -- The cluster ------------------------------------------------------------------------------- */
 
-static void tell_failure(struct bytes key, enum err err)
+static void tell_failure(
+    struct cluster_dns *names, struct event_about about, const struct doc *object, enum err err)
 {
-    if (err != ERR_OK) {
-        trace(TRACE_WARNING, "dns", "cannot update the DNS records of %.*s: %s", TEXT_OF(key),
-            err_text(err));
+    char message[160];
+
+    if (err == ERR_OK || object == NULL) {
+        return;
     }
+    (void)snprintf(message, sizeof message,
+        "DNS records are missing: %s (a namespace may have %d, an EndpointSlice %d SRV records)",
+        err_text(err), DNS_TABLE_NAMESPACE_MAX, DNS_TABLE_SRV_MAX);
+    event_recorder_warn(names->options.recorder, about, object, "FailedProgramming", message);
 }
 
 static void on_service_changed(
@@ -132,7 +138,8 @@ static void on_service_changed(
     struct cluster_dns *names = data;
 
     (void)before;
-    tell_failure(key, dns_table_set_service(names->table, key, now));
+    tell_failure(names, (struct event_about){.kind = "Service"}, now,
+        dns_table_set_service(names->table, key, now));
     if (text_is(key, NAME_SERVICE_KEY)) {
         env_timer_start(names->timer, 0, 0);
     }
@@ -144,7 +151,9 @@ static void on_slice_changed(
     struct cluster_dns *names = data;
 
     (void)before;
-    tell_failure(key, dns_table_set_slice(names->table, key, now));
+    tell_failure(names,
+        (struct event_about){.kind = "EndpointSlice", .api_version = "discovery.k8s.io/v1"}, now,
+        dns_table_set_slice(names->table, key, now));
 }
 
 static void on_synced(void *data)

@@ -20,6 +20,7 @@
 
 #include "agent/dns/node_resolver.h"
 #include "agent/dns/resolver_file.h"
+#include "agent/event_recorder.h"
 #include "agent/service_feed.h"
 
 #define CLUSTER_DNS_PORT 53
@@ -38,6 +39,7 @@ struct cluster_dns_options {
      * resolv.conf.
      */
     enum err (*on_address_needed)(const char *address, struct error *error);
+    struct event_recorder *recorder; /* NULL: no Events. */
     void (*on_known)(void *data);
     void *data;
 };

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/namespace_budget.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "schema/tree.h"
@@ -40,6 +41,7 @@ struct dns_table {
     struct dns_zone zone;
     struct map services; /* Also those of which only slices were seen. */
     struct map slices;
+    struct namespace_budget budget;
     struct share restored;
     uint32_t restored_capacity;
     uint32_t serial;
@@ -52,6 +54,7 @@ struct writing {
     struct dns_zone *zone;
     struct share share;
     uint32_t capacity;
+    uint32_t room; /* For so many records in all. */
     enum err err;
 };
 
@@ -60,6 +63,10 @@ static void put(struct writing *writing, const char *name, const struct name_val
     struct share *share = &writing->share;
     enum err err;
 
+    if (share->count == writing->room) {
+        writing->err = ERR_TOO_MANY;
+        return;
+    }
     if (share->count == writing->capacity) {
         uint32_t capacity = writing->capacity == 0 ? 4 : writing->capacity * 2;
         struct name_record **records =
@@ -85,9 +92,25 @@ static void free_share(struct dns_table *table, struct share *share)
     *share = (struct share){0};
 }
 
-/* The new records take the place of the old ones. */
-static enum err settle(struct dns_table *table, struct share *share, struct writing *writing)
+/* Of the key "namespace/name". */
+static struct bytes namespace_of(const char *key)
 {
+    return bytes_of(key, strcspn(key, "/"));
+}
+
+/* Begin the records that will replace `share`, those of the object `key`. */
+static struct writing begin_writing(
+    struct dns_table *table, const char *key, const struct share *share)
+{
+    return (struct writing){.zone = &table->zone,
+        .room = share->count + namespace_budget_room(&table->budget, namespace_of(key))};
+}
+
+/* The new records take the place of the old ones. */
+static enum err settle(
+    struct dns_table *table, const char *key, struct share *share, struct writing *writing)
+{
+    namespace_budget_change(&table->budget, namespace_of(key), share->count, writing->share.count);
     free_share(table, share);
     *share = writing->share;
     return writing->err;
@@ -256,12 +279,11 @@ static bool name_endpoint(
 }
 
 /* The Service's own name leads to its endpoints only where it is headless; a hostname leads to its
- * endpoint anyway. */
+ * endpoint anyway. With `ports` only the SRV records are written, without them all others. */
 static void put_endpoint(struct writing *writing, const struct slice *slice, const char *service,
-    const struct doc *endpoint)
+    const struct doc *endpoint, const struct doc *ports)
 {
     const struct doc *addresses = tree_at(endpoint, "addresses");
-    const struct doc *ports = tree_at(slice->doc, "ports");
     struct bytes hostname = tree_text(endpoint, "hostname");
     bool is_alone = !is_headless(slice->service->doc);
     char name[NAME_TEXT_MAX];
@@ -275,34 +297,50 @@ static void put_endpoint(struct writing *writing, const struct slice *slice, con
             !name_endpoint(hostname, text, service, name)) {
             continue;
         }
-        put(writing, name, &address);
-        put_back(writing, &address, name);
-        if (is_alone) {
-            continue;
+        if (ports == NULL) {
+            put(writing, name, &address);
+            put_back(writing, &address, name);
         }
-        put(writing, service, &address);
-        for (uint32_t k = 0; k < tree_count(ports); k++) {
+        if (ports == NULL && !is_alone) {
+            put(writing, service, &address);
+        }
+        for (uint32_t k = 0; k < tree_count(ports) && writing->err == ERR_OK; k++) {
             put_port(writing, &ports->elements[k], service, name);
         }
     }
 }
 
+static void put_endpoints(
+    struct writing *writing, const struct slice *slice, const char *name, const struct doc *ports)
+{
+    const struct doc *endpoints = tree_at(slice->doc, "endpoints");
+
+    for (uint32_t i = 0; i < tree_count(endpoints) && writing->err != ERR_TOO_MANY; i++) {
+        if (is_ready(&endpoints->elements[i], slice->service->doc)) {
+            put_endpoint(writing, slice, name, &endpoints->elements[i], ports);
+        }
+    }
+}
+
+/* Addresses come first: SRV records, one for each address and port, may not all fit. */
 static enum err write_slice(struct dns_table *table, struct slice *slice)
 {
-    struct writing writing = {.zone = &table->zone};
+    struct writing writing = begin_writing(table, slice->key, &slice->share);
     const struct doc *service = slice->service->doc;
-    const struct doc *endpoints = tree_at(slice->doc, "endpoints");
+    const struct doc *ports = tree_at(slice->doc, "ports");
     char name[NAME_TEXT_MAX];
 
     if (service != NULL && name_service(slice->service->key, name) &&
         !tree_is_word(tree_text(tree_at(service, "spec"), "type"), "ExternalName")) {
-        for (uint32_t i = 0; i < tree_count(endpoints); i++) {
-            if (is_ready(&endpoints->elements[i], service)) {
-                put_endpoint(&writing, slice, name, &endpoints->elements[i]);
-            }
+        put_endpoints(&writing, slice, name, NULL);
+        if (ports != NULL && is_headless(service)) {
+            writing.room = writing.room - writing.share.count > DNS_TABLE_SRV_MAX
+                               ? writing.share.count + DNS_TABLE_SRV_MAX
+                               : writing.room;
+            put_endpoints(&writing, slice, name, ports);
         }
     }
-    return settle(table, &slice->share, &writing);
+    return settle(table, slice->key, &slice->share, &writing);
 }
 
 /* -- Changes ----------------------------------------------------------------------------------- */
@@ -341,7 +379,7 @@ static void forget_service(struct dns_table *table, struct service *service)
 
 enum err dns_table_set_service(struct dns_table *table, struct bytes key, const struct doc *doc)
 {
-    struct writing writing = {.zone = &table->zone};
+    struct writing writing;
     struct service *service = map_get(&table->services, key);
     enum err err = ERR_OK;
 
@@ -353,10 +391,11 @@ enum err dns_table_set_service(struct dns_table *table, struct bytes key, const 
         return err;
     }
     service->doc = doc;
+    writing = begin_writing(table, service->key, &service->share);
     if (doc != NULL) {
         write_service(&writing, service);
     }
-    err = settle(table, &service->share, &writing);
+    err = settle(table, service->key, &service->share, &writing);
     for (struct list *link = service->slices.next; link != &service->slices; link = link->next) {
         enum err slice_err = write_slice(table, LIST_ITEM(link, struct slice, link));
         err = err == ERR_OK ? slice_err : err;
@@ -369,6 +408,7 @@ static void free_slice(struct dns_table *table, struct slice *slice)
 {
     struct service *service = slice->service;
 
+    namespace_budget_change(&table->budget, namespace_of(slice->key), slice->share.count, 0);
     free_share(table, &slice->share);
     (void)map_remove(&table->slices, bytes_of_string(slice->key));
     list_remove(&slice->link);
@@ -485,8 +525,10 @@ enum err dns_table_create(const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_table
         return ERR_NO_MEMORY;
     }
     dns_zone_init(&table->zone, seed);
-    map_init(&table->services, seed, DNS_TABLE_OBJECTS_MAX);
-    map_init(&table->slices, seed, DNS_TABLE_OBJECTS_MAX);
+    map_init(&table->services, seed, MAP_COUNT_MAX);
+    map_init(&table->slices, seed, MAP_COUNT_MAX);
+    namespace_budget_init(
+        &table->budget, seed, DNS_TABLE_NAMESPACE_MAX, DNS_ZONE_RECORDS_MAX / 8 * 7);
     err = add_static(table);
     if (err != ERR_OK) {
         dns_table_destroy(&table);
@@ -517,6 +559,7 @@ void dns_table_destroy(struct dns_table **pointer)
         free(value);
     }
     free(table->restored.records);
+    namespace_budget_deinit(&table->budget);
     map_deinit(&table->slices);
     map_deinit(&table->services);
     dns_zone_deinit(&table->zone);
@@ -533,8 +576,10 @@ void dns_table_tell(struct dns_table *table,
 enum err dns_table_restore(
     struct dns_table *table, const char *name, const struct name_value *value)
 {
-    struct writing writing = {
-        .zone = &table->zone, .share = table->restored, .capacity = table->restored_capacity};
+    struct writing writing = {.zone = &table->zone,
+        .share = table->restored,
+        .capacity = table->restored_capacity,
+        .room = UINT32_MAX};
 
     put(&writing, name, value);
     table->restored = writing.share;

@@ -14,7 +14,7 @@
  * Owner    create/destroy. The documents belong to the caller; each must stay valid until the next
  *          one for its key, or NULL, is passed.
  * Thread   any, one at a time: no I/O.
- * Limit    the zone's, and DNS_TABLE_OBJECTS_MAX Services and EndpointSlices.
+ * Limit    the zone's, and DNS_TABLE_NAMESPACE_MAX and DNS_TABLE_SRV_MAX.
  */
 #ifndef AGENT_DNS_DNS_TABLE_H
 #define AGENT_DNS_DNS_TABLE_H
@@ -22,7 +22,8 @@
 #include "agent/dns/dns_zone.h"
 #include "base/doc.h"
 
-#define DNS_TABLE_OBJECTS_MAX 1000000
+#define DNS_TABLE_SRV_MAX 50000        /* SRV records of one EndpointSlice. */
+#define DNS_TABLE_NAMESPACE_MAX 500000 /* Records of one namespace (namespace_budget.h). */
 #define NAME_DOMAIN "cluster.local"
 #define NAME_SERVICE_KEY "kube-system/kube-dns" /* The Service with the cluster DNS address. */
 

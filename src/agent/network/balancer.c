@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/network/health_ports.h"
+#include "agent/network/rule_table.h"
 #include "agent/network/service_plan.h"
 #include "base/auto.h"
 #include "base/list.h"
@@ -17,11 +18,13 @@
 #define SERVICE_LABEL "kubernetes.io/service-name"
 #define PLAN_SIZE_MAX (256u << 20)
 
-enum { KEY_MAX = 512, ZONE_MAX = 64 };
+enum { KEY_MAX = 512, ZONE_MAX = 64, PROBLEM_SIZE = 256 };
 
 /* A Service that is there, or that slices speak of. */
 struct member {
-    struct list due; /* In the balancer's while it has to be planned. */
+    struct list due;      /* In the balancer's while it has to be planned. */
+    struct list external; /* In the balancer's while the Service has external IPs. */
+    bool is_reported;     /* A part of this version of the Service is left out. */
     const struct doc *service;
     const struct doc **slices;
     uint32_t slices_count, slices_capacity;
@@ -40,7 +43,10 @@ struct balancer {
     struct table_keeper *keepers[SERVICE_RULES_FAMILIES];
     struct health_ports *health;
     struct bytes node;
-    struct env_timer *timer;
+    struct env_timer *timer, *retry;
+    struct warning_sink sink;
+    const struct cluster_addresses *reserved;
+    struct list external;
     struct map members; /* By "namespace/name" of the Service. */
     struct map locals;  /* By address. */
     struct list due;
@@ -59,6 +65,7 @@ static struct member *add_member(struct balancer *balancer, struct bytes key)
 
     if (err == ERR_OK) {
         list_init(&member->due);
+        list_init(&member->external);
         memcpy(member->key, key.base, key.size);
         member->key_size = (uint32_t)key.size;
         err = map_set(&balancer->members, bytes_of(member->key, key.size), member);
@@ -92,6 +99,7 @@ static void remove_member(struct balancer *balancer, struct member *member)
 {
     (void)map_remove(&balancer->members, bytes_of(member->key, member->key_size));
     list_remove(&member->due);
+    list_remove(&member->external);
     free(member->slices);
     free(member);
 }
@@ -119,40 +127,77 @@ static void tell_health(
     }
 }
 
-/* Its part of one family; how many endpoints of this node it has there. */
-static uint32_t plan_family(struct balancer *balancer, struct member *member, int family)
+/* Claim the Service's rules; none where `input` has no Service. */
+static enum err claim(struct table_keeper *keeper, const struct member *member,
+    const struct service_plan_input *input, struct service_plan_omissions *out_omissions)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct bytes key = bytes_of(member->key, member->key_size);
+    AUTO(arena_deinit) struct arena arena = {.size_max = PLAN_SIZE_MAX};
+    struct rule_list rules;
+
+    rule_list_init(&rules, &arena);
+    rules.namespace = tree_text(tree_at(member->service, "metadata"), "namespace");
+    if (input->service != NULL) {
+        *out_omissions = service_plan_add(input, &rules);
+    }
+    return table_keeper_claim(
+        keeper, bytes_of(member->key, member->key_size), rank_of(member->service), &rules);
+}
+
+/* Its part of one family; how many endpoints of this node it has there. Rules that cannot be
+ * updated are removed: their endpoints' addresses may go to other pods. */
+static uint32_t plan_family(
+    struct balancer *balancer, struct member *member, int family, char problem[PROBLEM_SIZE])
+{
+    struct table_keeper *keeper = balancer->keepers[family];
+    bool is_dns = text_is(bytes_of(member->key, member->key_size), DNS_SERVICE);
+    struct service_plan_omissions omissions = {0};
     struct service_plan_input input = {.family = &service_rules_families[family],
         .node = balancer->node,
         .zone = bytes_of(balancer->zone, balancer->zone_size),
-        .service = member->service,
+        .service = is_dns ? NULL : member->service,
         .slices = member->slices,
         .slices_count = member->slices_count,
-        .udp_ends = table_keeper_udp_ends(balancer->keepers[family]),
-        .number = balancer->plans};
-    struct rule_list rules;
+        .udp_ends = table_keeper_udp_ends(keeper),
+        .number = balancer->plans,
+        .reserved = balancer->reserved};
 
-    arena_init(&arena, PLAN_SIZE_MAX);
-    rule_list_init(&rules, &arena);
-    if (member->service != NULL && !text_is(key, DNS_SERVICE)) {
-        service_plan_add(&input, &rules);
+    if (claim(keeper, member, &input, &omissions) != ERR_OK) {
+        input.is_cluster_only = true;
+        if (claim(keeper, member, &input, &omissions) != ERR_OK) {
+            input.service = NULL;
+            (void)claim(keeper, member, &input, &omissions);
+        }
+        (void)snprintf(problem, PROBLEM_SIZE,
+            "the Service exceeds the limits of a node (%u nftables entries per namespace, %u KiB "
+            "of source ranges); %s",
+            RULE_TABLE_NAMESPACE_MAX, RULE_TEXT_MAX >> 10,
+            input.service == NULL ? "it is not programmed" : "only its ClusterIP is programmed");
+    } else if (omissions.address[0] != '\0') {
+        (void)snprintf(problem, PROBLEM_SIZE,
+            "port %u of %s belongs to the cluster and is not programmed", omissions.port,
+            omissions.address);
+    } else if (omissions.has_more_endpoints) {
+        (void)snprintf(problem, PROBLEM_SIZE, "only %d endpoints of a port are programmed",
+            SERVICE_PLAN_ENDPOINTS_MAX);
     }
-    table_keeper_claim(balancer->keepers[family], key, rank_of(member->service), &rules);
     return service_plan_count_local(&input);
 }
 
 /* A pod may be an endpoint of both families. */
 static void plan(struct balancer *balancer, struct member *member)
 {
+    char problem[PROBLEM_SIZE] = "";
     uint32_t local = 0;
 
     balancer->plans++;
     for (int i = 0; i < SERVICE_RULES_FAMILIES && balancer->keepers[i] != NULL; i++) {
-        uint32_t count = plan_family(balancer, member, i);
+        uint32_t count = plan_family(balancer, member, i, problem);
         local = count > local ? count : local;
     }
+    if (problem[0] != '\0' && !member->is_reported) {
+        warning_sink_tell(&balancer->sink, member->service, problem);
+    }
+    member->is_reported = problem[0] != '\0';
     tell_health(balancer, member->service, bytes_of(member->key, member->key_size), local);
     if (member->service == NULL && member->slices_count == 0) {
         remove_member(balancer, member);
@@ -175,16 +220,75 @@ static void on_timer_expired(void *data)
     }
 }
 
+/* Events expire, and other Services make room. */
+static void on_retry_due(void *data)
+{
+    struct balancer *balancer = data;
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *value;
+
+    while (map_next(&balancer->members, &cursor, &key, &value)) {
+        struct member *member = value;
+
+        if (member->is_reported) {
+            member->is_reported = false;
+            set_due(balancer, member);
+        }
+    }
+}
+
 /* -- What has changed -------------------------------------------------------------------------- */
 
 void balancer_take_service(struct balancer *balancer, struct bytes key, const struct doc *now)
 {
     struct member *member = find_member(balancer, key);
 
-    if (member != NULL) {
-        member->service = now;
-        set_due(balancer, member);
+    if (member == NULL) {
+        return;
     }
+    member->service = now;
+    member->is_reported = false;
+    list_remove(&member->external);
+    if (tree_count(tree_at(now, "spec.externalIPs")) > 0) {
+        list_push_back(&balancer->external, &member->external);
+    }
+    set_due(balancer, member);
+}
+
+static bool has_external_ip(const struct doc *service, const struct ip *wanted)
+{
+    const struct doc *list = tree_at(service, "spec.externalIPs");
+    struct ip ip;
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        if (ip_read(doc_bytes(&list->elements[i]), &ip) && ip_compare(&ip, wanted) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void balancer_reserve(
+    struct balancer *balancer, const struct cluster_addresses *reserved, struct bytes changed)
+{
+    const struct list *list = &balancer->external;
+    struct ip ip;
+    bool is_one = ip_read(changed, &ip);
+
+    balancer->reserved = reserved;
+    for (struct list *link = list->next; link != list; link = link->next) {
+        struct member *member = LIST_ITEM(link, struct member, external);
+
+        if (list_is_empty(&member->due) && (!is_one || has_external_ip(member->service, &ip))) {
+            set_due(balancer, member);
+        }
+    }
+}
+
+void balancer_set_sink(struct balancer *balancer, struct warning_sink sink)
+{
+    balancer->sink = sink;
 }
 
 /* The member that the slice belongs to; NULL: none. */
@@ -318,6 +422,7 @@ bool balancer_serves(const struct balancer *balancer, struct bytes address)
 void balancer_begin(struct balancer *balancer)
 {
     balancer->has_begun = true;
+    env_timer_start(balancer->retry, WARNING_SINK_RETRY_MS, WARNING_SINK_RETRY_MS);
     env_timer_start(balancer->timer, 0, 0);
 }
 
@@ -337,12 +442,16 @@ enum err balancer_create(struct env *env,
     memcpy(balancer->keepers, keepers, sizeof balancer->keepers);
     balancer->node = bytes_of_string(node);
     list_init(&balancer->due);
+    list_init(&balancer->external);
     env_random(env, seed, sizeof seed);
-    map_init(&balancer->members, seed, BALANCER_SERVICES_MAX);
-    map_init(&balancer->locals, seed, BALANCER_SERVICES_MAX);
+    map_init(&balancer->members, seed, MAP_COUNT_MAX);
+    map_init(&balancer->locals, seed, MAP_COUNT_MAX);
     err = health_ports_create(env, &balancer->health);
     if (err == ERR_OK) {
         err = env_timer_create(env, on_timer_expired, balancer, &balancer->timer);
+    }
+    if (err == ERR_OK) {
+        err = env_timer_create(env, on_retry_due, balancer, &balancer->retry);
     }
     if (err != ERR_OK) {
         balancer_destroy(&balancer);
@@ -375,5 +484,6 @@ void balancer_destroy(struct balancer **pointer)
     map_deinit(&balancer->locals);
     health_ports_destroy(&balancer->health);
     env_timer_destroy(&balancer->timer);
+    env_timer_destroy(&balancer->retry);
     free(balancer);
 }

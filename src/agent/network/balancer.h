@@ -6,17 +6,18 @@
  *
  * Owner    create/destroy; documents stay the caller's.
  * Thread   loop thread.
- * Limit    BALANCER_SERVICES_MAX Services, or names of such in slices; further ones are left out
- *          with a trace.
+ * Limit    a Service whose rules exceed service_plan.h's limits, or its namespace's share of the
+ *          table, keeps only its ClusterIPs; if those do not fit either it has no rules. It is
+ *          reported.
  * Promise  what changes in one turn of the loop is planned once, in the next turn.
  */
 #ifndef AGENT_NETWORK_BALANCER_H
 #define AGENT_NETWORK_BALANCER_H
 
+#include "agent/network/cluster_addresses.h"
 #include "agent/network/table_keeper.h"
+#include "agent/network/warning_sink.h"
 #include "base/doc.h"
-
-#define BALANCER_SERVICES_MAX 100000
 
 struct balancer;
 
@@ -25,6 +26,13 @@ struct balancer;
 MUST_USE enum err balancer_create(struct env *env,
     struct table_keeper *const keepers[SERVICE_RULES_FAMILIES], const char *node,
     struct balancer **out_balancer);
+
+void balancer_set_sink(struct balancer *balancer, struct warning_sink sink);
+
+/* Keep Services from these addresses, which outlive the balancer. Call it again when they have
+ * changed, with the address if it is only one; `changed` is empty otherwise. */
+void balancer_reserve(
+    struct balancer *balancer, const struct cluster_addresses *reserved, struct bytes changed);
 
 /* Leaves NULL; accepts NULL inside. */
 void balancer_destroy(struct balancer **balancer);

@@ -5,166 +5,139 @@
 
 #include "agent/network/policy.h"
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/sha256.h"
 #include "base/text.h"
-#include "base/trace.h"
 #include "schema/tree.h"
 
 #define PLAN_SIZE_MAX (64u << 20)
-#define DIGITS 16
 
-/* A policy, pod or namespace that we keep by its key. */
-struct member {
-    struct list due; /* Of a pod or policy that has to be planned. */
+#define CLOSED "; the policy isolates its pods and allows nothing"
+static const char too_large[] = "the policy needs more than 16 MiB of memory" CLOSED;
+static const char too_many_sets[] = "the policies of the namespace have more than 1000 rules with "
+                                    "selectors, or 10000 selector terms, on this node" CLOSED;
+static const char too_long[] = "the nftables rules of a pod exceed 256 KiB, or those of the "
+                               "namespace 2 MiB or 1000 lists, on this node" CLOSED;
+static const char too_many_peers[] = "the namespace has used up its nftables entries on this node; "
+                                     "some peers are not allowed";
+
+enum { DIGITS = 16 };
+
+/* A namespace that exists, or that pods or policies name. */
+struct space {
+    struct list due;      /* In the list of those that have to be planned. */
+    struct list active;   /* In the list of those that have sets of peers. */
+    struct list policies; /* Of struct member, the oldest first. */
+    struct list pods;     /* Of struct member. */
     const struct doc *doc;
+    bool are_peers_due; /* Its sets have changed. */
+    bool is_full;       /* Its sets have no room for all peers. */
+    struct bytes name;
+    uint8_t text[];
+};
+
+/* A policy or a pod. */
+struct member {
+    struct list link; /* In its space. */
+    struct list due;  /* Of a pod that has to be planned. */
+    struct space *space;
+    const struct doc *doc; /* NULL: a pod that is gone. */
+    bool is_local;         /* A pod of this node. */
     struct policy *policy;
-    uint32_t key_size;
-    uint8_t key[];
+    bool is_programmed;   /* The policy's rules count, and its sets exist. */
+    const char *problem;  /* Of the policy; NULL: none. */
+    const char *reported; /* The last one that the sink was told. */
+    struct bytes key;
+    uint8_t text[];
 };
 
 struct policies {
     struct table_keeper *keepers[SERVICE_RULES_FAMILIES];
     struct bytes node;
-    struct env_timer *timer;
-    struct map policies, pods, namespaces;
-    struct list due; /* Pods. */
-    struct list due_policies;
+    struct warning_sink sink;
+    struct env_timer *timer, *retry;
+    struct map policies, pods, spaces;
+    struct list due_pods, due_spaces, active_spaces;
+    struct arena arena; /* Of one claim. */
     bool has_begun, has_told;
     bool has_ipv6; /* Some pod. */
 };
 
 /* -- Members ----------------------------------------------------------------------------------- */
 
-static struct bytes key_of(const struct member *member)
+/* Without memory the agent ends: to go on without an object could leave a pod unprotected, while
+ * the rules in the kernel stay in force. */
+static struct space *find_space(struct policies *policies, struct bytes name)
 {
-    return bytes_of(member->key, member->key_size);
-}
-
-static struct member *find_member(struct map *map, struct bytes key)
-{
-    struct member *member = map_get(map, key);
+    struct space *space = map_get(&policies->spaces, name);
     enum err err;
 
-    if (member != NULL) {
-        return member;
+    if (space != NULL) {
+        return space;
     }
-    member = calloc(1, sizeof *member + key.size);
-    if (member == NULL) {
-        return NULL;
-    }
+    space = calloc(1, sizeof *space + name.size);
+    CHECK(space != NULL);
+    list_init(&space->due);
+    list_init(&space->active);
+    list_init(&space->policies);
+    list_init(&space->pods);
+    memcpy(space->text, name.base, name.size);
+    space->name = bytes_of(space->text, name.size);
+    err = map_set(&policies->spaces, space->name, space);
+    CHECK(err == ERR_OK);
+    return space;
+}
+
+static struct member *add_member(
+    struct policies *policies, struct map *map, struct bytes key, const struct doc *doc)
+{
+    struct member *member = calloc(1, sizeof *member + key.size);
+    enum err err;
+
+    CHECK(member != NULL);
+    list_init(&member->link);
     list_init(&member->due);
-    memcpy(member->key, key.base, key.size);
-    member->key_size = (uint32_t)key.size;
-    err = map_set(map, key_of(member), member);
-    if (err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "skipping %.*s: %s", TEXT_OF(key), err_text(err));
-        free(member);
-        return NULL;
-    }
+    memcpy(member->text, key.base, key.size);
+    member->key = bytes_of(member->text, key.size);
+    member->space = find_space(policies, tree_text(tree_at(doc, "metadata"), "namespace"));
+    err = map_set(map, member->key, member);
+    CHECK(err == ERR_OK);
     return member;
 }
 
 static void remove_member(struct map *map, struct member *member)
 {
-    (void)map_remove(map, key_of(member));
+    (void)map_remove(map, member->key);
+    list_remove(&member->link);
     list_remove(&member->due);
     policy_destroy(&member->policy);
     free(member);
 }
 
-static void remove_all(struct map *map)
+/* The member after `member` in a list of a space, or the first one; NULL at the end. */
+static struct member *next(const struct list *list, const struct member *member)
 {
-    struct bytes key;
-    uint32_t cursor = 0;
-    void *value;
+    struct list *link = member == NULL ? list->next : member->link.next;
 
-    while (map_next(map, &cursor, &key, &value)) {
-        remove_member(map, value);
-    }
-    map_deinit(map);
+    return link == list ? NULL : LIST_ITEM(link, struct member, link);
 }
 
-static void set_due(struct policies *policies, struct list *list, struct member *member)
+static void set_due(struct policies *policies, struct list *list, struct list *link)
 {
-    if (list_is_empty(&member->due)) {
-        list_push_back(list, &member->due);
+    if (list_is_empty(link)) {
+        list_push_back(list, link);
     }
     if (policies->has_begun) {
         env_timer_start(policies->timer, 0, 0);
     }
 }
 
-static void set_all_due(struct policies *policies)
+static void set_peers_due(struct policies *policies, struct space *space)
 {
-    struct bytes key;
-    uint32_t cursor = 0;
-    void *value;
-
-    while (map_next(&policies->pods, &cursor, &key, &value)) {
-        set_due(policies, &policies->due, value);
-    }
-}
-
-/* -- Planning ---------------------------------------------------------------------------------- */
-
-/* The lines of all policies that isolate the pod that way; false where none does. */
-static bool write_lines(const struct policies *policies, const struct policy_pod *pod,
-    enum policy_way way, struct buffer *buffer)
-{
-    struct bytes key;
-    uint32_t cursor = 0;
-    void *value;
-    bool is_isolated = false;
-    enum err err = ERR_OK;
-
-    while (map_next(&policies->policies, &cursor, &key, &value)) {
-        const struct policy *policy = ((const struct member *)value)->policy;
-
-        if (policy != NULL && policy_isolates(policy, way, pod)) {
-            is_isolated = true;
-            err = err == ERR_OK ? policy_write(policy, way, pod, buffer) : err;
-        }
-    }
-    if (err == ERR_OK && is_isolated) {
-        err = buffer_append(buffer, "drop", 4);
-    }
-    if (err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "dropping the traffic of %s: cannot build its rules: %s",
-            pod->address, err_text(err));
-        buffer_clear(buffer);
-    }
-    return is_isolated;
-}
-
-static void isolate(const struct policies *policies, const struct policy_pod *pod,
-    enum policy_way way, struct rule_list *rules)
-{
-    AUTO(buffer_deinit) struct buffer lines;
-    const char *map = way == POLICY_INGRESS ? "ingress" : "egress";
-    uint8_t hash[SHA256_SIZE];
-    char digits[DIGITS + 1] = {0};
-    struct bytes body = bytes_of_string("drop");
-    struct bytes name;
-
-    buffer_init(&lines, RULE_TEXT_MAX);
-    if (!write_lines(policies, pod, way, &lines)) {
-        return;
-    }
-    if (lines.size > 0) {
-        body = bytes_of(arena_copy(rules->arena, buffer_bytes(&lines)), lines.size);
-    }
-    if (body.base == NULL) {
-        rules->err = ERR_NO_MEMORY;
-        return;
-    }
-    sha256_of(body, hash);
-    text_write_hex(bytes_of(hash, DIGITS / 2), digits);
-    name = text_format(rules->arena, "%s-%s", map, digits);
-    rule_list_add(rules, RULE_CHAIN, name, body);
-    rule_list_add(rules, RULE_ELEMENT, text_format(rules->arena, "%s %s", map, pod->address),
-        text_format(rules->arena, "jump %.*s", TEXT_OF(name)));
+    space->are_peers_due = true;
+    set_due(policies, &policies->due_spaces, &space->due);
 }
 
 static bool read_address(
@@ -196,119 +169,382 @@ static bool has_address(
            !text_is(phase, "Succeeded") && !text_is(phase, "Failed");
 }
 
-static void plan_pod(const struct policies *policies, const struct doc *doc,
-    const struct service_rules_family *family, struct rule_list *rules)
+/* The pod as policies see it in one family; false where it has no address there. */
+static bool read_pod(
+    const struct member *pod, int family, char address[IP_TEXT_MAX], struct policy_pod *out_pod)
 {
-    struct bytes namespace = tree_text(tree_at(doc, "metadata"), "namespace");
-    const struct member *space = map_get(&policies->namespaces, namespace);
-    char address[IP_TEXT_MAX];
-    struct policy_pod pod = {.pod = doc,
-        .namespace = namespace,
-        .namespace_labels = space == NULL ? NULL : tree_at(space->doc, "metadata.labels"),
-        .family = family,
+    *out_pod = (struct policy_pod){.pod = pod->doc,
+        .namespace = pod->space->name,
+        .namespace_labels = tree_at(pod->space->doc, "metadata.labels"),
+        .family = &service_rules_families[family],
         .address = address};
-    struct bytes key;
-    uint32_t cursor = 0;
-    void *value;
+    return pod->doc != NULL && has_address(pod->doc, out_pod->family, address);
+}
 
-    if (!has_address(doc, family, address)) {
+static int count_families(const struct policies *policies)
+{
+    return policies->has_ipv6 && policies->keepers[1] != NULL ? 2 : 1;
+}
+
+static void begin_rules(struct policies *policies, struct rule_list *out_rules)
+{
+    arena_reset(&policies->arena);
+    rule_list_init(out_rules, &policies->arena);
+}
+
+/* -- Which policies count ---------------------------------------------------------------------- */
+
+static bool selects_local_pod(const struct space *space, const struct policy *policy)
+{
+    for (struct member *pod = next(&space->pods, NULL); pod != NULL && pod->is_local;
+         pod = next(&space->pods, pod)) {
+        const struct policy_pod seen = {.pod = pod->doc, .namespace = space->name};
+
+        if (policy_isolates(policy, POLICY_INGRESS, &seen) ||
+            policy_isolates(policy, POLICY_EGRESS, &seen)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns how many sets they have. */
+static uint32_t choose_policies(struct space *space)
+{
+    struct policy_cost used = {0};
+
+    for (struct member *member = next(&space->policies, NULL); member != NULL;
+         member = next(&space->policies, member)) {
+        struct policy_cost cost = policy_cost(member->policy);
+        bool is_needed = selects_local_pod(space, member->policy);
+        bool was_programmed = member->is_programmed;
+
+        member->problem = NULL;
+        if (is_needed && policy_failure(member->policy) != ERR_OK) {
+            member->problem = too_large;
+        } else if (is_needed && (used.sets + cost.sets > POLICIES_SETS_MAX ||
+                                    used.terms + cost.terms > POLICIES_TERMS_MAX)) {
+            member->problem = too_many_sets;
+        }
+        member->is_programmed = is_needed && member->problem == NULL;
+        if (member->is_programmed) {
+            used.sets += cost.sets;
+            used.terms += cost.terms;
+        }
+        space->are_peers_due = space->are_peers_due || member->is_programmed != was_programmed;
+    }
+    return used.sets;
+}
+
+/* -- Chains of isolated pods ------------------------------------------------------------------- */
+
+/* The chains of one namespace in one family. */
+struct chains {
+    struct space *space;
+    struct rule_list rules;
+    size_t size;    /* Bytes of all different ones. */
+    uint32_t lists; /* Anonymous sets in them. */
+};
+
+static uint32_t count_lists(const struct buffer *lines, size_t from)
+{
+    uint32_t count = 0;
+
+    for (size_t i = from; i < lines->size; i++) {
+        count += lines->base[i] == '{';
+    }
+    return count;
+}
+
+/* The lines of all policies that isolate the pod that way and fit; false where none isolates it. */
+static bool write_lines(
+    struct space *space, const struct policy_pod *pod, enum policy_way way, struct buffer *lines)
+{
+    uint32_t lists = 0;
+    bool is_isolated = false;
+
+    for (struct member *member = next(&space->policies, NULL); member != NULL;
+         member = next(&space->policies, member)) {
+        size_t before = lines->size;
+
+        if (!policy_isolates(member->policy, way, pod)) {
+            continue;
+        }
+        is_isolated = true;
+        if (member->is_programmed && (policy_write(member->policy, way, pod, lines) != ERR_OK ||
+                                         lists + count_lists(lines, before) > POLICIES_SETS_MAX)) {
+            lines->size = before;
+            member->problem = too_long;
+        }
+        lists += count_lists(lines, before);
+    }
+    return is_isolated;
+}
+
+/* Add the chain, unless another pod has the same one; false where the namespace has no room. */
+static bool add_chain(struct chains *chains, struct bytes name, const struct buffer *lines)
+{
+    struct rule_list *rules = &chains->rules;
+    uint32_t lists = count_lists(lines, 0);
+
+    for (uint32_t i = 0; i < rules->count; i++) {
+        if (bytes_are_equal(rules->items[i].key, name)) {
+            return true;
+        }
+    }
+    if (chains->size + lines->size > POLICIES_TEXT_MAX ||
+        chains->lists + lists > POLICIES_SETS_MAX) {
+        return false;
+    }
+    chains->size += lines->size;
+    chains->lists += lists;
+    rule_list_add(rules, RULE_CHAIN, name,
+        text_format(rules->arena, "%.*sdrop", TEXT_OF(buffer_bytes(lines))));
+    return true;
+}
+
+static void isolate(struct chains *chains, const struct policy_pod *pod, enum policy_way way)
+{
+    AUTO(buffer_deinit) struct buffer lines = {.size_max = RULE_TEXT_MAX - strlen("drop")};
+    const char *map = way == POLICY_INGRESS ? "ingress" : "egress";
+    struct arena *arena = chains->rules.arena;
+    struct bytes verdict = bytes_of_string("drop");
+    uint8_t hash[SHA256_SIZE];
+    char digits[DIGITS + 1] = {0};
+    struct bytes name;
+
+    if (!write_lines(chains->space, pod, way, &lines)) {
         return;
     }
-    while (map_next(&policies->policies, &cursor, &key, &value)) {
-        const struct policy *policy = ((const struct member *)value)->policy;
-        if (policy != NULL) {
-            policy_add_member(policy, &pod, rules);
+    sha256_of(buffer_bytes(&lines), hash);
+    text_write_hex(bytes_of(hash, DIGITS / 2), digits);
+    name = text_format(arena, "%s-%s", map, digits);
+    if (lines.size > 0 && add_chain(chains, name, &lines)) {
+        verdict = text_format(arena, "jump %.*s", TEXT_OF(name));
+    } else if (lines.size > 0) {
+        for (struct member *member = next(&chains->space->policies, NULL); member != NULL;
+             member = next(&chains->space->policies, member)) {
+            member->problem =
+                policy_isolates(member->policy, way, pod) ? too_long : member->problem;
         }
     }
-    if (bytes_are_equal(tree_text(tree_at(doc, "spec"), "nodeName"), policies->node)) {
-        isolate(policies, &pod, POLICY_INGRESS, rules);
-        isolate(policies, &pod, POLICY_EGRESS, rules);
+    rule_list_add(
+        &chains->rules, RULE_ELEMENT, text_format(arena, "%s %s", map, pod->address), verdict);
+}
+
+/* Claim the namespace's sets, and the chains of its pods on this node. Owners differ from those of
+ * Services by their first word. */
+static enum err claim_chains(struct policies *policies, struct space *space, int family)
+{
+    struct chains chains = {.space = space};
+    char address[IP_TEXT_MAX];
+    struct policy_pod seen;
+
+    begin_rules(policies, &chains.rules);
+    for (struct member *pod = next(&space->pods, NULL); pod != NULL && pod->is_local;
+         pod = next(&space->pods, pod)) {
+        if (read_pod(pod, family, address, &seen)) {
+            isolate(&chains, &seen, POLICY_INGRESS);
+            isolate(&chains, &seen, POLICY_EGRESS);
+        }
     }
+    for (struct member *member = next(&space->policies, NULL); member != NULL;
+         member = next(&space->policies, member)) {
+        if (member->is_programmed) {
+            policy_add_sets(member->policy, &service_rules_families[family], &chains.rules);
+        }
+    }
+    return table_keeper_claim(policies->keepers[family],
+        text_format(&policies->arena, "policies %.*s", TEXT_OF(space->name)), bytes_of(NULL, 0),
+        &chains.rules);
 }
 
-/* Owners are told apart from Services by their first word. */
-static void claim(
-    struct table_keeper *keeper, const char *kind, struct bytes key, const struct rule_list *rules)
-{
-    struct bytes owner = text_format(rules->arena, "%s %.*s", kind, TEXT_OF(key));
+/* -- Peers ------------------------------------------------------------------------------------- */
 
-    table_keeper_claim(keeper, owner, bytes_of(NULL, 0), rules);
-}
-
-static void plan_policy(struct policies *policies, struct member *member, struct arena *arena)
+/* Claim the pod's places in the sets of one namespace. */
+static void claim_peer(struct policies *policies, struct space *space, const struct member *pod)
 {
-    for (int i = 0; i < SERVICE_RULES_FAMILIES && policies->keepers[i] != NULL; i++) {
+    for (int family = 0; family < count_families(policies); family++) {
+        char address[IP_TEXT_MAX];
+        struct policy_pod seen;
         struct rule_list rules;
+        struct bytes owner;
+        bool is_wanted = !space->is_full && read_pod(pod, family, address, &seen);
 
-        arena_reset(arena);
-        rule_list_init(&rules, arena);
-        if (member->policy != NULL && (i == 0 || policies->has_ipv6)) {
-            policy_add_sets(member->policy, &service_rules_families[i], &rules);
+        begin_rules(policies, &rules);
+        owner = text_format(rules.arena, "peer %.*s %.*s", TEXT_OF(space->name), TEXT_OF(pod->key));
+        rules.namespace = space->name;
+        for (struct member *member = next(&space->policies, NULL); member != NULL && is_wanted;
+             member = next(&space->policies, member)) {
+            if (member->is_programmed) {
+                policy_add_member(member->policy, &seen, &rules);
+            }
         }
-        claim(policies->keepers[i], "policy", key_of(member), &rules);
-    }
-    if (member->policy == NULL) {
-        remove_member(&policies->policies, member);
+        if (table_keeper_claim(policies->keepers[family], owner, bytes_of(NULL, 0), &rules) !=
+            ERR_OK) {
+            rule_list_init(&rules, &policies->arena);
+            (void)table_keeper_claim(policies->keepers[family], owner, bytes_of(NULL, 0), &rules);
+            space->is_full = true;
+            set_due(policies, &policies->due_spaces, &space->due); /* To report it. */
+        }
     }
 }
 
-static void plan_member(struct policies *policies, struct member *pod, struct arena *arena)
+static void claim_peers(struct policies *policies, struct space *space)
 {
-    for (int i = 0; i < SERVICE_RULES_FAMILIES && policies->keepers[i] != NULL; i++) {
-        struct rule_list rules;
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *pod;
 
-        arena_reset(arena);
-        rule_list_init(&rules, arena);
-        if (pod->doc != NULL) {
-            plan_pod(policies, pod->doc, &service_rules_families[i], &rules);
+    space->is_full = false;
+    while (map_next(&policies->pods, &cursor, &key, &pod)) {
+        claim_peer(policies, space, pod);
+    }
+}
+
+/* -- Planning ---------------------------------------------------------------------------------- */
+
+static void report(struct policies *policies, struct space *space)
+{
+    for (struct member *member = next(&space->policies, NULL); member != NULL;
+         member = next(&space->policies, member)) {
+        if (member->problem == NULL && member->is_programmed && space->is_full) {
+            member->problem = too_many_peers;
         }
-        claim(policies->keepers[i], "pod", key_of(pod), &rules);
+        if (member->problem != NULL && member->problem != member->reported) {
+            warning_sink_tell(&policies->sink, member->doc, member->problem);
+        }
+        member->reported = member->problem;
     }
-    if (pod->doc == NULL) {
-        remove_member(&policies->pods, pod);
+}
+
+/* The table has no room for the namespace's rules: only isolate its pods. */
+static void close_space(struct policies *policies, struct space *space)
+{
+    for (struct member *member = next(&space->policies, NULL); member != NULL;
+         member = next(&space->policies, member)) {
+        member->problem = member->is_programmed ? too_long : member->problem;
+        member->is_programmed = false;
     }
+    for (int family = 0; family < count_families(policies); family++) {
+        (void)claim_chains(policies, space, family);
+    }
+    space->are_peers_due = true;
+}
+
+static void plan_space(struct policies *policies, struct space *space)
+{
+    bool has_sets = choose_policies(space) > 0;
+
+    for (int family = 0; family < count_families(policies); family++) {
+        if (claim_chains(policies, space, family) != ERR_OK) {
+            close_space(policies, space);
+        }
+    }
+    if (space->are_peers_due && (has_sets || !list_is_empty(&space->active))) {
+        claim_peers(policies, space);
+    }
+    space->are_peers_due = false;
+    list_remove(&space->active);
+    if (has_sets) {
+        list_push_back(&policies->active_spaces, &space->active);
+    }
+    report(policies, space);
+    list_remove(&space->due);
+    if (space->doc == NULL && list_is_empty(&space->policies) && list_is_empty(&space->pods)) {
+        free(map_remove(&policies->spaces, space->name));
+    }
+}
+
+static void plan_pod(struct policies *policies, struct member *pod)
+{
+    const struct list *spaces = &policies->active_spaces;
+
+    for (struct list *link = spaces->next; link != spaces; link = link->next) {
+        claim_peer(policies, LIST_ITEM(link, struct space, active), pod);
+    }
+    if (pod->doc != NULL) {
+        return;
+    }
+    if (pod->space->doc == NULL) {
+        set_due(policies, &policies->due_spaces, &pod->space->due); /* It may be empty now. */
+    }
+    remove_member(&policies->pods, pod);
 }
 
 /* Sets and whoever uses them change in one turn, so that one transaction has both. */
 static void on_timer_expired(void *data)
 {
     struct policies *policies = data;
-    AUTO(arena_deinit) struct arena arena = {0};
     struct list *link;
 
-    arena_init(&arena, PLAN_SIZE_MAX);
-    while ((link = list_pop_front(&policies->due_policies)) != NULL) {
-        plan_policy(policies, LIST_ITEM(link, struct member, due), &arena);
+    while (!list_is_empty(&policies->due_spaces)) {
+        plan_space(policies, LIST_ITEM(policies->due_spaces.next, struct space, due));
     }
-    while ((link = list_pop_front(&policies->due)) != NULL) {
-        plan_member(policies, LIST_ITEM(link, struct member, due), &arena);
+    while ((link = list_pop_front(&policies->due_pods)) != NULL) {
+        plan_pod(policies, LIST_ITEM(link, struct member, due));
     }
     for (int i = 0;
          i < SERVICE_RULES_FAMILIES && policies->keepers[i] != NULL && !policies->has_told; i++) {
         table_keeper_begin(policies->keepers[i]);
     }
     policies->has_told = true;
+    arena_reset(&policies->arena);
+}
+
+/* Events expire, and other namespaces make room. */
+static void on_retry_due(void *data)
+{
+    struct policies *policies = data;
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *value;
+
+    while (map_next(&policies->policies, &cursor, &key, &value)) {
+        struct member *member = value;
+
+        if (member->problem != NULL) {
+            member->reported = NULL;
+            set_peers_due(policies, member->space);
+        }
+    }
 }
 
 /* -- What has changed -------------------------------------------------------------------------- */
 
-/* In place of one that cannot be read the one before it goes on. */
+static int compare_ages(const struct member *a, const struct member *b)
+{
+    int order = bytes_compare(tree_text(tree_at(a->doc, "metadata"), "creationTimestamp"),
+        tree_text(tree_at(b->doc, "metadata"), "creationTimestamp"));
+
+    return order != 0 ? order : bytes_compare(a->key, b->key);
+}
+
 void policies_take_policy(struct policies *policies, struct bytes key, const struct doc *now)
 {
-    struct member *member = find_member(&policies->policies, key);
-    struct policy *policy = NULL;
-    enum err err = now == NULL ? ERR_OK : policy_create(now, &policy);
+    struct member *member = map_get(&policies->policies, key);
+    struct list *place;
+    enum err err;
 
-    if (member == NULL || err != ERR_OK) {
-        trace(TRACE_ERROR, "policies", "cannot enforce NetworkPolicy %.*s: %s", TEXT_OF(key),
-            err_text(err == ERR_OK ? ERR_NO_MEMORY : err));
-        policy_destroy(&policy);
+    if (member != NULL) {
+        member->space->are_peers_due = member->space->are_peers_due || member->is_programmed;
+        set_due(policies, &policies->due_spaces, &member->space->due);
+        remove_member(&policies->policies, member);
+    }
+    if (now == NULL) {
         return;
     }
-    policy_destroy(&member->policy);
-    member->policy = policy;
-    set_due(policies, &policies->due_policies, member);
-    set_all_due(policies);
+    member = add_member(policies, &policies->policies, key, now);
+    member->doc = now;
+    err = policy_create(now, &member->policy);
+    CHECK(err == ERR_OK);
+    place = &member->space->policies;
+    while (place->prev != &member->space->policies &&
+           compare_ages(LIST_ITEM(place->prev, struct member, link), member) > 0) {
+        place = place->prev;
+    }
+    list_push_back(place, &member->link);
+    set_due(policies, &policies->due_spaces, &member->space->due);
 }
 
 /* The sets of IPv6 come with the first pod that may be in them. */
@@ -317,46 +553,60 @@ static void look_for_ipv6(struct policies *policies, const struct doc *pod)
     char address[IP_TEXT_MAX];
     struct bytes key;
     uint32_t cursor = 0;
-    void *value;
+    void *space;
 
     if (policies->has_ipv6 || !has_address(pod, &service_rules_families[1], address)) {
         return;
     }
     policies->has_ipv6 = true;
-    while (map_next(&policies->policies, &cursor, &key, &value)) {
-        set_due(policies, &policies->due_policies, value);
+    while (map_next(&policies->spaces, &cursor, &key, &space)) {
+        set_peers_due(policies, space);
     }
 }
 
 void policies_take_pod(struct policies *policies, struct bytes key, const struct doc *now)
 {
-    struct member *member = find_member(&policies->pods, key);
+    struct member *pod = map_get(&policies->pods, key);
+    bool is_local = bytes_are_equal(tree_text(tree_at(now, "spec"), "nodeName"), policies->node);
 
-    look_for_ipv6(policies, now);
-    if (member != NULL) {
-        member->doc = now;
-        set_due(policies, &policies->due, member);
+    if (pod == NULL && now == NULL) {
+        return;
     }
+    if (pod == NULL) {
+        pod = add_member(policies, &policies->pods, key, now);
+    }
+    look_for_ipv6(policies, now);
+    if (is_local || pod->is_local) {
+        set_due(policies, &policies->due_spaces, &pod->space->due);
+    }
+    pod->doc = now;
+    pod->is_local = is_local;
+    list_remove(&pod->link);
+    if (is_local) {
+        list_push_front(&pod->space->pods, &pod->link); /* Walks end at the first other pod. */
+    } else {
+        list_push_back(&pod->space->pods, &pod->link);
+    }
+    set_due(policies, &policies->due_pods, &pod->due);
 }
 
 void policies_take_namespace(struct policies *policies, struct bytes key, const struct doc *now)
 {
-    struct member *member = find_member(&policies->namespaces, key);
+    struct space *space = find_space(policies, key);
 
-    if (member == NULL) {
-        return;
+    space->doc = now;
+    set_due(policies, &policies->due_spaces, &space->due);
+    for (struct member *pod = next(&space->pods, NULL); pod != NULL;
+         pod = next(&space->pods, pod)) {
+        set_due(policies, &policies->due_pods, &pod->due);
     }
-    member->doc = now;
-    if (now == NULL) {
-        remove_member(&policies->namespaces, member);
-    }
-    set_all_due(policies);
 }
 
 void policies_begin(struct policies *policies)
 {
     policies->has_begun = true;
     env_timer_start(policies->timer, 0, 0);
+    env_timer_start(policies->retry, WARNING_SINK_RETRY_MS, WARNING_SINK_RETRY_MS);
 }
 
 /* -- Life -------------------------------------------------------------------------------------- */
@@ -374,13 +624,18 @@ enum err policies_create(struct env *env,
     }
     memcpy(policies->keepers, keepers, sizeof policies->keepers);
     policies->node = bytes_of_string(node);
-    list_init(&policies->due);
-    list_init(&policies->due_policies);
+    list_init(&policies->due_pods);
+    list_init(&policies->due_spaces);
+    list_init(&policies->active_spaces);
+    arena_init(&policies->arena, PLAN_SIZE_MAX);
     env_random(env, seed, sizeof seed);
-    map_init(&policies->policies, seed, POLICIES_MAX);
-    map_init(&policies->pods, seed, POLICIES_PODS_MAX);
-    map_init(&policies->namespaces, seed, POLICIES_PODS_MAX);
+    map_init(&policies->policies, seed, MAP_COUNT_MAX);
+    map_init(&policies->pods, seed, MAP_COUNT_MAX);
+    map_init(&policies->spaces, seed, MAP_COUNT_MAX);
     err = env_timer_create(env, on_timer_expired, policies, &policies->timer);
+    if (err == ERR_OK) {
+        err = env_timer_create(env, on_retry_due, policies, &policies->retry);
+    }
     if (err != ERR_OK) {
         policies_destroy(&policies);
         return err;
@@ -389,9 +644,29 @@ enum err policies_create(struct env *env,
     return ERR_OK;
 }
 
+void policies_set_sink(struct policies *policies, struct warning_sink sink)
+{
+    policies->sink = sink;
+}
+
+static void remove_all(struct map *map)
+{
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *member;
+
+    while (map_next(map, &cursor, &key, &member)) {
+        remove_member(map, member);
+    }
+    map_deinit(map);
+}
+
 void policies_destroy(struct policies **pointer)
 {
     struct policies *policies = *pointer;
+    struct bytes key;
+    uint32_t cursor = 0;
+    void *space;
 
     *pointer = NULL;
     if (policies == NULL) {
@@ -399,7 +674,12 @@ void policies_destroy(struct policies **pointer)
     }
     remove_all(&policies->policies);
     remove_all(&policies->pods);
-    remove_all(&policies->namespaces);
+    while (map_next(&policies->spaces, &cursor, &key, &space)) {
+        free(map_remove(&policies->spaces, key));
+    }
+    map_deinit(&policies->spaces);
+    arena_deinit(&policies->arena);
     env_timer_destroy(&policies->timer);
+    env_timer_destroy(&policies->retry);
     free(policies);
 }

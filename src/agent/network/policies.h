@@ -2,23 +2,25 @@
 /*
  * Follows NetworkPolicies, pods and namespaces, and tells the table's keeper who may reach whom.
  *
- * A pod claims its places in the sets of peers; one of this node that is isolated also its chain.
- * So a pod that changes touches its own elements alone. Pods on their node's network are nobody's
- * peer and never isolated.
+ * Only policies that select a pod of this node are programmed. Each namespace is planned by itself
+ * and has limits of its own, so its policies cannot affect another namespace. Pods on their node's
+ * network are nobody's peer and never isolated.
  *
- * Owner    create/destroy; documents of pods and namespaces stay the caller's.
+ * Owner    create/destroy; documents stay the caller's.
  * Thread   loop thread.
- * Limit    POLICIES_MAX policies, POLICIES_PODS_MAX pods and as many namespaces.
- * Promise  a pod whose rules do not fit is cut off, not let through.
+ * Limit    the POLICIES_ limits below, per namespace. Older policies come first.
+ * Promise  a policy beyond a limit isolates its pods, allows nothing, and is reported.
  */
 #ifndef AGENT_NETWORK_POLICIES_H
 #define AGENT_NETWORK_POLICIES_H
 
 #include "agent/network/table_keeper.h"
+#include "agent/network/warning_sink.h"
 #include "base/doc.h"
 
-#define POLICIES_MAX 10000
-#define POLICIES_PODS_MAX 100000
+#define POLICIES_SETS_MAX 1000       /* Sets of peers; as many lists of ranges in chains. */
+#define POLICIES_TERMS_MAX 10000     /* As of struct policy_cost. */
+#define POLICIES_TEXT_MAX (2u << 20) /* Bytes of all different chains; RULE_TEXT_MAX of each. */
 
 struct policies;
 
@@ -27,11 +29,12 @@ MUST_USE enum err policies_create(struct env *env,
     struct table_keeper *const keepers[SERVICE_RULES_FAMILIES], const char *node,
     struct policies **out_policies);
 
+void policies_set_sink(struct policies *policies, struct warning_sink sink);
+
 /* Leaves NULL; accepts NULL inside. */
 void policies_destroy(struct policies **policies);
 
-/* The object of that key is now this; NULL: gone. Pods and namespaces live until the next call for
- * them. */
+/* The object of that key is now this; NULL: gone. `now` lives until the next call for the key. */
 void policies_take_policy(struct policies *policies, struct bytes key, const struct doc *now);
 void policies_take_pod(struct policies *policies, struct bytes key, const struct doc *now);
 void policies_take_namespace(struct policies *policies, struct bytes key, const struct doc *now);

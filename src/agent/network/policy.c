@@ -1,40 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/network/policy.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/doc_json.h"
+#include "agent/network/number_ranges.h"
+#include "base/auto.h"
 #include "base/sha256.h"
 #include "base/text.h"
 #include "schema/label_selector.h"
 #include "schema/tree.h"
 
-#define DIGITS 16
+enum { DIGITS = 16, PROTOCOLS = 3, WORDS_SIZE = 96 };
 
-enum { LINE_MAX = 256 };
+static const char *const protocol_kinds[PROTOCOLS] = {"TCP", "UDP", "SCTP"};
+static const struct doc everything = {.type = DOC_OBJECT};
 
+/* A peer that selects pods. */
 struct peer {
-    bool is_block, is_anybody;
-    const struct doc *block;      /* Of an ipBlock. */
-    struct label_selector pods;   /* Else. */
+    struct label_selector pods;
     struct label_selector spaces; /* Of namespaces, where has_spaces. */
     bool has_spaces;              /* Otherwise the policy's own namespace. */
-    char name[DIGITS + 1];        /* What the selectors make. */
 };
 
-struct port {
+struct named_port {
+    struct bytes name;
     const struct service_rules_protocol *protocol;
-    uint16_t first, last; /* 0: all. */
-    struct bytes name;    /* Of a named port, else empty. */
-    char digits[DIGITS + 1];
 };
 
-struct rule_of_policy {
+struct policy_rule {
     struct peer *peers;
-    struct port *ports;
-    uint32_t peers_count, ports_count; /* At least 1 each. */
+    struct named_port *names; /* Sorted. */
+    uint32_t peers_count, names_count;
+    struct bytes blocks[SERVICE_RULES_FAMILIES]; /* As number_ranges_write(); empty: none. */
+    struct bytes ports[PROTOCOLS];               /* The same. */
+    bool is_any_peer, is_any_port;
+    char peers_name[DIGITS + 1], ends_name[DIGITS + 1]; /* Of its sets; "": it has none. */
 };
 
 struct policy {
@@ -42,166 +43,301 @@ struct policy {
     struct bytes namespace;
     struct label_selector pods;
     bool isolates[POLICY_WAYS];
-    struct rule_of_policy *rules[POLICY_WAYS];
+    struct policy_rule *rules[POLICY_WAYS];
     uint32_t rules_count[POLICY_WAYS];
+    struct policy_cost cost;
+    enum err failure;
 };
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-static void write_digits(const struct bytes *parts, size_t count, char out_digits[DIGITS + 1])
+/* Merge the ranges and keep their text. */
+static enum err keep_ranges(struct policy *policy, struct number_range *items, uint32_t count,
+    unsigned size, struct bytes *out_text)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = POLICY_MEMORY_MAX};
+    enum err err = number_ranges_write(items, number_ranges_merge(items, count), size, &text);
+
+    if (err != ERR_OK || count == 0) {
+        return err;
+    }
+    *out_text = bytes_of(arena_copy(&policy->arena, buffer_bytes(&text)), text.size);
+    return out_text->base == NULL ? arena_refusal(&policy->arena, text.size) : ERR_OK;
+}
+
+/* False for what is no network of the family. */
+static bool read_cidr(const struct doc *doc, unsigned size, struct number_range *out_range)
+{
+    struct ip_network network;
+
+    if (doc == NULL || doc->type != DOC_STRING || !ip_network_read(doc_bytes(doc), &network) ||
+        network.base.size != size) {
+        return false;
+    }
+    *out_range = number_ranges_of_network(&network);
+    return true;
+}
+
+/* The ipBlocks among `peers`, without their exceptions. */
+static enum err read_blocks(
+    struct policy *policy, const struct doc *peers, unsigned size, struct bytes *out_text)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = POLICY_MEMORY_MAX};
+    struct number_range *items, *holes, whole;
+    size_t room = 0;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < tree_count(peers); i++) {
+        room += 1 + tree_count(tree_at(&peers->elements[i], "ipBlock.except"));
+    }
+    items = arena_alloc_array(&scratch, 2 * room, sizeof *items);
+    if (items == NULL) {
+        return arena_refusal(&scratch, 2 * room * sizeof *items);
+    }
+    holes = items + room;
+    for (uint32_t i = 0; i < tree_count(peers); i++) {
+        const struct doc *except = tree_at(&peers->elements[i], "ipBlock.except");
+        uint32_t holes_count = 0;
+
+        if (!read_cidr(tree_at(&peers->elements[i], "ipBlock.cidr"), size, &whole)) {
+            continue;
+        }
+        for (uint32_t k = 0; k < tree_count(except); k++) {
+            holes_count += read_cidr(&except->elements[k], size, &holes[holes_count]);
+        }
+        count += number_ranges_subtract(
+            whole, holes, number_ranges_merge(holes, holes_count), items + count);
+    }
+    return keep_ranges(policy, items, count, size, out_text);
+}
+
+static enum err read_selector(
+    struct policy *policy, const struct doc *doc, struct label_selector *out_selector)
+{
+    enum err err =
+        label_selector_read(doc == NULL ? &everything : doc, &policy->arena, out_selector);
+
+    for (uint32_t i = 0; err == ERR_OK && i < out_selector->count; i++) {
+        policy->cost.terms +=
+            out_selector->items[i].value_count + (out_selector->items[i].value_count == 0);
+    }
+    return err;
+}
+
+static enum err read_peers(struct policy *policy, const struct doc *peers, struct policy_rule *rule)
+{
+    enum err err = ERR_OK;
+
+    rule->is_any_peer = tree_count(peers) == 0;
+    rule->peers = arena_alloc_array(&policy->arena, tree_count(peers), sizeof *rule->peers);
+    if (rule->peers == NULL) {
+        return arena_refusal(&policy->arena, tree_count(peers) * sizeof *rule->peers);
+    }
+    for (uint32_t i = 0; i < tree_count(peers) && err == ERR_OK; i++) {
+        const struct doc *spaces = tree_at(&peers->elements[i], "namespaceSelector");
+        struct peer *peer = &rule->peers[rule->peers_count];
+
+        if (tree_at(&peers->elements[i], "ipBlock") != NULL) {
+            continue;
+        }
+        rule->peers_count++;
+        policy->cost.terms++;
+        *peer = (struct peer){.has_spaces = spaces != NULL};
+        err = read_selector(policy, tree_at(&peers->elements[i], "podSelector"), &peer->pods);
+        if (err == ERR_OK) {
+            err = read_selector(policy, spaces, &peer->spaces);
+        }
+    }
+    for (int i = 0; i < SERVICE_RULES_FAMILIES && err == ERR_OK; i++) {
+        err = read_blocks(policy, peers, service_rules_families[i].size, &rule->blocks[i]);
+    }
+    return err;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct named_port *one = a, *other = b;
+    int order = bytes_compare(one->name, other->name);
+
+    return order != 0 ? order : strcmp(one->protocol->name, other->protocol->name);
+}
+
+static const struct service_rules_protocol *protocol_at(int place)
+{
+    return service_rules_find_protocol(bytes_of_string(protocol_kinds[place]));
+}
+
+static struct number_range range_of_port(const struct doc *port)
+{
+    uint16_t first = (uint16_t)tree_int(port, "port");
+    int64_t last = tree_int(port, "endPort");
+
+    if (first == 0) {
+        return (struct number_range){0, UINT16_MAX};
+    }
+    return (struct number_range){
+        first, last > first && last <= UINT16_MAX ? (uint16_t)last : first};
+}
+
+static enum err read_ports(struct policy *policy, const struct doc *ports, struct policy_rule *rule)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = POLICY_MEMORY_MAX};
+    struct number_range *items = arena_alloc_array(&scratch, tree_count(ports), sizeof *items);
+    enum err err = ERR_OK;
+
+    rule->is_any_port = tree_count(ports) == 0;
+    rule->names = arena_alloc_array(&policy->arena, tree_count(ports), sizeof *rule->names);
+    if (items == NULL || rule->names == NULL) {
+        return ERR_TOO_BIG;
+    }
+    for (int place = 0; place < PROTOCOLS && err == ERR_OK; place++) {
+        const struct service_rules_protocol *protocol = protocol_at(place);
+        uint32_t count = 0;
+
+        for (uint32_t i = 0; i < tree_count(ports); i++) {
+            const struct doc *port = &ports->elements[i];
+            struct bytes name = tree_text(port, "port");
+
+            if (service_rules_find_protocol(tree_text(port, "protocol")) != protocol) {
+                continue;
+            }
+            if (name.size > 0) {
+                rule->names[rule->names_count++] = (struct named_port){name, protocol};
+            } else {
+                items[count++] = range_of_port(port);
+            }
+        }
+        err = keep_ranges(policy, items, count, NUMBER_RANGES_PORT_SIZE, &rule->ports[place]);
+    }
+    qsort(rule->names, rule->names_count, sizeof *rule->names, compare_names);
+    return err;
+}
+
+/* Append one line of what a set's name is made from. */
+static enum err describe(struct buffer *text, struct bytes part)
+{
+    enum err err = part.size == 0 ? ERR_OK : buffer_append(text, part.base, part.size);
+
+    return err == ERR_OK ? buffer_append(text, "\n", 1) : err;
+}
+
+static enum err describe_peer(
+    const struct policy *policy, const struct peer *peer, struct buffer *text)
+{
+    enum err err = label_selector_write(&peer->pods, text);
+
+    if (err == ERR_OK) {
+        err = describe(text, bytes_of(NULL, 0));
+    }
+    if (err == ERR_OK) {
+        err = label_selector_write(&peer->spaces, text);
+    }
+    if (err == ERR_OK) {
+        err = describe(text, peer->has_spaces ? bytes_of_string("*") : policy->namespace);
+    }
+    return err;
+}
+
+static void name_set(struct policy *policy, const struct buffer *text, char out_name[DIGITS + 1])
 {
     uint8_t hash[SHA256_SIZE];
 
-    sha256_of_parts(parts, count, hash);
-    text_write_hex(bytes_of(hash, DIGITS / 2), out_digits);
-    out_digits[DIGITS] = '\0';
+    sha256_of(buffer_bytes(text), hash);
+    text_write_hex(bytes_of(hash, DIGITS / 2), out_name);
+    out_name[DIGITS] = '\0';
+    policy->cost.sets++;
 }
 
-/* Peers with the same selectors share a set. */
-static enum err name_peer(const struct policy *policy, struct peer *peer)
+/* Rules with the same selectors and named ports share their sets. */
+static enum err name_sets(struct policy *policy, enum policy_way way, struct policy_rule *rule)
 {
-    static const char any[] = "\n*", own[] = "\n";
-    struct buffer text;
-    struct bytes parts[2];
-    enum err err;
-
-    buffer_init(&text, 2 * LABEL_SELECTOR_SIZE_MAX);
-    err = label_selector_write(&peer->pods, &text);
-    if (err == ERR_OK) {
-        err = buffer_append(&text, peer->has_spaces ? any : own, peer->has_spaces ? 2 : 1);
-    }
-    if (err == ERR_OK && peer->has_spaces) {
-        err = label_selector_write(&peer->spaces, &text);
-    }
-    if (err == ERR_OK) {
-        parts[0] = buffer_bytes(&text);
-        parts[1] = peer->has_spaces ? bytes_of(NULL, 0) : policy->namespace;
-        write_digits(parts, 2, peer->name);
-    }
-    buffer_deinit(&text);
-    return err;
-}
-
-static enum err read_peer(struct policy *policy, const struct doc *doc, struct peer *peer)
-{
-    static const struct doc everything = {.type = DOC_OBJECT};
-    const struct doc *pods = tree_at(doc, "podSelector");
-    const struct doc *spaces = tree_at(doc, "namespaceSelector");
-    enum err err;
-
-    *peer = (struct peer){.is_anybody = doc == NULL, .block = tree_at(doc, "ipBlock")};
-    peer->is_block = peer->block != NULL;
-    if (peer->is_block) {
-        return ERR_OK;
-    }
-    peer->has_spaces = spaces != NULL || doc == NULL;
-    err = label_selector_read(pods == NULL ? &everything : pods, &policy->arena, &peer->pods);
-    if (err == ERR_OK && peer->has_spaces) {
-        err = label_selector_read(
-            spaces == NULL ? &everything : spaces, &policy->arena, &peer->spaces);
-    }
-    return err == ERR_OK ? name_peer(policy, peer) : err;
-}
-
-static enum err read_port(const struct doc *doc, struct port *port)
-{
-    const struct doc *number = tree_at(doc, "port");
-    int64_t last = tree_int(doc, "endPort");
-
-    *port = (struct port){0};
-    if (doc == NULL) {
-        return ERR_OK;
-    }
-    port->protocol = service_rules_find_protocol(tree_text(doc, "protocol"));
-    if (port->protocol == NULL) {
-        return ERR_INVALID;
-    }
-    if (number != NULL && number->type == DOC_STRING) {
-        struct bytes parts[] = {doc_bytes(number), bytes_of_string(port->protocol->name)};
-        port->name = parts[0];
-        write_digits(parts, 2, port->digits);
-    } else if (number != NULL) {
-        port->first = (uint16_t)number->integer;
-        port->last = last > port->first && last <= UINT16_MAX ? (uint16_t)last : port->first;
-    }
-    return ERR_OK;
-}
-
-static enum err read_rule(
-    struct policy *policy, enum policy_way way, const struct doc *doc, struct rule_of_policy *rule)
-{
-    const struct doc *peers = tree_at(doc, way == POLICY_INGRESS ? "from" : "to");
-    const struct doc *ports = tree_at(doc, "ports");
+    AUTO(buffer_deinit) struct buffer text = {.size_max = POLICY_MEMORY_MAX};
     enum err err = ERR_OK;
 
-    rule->peers_count = tree_count(peers) == 0 ? 1 : tree_count(peers);
-    rule->ports_count = tree_count(ports) == 0 ? 1 : tree_count(ports);
-    rule->peers = arena_alloc_array(&policy->arena, rule->peers_count, sizeof *rule->peers);
-    rule->ports = arena_alloc_array(&policy->arena, rule->ports_count, sizeof *rule->ports);
-    if (rule->peers == NULL || rule->ports == NULL) {
-        return ERR_NO_MEMORY;
-    }
     for (uint32_t i = 0; i < rule->peers_count && err == ERR_OK; i++) {
-        err =
-            read_peer(policy, tree_count(peers) == 0 ? NULL : &peers->elements[i], &rule->peers[i]);
+        err = describe_peer(policy, &rule->peers[i], &text);
     }
-    for (uint32_t i = 0; i < rule->ports_count && err == ERR_OK; i++) {
-        err = read_port(tree_count(ports) == 0 ? NULL : &ports->elements[i], &rule->ports[i]);
+    if (rule->peers_count > 0) {
+        name_set(policy, &text, rule->peers_name);
     }
+    if (way == POLICY_INGRESS || rule->names_count == 0 ||
+        (rule->peers_count == 0 && !rule->is_any_peer)) {
+        return err;
+    }
+    for (uint32_t i = 0; i < rule->names_count && err == ERR_OK; i++) {
+        err = describe(&text, bytes_of_string(rule->names[i].protocol->kind));
+        if (err == ERR_OK) {
+            err = describe(&text, rule->names[i].name);
+        }
+    }
+    name_set(policy, &text, rule->ends_name);
     return err;
 }
 
-static enum err read_way(struct policy *policy, enum policy_way way, const struct doc *spec)
+static enum err read_rules(struct policy *policy, enum policy_way way, const struct doc *list)
 {
-    const struct doc *list = tree_at(spec, way == POLICY_INGRESS ? "ingress" : "egress");
-    const struct doc *types = tree_at(spec, "policyTypes");
-    const struct doc type = doc_text(way == POLICY_INGRESS ? "Ingress" : "Egress");
     uint32_t count = tree_count(list);
-    enum err err = ERR_OK;
+    struct policy_rule *rules = arena_alloc_array(&policy->arena, count, sizeof *rules);
+    enum err err = rules == NULL ? arena_refusal(&policy->arena, count * sizeof *rules) : ERR_OK;
 
-    policy->isolates[way] =
-        types == NULL ? way == POLICY_INGRESS || count > 0 : tree_has(types, &type);
-    policy->rules[way] =
-        arena_alloc_array(&policy->arena, count + 1, sizeof(struct rule_of_policy));
-    if (policy->rules[way] == NULL) {
-        return ERR_NO_MEMORY;
-    }
     for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = read_rule(policy, way, &list->elements[i], &policy->rules[way][i]);
+        const struct doc *doc = &list->elements[i];
+
+        rules[i] = (struct policy_rule){0};
+        err = read_peers(policy, tree_at(doc, way == POLICY_INGRESS ? "from" : "to"), &rules[i]);
+        if (err == ERR_OK) {
+            err = read_ports(policy, tree_at(doc, "ports"), &rules[i]);
+        }
+        if (err == ERR_OK) {
+            err = name_sets(policy, way, &rules[i]);
+        }
     }
+    policy->rules[way] = rules;
     policy->rules_count[way] = count;
     return err;
 }
 
 enum err policy_create(const struct doc *doc, struct policy **out_policy)
 {
-    static const struct doc everything = {.type = DOC_OBJECT};
     struct policy *policy = calloc(1, sizeof *policy);
-    const struct doc *spec;
-    const struct doc *pods;
-    struct doc copy;
-    enum err err;
+    const struct doc *spec = tree_at(doc, "spec");
+    const struct doc *types = tree_at(spec, "policyTypes");
 
     if (policy == NULL) {
         return ERR_NO_MEMORY;
     }
     arena_init(&policy->arena, POLICY_MEMORY_MAX);
-    err = doc_copy(doc, &policy->arena, &copy);
-    if (err == ERR_OK) {
-        spec = tree_at(&copy, "spec");
-        pods = tree_at(spec, "podSelector");
-        policy->namespace = tree_text(tree_at(&copy, "metadata"), "namespace");
-        err = label_selector_read(pods == NULL ? &everything : pods, &policy->arena, &policy->pods);
+    policy->namespace = tree_text(tree_at(doc, "metadata"), "namespace");
+    policy->failure = read_selector(policy, tree_at(spec, "podSelector"), &policy->pods);
+    policy->cost.terms = 0; /* Only the node's own pods are matched against this selector. */
+    if (policy->failure != ERR_OK) {
+        policy->pods = (struct label_selector){0}; /* All pods of the namespace. */
     }
-    for (int way = 0; way < POLICY_WAYS && err == ERR_OK; way++) {
-        err = read_way(policy, (enum policy_way)way, spec);
+    for (int way = 0; way < POLICY_WAYS; way++) {
+        const struct doc *list = tree_at(spec, way == POLICY_INGRESS ? "ingress" : "egress");
+        const struct doc type = doc_text(way == POLICY_INGRESS ? "Ingress" : "Egress");
+
+        policy->isolates[way] =
+            types == NULL ? way == POLICY_INGRESS || tree_count(list) > 0 : tree_has(types, &type);
+        if (policy->failure == ERR_OK && policy->isolates[way]) {
+            policy->failure = read_rules(policy, (enum policy_way)way, list);
+        }
     }
-    if (err != ERR_OK) {
-        policy_destroy(&policy);
-        return err;
+    if (policy->failure != ERR_OK) {
+        memset(policy->rules_count, 0, sizeof policy->rules_count);
     }
     *out_policy = policy;
     return ERR_OK;
+}
+
+enum err policy_failure(const struct policy *policy)
+{
+    return policy->failure;
+}
+
+struct policy_cost policy_cost(const struct policy *policy)
+{
+    return policy->cost;
 }
 
 void policy_destroy(struct policy **pointer)
@@ -228,234 +364,206 @@ bool policy_isolates(const struct policy *policy, enum policy_way way, const str
            label_selector_matches(&policy->pods, labels_of(pod));
 }
 
-/* Called for each peer that is a set, with a port that has a name, or once with NULL. */
-typedef void (*set_fn)(const struct policy *policy, const struct peer *peer,
-    const struct port *port, const struct policy_pod *pod, struct rule_list *rules);
-
-static void walk_rule(const struct policy *policy, const struct rule_of_policy *rule, bool has_ends,
-    const struct policy_pod *pod, struct rule_list *rules, set_fn on_set)
-{
-    for (uint32_t i = 0; i < rule->peers_count; i++) {
-        const struct peer *peer = &rule->peers[i];
-
-        if (peer->is_block) {
-            continue;
-        }
-        if (!peer->is_anybody) {
-            on_set(policy, peer, NULL, pod, rules);
-        }
-        for (uint32_t k = 0; has_ends && k < rule->ports_count; k++) {
-            if (rule->ports[k].name.size > 0) {
-                on_set(policy, peer, &rule->ports[k], pod, rules);
-            }
-        }
-    }
-}
-
-static void walk_sets(const struct policy *policy, const struct policy_pod *pod,
-    struct rule_list *rules, set_fn on_set)
-{
-    for (int way = 0; way < POLICY_WAYS; way++) {
-        for (uint32_t i = 0; i < policy->rules_count[way]; i++) {
-            walk_rule(policy, &policy->rules[way][i], way == POLICY_EGRESS, pod, rules, on_set);
-        }
-    }
-}
-
-static struct bytes name_set(struct arena *arena, const struct peer *peer, const struct port *port)
-{
-    return port == NULL ? text_format(arena, "peers-%s", peer->name)
-                        : text_format(arena, "ends-%s-%s", peer->name, port->digits);
-}
-
-static void add_set(const struct policy *policy, const struct peer *peer, const struct port *port,
-    const struct policy_pod *pod, struct rule_list *rules)
-{
-    (void)policy;
-    rule_list_add(rules, RULE_SET, name_set(rules->arena, peer, port),
-        text_format(
-            rules->arena, "type %s%s", pod->family->type, port == NULL ? "" : " . inet_service"));
-}
-
 void policy_add_sets(
     const struct policy *policy, const struct service_rules_family *family, struct rule_list *rules)
 {
-    const struct policy_pod nobody = {.family = family};
+    for (int way = 0; way < POLICY_WAYS; way++) {
+        for (uint32_t i = 0; i < policy->rules_count[way]; i++) {
+            const struct policy_rule *rule = &policy->rules[way][i];
 
-    walk_sets(policy, &nobody, rules, add_set);
-}
-
-/* The number of the pod's port with that name; 0: none. */
-static uint16_t find_port(const struct policy_pod *pod, const struct port *port)
-{
-    const struct doc *containers = tree_at(pod->pod, "spec.containers");
-
-    for (uint32_t i = 0; i < tree_count(containers); i++) {
-        const struct doc *ports = tree_at(&containers->elements[i], "ports");
-        for (uint32_t k = 0; k < tree_count(ports); k++) {
-            const struct doc *item = &ports->elements[k];
-            if (bytes_are_equal(tree_text(item, "name"), port->name) &&
-                service_rules_find_protocol(tree_text(item, "protocol")) == port->protocol) {
-                return (uint16_t)tree_int(item, "containerPort");
+            if (rule->peers_name[0] != '\0') {
+                rule_list_add(rules, RULE_SET,
+                    text_format(rules->arena, "peers-%s", rule->peers_name),
+                    text_format(rules->arena, "type %s", family->type));
+            }
+            if (rule->ends_name[0] != '\0') {
+                rule_list_add(rules, RULE_SET,
+                    text_format(rules->arena, "ends-%s", rule->ends_name),
+                    text_format(rules->arena, "type %s . inet_proto . inet_service", family->type));
             }
         }
     }
-    return 0;
 }
 
-static void add_member(const struct policy *policy, const struct peer *peer,
-    const struct port *port, const struct policy_pod *pod, struct rule_list *rules)
-{
-    bool is_there = peer->has_spaces ? label_selector_matches(&peer->spaces, pod->namespace_labels)
-                                     : bytes_are_equal(policy->namespace, pod->namespace);
-    uint16_t number = port == NULL ? 0 : find_port(pod, port);
-    struct bytes set;
+/* A walk over the ports of a pod that a rule names. */
+struct port_walk {
+    const struct policy_rule *rule;
+    const struct doc *containers;
+    uint32_t container, port;                      /* The next one to look at. */
+    const struct service_rules_protocol *protocol; /* Of the one that was found, */
+    uint16_t number;                               /* and its number. */
+};
 
-    if (!is_there || !label_selector_matches(&peer->pods, labels_of(pod)) ||
-        (port != NULL && number == 0)) {
-        return;
+static struct port_walk walk_ports(const struct policy_rule *rule, const struct policy_pod *pod)
+{
+    return (struct port_walk){.rule = rule,
+        .containers = rule->names_count == 0 ? NULL : tree_at(pod->pod, "spec.containers")};
+}
+
+static bool next_port(struct port_walk *walk)
+{
+    for (; walk->container < tree_count(walk->containers); walk->container++, walk->port = 0) {
+        const struct doc *ports = tree_at(&walk->containers->elements[walk->container], "ports");
+
+        while (walk->port < tree_count(ports)) {
+            const struct doc *port = &ports->elements[walk->port++];
+            struct named_port wanted = {
+                tree_text(port, "name"), service_rules_find_protocol(tree_text(port, "protocol"))};
+
+            walk->protocol = wanted.protocol;
+            walk->number = (uint16_t)tree_int(port, "containerPort");
+            if (wanted.protocol != NULL && walk->number != 0 &&
+                bsearch(&wanted, walk->rule->names, walk->rule->names_count, sizeof wanted,
+                    compare_names) != NULL) {
+                return true;
+            }
+        }
     }
-    set = name_set(rules->arena, peer, port);
-    rule_list_add(rules, RULE_ELEMENT,
-        port == NULL
-            ? text_format(rules->arena, "%.*s %s", TEXT_OF(set), pod->address)
-            : text_format(rules->arena, "%.*s %s . %u", TEXT_OF(set), pod->address, number),
-        bytes_of(NULL, 0));
+    return false;
+}
+
+static bool is_peer(
+    const struct policy *policy, const struct policy_rule *rule, const struct policy_pod *pod)
+{
+    const struct doc *labels = labels_of(pod);
+    bool is_own = bytes_are_equal(policy->namespace, pod->namespace);
+
+    for (uint32_t i = 0; i < rule->peers_count; i++) {
+        const struct peer *peer = &rule->peers[i];
+
+        if ((peer->has_spaces ? label_selector_matches(&peer->spaces, pod->namespace_labels)
+                              : is_own) &&
+            label_selector_matches(&peer->pods, labels)) {
+            return true;
+        }
+    }
+    return rule->is_any_peer;
+}
+
+static void add_member(
+    const struct policy_rule *rule, const struct policy_pod *pod, struct rule_list *rules)
+{
+    struct port_walk walk = walk_ports(rule, pod);
+
+    if (rule->peers_name[0] != '\0') {
+        rule_list_add(rules, RULE_ELEMENT,
+            text_format(rules->arena, "peers-%s %s", rule->peers_name, pod->address),
+            bytes_of(NULL, 0));
+    }
+    while (rule->ends_name[0] != '\0' && rules->err == ERR_OK && next_port(&walk)) {
+        rule_list_add(rules, RULE_ELEMENT,
+            text_format(rules->arena, "ends-%s %s . %s . %u", rule->ends_name, pod->address,
+                walk.protocol->number, walk.number),
+            bytes_of(NULL, 0));
+    }
 }
 
 void policy_add_member(
     const struct policy *policy, const struct policy_pod *pod, struct rule_list *rules)
 {
-    walk_sets(policy, pod, rules, add_member);
+    for (int way = 0; way < POLICY_WAYS && policy->cost.sets > 0; way++) {
+        for (uint32_t i = 0; i < policy->rules_count[way]; i++) {
+            if (is_peer(policy, &policy->rules[way][i], pod)) {
+                add_member(&policy->rules[way][i], pod, rules);
+            }
+        }
+    }
 }
 
 /* -- Rules of an isolated pod ------------------------------------------------------------------ */
 
-/* "10.0.0.0/8". */
-struct cidr_text {
-    char text[IP_TEXT_MAX + 4];
-};
-
 struct writer {
     struct buffer *buffer;
-    const char *side; /* "saddr" or "daddr": where the peer stands. */
     enum policy_way way;
     const struct policy_pod *pod;
     enum err err;
 };
 
-__attribute__((format(printf, 2, 3))) static void put(
-    struct writer *writer, const char *format, ...)
+/* `left`, `right` and `value` with a space after each; nothing for an empty value. */
+static void put_match(
+    struct writer *writer, const char *left, const char *right, struct bytes value)
 {
-    char line[LINE_MAX];
-    va_list arguments;
-    int size;
+    const struct bytes parts[] = {bytes_of_string(left), bytes_of_string(right), value};
 
-    va_start(arguments, format);
-    size = vsnprintf(line, sizeof line, format, arguments);
-    va_end(arguments);
+    for (size_t i = 0; i < 3 && value.size > 0 && writer->err == ERR_OK; i++) {
+        writer->err = buffer_append(writer->buffer, parts[i].base, parts[i].size);
+        if (writer->err == ERR_OK) {
+            writer->err = buffer_append(writer->buffer, " ", 1);
+        }
+    }
+}
+
+static void put_return(struct writer *writer)
+{
     if (writer->err == ERR_OK) {
-        writer->err = size < 0 || size >= LINE_MAX
-                          ? ERR_TOO_BIG
-                          : buffer_append(writer->buffer, line, (size_t)size);
+        writer->err = buffer_append(writer->buffer, "return\n", strlen("return\n"));
     }
 }
 
-/* False for what is none of the family. */
-static bool read_cidr(const struct writer *writer, const struct doc *doc, struct cidr_text *out)
+/* An empty `peers` stands for any address, an empty `ports` for any protocol and port. */
+static void put_line(
+    struct writer *writer, struct bytes peers, const char *protocol, struct bytes ports)
 {
-    struct ip_network network;
-    char text[IP_TEXT_MAX];
-
-    if (doc == NULL || doc->type != DOC_STRING || !ip_network_read(doc_bytes(doc), &network) ||
-        network.base.size != writer->pod->family->size) {
-        return false;
-    }
-    ip_write(&network.base, text);
-    (void)snprintf(out->text, sizeof out->text, "%s/%u", text, network.bits);
-    return true;
-}
-
-static void put_block(struct writer *writer, const struct doc *block)
-{
-    const struct doc *except = tree_at(block, "except");
-    const char *ip = writer->pod->family->field;
-    struct cidr_text cidr;
-
-    if (read_cidr(writer, tree_at(block, "cidr"), &cidr)) {
-        put(writer, "%s %s %s ", ip, writer->side, cidr.text);
-    }
-    for (uint32_t i = 0; i < tree_count(except); i++) {
-        if (read_cidr(writer, &except->elements[i], &cidr)) {
-            put(writer, "%s %s != %s ", ip, writer->side, cidr.text);
-        }
-    }
-}
-
-static void put_peer(struct writer *writer, const struct peer *peer)
-{
-    if (peer->is_block) {
-        put_block(writer, peer->block);
-    } else if (!peer->is_anybody) {
-        put(writer, "%s %s @peers-%s ", writer->pod->family->field, writer->side, peer->name);
-    }
-}
-
-static void put_numbers(struct writer *writer, const struct port *port, uint16_t first)
-{
-    if (port->protocol == NULL) {
-        return;
-    }
-    if (first == 0) {
-        put(writer, "meta l4proto %s ", port->protocol->name);
-    } else if (port->last > first) {
-        put(writer, "%s dport %u-%u ", port->protocol->name, first, port->last);
+    put_match(writer, writer->pod->family->field, writer->way == POLICY_INGRESS ? "saddr" : "daddr",
+        peers);
+    if (text_is(ports, "0-65535")) {
+        put_match(writer, "meta", "l4proto", bytes_of_string(protocol));
     } else {
-        put(writer, "%s dport %u ", port->protocol->name, first);
+        put_match(writer, protocol, "dport", ports);
+    }
+    put_return(writer);
+}
+
+/* A named port is that of the pod that is connected to: for ingress, the isolated one. */
+static void put_ports(struct writer *writer, const struct policy_rule *rule, struct bytes peers)
+{
+    struct port_walk walk = walk_ports(rule, writer->pod);
+    char number[WORDS_SIZE];
+
+    if (rule->is_any_port) {
+        put_line(writer, peers, "", bytes_of(NULL, 0));
+    }
+    for (int place = 0; place < PROTOCOLS; place++) {
+        if (rule->ports[place].size > 0) {
+            put_line(writer, peers, protocol_at(place)->name, rule->ports[place]);
+        }
+    }
+    while (writer->way == POLICY_INGRESS && writer->err == ERR_OK && next_port(&walk)) {
+        (void)snprintf(number, sizeof number, "%u", walk.number);
+        put_line(writer, peers, walk.protocol->name, bytes_of_string(number));
     }
 }
 
-/* A named port is that of the pod that is connected to: an isolated one, or each of the peers. */
-static void put_line(struct writer *writer, const struct peer *peer, const struct port *port)
+static void put_rule(struct writer *writer, const struct policy_rule *rule)
 {
-    struct cidr_text cidr;
-    uint16_t number = port->first;
+    const struct service_rules_family *family = writer->pod->family;
+    struct bytes blocks = rule->blocks[family - service_rules_families];
+    char set[WORDS_SIZE];
 
-    if (peer->is_block && !read_cidr(writer, tree_at(peer->block, "cidr"), &cidr)) {
-        return; /* Of the other family. */
+    if (rule->is_any_peer) {
+        put_ports(writer, rule, bytes_of(NULL, 0));
     }
-    if (port->name.size > 0 && writer->way == POLICY_EGRESS) {
-        if (!peer->is_block) {
-            put(writer, "meta l4proto %s %s daddr . th dport @ends-%s-%s return\n",
-                port->protocol->name, writer->pod->family->field, peer->name, port->digits);
-        }
-        return;
+    if (blocks.size > 0) {
+        put_ports(writer, rule, blocks);
     }
-    if (port->name.size > 0) {
-        number = find_port(writer->pod, port);
-        if (number == 0) {
-            return;
-        }
+    if (rule->peers_name[0] != '\0') {
+        (void)snprintf(set, sizeof set, "@peers-%s", rule->peers_name);
+        put_ports(writer, rule, bytes_of_string(set));
     }
-    put_peer(writer, peer);
-    put_numbers(writer, port, number);
-    put(writer, "return\n");
+    if (rule->ends_name[0] != '\0') {
+        (void)snprintf(set, sizeof set, "@ends-%s", rule->ends_name);
+        put_match(writer, family->field, "daddr . meta l4proto . th dport", bytes_of_string(set));
+        put_return(writer);
+    }
 }
 
 enum err policy_write(const struct policy *policy, enum policy_way way,
     const struct policy_pod *pod, struct buffer *buffer)
 {
-    struct writer writer = {.buffer = buffer,
-        .side = way == POLICY_INGRESS ? "saddr" : "daddr",
-        .way = way,
-        .pod = pod};
+    struct writer writer = {.buffer = buffer, .way = way, .pod = pod};
 
-    for (uint32_t i = 0; i < policy->rules_count[way]; i++) {
-        const struct rule_of_policy *rule = &policy->rules[way][i];
-        for (uint32_t k = 0; k < rule->peers_count * rule->ports_count; k++) {
-            put_line(
-                &writer, &rule->peers[k / rule->ports_count], &rule->ports[k % rule->ports_count]);
-        }
+    for (uint32_t i = 0; i < policy->rules_count[way] && writer.err == ERR_OK; i++) {
+        put_rule(&writer, &policy->rules[way][i]);
     }
     return writer.err;
 }

@@ -2,12 +2,16 @@
 /*
  * One NetworkPolicy, read once, as rules for the table of service_rules.h.
  *
- *   each peer that selects pods ──▶ a set with their addresses (peers-..., ends-... with named
- * ports) each local pod that policies select ──▶ a chain of all their rules, found by its address
+ *   the selectors of a rule        ──▶ one set of addresses, peers-...
+ *   the named ports of an egress rule ──▶ one set of addresses and ports, ends-...
+ *   the ipBlocks and ports of a rule  ──▶ ranges in the rule itself
  *
- * Owner    create/destroy; texts of the document are copied.
+ * So the rules in the kernel grow with the policy's size, not with peers times ports.
+ *
+ * Owner    create/destroy; the document outlives the policy.
  * Thread   any: pure functions.
  * Limit    POLICY_MEMORY_MAX bytes of memory.
+ * Promise  a policy whose rules cannot be read isolates its pods and allows nothing.
  */
 #ifndef AGENT_NETWORK_POLICY_H
 #define AGENT_NETWORK_POLICY_H
@@ -30,8 +34,19 @@ struct policy_pod {
     const char *address;                       /* Of that family. */
 };
 
-/* ERR_INVALID for what the API does not let in, ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* What a policy costs a node that enforces it. */
+struct policy_cost {
+    uint32_t sets;  /* In the kernel. */
+    uint32_t terms; /* Selectors, requirements and values that every pod is matched against. */
+};
+
+/* ERR_NO_MEMORY. */
 MUST_USE enum err policy_create(const struct doc *doc, struct policy **out_policy);
+
+/* Why its rules could not be read: ERR_INVALID, ERR_TOO_BIG, ERR_NO_MEMORY; else ERR_OK. */
+enum err policy_failure(const struct policy *policy);
+
+struct policy_cost policy_cost(const struct policy *policy);
 
 /* Leaves NULL; accepts NULL inside. */
 void policy_destroy(struct policy **policy);

@@ -18,7 +18,7 @@
 
 #include "base/arena.h"
 
-#define RULE_TEXT_MAX 65535
+#define RULE_TEXT_MAX (256u << 10)
 #define RULE_LIST_MAX (1u << 20)
 
 enum rule_kind { RULE_SET, RULE_CHAIN, RULE_ELEMENT };
@@ -33,7 +33,8 @@ struct rule_list {
     struct arena *arena;
     struct rule *items;
     uint32_t count, capacity;
-    enum err err; /* The first failure; what is added after it is not there. */
+    struct bytes namespace; /* Whose budget in the table they use; empty: none. */
+    enum err err;           /* The first failure; what is added after it is not there. */
 };
 
 void rule_list_init(struct rule_list *list, struct arena *arena);

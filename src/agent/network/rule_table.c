@@ -22,6 +22,7 @@ struct claim {
 struct owner {
     struct bytes key;
     struct bytes rank;
+    struct bytes namespace; /* As of struct rule_list. */
     uint32_t count;
     struct claim claims[]; /* Behind them the texts. */
 };
@@ -40,6 +41,7 @@ void rule_table_init(struct rule_table *table, const uint8_t seed[SIPHASH_KEY_SI
     memcpy(table->seed, seed, sizeof table->seed);
     map_init(&table->entries, seed, RULE_TABLE_MAX);
     map_init(&table->owners, seed, RULE_TABLE_MAX);
+    namespace_budget_init(&table->budget, seed, RULE_TABLE_NAMESPACE_MAX, RULE_TABLE_SHARED_MAX);
     list_init(&table->due);
 }
 
@@ -60,6 +62,7 @@ void rule_table_deinit(struct rule_table *table)
     }
     map_deinit(&table->entries);
     map_deinit(&table->owners);
+    namespace_budget_deinit(&table->budget);
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -171,6 +174,9 @@ static void withdraw(struct rule_table *table, struct owner *owner)
         }
         judge(table, claim->entry);
     }
+    if (owner->namespace.size > 0) {
+        namespace_budget_change(&table->budget, owner->namespace, owner->count, 0);
+    }
     free(owner);
 }
 
@@ -189,7 +195,8 @@ static struct bytes put(uint8_t **at, struct bytes text)
 static struct owner *make_owner(
     struct bytes key, struct bytes rank, const struct rule_list *rules, uint8_t **out_texts)
 {
-    size_t size = sizeof(struct owner) + rules->count * sizeof(struct claim) + key.size + rank.size;
+    size_t size = sizeof(struct owner) + rules->count * sizeof(struct claim) + key.size +
+                  rank.size + rules->namespace.size;
     struct owner *owner;
 
     for (uint32_t i = 0; i < rules->count; i++) {
@@ -232,6 +239,16 @@ static enum err replace_owner(struct rule_table *table, struct owner *owner)
     return err;
 }
 
+static bool has_room(
+    const struct rule_table *table, struct bytes key, const struct rule_list *rules)
+{
+    const struct owner *before = map_get(&table->owners, key);
+
+    return rules->namespace.size == 0 ||
+           rules->count <= (before == NULL ? 0 : before->count) +
+                               namespace_budget_room(&table->budget, rules->namespace);
+}
+
 enum err rule_table_claim(
     struct rule_table *table, struct bytes key, struct bytes rank, const struct rule_list *rules)
 {
@@ -246,6 +263,9 @@ enum err rule_table_claim(
         }
         return ERR_OK;
     }
+    if (err == ERR_OK && !has_room(table, key, rules)) {
+        return ERR_TOO_MANY;
+    }
     owner = err == ERR_OK ? make_owner(key, rank, rules, &texts) : NULL;
     if (owner == NULL) {
         return err == ERR_OK ? ERR_NO_MEMORY : err;
@@ -259,6 +279,10 @@ enum err rule_table_claim(
     if (err != ERR_OK) {
         withdraw(table, owner);
         return err;
+    }
+    owner->namespace = put(&texts, rules->namespace);
+    if (owner->namespace.size > 0) {
+        namespace_budget_change(&table->budget, owner->namespace, 0, owner->count);
     }
     for (uint32_t i = 0; i < owner->count; i++) {
         judge(table, owner->claims[i].entry);

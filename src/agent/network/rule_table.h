@@ -12,23 +12,28 @@
  *
  * Owner    init/deinit, the caller's storage. Texts are copied.
  * Thread   any, one at a time: pure.
- * Limit    RULE_TABLE_MAX rules, as many owners.
+ * Limit    RULE_TABLE_MAX rules, as many owners. Namespaces share RULE_TABLE_SHARED_MAX
+ *          of them (namespace_budget.h); the rest is kept for isolating pods.
  * Promise  the time of a change grows with its owner's rules alone.
  */
 #ifndef AGENT_NETWORK_RULE_TABLE_H
 #define AGENT_NETWORK_RULE_TABLE_H
 
+#include "agent/namespace_budget.h"
 #include "agent/network/rule_list.h"
 #include "base/buffer.h"
 #include "base/list.h"
 #include "base/map.h"
 
 #define RULE_TABLE_MAX (1u << 23)
+#define RULE_TABLE_SHARED_MAX (6u << 20)
+#define RULE_TABLE_NAMESPACE_MAX (1u << 20)
 #define RULE_TABLE_BATCH 16384 /* Elements of one transaction. */
 
 struct rule_table {
     struct map entries; /* By kind and key. */
     struct map owners;
+    struct namespace_budget budget;
     struct list due; /* Entries that the kernel has otherwise, or not. */
     uint32_t due_count;
     uint8_t seed[SIPHASH_KEY_SIZE];

@@ -15,6 +15,7 @@
 #define TIMEOUT_DEFAULT_S 10800
 #define TIMEOUT_MAX_S 86400
 #define WALL_DIGITS 16
+#define ADDRESS_WORK 32 /* Steps that one outer address counts for, beside its endpoints. */
 
 struct endpoint {
     struct ip address;
@@ -39,7 +40,19 @@ struct plan {
     const struct service_rules_protocol *protocol;
     uint16_t port;
     uint32_t timeout_s; /* Of session affinity; 0: none. */
+    uint64_t work;
+    struct service_plan_omissions omissions;
 };
+
+/* Count `steps` more; false once the plan has failed. */
+static bool go_on(struct plan *plan, uint64_t steps)
+{
+    plan->work += steps;
+    if (plan->work > SERVICE_PLAN_WORK_MAX && plan->rules->err == ERR_OK) {
+        plan->rules->err = ERR_TOO_MANY;
+    }
+    return plan->rules->err == ERR_OK;
+}
 
 /* -- Endpoints --------------------------------------------------------------------------------- */
 
@@ -90,14 +103,16 @@ static bool read_endpoint(const struct service_plan_input *input, const struct d
     return out_endpoint->address.size == input->family->size;
 }
 
-/* The number of the port that the slice calls as the Service does; 0: it has none. */
-static uint16_t find_port(const struct doc *slice, const struct doc *port)
+/* The number of the port that the slice calls as the Service does; 0: it has none. A
+ * slice mostly has its ports in the Service's order, so the search begins at the same place. */
+static uint16_t find_port(struct plan *plan, const struct doc *slice, const struct doc *port)
 {
     const struct doc *ports = tree_at(slice, "ports");
     struct bytes protocol = tree_text(port, "protocol");
+    size_t place = (size_t)(port - tree_at(plan->spec, "ports")->elements);
 
-    for (uint32_t i = 0; i < tree_count(ports); i++) {
-        const struct doc *item = &ports->elements[i];
+    for (uint32_t i = 0; i < tree_count(ports) && go_on(plan, 1); i++) {
+        const struct doc *item = &ports->elements[(place + i) % ports->count];
         struct bytes other = tree_text(item, "protocol");
         int64_t number = tree_int(item, "port");
 
@@ -157,14 +172,18 @@ static void collect(struct plan *plan, const struct doc *port)
         plan->rules->err = ERR_NO_MEMORY;
         return;
     }
-    for (uint32_t i = 0; i < input->slices_count; i++) {
+    for (uint32_t i = 0; i < input->slices_count && go_on(plan, 1); i++) {
         const struct doc *slice = input->slices[i];
         const struct doc *list = tree_at(slice, "endpoints");
         uint16_t number = tree_is_word(tree_text(slice, "addressType"), input->family->name)
-                              ? find_port(slice, port)
+                              ? find_port(plan, slice, port)
                               : 0;
 
-        for (uint32_t k = 0; number != 0 && k < tree_count(list) && all->count < room; k++) {
+        for (uint32_t k = 0; number != 0 && k < tree_count(list) && go_on(plan, 1); k++) {
+            if (all->count == room) {
+                plan->omissions.has_more_endpoints = true;
+                break;
+            }
             all->count += read_endpoint(input, &list->elements[k], number, &all->items[all->count]);
         }
     }
@@ -271,7 +290,7 @@ static void add_endpoints(
     struct arena *arena = plan->rules->arena;
     struct bytes map = text_format(arena, "endpoints_%s", plan->protocol->name);
 
-    for (uint32_t i = 0; i < chosen->count; i++) {
+    for (uint32_t i = 0; i < chosen->count && go_on(plan, 1); i++) {
         const struct service_rules_end end = {.protocol = plan->protocol,
             .address = chosen->items[i].address,
             .port = chosen->items[i].port,
@@ -372,6 +391,22 @@ static bool read_address(const struct plan *plan, const struct doc *doc, char ou
     return true;
 }
 
+/* Whether the Service may have the plan's port at that address, which is none of its own. */
+static bool may_take(struct plan *plan, const char *address, bool may_be_node_port)
+{
+    struct cluster_addresses_claim claim = {.port = plan->port,
+        .is_tcp = strcmp(plan->protocol->name, "tcp") == 0,
+        .may_be_node_port = may_be_node_port};
+
+    if (plan->input->reserved == NULL || !ip_read(bytes_of_string(address), &claim.ip) ||
+        !cluster_addresses_is_reserved(plan->input->reserved, &claim)) {
+        return true;
+    }
+    memcpy(plan->omissions.address, address, strlen(address) + 1);
+    plan->omissions.port = plan->port;
+    return false;
+}
+
 static void add_cluster_fronts(struct plan *plan)
 {
     const struct doc *addresses = tree_at(plan->spec, "clusterIPs");
@@ -426,7 +461,7 @@ static struct bytes add_wall(struct plan *plan)
     enum err err;
 
     buffer_init(&body, RULE_TEXT_MAX);
-    if (tree_count(ranges) == 0) {
+    if (tree_count(ranges) == 0 || !go_on(plan, tree_count(ranges))) {
         return bytes_of(NULL, 0);
     }
     err = write_wall(plan->input->family, ranges, &body);
@@ -447,11 +482,12 @@ static void add_balancer_fronts(struct plan *plan)
     const struct doc *list = tree_at(plan->input->service, "status.loadBalancer.ingress");
     struct bytes wall = tree_count(list) > 0 ? add_wall(plan) : bytes_of(NULL, 0);
 
-    for (uint32_t i = 0; i < tree_count(list); i++) {
+    for (uint32_t i = 0; i < tree_count(list) && go_on(plan, ADDRESS_WORK + plan->all.count); i++) {
         const struct doc *item = &list->elements[i];
         struct front front = {.port = plan->port};
         if (tree_is_word(tree_text(item, "ipMode"), "Proxy") ||
-            !read_address(plan, tree_at(item, "ip"), front.address)) {
+            !read_address(plan, tree_at(item, "ip"), front.address) ||
+            !may_take(plan, front.address, true)) {
             continue;
         }
         add_outer_front(plan, front.address, plan->port);
@@ -503,8 +539,13 @@ static void add_port(struct plan *plan, const struct doc *port)
     collect(plan, port);
     add_own_clients(plan);
     add_cluster_fronts(plan);
-    for (uint32_t i = 0; i < tree_count(outer); i++) {
-        if (read_address(plan, &outer->elements[i], address)) {
+    if (plan->input->is_cluster_only) {
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(outer) && go_on(plan, ADDRESS_WORK + plan->all.count);
+         i++) {
+        if (read_address(plan, &outer->elements[i], address) &&
+            may_take(plan, address, number == node_port)) {
             add_outer_front(plan, address, plan->port);
         }
     }
@@ -540,18 +581,20 @@ static bool has_family(const struct service_plan_input *input, const struct doc 
            ip.size == input->family->size;
 }
 
-void service_plan_add(const struct service_plan_input *input, struct rule_list *rules)
+struct service_plan_omissions service_plan_add(
+    const struct service_plan_input *input, struct rule_list *rules)
 {
     struct plan plan = {.input = input, .rules = rules, .spec = tree_at(input->service, "spec")};
     const struct doc *ports = tree_at(plan.spec, "ports");
 
     if (is_foreign(input->service) || !has_family(input, plan.spec)) {
-        return;
+        return plan.omissions;
     }
     plan.timeout_s = find_timeout(plan.spec);
     for (uint32_t i = 0; i < tree_count(ports) && rules->err == ERR_OK; i++) {
         add_port(&plan, &ports->elements[i]);
     }
+    return plan.omissions;
 }
 
 uint32_t service_plan_count_local(const struct service_plan_input *input)

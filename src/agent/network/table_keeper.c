@@ -229,17 +229,17 @@ static void wake(struct table_keeper *keeper)
     }
 }
 
-void table_keeper_claim(struct table_keeper *keeper, struct bytes owner, struct bytes rank,
+enum err table_keeper_claim(struct table_keeper *keeper, struct bytes owner, struct bytes rank,
     const struct rule_list *rules)
 {
     enum err err = rule_table_claim(&keeper->table, owner, rank, rules);
 
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "balancer",
-            "cannot update the rules of %.*s, keeping the previous ones: %s", TEXT_OF(owner),
+        trace(TRACE_ERROR, "balancer", "cannot update the rules of %.*s: %s", TEXT_OF(owner),
             err_text(err));
     }
     wake(keeper);
+    return err;
 }
 
 struct buffer *table_keeper_udp_ends(struct table_keeper *keeper)

@@ -41,7 +41,7 @@ MUST_USE enum err table_keeper_create(
 void table_keeper_destroy(struct table_keeper **keeper);
 
 /* As rule_table_claim(); a failure is traced, and the owner's rules stay as they were. */
-void table_keeper_claim(struct table_keeper *keeper, struct bytes owner, struct bytes rank,
+enum err table_keeper_claim(struct table_keeper *keeper, struct bytes owner, struct bytes rank,
     const struct rule_list *rules);
 
 /* For plans that were just claimed: where Services lead by UDP now (udp_end.h). Once the kernel has

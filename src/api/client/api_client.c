@@ -198,6 +198,8 @@ static void on_ended(void *data, enum err result, const char *text, bool is_sent
         answer_reply(slot, request);
     } else if (request->on_line != NULL && api_connection_reply(slot->connection)->code != 0) {
         answer_failure(slot->client, request, result, text); /* A stream that had begun. */
+    } else if (result == ERR_TOO_BIG) {
+        answer_failure(slot->client, request, result, text); /* So it would be on any server. */
     } else if (!is_sent || is_repeatable(request)) {
         retry(slot, request, result, text);
     } else {
@@ -577,6 +579,11 @@ void api_client_cancel(struct api_client *client, struct api_request **pointer)
 void api_client_expose(const struct api_client *client, struct metric_text *text)
 {
     request_counter_write(&client->tally, text);
+}
+
+const char *api_client_server(const struct api_client *client, size_t place)
+{
+    return place < client->addresses_count ? client->addresses[place] : NULL;
 }
 
 const char *api_client_address(const struct api_client *client)

@@ -95,6 +95,9 @@ void api_client_cancel(struct api_client *client, struct api_request **request);
 /* Append how many requests there were, and what became of them. */
 void api_client_expose(const struct api_client *client, struct metric_text *text);
 
+/* The server at that place of the list, "host:port"; NULL after the last one. */
+const char *api_client_server(const struct api_client *client, size_t place);
+
 /* The server that is asked at present: "host:port". */
 const char *api_client_address(const struct api_client *client);
 

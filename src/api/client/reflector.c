@@ -12,6 +12,12 @@
 
 enum { PAUSE_FIRST_MS = 100, PAUSE_MAX_MS = 5000, REVISION_MAX = 32, WATCH_S = 300 };
 
+enum {
+    TOKEN_MAX = 2048, /* Of a `continue` token. */
+    PAGE_SHRINK = 8,  /* After a page that could not be read, the next is this much smaller. */
+    PAGE_SMALL_SIZE = 16 << 20 /* Bytes of memory of a page below which the next may be larger. */
+};
+
 struct item {
     char key[REFLECTOR_KEY_MAX];
     struct arena arena;
@@ -28,6 +34,8 @@ struct reflector {
     struct map items;
     uint64_t round;
     char revision[REVISION_MAX]; /* "": list first. */
+    char token[TOKEN_MAX];       /* Of the next page; "": the first. */
+    uint32_t page_size;
     uint64_t pause_ms;
     bool is_synced;
     bool was_heard; /* The present watch has told of something. */
@@ -162,7 +170,11 @@ static void on_line(void *data, struct bytes line)
     enum err err = ERR_OK;
 
     arena_init(&arena, REFLECTOR_OBJECT_MAX);
-    if (line.size == 0 || doc_json_decode(line, &arena, &doc, NULL) != ERR_OK) {
+    if (line.size == 0 || reflector->is_gone) {
+        return;
+    }
+    if (doc_json_decode(line, &arena, &doc, NULL) != ERR_OK) {
+        reflector->is_gone = true; /* A change is lost: list again. */
         return;
     }
     type = text_at(&doc, "type");
@@ -245,24 +257,59 @@ static void forget_unseen(struct reflector *reflector)
     }
 }
 
-static void on_listed(void *data, const struct api_outcome *outcome)
+static enum err take_page(struct reflector *reflector, const struct api_outcome *outcome)
 {
-    struct reflector *reflector = data;
     const struct doc *items = doc_lookup(outcome->doc, "items");
+    struct bytes token = text_at(outcome->doc, "metadata.continue");
     enum err err = outcome->result;
 
-    reflector->request = NULL;
-    if (err == ERR_OK && items == NULL) {
-        err = ERR_MALFORMED;
+    if (err == ERR_OK && (items == NULL || token.size >= TOKEN_MAX)) {
+        return outcome->doc == NULL ? ERR_TOO_BIG : ERR_MALFORMED;
     }
-    reflector->round++;
     for (uint32_t i = 0; err == ERR_OK && items->type == DOC_ARRAY && i < items->count; i++) {
         err = take(reflector, &items->elements[i]);
     }
+    if (err == ERR_OK) {
+        snprintf(reflector->token, TOKEN_MAX, "%.*s", TEXT_OF(token));
+    }
+    return err;
+}
+
+/* A page that was too large, or too slow, is asked for again with fewer objects. After any other
+ * failure the list begins again. */
+static void fail_page(struct reflector *reflector, const struct api_outcome *outcome, enum err err)
+{
+    bool is_large = (err == ERR_TOO_BIG || err == ERR_TIMEOUT) && reflector->page_size > 1;
+
+    if (is_large) {
+        reflector->page_size = (reflector->page_size + PAGE_SHRINK - 1) / PAGE_SHRINK;
+    } else {
+        reflector->token[0] = '\0';
+    }
+    trace(is_large && err == ERR_TOO_BIG ? TRACE_DEBUG : TRACE_WARNING, "client",
+        "cannot list %s: %s", reflector->path,
+        outcome->result != ERR_OK ? outcome->text : err_text(err));
+    pause_for(reflector, outcome->retry_after_ms);
+}
+
+static void on_listed(void *data, const struct api_outcome *outcome)
+{
+    struct reflector *reflector = data;
+    enum err err = take_page(reflector, outcome);
+
+    reflector->request = NULL;
     if (err != ERR_OK) {
-        trace(TRACE_WARNING, "client", "cannot list %s: %s", reflector->path,
-            outcome->result != ERR_OK ? outcome->text : err_text(err));
-        pause_for(reflector, outcome->retry_after_ms);
+        fail_page(reflector, outcome, err);
+        return;
+    }
+    if (outcome->arena->size < PAGE_SMALL_SIZE) {
+        reflector->page_size = reflector->page_size < REFLECTOR_PAGE_MAX / 2
+                                   ? 2 * reflector->page_size
+                                   : REFLECTOR_PAGE_MAX;
+    }
+    if (reflector->token[0] != '\0') {
+        reflector->pause_ms = PAUSE_FIRST_MS;
+        env_timer_start(reflector->timer, 0, 0);
         return;
     }
     forget_unseen(reflector);
@@ -281,8 +328,10 @@ static void list(struct reflector *reflector)
 {
     char target[API_CLIENT_TARGET_MAX];
 
-    snprintf(target, sizeof target, "%s%s%s", reflector->path,
-        reflector->query[0] != '\0' ? "?" : "", reflector->query);
+    reflector->round += reflector->token[0] == '\0';
+    snprintf(target, sizeof target, "%s?%s%slimit=%u%s%s", reflector->path, reflector->query,
+        reflector->query[0] != '\0' ? "&" : "", reflector->page_size,
+        reflector->token[0] != '\0' ? "&continue=" : "", reflector->token);
     ask(reflector, target, NULL, on_listed);
 }
 
@@ -301,11 +350,12 @@ enum err reflector_create(const struct reflector_options *options, struct reflec
     reflector->path = strdup(options->path);
     reflector->query = strdup(options->query == NULL ? "" : options->query);
     reflector->pause_ms = PAUSE_FIRST_MS;
+    reflector->page_size = REFLECTOR_PAGE_MAX;
     env_random(options->env, seed, sizeof seed);
-    map_init(&reflector->items, seed, REFLECTOR_OBJECTS_MAX);
+    map_init(&reflector->items, seed, MAP_COUNT_MAX);
     err = reflector->path == NULL || reflector->query == NULL ? ERR_NO_MEMORY : ERR_OK;
-    if (err == ERR_OK &&
-        strlen(reflector->path) + strlen(reflector->query) > API_CLIENT_TARGET_MAX - 256) {
+    if (err == ERR_OK && strlen(reflector->path) + strlen(reflector->query) >
+                             API_CLIENT_TARGET_MAX - TOKEN_MAX - 256) {
         err = ERR_TOO_BIG;
     }
     if (err == ERR_OK) {

@@ -9,7 +9,8 @@
  *
  * Owner    create/destroy; the objects belong to the reflector.
  * Thread   loop thread.
- * Limit    REFLECTOR_OBJECTS_MAX objects of REFLECTOR_OBJECT_MAX bytes of memory each.
+ * Limit    REFLECTOR_OBJECT_MAX bytes of memory for an object: more than any stored one needs.
+ *          Lists come in pages of at most REFLECTOR_PAGE_MAX objects, fewer where they are large.
  * Promise  on_changed is called for every object that is new or differs and once for each that is
  *          gone, whether a watch or a list tells of it; on_synced once after the first list. Hooks
  *          may look at the reflector, but must not destroy it.
@@ -19,8 +20,8 @@
 
 #include "api/client/api_client.h"
 
-#define REFLECTOR_OBJECTS_MAX 100000
-#define REFLECTOR_OBJECT_MAX (32u << 20)
+#define REFLECTOR_PAGE_MAX 500
+#define REFLECTOR_OBJECT_MAX (256u << 20)
 #define REFLECTOR_KEY_MAX 512
 
 struct reflector;

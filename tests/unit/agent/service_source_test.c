@@ -8,7 +8,13 @@
 
 #include <cmocka.h>
 
+#include "agent/network/nftables_linux.h"
+#include "agent/network/packet_filter_linux.h"
+#include "agent/network/service_rules.h"
+#include "agent/network/table_listing_linux.h"
+#include "base/auto.h"
 #include "support/api_rig.h"
+#include "support/bridge_rig.h"
 #include "support/filter_paper.h"
 
 #define SERVICE                                                                                    \
@@ -75,10 +81,52 @@ static void services_of_the_api_get_to_the_packet_filter(void **cmocka_state)
     api_rig_deinit(&rig);
 }
 
+static bool has_rule(const char *text)
+{
+    AUTO(buffer_deinit) struct buffer listing = {.size_max = 1 << 20};
+    struct error error;
+
+    assert_int_equal(table_listing_read("ip reckon-services", &listing, &error), ERR_OK);
+    return memmem(listing.base, listing.size, text, strlen(text)) != NULL;
+}
+
+/* In a network namespace of its own, in which no server can be reached. */
+static void a_rule_that_redirects_a_server_is_removed_at_the_start(void **cmocka_state)
+{
+    static const char *const address = "192.0.2.9:6443";
+    static const char rules[] = "add element ip reckon-services services { 192.0.2.9 . 6 . 6443 : "
+                                "goto refuse, 192.0.2.9 . 6 . 80 : goto refuse }\n";
+    const struct service_rules_table table = {service_rules_families, "reckon0"};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+    struct bridge_rig *rig = *cmocka_state;
+    struct service_source_options options = {
+        .env = rig->world.env, .node = "n1", .bridge = "reckon0"};
+    const struct api_client_options client = {
+        .env = options.env, .agent = "test", .addresses = &address, .addresses_count = 1};
+    struct service_source *source;
+
+    assert_int_equal(service_rules_write_table(&table, &text), ERR_OK);
+    assert_int_equal(buffer_append(&text, rules, sizeof rules), ERR_OK);
+    assert_int_equal(nftables_run((const char *)text.base, &rig->error), ERR_OK);
+    assert_true(has_rule("192.0.2.9 . 6 . 6443"));
+    assert_int_equal(api_client_create(&client, &options.client), ERR_OK);
+    assert_int_equal(service_feed_create(options.env, options.client, &options.feed), ERR_OK);
+    assert_int_equal(packet_filter_linux_create(options.env, &options.filter, &rig->error), ERR_OK);
+    assert_int_equal(service_source_create(&options, &source), ERR_OK);
+    options.filter->ops->destroy(options.filter);
+    assert_false(has_rule("192.0.2.9 . 6 . 6443"));
+    assert_true(has_rule("192.0.2.9 . 6 . 80"));
+    service_source_destroy(&source);
+    service_feed_destroy(&options.feed);
+    api_client_destroy(&options.client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(services_of_the_api_get_to_the_packet_filter),
+        cmocka_unit_test_setup_teardown(a_rule_that_redirects_a_server_is_removed_at_the_start,
+            bridge_rig_set_up, bridge_rig_tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,8 +7,10 @@
 
 #include <cmocka.h>
 
+#include "base/auto.h"
 #include "schema/tree.h"
 #include "support/api_rig.h"
+#include "support/repeated.h"
 
 static struct api_rig rig;
 
@@ -82,12 +84,67 @@ static void what_is_not_shown_selects_nothing(void **cmocka_state)
     api_answer_deinit(&answer);
 }
 
+static void send_json(const char *method, const char *path, const char *pattern)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    struct api_answer answer;
+
+    api_rig_request(&rig, method, path,
+        method[1] == 'A' ? "Content-Type: application/merge-patch+json\r\n" : "",
+        bytes_of_string(repeated_text(&arena, pattern)), &answer);
+    assert_true(answer.code < 300);
+    api_answer_deinit(&answer);
+}
+
+static int count_in(const char *path, const char *word)
+{
+    struct api_answer answer;
+    int count = 0;
+
+    api_rig_request(&rig, "GET", path, NODE, bytes_of(NULL, 0), &answer);
+    assert_int_equal(answer.code, 200);
+    for (size_t i = 0; i + strlen(word) <= answer.text.size; i++) {
+        count += memcmp(answer.text.base + i, word, strlen(word)) == 0;
+    }
+    api_answer_deinit(&answer);
+    return count;
+}
+
+static void a_node_sees_of_all_pods_only_what_policies_need(void **cmocka_state)
+{
+    char watch[128];
+
+    (void)cmocka_state;
+    api_rig_make_namespace(&rig, "one");
+    send_json("POST", "/apis/networking.k8s.io/v1/namespaces/one/networkpolicies",
+        "{'metadata':{'name':'a'},'spec':{'podSelector':{}}}");
+    send_json("POST", "/api/v1/namespaces/one/pods",
+        "{'metadata':{'name':'a','labels':{'app':'web'}},'spec':{'nodeName':'n','containers':"
+        "[{'name':'a','image':'hidden','ports':[{'name':'http','containerPort':80},"
+        "{'containerPort':81}]}]}}");
+    api_rig_keep_past(&rig, 0);
+    snprintf(watch, sizeof watch, "/api/v1/pods?watch=true&timeoutSeconds=1&resourceVersion=%u",
+        (unsigned)view_stat(rig.past)->revision);
+    send_json("PATCH", "/api/v1/namespaces/one/pods/a", "{'metadata':{'annotations':{'a':'b'}}}");
+    send_json("PATCH", "/api/v1/namespaces/one/pods/a/status",
+        "{'status':{'podIP':'10.244.1.5','podIPs':[{'ip':'10.244.1.5'}]}}");
+    assert_int_equal(count_in("/api/v1/pods", "hidden"), 0);
+    assert_int_equal(count_in("/api/v1/pods", "containerPort"), 1);
+    assert_int_equal(count_in("/api/v1/pods", "\"app\":\"web\""), 1);
+    assert_int_equal(count_in("/api/v1/pods", "10.244.1.5"), 2);
+    assert_int_equal(count_in("/api/v1/pods?fieldSelector=spec.nodeName%3Dn", "hidden"), 1);
+    assert_int_equal(count_in(watch, "MODIFIED"), 1);
+    assert_int_equal(count_in(watch, "hidden"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_node_sees_the_way_to_others_and_nothing_else, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_not_shown_selects_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_node_sees_of_all_pods_only_what_policies_need, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

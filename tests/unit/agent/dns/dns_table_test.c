@@ -7,10 +7,13 @@
 
 #include <cmocka.h>
 
+#include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "support/alloc_fault.h"
 #include "support/dice.h"
 #include "support/dns_rig.h"
+#include "support/repeated.h"
 
 #define SERVICE(name, spec)                                                                        \
     "{kind: Service, metadata: {namespace: default, name: " name "}, spec: {" spec "}}"
@@ -241,6 +244,41 @@ static void whatever_has_come_and_gone_only_what_is_there_counts(void **cmocka_s
     dns_rig_deinit(&rig);
 }
 
+static enum err set_large_slice(struct dns_rig *rig, struct arena *arena, const char *key)
+{
+    struct doc *doc = arena_alloc(arena, sizeof *doc);
+    const char *json = repeated_text(arena,
+        "{'metadata':{'namespace':'default','labels':{'kubernetes.io/service-name':'db'}},"
+        "'ports':[<2000:{'name':'p#','port':#}>],'endpoints':[<1000:{'addresses':['10.1.^']}>]}");
+
+    assert_int_equal(doc_json_decode(bytes_of_string(json), arena, doc, NULL), ERR_OK);
+    return dns_table_set_slice(rig->table, bytes_of_string(key), doc);
+}
+
+/* Each slice asks for two million SRV records. */
+static void one_namespace_cannot_fill_the_zone(void **cmocka_state)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
+    struct dns_rig rig;
+    char key[32];
+
+    (void)cmocka_state;
+    dns_rig_init(&rig);
+    dns_rig_set(&rig, SERVICE("db", "clusterIP: None"));
+    for (int i = 0; i < 11; i++) {
+        snprintf(key, sizeof key, "default/db-%d", i);
+        assert_int_equal(set_large_slice(&rig, &arena, key), ERR_TOO_MANY);
+    }
+    assert_string_equal(
+        dns_rig_ask(&rig, "10-1-3-232.db.default.svc.cluster.local", NAME_A), "10.1.3.232");
+    dns_rig_set(&rig, "{kind: Service, metadata: {namespace: other, name: web}, spec: "
+                      "{clusterIP: 10.96.0.7}}");
+    assert_string_equal(dns_rig_ask(&rig, "web.other.svc.cluster.local", NAME_A), "10.96.0.7");
+    dns_rig_drop_slice(&rig, "default/db-0");
+    dns_rig_set(&rig, SERVICE("web", "clusterIP: 10.96.0.8"));
+    dns_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +290,7 @@ int main(void)
         cmocka_unit_test(the_servers_own_name_follows_its_service),
         cmocka_unit_test(without_memory_an_object_has_fewer_records_and_the_next_change_mends_it),
         cmocka_unit_test(whatever_has_come_and_gone_only_what_is_there_counts),
+        cmocka_unit_test(one_namespace_cannot_fill_the_zone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -11,6 +12,7 @@
 #include "base/doc_json.h"
 #include "support/filter_paper.h"
 #include "support/posix_world.h"
+#include "support/repeated.h"
 
 #define SERVICE(address)                                                                           \
     "{\"spec\":{\"clusterIP\":\"" address "\",\"ports\":[{\"port\":80,\"protocol\":\"TCP\"}]}}"
@@ -27,6 +29,7 @@ struct rig {
     struct arena arena;
     struct doc docs[16];
     int docs_count;
+    char warning[256]; /* The last one. */
 };
 
 static int set_up(void **cmocka_state)
@@ -36,7 +39,7 @@ static int set_up(void **cmocka_state)
     rig = (struct rig){0};
     posix_world_init(&rig.world);
     rig.paper = filter_paper_create(rig.world.env);
-    arena_init(&rig.arena, 1 << 20);
+    arena_init(&rig.arena, 64 << 20);
     assert_int_equal(table_keeper_create(&(struct table_keeper_options){.env = rig.world.env,
                                              .filter = &rig.paper->filter,
                                              .table = {service_rules_families, "reckon0"},
@@ -66,7 +69,9 @@ static const struct doc *decode(struct rig *rig, const char *json)
 {
     struct doc *doc = &rig->docs[rig->docs_count++];
 
-    assert_int_equal(doc_json_decode(bytes_of_string(json), &rig->arena, doc, NULL), ERR_OK);
+    assert_int_equal(
+        doc_json_decode(bytes_of_string(repeated_text(&rig->arena, json)), &rig->arena, doc, NULL),
+        ERR_OK);
     return doc;
 }
 
@@ -155,6 +160,54 @@ static void a_change_of_the_zone_counts_where_hints_name_it(void **cmocka_state)
     assert_non_null(strstr(filter_paper_last(rig->paper), ". 0 : 10.244.1.6 . 8080"));
 }
 
+static void on_warning(void *data, const struct doc *service, const char *message)
+{
+    struct rig *rig = data;
+
+    assert_non_null(doc_lookup(service, "spec"));
+    snprintf(rig->warning, sizeof rig->warning, "%s", message);
+}
+
+static void a_service_beyond_a_limit_is_reported_and_others_are_served(void **cmocka_state)
+{
+    struct rig *rig = *cmocka_state;
+
+    balancer_set_sink(rig->balancer, (struct warning_sink){on_warning, rig});
+    take_service(rig, "one/wide",
+        "{'metadata':{'namespace':'one'},'spec':{'clusterIP':'10.96.0.6','externalIPs':"
+        "[<5000:'11.0.^'>],'ports':[<100:{'port':#}>]}}");
+    take_service(rig, "two/web", SERVICE("10.96.0.7"));
+    balancer_begin(rig->balancer);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 2);
+    assert_non_null(strstr(rig->warning, "only its ClusterIP is programmed"));
+    assert_non_null(strstr(filter_paper_last(rig->paper), "10.96.0.6 . 6 . 100 : goto refuse"));
+    assert_non_null(strstr(filter_paper_last(rig->paper), "10.96.0.7 . 6 . 80 : goto refuse"));
+    assert_null(strstr(filter_paper_last(rig->paper), "11.0."));
+}
+
+static void an_external_ip_is_removed_when_the_cluster_gets_it(void **cmocka_state)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
+    struct rig *rig = *cmocka_state;
+    struct cluster_addresses reserved;
+
+    cluster_addresses_init(&reserved, seed);
+    balancer_set_sink(rig->balancer, (struct warning_sink){on_warning, rig});
+    take_service(rig, "one/web",
+        "{'spec':{'clusterIP':'10.96.0.6','externalIPs':['192.0.2.1'],'ports':[{'port':80},"
+        "{'port':10250}]}}");
+    balancer_begin(rig->balancer);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 2);
+    assert_string_equal(rig->warning, "");
+    cluster_addresses_add_machine(&reserved, bytes_of_string("192.0.2.1"), 0);
+    balancer_reserve(rig->balancer, &reserved, bytes_of(NULL, 0));
+    posix_world_run_until(&rig->world, &rig->paper->answered, 3);
+    assert_string_equal(filter_paper_last(rig->paper),
+        "delete element ip reckon-services services { 192.0.2.1 . 6 . 10250 }\n");
+    assert_non_null(strstr(rig->warning, "port 10250 of 192.0.2.1"));
+    cluster_addresses_deinit(&reserved);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -163,6 +216,8 @@ int main(void)
         TEST(flows_of_udp_are_looked_at_once_the_kernel_has_the_change),
         TEST(it_knows_which_pods_of_the_node_are_served),
         TEST(a_change_of_the_zone_counts_where_hints_name_it),
+        TEST(a_service_beyond_a_limit_is_reported_and_others_are_served),
+        TEST(an_external_ip_is_removed_when_the_cluster_gets_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,8 +12,11 @@
 #include <cmocka.h>
 
 #include "agent/network/packet_filter_linux.h"
+#include "agent/network/table_listing_linux.h"
+#include "base/auto.h"
 #include "base/doc_json.h"
 #include "support/bridge_rig.h"
+#include "support/repeated.h"
 
 #define FIRST "0c6f1f1e-0d5e-4a5e-9a51-1f4c5b1b7f10"
 #define SECOND "1c6f1f1e-0d5e-4a5e-9a51-1f4c5b1b7f11"
@@ -38,9 +41,10 @@ struct node {
     struct table_keeper *keepers[SERVICE_RULES_FAMILIES];
     struct policies *policies;
     struct arena arena;
-    struct doc docs[16];
+    struct doc docs[64];
     uint32_t count;
     int listener;
+    int warnings;
     uint16_t port;
 };
 
@@ -48,7 +52,9 @@ static const struct doc *decode(struct node *node, const char *json)
 {
     struct doc *doc = &node->docs[node->count++];
 
-    assert_int_equal(doc_json_decode(bytes_of_string(json), &node->arena, doc, NULL), ERR_OK);
+    assert_int_equal(doc_json_decode(bytes_of_string(repeated_text(&node->arena, json)),
+                         &node->arena, doc, NULL),
+        ERR_OK);
     return doc;
 }
 
@@ -64,6 +70,13 @@ static void take_pod(struct node *node, const char *app, const char *address)
     policies_take_pod(node->policies, bytes_of_string(address), decode(node, json));
 }
 
+static void on_warning(void *data, const struct doc *policy, const char *message)
+{
+    assert_non_null(doc_lookup(policy, "spec"));
+    assert_non_null(strstr(message, "isolates its pods"));
+    ((struct node *)data)->warnings++;
+}
+
 static bool is_settled(const struct node *node)
 {
     return table_keeper_is_settled(node->keepers[0]) && table_keeper_is_settled(node->keepers[1]);
@@ -72,7 +85,7 @@ static bool is_settled(const struct node *node)
 static void settle(struct node *node)
 {
     posix_world_run_for(&node->rig->world, 5);
-    for (int i = 0; i < 1000 && !is_settled(node); i++) {
+    for (int i = 0; i < 20000 && !is_settled(node); i++) {
         posix_world_run_for(&node->rig->world, 5);
     }
     assert_true(is_settled(node));
@@ -85,7 +98,7 @@ static void open_node(struct node *node, void **cmocka_state)
 
     *node = (struct node){.rig = *cmocka_state};
     env = node->rig->world.env;
-    arena_init(&node->arena, 1 << 20);
+    arena_init(&node->arena, 256 << 20);
     bridge_rig_configure(node->rig, "10.244.1.0/24,fd00:10:244:1::/64");
     bridge_rig_start(node->rig, FIRST, NULL);
     memcpy(node->web, node->rig->netns, sizeof node->web);
@@ -99,6 +112,7 @@ static void open_node(struct node *node, void **cmocka_state)
         assert_int_equal(table_keeper_create(&options, &node->keepers[i]), ERR_OK);
     }
     assert_int_equal(policies_create(env, node->keepers, "here", &node->policies), ERR_OK);
+    policies_set_sink(node->policies, (struct warning_sink){on_warning, node});
     take_pod(node, "web", "10.244.1.2");
     take_pod(node, "client", "10.244.1.3");
     policies_begin(node->policies);
@@ -191,12 +205,118 @@ static void a_pod_may_be_kept_from_leaving(void **cmocka_state)
     close_node(&node);
 }
 
+#define INGRESS(rules)                                                                             \
+    "{'metadata':{'namespace':'one'},'spec':{'podSelector':{'matchLabels':{'app':'web'}},"         \
+    "'ingress':[" rules "]}}"
+#define BLOCKS(count, more, more6)                                                                 \
+    INGRESS("{'from':[{'ipBlock':{'cidr':'0.0.0.0/0','except':[<" count ":'11.^.0/25'>" more       \
+            "]}},{'ipBlock':{'cidr':'::/0','except':[<" count ":'fc00:#::/64'>" more6 "]}}]}")
+
+/* The kernel takes no more than 128 expressions in one rule. */
+static void a_block_may_have_thousands_of_exceptions(void **cmocka_state)
+{
+    struct node node;
+
+    open_node(&node, cmocka_state);
+    take_policy(&node, "one/a", BLOCKS("63", ",'10.244.1.3/32'", ",'fd00:10:244:1::3/128'"));
+    assert_open(&node, false);
+    take_policy(&node, "one/a", BLOCKS("3000", "", ""));
+    assert_open(&node, true);
+    take_policy(&node, "one/a", BLOCKS("3000", ",'10.244.0.0/16'", ",'fd00::/8'"));
+    assert_open(&node, false);
+    take_policy(&node, "one/a", BLOCKS("1", "", ""));
+    assert_open(&node, true);
+    assert_int_equal(node.warnings, 0);
+    close_node(&node);
+}
+
+static void give_web_a_named_port(struct node *node, const char *name)
+{
+    char json[512];
+
+    snprintf(json, sizeof json,
+        "{'metadata':{'namespace':'one','labels':{'app':'web'}},'spec':{'nodeName':'here',"
+        "'containers':[{'ports':[{'name':'%s','containerPort':%u}]}]},'status':{'podIPs':"
+        "[{'ip':'10.244.1.2'},{'ip':'fd00:10:244:1::2'}]}}",
+        name, node->port);
+    policies_take_pod(node->policies, bytes_of_string("10.244.1.2"), decode(node, json));
+    settle(node);
+}
+
+static void many_selectors_and_named_ports_make_two_sets(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer listing = {.size_max = 1 << 20};
+    struct node node;
+    int sets = 0;
+
+    open_node(&node, cmocka_state);
+    take_policy(&node, "one/a",
+        "{'metadata':{'namespace':'one'},'spec':{'podSelector':{},'policyTypes':['Egress'],"
+        "'egress':[{'to':[<100:{'podSelector':{'matchLabels':{'app':'a#'}}}>,{'podSelector':"
+        "{'matchLabels':{'app':'web'}}}],'ports':[<100:{'port':'p#'}>,{'port':1},{'port':3}]}]}}");
+    assert_open(&node, false);
+    give_web_a_named_port(&node, "p77");
+    assert_open(&node, true);
+    assert_int_equal(table_listing_read("ip reckon-services", &listing, &node.rig->error), ERR_OK);
+    assert_int_equal(buffer_append(&listing, "", 1), ERR_OK);
+    for (const char *at = (const char *)listing.base; (at = strstr(at + 1, "\nset ")) != NULL;) {
+        sets += strncmp(at, "\nset peers-", 11) == 0 || strncmp(at, "\nset ends-", 10) == 0;
+    }
+    assert_int_equal(sets, 2);
+    give_web_a_named_port(&node, "other");
+    assert_open(&node, false);
+    close_node(&node);
+}
+
+/* Each would let the client in, if it were programmed. */
+static void a_policy_beyond_a_limit_isolates_its_pods(void **cmocka_state)
+{
+    static const char *const policies[] = {
+        BLOCKS("20000", "", ""),
+        INGRESS("{},<1001:{'from':[{'podSelector':{'matchLabels':{'app':'a#'}}}]}>"),
+        INGRESS("{},{'from':[<5001:{'podSelector':{'matchLabels':{'app':'a#'}}}>]}"),
+        INGRESS("{},<1001:{'ports':[{'port':#},{'port':9999}]}>"),
+        INGRESS("<200000:{}>"),
+    };
+    struct node node;
+
+    open_node(&node, cmocka_state);
+    for (int i = 0; i < (int)(sizeof policies / sizeof policies[0]); i++) {
+        take_policy(&node, "one/b", BLOCKS("1", "", ""));
+        take_policy(&node, "one/z", policies[i]);
+        assert_open(&node, true);
+        take_policy(&node, "one/b", NULL);
+        assert_open(&node, false);
+        assert_int_equal(node.warnings, i + 1);
+    }
+    close_node(&node);
+}
+
+static void policies_at_the_limits_are_programmed(void **cmocka_state)
+{
+    struct node node;
+
+    open_node(&node, cmocka_state);
+    take_policy(&node, "one/a",
+        INGRESS("<999:{'from':[{'podSelector':{'matchLabels':{'app':'a#'}}}],'ports':"
+                "[{'port':#},{'port':9999}]}>,{'from':[{'podSelector':{}}]}"));
+    assert_open(&node, true);
+    take_policy(&node, "one/a", DENY);
+    assert_open(&node, false);
+    assert_int_equal(node.warnings, 0);
+    close_node(&node);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, bridge_rig_set_up, bridge_rig_tear_down)
     const struct CMUnitTest tests[] = {
         TEST(an_isolated_pod_is_reached_by_whom_policies_allow),
         TEST(a_pod_may_be_kept_from_leaving),
+        TEST(a_block_may_have_thousands_of_exceptions),
+        TEST(many_selectors_and_named_ports_make_two_sets),
+        TEST(a_policy_beyond_a_limit_isolates_its_pods),
+        TEST(policies_at_the_limits_are_programmed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

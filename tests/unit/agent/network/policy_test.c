@@ -143,7 +143,7 @@ static void blocks_and_ports_are_numbers_of_our_own(void **cmocka_state)
                      "{\"ipBlock\":{\"cidr\":\"0.0.0.0/0 accept\"}}],"
                      "\"ports\":[{\"port\":80},{\"port\":90,\"endPort\":99,\"protocol\":\"UDP\"},"
                      "{\"protocol\":\"SCTP\"},{\"port\":\"http\"},{\"port\":\"none\"}]}]"));
-#define BLOCK "ip saddr 10.0.0.0/8 ip saddr != 10.1.0.0/16 ip saddr != 10.1.1.0/24 "
+#define BLOCK "ip saddr { 10.0.0.0-10.0.255.255, 10.2.0.0-10.255.255.255 } "
     assert_string_equal(lines(rig, POLICY_INGRESS, &web),
         BLOCK "tcp dport 80 return\n" BLOCK "udp dport 90-99 return\n" BLOCK
               "meta l4proto sctp return\n" BLOCK "tcp dport 8080 return\n");
@@ -157,16 +157,28 @@ static void a_named_port_on_the_way_out_is_that_of_each_peer(void **cmocka_state
 
     read(rig, POLICY("\"egress\":[{\"ports\":[{\"port\":\"http\"}]}]"));
     assert_non_null(
-        strstr(lines(rig, POLICY_EGRESS, &web), "meta l4proto tcp ip daddr . th dport @ends-"));
+        strstr(lines(rig, POLICY_EGRESS, &web), "ip daddr . meta l4proto . th dport @ends-"));
     rule_list_init(&rules, &rig->arena);
     policy_add_sets(rig->policy, service_rules_families, &rules);
     policy_add_member(rig->policy, &web, &rules);
     assert_int_equal(rules.count, 2);
-    assert_true(text_is(rules.items[0].value, "type ipv4_addr . inet_service"));
+    assert_true(text_is(rules.items[0].value, "type ipv4_addr . inet_proto . inet_service"));
     assert_memory_equal(rules.items[1].key.base, rules.items[0].key.base, rules.items[0].key.size);
     assert_true(text_is(bytes_of(rules.items[1].key.base + rules.items[0].key.size,
                             rules.items[1].key.size - rules.items[0].key.size),
-        " 10.244.1.5 . 8080"));
+        " 10.244.1.5 . 6 . 8080"));
+}
+
+static void a_policy_that_cannot_be_read_isolates_and_allows_nothing(void **cmocka_state)
+{
+    struct rig *rig = *cmocka_state;
+    struct policy_pod web = pod_of(rig, "one", "web");
+
+    read(rig, POLICY("\"ingress\":[{},{\"from\":[{\"podSelector\":{\"matchExpressions\":"
+                     "[{\"key\":\"a\",\"operator\":\"Unknown\"}]}}]}]"));
+    assert_int_equal(policy_failure(rig->policy), ERR_INVALID);
+    assert_true(policy_isolates(rig->policy, POLICY_INGRESS, &web));
+    assert_string_equal(lines(rig, POLICY_INGRESS, &web), "");
 }
 
 int main(void)
@@ -177,6 +189,7 @@ int main(void)
         TEST(peers_are_pods_of_namespaces),
         TEST(blocks_and_ports_are_numbers_of_our_own),
         TEST(a_named_port_on_the_way_out_is_that_of_each_peer),
+        TEST(a_policy_that_cannot_be_read_isolates_and_allows_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

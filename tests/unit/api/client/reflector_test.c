@@ -9,7 +9,9 @@
 
 #include <cmocka.h>
 
+#include "base/auto.h"
 #include "support/api_rig.h"
+#include "support/repeated.h"
 
 struct seen {
     int added, changed, gone, synced;
@@ -145,11 +147,63 @@ static void what_is_deleted_goes_and_a_new_list_is_compared(void **cmocka_state)
     api_rig_deinit(&rig);
 }
 
+/* Control characters take six bytes each in JSON: together these exceed an answer's 64 MiB. */
+static void lists_of_many_or_large_objects_come_in_pages(void **cmocka_state)
+{
+    enum { LARGE = 26, SMALL = REFLECTOR_PAGE_MAX + 1 };
+    AUTO(arena_deinit) struct arena arena = {.size_max = 16 << 20};
+    const char *large = repeated_text(
+        &arena, "{'metadata':{'generateName':'large-'},'data':{'a':'<450000*\\u0001>'}}");
+    struct api_rig rig;
+    struct seen seen = {0};
+    struct api_client *client;
+    struct reflector *reflector;
+    const char *address;
+
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    api_rig_make_namespace(&rig, "one");
+    for (int i = 0; i < LARGE + SMALL; i++) {
+        char name[16];
+
+        snprintf(name, sizeof name, "small-%d", i);
+        if (i < LARGE) {
+            request(&rig, "POST", "/api/v1/namespaces/one/configmaps", large);
+        } else {
+            configmap(&rig, name);
+        }
+    }
+    address = front_address(rig.front);
+    assert_int_equal(
+        api_client_create(
+            &(struct api_client_options){
+                .env = rig.world.env, .agent = "test", .addresses = &address, .addresses_count = 1},
+            &client),
+        ERR_OK);
+    assert_int_equal(reflector_create(&(struct reflector_options){.env = rig.world.env,
+                                          .client = client,
+                                          .path = "/api/v1/configmaps",
+                                          .hooks = &hooks,
+                                          .data = &seen},
+                         &reflector),
+        ERR_OK);
+    for (int i = 0; i < 6000 && seen.synced == 0; i++) {
+        api_rig_run_for(&rig, 100);
+    }
+    assert_int_equal(seen.synced, 1);
+    assert_int_equal(seen.added, LARGE + SMALL);
+    assert_int_equal(seen.changed + seen.gone, 0);
+    reflector_destroy(&reflector);
+    api_client_destroy(&client);
+    api_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_copy_follows_the_server),
         cmocka_unit_test(what_is_deleted_goes_and_a_new_list_is_compared),
+        cmocka_unit_test(lists_of_many_or_large_objects_come_in_pages),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
