@@ -115,14 +115,15 @@ struct core_read_past {
     struct fork_choice *fork;      /* What a fork of the state begins with is wanted, which gets
                                       its revision and time; NULL: the state itself. */
     core_read_past_fn on_done;
-    enum err result;    /* ERR_GONE: it is older than what is kept; ERR_NOT_FOUND: no entry has
-                           taken that revision yet. */
-    struct view *view;  /* The caller's; NULL unless result is ERR_OK. */
-    uint64_t revision;  /* The last one in the view; after ERR_GONE in the oldest that is kept, */
-    uint64_t time_ms;   /* and its time. */
-    struct core *core;  /* Private. */
-    struct env *home;   /* Private. */
-    struct env_job job; /* Private. */
+    enum err result;   /* ERR_GONE: it is older than what is kept; ERR_NOT_FOUND: no entry has
+                          taken that revision yet. */
+    struct view *view; /* The caller's; NULL unless result is ERR_OK. */
+    uint64_t revision; /* The last one in the view; after ERR_GONE in the oldest that is kept, */
+    uint64_t time_ms;  /* and its time. */
+    uint64_t other_revision; /* Timestamps are out of order, and could mean this one; or 0. */
+    struct core *core;       /* Private. */
+    struct env *home;        /* Private. */
+    struct env_job job;      /* Private. */
 };
 
 /* Changes that a front's window has no more. */

@@ -81,24 +81,20 @@ static struct bytes settle_name(struct exchange *exchange, struct writing *writi
     return name;
 }
 
-bool exchange_fill_account_secret(struct exchange *exchange, struct writing *writing)
+bool exchange_fill_secret_of(struct exchange *exchange, struct writing *writing, struct bytes uid)
 {
     struct tree *tree = &writing->tree;
     const struct doc *there = tree_at(&exchange->doc, "metadata.annotations");
     struct account_token token = {.namespace = exchange->route.namespace,
         .name = tree_text(there, SECRET_ACCOUNT_NAME),
+        .uid = uid,
         .bound = "secret"};
     struct bytes noted = tree_text(there, SECRET_ACCOUNT_UID);
     struct bytes certificate;
     struct doc annotations;
 
-    if (!exchange_is_account_secret(exchange) || exchange->shared->token_key == NULL ||
-        exchange->is_dry_run) {
-        return true;
-    }
-    token.uid = account_token_uid_of(
-        exchange->view, "serviceaccounts", token.namespace, token.name, &exchange->arena);
-    if (token.uid.size == 0 || (noted.size > 0 && !bytes_are_equal(noted, token.uid))) {
+    if (exchange->shared->token_key == NULL || exchange->is_dry_run || token.uid.size == 0 ||
+        (noted.size > 0 && !bytes_are_equal(noted, token.uid))) {
         return true;
     }
     if (writing->field_manager.asked.type == DOC_NULL) {
@@ -120,6 +116,19 @@ bool exchange_fill_account_secret(struct exchange *exchange, struct writing *wri
         exchange_fail_err(exchange, tree->err);
     }
     return tree->err == ERR_OK;
+}
+
+bool exchange_fill_account_secret(struct exchange *exchange, struct writing *writing)
+{
+    struct bytes name;
+
+    if (!exchange_is_account_secret(exchange)) {
+        return true;
+    }
+    name = tree_text(tree_at(&exchange->doc, "metadata.annotations"), SECRET_ACCOUNT_NAME);
+    return exchange_fill_secret_of(exchange, writing,
+        account_token_uid_of(
+            exchange->view, "serviceaccounts", exchange->route.namespace, name, &exchange->arena));
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */

@@ -21,6 +21,9 @@ bool exchange_is_account_secret(const struct exchange *exchange);
  * failed, which was answered. */
 bool exchange_fill_account_secret(struct exchange *exchange, struct writing *writing);
 
+/* The same for a token Secret whose ServiceAccount has this uid, and may not exist yet. */
+bool exchange_fill_secret_of(struct exchange *exchange, struct writing *writing, struct bytes uid);
+
 /* Whether the Secret that `token`, one without an end, names still holds `text`. */
 bool exchange_is_kept_token(
     struct exchange *exchange, const struct account_token *token, struct bytes text);

@@ -16,8 +16,9 @@ void exchange_release(struct exchange *exchange)
 {
     budget_hold(core_held(exchange->shared->core), &exchange->held, 0);
     view_release(&exchange->view);
-    view_release(&exchange->past.back.then);
-    view_release(&exchange->past.back.after);
+    if (exchange->past.back.on_released != NULL) {
+        exchange->past.back.on_released(exchange);
+    }
     buffer_deinit(&exchange->errand.body);
     buffer_deinit(&exchange->errand.reply.body);
     buffer_deinit(&exchange->errand.reply.headers);

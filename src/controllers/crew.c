@@ -306,7 +306,9 @@ static void on_decided(void *data, const struct reaction *reaction)
         &crew->fork_random, task->station->reactor, crew->seen, crew_task_key(task), reaction);
     task->again_ms = reaction->again_ms;
     forget_notes(task);
-    hold_notes(task, reaction);
+    if (!crew->is_dry_run) {
+        hold_notes(task, reaction);
+    }
 }
 
 /* Remember what is looked at. */
@@ -617,6 +619,11 @@ void crew_begin(struct crew *crew)
     crew_end(crew);
     crew->is_leading = true;
     begin_walk(crew);
+}
+
+void crew_begin_dry_run(struct crew *crew)
+{
+    crew->is_leading = crew->is_dry_run = true;
 }
 
 static void forget_tasks(struct station *station)

@@ -87,6 +87,9 @@ void crew_destroy(struct crew **crew);
 /* This server leads and its state is the newest: look at everything. */
 void crew_begin(struct crew *crew);
 
+/* Lead a simulation: react only to changes from now on, and record no Events. */
+void crew_begin_dry_run(struct crew *crew);
+
 /* It leads no more: forget everything but the proposals that are under way. */
 void crew_end(struct crew *crew);
 

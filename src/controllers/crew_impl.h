@@ -101,6 +101,7 @@ struct crew {
     uint32_t stations_count;
     uint32_t next_station; /* Whose turn it is. */
     bool is_leading;
+    bool is_dry_run;
     bool is_walking;                   /* Everything is being touched. */
     bool has_missed;                   /* A touch was lost: walk again. */
     uint64_t walk_ms;                  /* Not before, while there is little room. */

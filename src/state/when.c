@@ -49,7 +49,8 @@ static enum err parse_ago(struct bytes text, uint64_t now_ms, struct when *out_w
         return ERR_INVALID;
     }
     /* Before all that there was is a moment as well. */
-    *out_when = (struct when){.time_ms = number > now_ms / unit ? 0 : now_ms - number * unit};
+    *out_when = (struct when){
+        .time_ms = number > now_ms / unit ? 0 : now_ms - number * unit, .now_ms = now_ms};
     return ERR_OK;
 }
 
@@ -69,6 +70,7 @@ enum err when_parse(struct bytes text, uint64_t now_ms, struct when *out_when)
         return ERR_INVALID;
     }
     *out_when = (struct when){
-        .time_ms = (uint64_t)moment.seconds * SECOND_MS + (uint64_t)moment.nanos / 1000000};
+        .time_ms = (uint64_t)moment.seconds * SECOND_MS + (uint64_t)moment.nanos / 1000000,
+        .now_ms = now_ms};
     return ERR_OK;
 }

@@ -12,8 +12,9 @@
 #include "base/err.h"
 
 struct when {
-    uint64_t revision; /* Behind the whole entry that took it. 0: as of a time, */
-    uint64_t time_ms;  /* behind the last entry where neither it nor any before has a later one. */
+    uint64_t revision; /* The state after the entry that contains this revision; 0: use time_ms. */
+    uint64_t time_ms;  /* The state before the first entry with a later timestamp. */
+    uint64_t now_ms;   /* The current time, to recognise timestamps in the future; 0: unknown. */
 };
 
 /* `now_ms` is the wall time from which "-15m" counts. ERR_INVALID. */

@@ -108,6 +108,35 @@ def take_back(here, view):
     view.wait_for("back to ")
 
 
+def confirm_data_loss(here, view):
+    """A plan that deletes a volume cannot be applied until its box is ticked."""
+    here.kubectl("create", "namespace", "before")
+    then = here.kubectl("get", "ns", "before", "-o", "jsonpath={.metadata.resourceVersion}")
+    here.kubectl("create", "namespace", "new")
+    modes, size = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}, {"storage": "1Mi"}
+    for kind, spec in (
+            ("PersistentVolume", {"capacity": size, "hostPath": {"path": "/none"},
+                                  "persistentVolumeReclaimPolicy": "Delete"}),
+            ("PersistentVolumeClaim", {"resources": {"requests": size}, "volumeName": "data"})):
+        here.kubectl("create", "-n", "new", "-f", "-", text=json.dumps({
+            "apiVersion": "v1", "kind": kind, "metadata": {"name": "data"},
+            "spec": {**modes, **spec}}))
+    here.kubectl("wait", "-n", "new", "pvc/data", "--for=jsonpath={.status.phase}=Bound",
+                 "--timeout=%ds" % TIMEOUT_S)
+    view.run("""
+        const { openBack } = await import("/back.js");
+        openBack("new", { to: arguments[0], objects: [{ resource: "namespaces", name: "new" }] });
+        """, then)
+    view.wait_for("volume data is deleted with its data")
+    if not view.run("return document.querySelector('dialog .main').disabled"):
+        raise SystemExit("data can be destroyed without a confirmation")
+    view.click("dialog input[name=deleteData]")
+    view.click("dialog .main")
+    view.wait_for("Done, in one entry")
+    view.press("Escape")
+    view.wait("return !document.querySelector('dialog')")
+
+
 def look_around(view):
     place = "#/object?type=configmap&name=settings&namespace=shop"
     looks = [(place, ["colour: red", "colour: blue"]), (place + "&tab=blame", ["data.colour"]),
@@ -197,6 +226,7 @@ def check(here):
         see_an_account(here, view)
         read_long_table(here, view)
         check_lines(view)
+        confirm_data_loss(here, view)
         complaints = view.complaints()
         if complaints:
             raise SystemExit("the browser complains:\n" + "\n".join(complaints))

@@ -307,7 +307,7 @@ def what_was_tried_is_done_here(cluster, real, forks):
     shown = carry_out("--dry-run")
     for line in ("change +configmap/settings .*colour: blue → green", "create +configmap/new",
                  "delete +configmap/old", "change +deployment/web", "create +namespace/fresh",
-                 "create +configmap/inside", "change +secret/db", "Nothing was done"):
+                 "create +configmap/inside", "change +secret/db", "nothing was changed"):
         if not re.search(line, shown):
             raise SystemExit("%r is not in what the plan would do" % line)
     real.expect("colour: blue", "get configmap settings -n shop -o yaml")
@@ -321,7 +321,7 @@ def what_was_tried_is_done_here(cluster, real, forks):
     if "Nothing to do" not in carry_out():
         raise SystemExit("the plan was not done")
     real.run("patch configmap settings -n shop -p {\"data\":{\"colour\":\"red\"}}")
-    if "others have changed it" not in carry_out(code=1):
+    if "was changed in this cluster" not in carry_out(code=1):
         raise SystemExit("the plan undid what others did")
 
 

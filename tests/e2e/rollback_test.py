@@ -103,7 +103,7 @@ def what_changed_is_as_it_was(shop):
     shop.k("label", "deployment", "web", "team=wrong")
     text = shop.plugin("rollback", "ns/shop", "--to", then, "--dry-run", expect=(
         "delete +configmap/junk.*restore +configmap/settings +data.colour: red → blue.*"
-        "undelete +secret/db.*no pod restarts.*Nothing was done"))
+        "undelete +secret/db.*no pod restarts.*nothing was changed"))
     if shop.uids() == uids:
         raise SystemExit("a dry run did something")
     plan = re.search(r"reckon (rollback .*)", text).group(1)
@@ -163,7 +163,7 @@ def what_cannot_change_is_replaced(shop):
         shop.use(kubectl)
         shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"},"immutable":true}')
         shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, code=1,
-                    expect="nothing was done.*configmap/settings: .*immutable")
+                    expect="nothing was changed.*configmap/settings: .*immutable")
         shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace",
                     expect="replace +configmap/settings.*undelete +configmap/settings")
         shop.k("get", "configmap", "settings", "-o", "yaml", expect="colour: blue")
@@ -179,7 +179,7 @@ def half_a_replacement_says_how_to_go_on(shop):
     os.chmod(failing, 0o755)
     shop.use(failing)
     shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--replace", code=1,
-                expect="not made again.*reckon undelete TYPE/NAME --to " + then)
+                expect="not recreated.*reckon undelete TYPE/NAME --to " + then)
     shop.use(kubectl)
     shop.plugin("undelete", "cm/settings", "-n", "shop", "--to", then, expect="Done")
     shop.k("get", "configmap", "settings", "-o", "yaml", expect="colour: blue")
@@ -191,9 +191,9 @@ def who_reads_it_is_restarted(shop):
     then = shop.revision()
     shop.k("patch", "configmap", "settings", "-p", '{"data":{"colour":"red"}}')
     shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--dry-run",
-                expect="kept until they begin anew by: pod/web.*no pod restarts")
+                expect="in use until restart: pod/web.*no pod restarts")
     shop.plugin("rollback", "cm/settings", "-n", "shop", "--to", then, "--restart",
-                expect="restart +deployment/web.*pods of 1 owner are made anew")
+                expect="restart +deployment/web.*pods of 1 workload restart")
     shop.k("rollout", "status", "deployment/web", WAIT, expect="successfully rolled out")
 
 

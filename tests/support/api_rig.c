@@ -79,6 +79,14 @@ static void copy_change(struct change_list *list, struct change change)
     change_list_append(list, change);
 }
 
+void api_rig_publish(struct api_rig *rig)
+{
+    for (uint32_t i = 0; rig->has_log && i < rig->changes.count; i++) {
+        copy_change(&rig->log, rig->changes.items[i]);
+    }
+    core_applied(rig->core, &rig->changes);
+}
+
 static enum err propose(void *data, struct core_write *write)
 {
     static const enum command_kind kinds[] = {[CORE_WRITE_OBJECTS] = COMMAND_OBJECTS,
@@ -123,10 +131,7 @@ static enum err propose(void *data, struct core_write *write)
         return ERR_OK;
     }
     err = state_apply(rig->state, &entry, &rig->changes, &failed);
-    for (uint32_t i = 0; rig->has_log && i < rig->changes.count; i++) {
-        copy_change(&rig->log, rig->changes.items[i]);
-    }
-    core_applied(rig->core, &rig->changes);
+    api_rig_publish(rig);
     rig->writes++;
     rig->packed += write->kind == CORE_WRITE_PACKED;
     core_written(write, err, true, entry.index, entry.first_revision);

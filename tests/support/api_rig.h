@@ -82,6 +82,9 @@ struct bytes api_answer_header(const struct api_answer *answer, const char *name
 /* Apply a command's body, salt and operations, as an entry. */
 void api_rig_apply(struct api_rig *rig, struct bytes body);
 
+/* Tell the front of `changes`, after the test has applied an entry to the state itself. */
+void api_rig_publish(struct api_rig *rig);
+
 /* Seal Secrets from now on, with a new key whose id has eight bytes `id`; before the first request
  * to the front. */
 void api_rig_seal(struct api_rig *rig, uint8_t id);

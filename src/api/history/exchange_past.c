@@ -179,6 +179,12 @@ void exchange_past_recalled(struct exchange *exchange)
             exchange, text_format(&exchange->arena, "as of revision %llu, %.*s",
                           (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange))));
     }
+    if (past_read->other_revision != 0 && exchange->route.kind != NULL) {
+        exchange_warn(exchange,
+            text_format(&exchange->arena,
+                "timestamps in the log are out of order: that time could also mean revision %llu",
+                (unsigned long long)past_read->other_revision));
+    }
     exchange->on_step(exchange);
 }
 

@@ -10,24 +10,42 @@
 #include "schema/builtin.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "writer/secret.h"
 
-struct doc exchange_plan_objects(struct tree *tree, const struct doc *plan)
+/* The server writes a Service's IPAddress in the user's entry, and this cluster allocates its own.
+ * A deletion has no document to tell by; a rollback never deletes an IPAddress anyway. */
+static bool is_allocated_address(const struct doc *item)
 {
-    const struct doc *items = tree_at(plan, "items");
-    struct doc objects = doc_array();
+    const struct doc *document = tree_at(item, "document");
+
+    return text_is(tree_text(tree_at(item, "object"), "resource"), "ipaddresses") &&
+           (document == NULL || doc_path_get(document,
+                                    "metadata labels ipaddress.kubernetes.io/managed-by") != NULL);
+}
+
+struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, struct doc *out_plan)
+{
+    const struct doc *items = tree_at(given, "items");
+    struct doc objects = doc_array(), kept = doc_array();
 
     if (items == NULL || items->type != DOC_ARRAY) {
         return doc_null();
     }
     for (uint32_t i = 0; i < items->count; i++) {
-        const struct doc *object = tree_at(&items->elements[i], "object");
-        /* One that is gone says so: what only tells of differences is no plan. */
-        if (object == NULL || doc_get(&items->elements[i], bytes_of_string("document")) == NULL) {
+        const struct doc *item = &items->elements[i], *object = tree_at(item, "object");
+
+        /* A deletion has a null document. A plain diff has none at all. */
+        if (object == NULL || doc_get(item, bytes_of_string("document")) == NULL) {
             return doc_null();
         }
-        tree_append(tree, &objects, *object);
+        if (!is_allocated_address(item)) {
+            tree_append(tree, &objects, *object);
+            tree_append(tree, &kept, *item);
+        }
     }
+    *out_plan = tree_shallow(tree, given);
+    tree_set(tree, out_plan, "items", kept);
     return objects;
 }
 
@@ -39,19 +57,20 @@ static struct object_key key_of(const struct rollback_scope *scope)
         .name = scope->name};
 }
 
-/* -- The state that it leads to ---------------------------------------------------------------- */
+/* -- The target state -------------------------------------------------------------------------- */
 
 static bool fail_item(
     struct exchange *exchange, const struct rollback_scope *scope, const char *why)
 {
-    exchange_fail(
-        exchange, failure_make(&exchange->arena, 409, "Conflict", "nothing was done: %s/%.*s: %s",
-                      scope->kind->singular, TEXT_OF(scope->name), why));
+    exchange_fail(exchange,
+        failure_make(&exchange->arena, 409, "Conflict", "nothing was changed: %s/%.*s: %s",
+            scope->kind->singular, TEXT_OF(scope->name), why));
     return false;
 }
 
-/* What the other cluster has given to the object, and this one gives by itself. */
-static void leave_given(struct tree *tree, const struct rollback_scope *scope, struct doc *document)
+/* Drop the addresses that the fork allocated: this cluster allocates its own. */
+static void drop_allocated(
+    struct tree *tree, const struct rollback_scope *scope, struct doc *document)
 {
     static const char *const given[] = {
         "spec clusterIP", "spec clusterIPs", "spec healthCheckNodePort"};
@@ -65,7 +84,7 @@ static void leave_given(struct tree *tree, const struct rollback_scope *scope, s
     }
 }
 
-/* Values that the fork never had are those of here. */
+/* Secret values that were blanked in the fork are taken from the base state. */
 static bool fill_secret(struct exchange *exchange, const struct rollback_scope *scope,
     const struct object *base, struct doc *document)
 {
@@ -77,7 +96,7 @@ static bool fill_secret(struct exchange *exchange, const struct rollback_scope *
     }
     if (err == ERR_NOT_FOUND) {
         return fail_item(
-            exchange, scope, "the fork did not have its values: make it with --with-secrets");
+            exchange, scope, "the fork did not have its values: create it with --with-secrets");
     }
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
@@ -104,7 +123,7 @@ static bool make_document(struct exchange *exchange, const struct rollback_scope
         doc_path_set(&tree, out_document, "status", NULL);
     }
     if (err == ERR_OK && base == NULL) {
-        leave_given(&tree, scope, out_document);
+        drop_allocated(&tree, scope, out_document);
     }
     if (tree.err != ERR_OK) {
         exchange_fail_err(exchange, tree.err);
@@ -113,35 +132,118 @@ static bool make_document(struct exchange *exchange, const struct rollback_scope
     return scope->kind->builtin != KIND_SECRET || fill_secret(exchange, scope, base, out_document);
 }
 
-/* Put the object into the map, `place` tells it from all others. */
-static bool put(struct exchange *exchange, const struct rollback_scope *scope, uint32_t place,
-    const struct doc *document, struct object_map *map)
+/* An item's uid in the fork, and in this cluster. */
+struct identity {
+    struct bytes fork; /* Text; empty for a deletion. */
+    uint8_t uid[UUID_SIZE];
+};
+
+struct identities {
+    struct identity *items;
+    uint32_t count;
+};
+
+/* An object that exists here keeps its uid. Any other gets a random one. */
+static bool choose_uids(struct exchange *exchange, const struct doc *items,
+    const struct rollback_scope *scopes, struct identities *out_identities)
+{
+    struct identity *identities =
+        arena_alloc_array(&exchange->arena, items->count, sizeof *identities);
+
+    if (identities == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return false;
+    }
+    for (uint32_t i = 0; i < items->count; i++) {
+        const struct object_key key = key_of(&scopes[i]);
+        const struct object *present = view_get(exchange->shared->window.view, &key);
+
+        identities[i].fork = tree_text(tree_at(&items->elements[i], "document.metadata"), "uid");
+        if (present != NULL) {
+            memcpy(identities[i].uid, object_uid(present), UUID_SIZE);
+        } else {
+            uuid_make(exchange->shared->env, identities[i].uid);
+        }
+    }
+    *out_identities = (struct identities){.items = identities, .count = items->count};
+    return true;
+}
+
+/* Replace the value at `path` if it is the fork's uid of one of the items. */
+static void translate_uid(
+    struct tree *tree, const struct identities *identities, struct doc *object, const char *path)
+{
+    const struct doc *value = doc_path_get(object, path);
+    char text[UUID_TEXT_SIZE + 1];
+    struct doc uid;
+
+    if (value == NULL || value->type != DOC_STRING || value->count == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < identities->count; i++) {
+        if (bytes_are_equal(identities->items[i].fork, doc_bytes(value))) {
+            uuid_write(identities->items[i].uid, text);
+            uid = tree_copy_text(tree, bytes_of_string(text));
+            doc_path_set(tree, object, path, &uid);
+            return;
+        }
+    }
+}
+
+/* Owner references, and the labels by which a Job selects its pods. */
+static void translate_uids(
+    struct tree *tree, const struct identities *identities, struct doc *document)
+{
+    static const char *const paths[] = {"metadata labels controller-uid",
+        "metadata labels batch.kubernetes.io/controller-uid",
+        "spec selector matchLabels batch.kubernetes.io/controller-uid",
+        "spec template metadata labels controller-uid",
+        "spec template metadata labels batch.kubernetes.io/controller-uid"};
+    const struct doc *given = tree_at(document, "metadata.ownerReferences");
+    struct doc owners = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(given); i++) {
+        struct doc owner = tree_shallow(tree, &given->elements[i]);
+
+        if (i < OBJECT_PEEK_OWNERS_MAX) {
+            translate_uid(tree, identities, &owner, "uid");
+        }
+        tree_append(tree, &owners, owner);
+    }
+    if (given != NULL) {
+        doc_path_set(tree, document, "metadata ownerReferences", &owners);
+    }
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        translate_uid(tree, identities, document, paths[i]);
+    }
+}
+
+/* Add item number `place` to the map. */
+static enum err put(struct arena *arena, const struct object_key *key,
+    const struct identities *identities, uint32_t place, struct doc document,
+    struct object_map *map)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
-    const struct object_key key = key_of(scope);
     struct object_key_bytes encoded;
-    uint8_t uid[UUID_SIZE];
-    enum err err = object_key_encode(&key, &encoded);
+    struct tree tree;
+    enum err err;
 
-    if (!uuid_read(tree_text(tree_at(document, "metadata"), "uid"), uid)) {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "%s/%.*s has no uid",
-                                    scope->kind->singular, TEXT_OF(scope->name)));
-        return false;
-    }
+    tree_init(&tree, arena);
+    translate_uids(&tree, identities, &document);
+    err = tree.err == ERR_OK ? object_key_encode(key, &encoded) : tree.err;
     if (err == ERR_OK) {
-        err = object_doc_pack(document, &exchange->arena, &body);
+        err = object_doc_pack(&document, arena, &body);
     }
     if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-        return false;
+        return err;
     }
     object_unref(object_map_put(
         map, object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
-                 .uid = uid,
-                 .created_revision = UINT64_MAX - place, /* None that was ever taken. */
+                 .uid = identities->items[place].uid,
+                 .created_revision = UINT64_MAX - place, /* Unlike any real revision. */
                  .revision = UINT64_MAX - place,
                  .body = buffer_bytes(&body)})));
-    return true;
+    return ERR_OK;
 }
 
 static void take_out(const struct rollback_scope *scope, struct object_map *map)
@@ -154,8 +256,8 @@ static void take_out(const struct rollback_scope *scope, struct object_map *map)
     }
 }
 
-/* What is in a namespace that is new comes with it. Returns the first of the others. */
-static struct rollback_scope *leave_followers(
+/* A new namespace includes its contents. Returns the first of the remaining scopes. */
+static struct rollback_scope *unlink_contents(
     const struct view *base, struct rollback_scope *scopes, uint32_t count)
 {
     struct rollback_scope *first = NULL;
@@ -176,8 +278,9 @@ bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
 {
     const struct doc *items = tree_at(plan, "items");
     struct view_stat stat = *view_stat(exchange->view);
+    struct identities identities;
     struct object_map map;
-    bool is_good = true;
+    bool is_good = choose_uids(exchange, items, *scopes, &identities);
 
     object_map_ref(view_map(exchange->view), &map);
     for (uint32_t i = 0; is_good && i < tree_count(items); i++) {
@@ -185,34 +288,39 @@ bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
         const struct object_key key = key_of(&(*scopes)[i]);
         const struct object *base = view_get(exchange->view, &key);
         struct doc document;
+        enum err err;
 
         if (given == NULL) {
             take_out(&(*scopes)[i], &map);
             continue;
         }
-        is_good = make_document(exchange, &(*scopes)[i], base, given, &document) &&
-                  put(exchange, &(*scopes)[i], i, &document, &map);
+        is_good = make_document(exchange, &(*scopes)[i], base, given, &document);
+        err = is_good ? put(&exchange->arena, &key, &identities, i, document, &map) : ERR_OK;
+        if (err != ERR_OK) {
+            exchange_fail_err(exchange, err);
+            is_good = false;
+        }
     }
     if (is_good) {
         stat.count = map.count;
         *out_view = view_create(&map, NULL, NULL, &stat);
-        *scopes = leave_followers(exchange->view, *scopes, tree_count(items));
+        *scopes = unlink_contents(exchange->view, *scopes, tree_count(items));
     }
     object_map_deinit(&map);
     return is_good;
 }
 
-/* -- What is in its way ------------------------------------------------------------------------ */
+/* -- Conflicts --------------------------------------------------------------------------------- */
 
-/* What the object says in a state; null where it is not there. */
-static enum err read_essence(struct exchange *exchange, struct tree *tree, const struct view *view,
-    const struct schema_kind *kind, const struct object_key *key, struct doc *out_essence)
+/* The restorable fields of the object in `view`; null if it does not exist. */
+static enum err read_fields(struct exchange *exchange, struct tree *tree, const struct view *view,
+    const struct schema_kind *kind, const struct object_key *key, struct doc *out_fields)
 {
     const struct object *object = view_get(view, key);
     struct doc document;
     enum err err;
 
-    *out_essence = doc_null();
+    *out_fields = doc_null();
     if (object == NULL) {
         return ERR_OK;
     }
@@ -220,7 +328,7 @@ static enum err read_essence(struct exchange *exchange, struct tree *tree, const
               ? exchange_open_secret(exchange, object, &document)
               : object_doc_of(object, kind, 0, &exchange->arena, &document);
     if (err == ERR_OK) {
-        *out_essence = rollback_restorable_fields(tree, kind, &document);
+        *out_fields = rollback_restorable_fields(tree, kind, &document);
     }
     return err;
 }
@@ -239,7 +347,7 @@ static bool has_step(const struct rollback *rollback, const struct object_key *k
     return false;
 }
 
-/* Whether others have changed here what the plan changes, or it does not do what it says. */
+/* Whether the same fields were changed in this cluster, or no step would apply the item. */
 static enum err is_in_conflict(struct exchange *exchange, const struct rollback *rollback,
     const struct schema_kind *kind, const struct object_key *key, bool *out_is)
 {
@@ -250,12 +358,12 @@ static enum err is_in_conflict(struct exchange *exchange, const struct rollback 
     enum err err;
 
     tree_init(&tree, &exchange->arena);
-    err = read_essence(exchange, &tree, back->then, kind, key, &wanted);
+    err = read_fields(exchange, &tree, back->then, kind, key, &wanted);
     if (err == ERR_OK) {
-        err = read_essence(exchange, &tree, back->after, kind, key, &base);
+        err = read_fields(exchange, &tree, back->after, kind, key, &base);
     }
     if (err == ERR_OK) {
-        err = read_essence(exchange, &tree, exchange->view, kind, key, &now);
+        err = read_fields(exchange, &tree, exchange->view, kind, key, &now);
     }
     if (err != ERR_OK) {
         return err;
@@ -285,7 +393,7 @@ bool exchange_plan_check(
 
     if (is_other_cluster(exchange, plan)) {
         exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
-                                    "nothing was done: the plan is for another cluster"));
+                                    "nothing was changed: the plan is for another cluster"));
         return false;
     }
     for (uint32_t i = 0; i < tree_count(items); i++) {
@@ -304,7 +412,7 @@ bool exchange_plan_check(
         }
         if (is_conflict) {
             return fail_item(exchange, &scope,
-                "others have changed it here since the plan began, or only the server does");
+                "was changed in this cluster since the fork, or cannot be changed by a plan");
         }
     }
     return true;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A plan: what `reckon diff -o plan` says that a fork has become, to be done here. To the course
- * (history/rollback/rollback.h) it is a way back: from this cluster as of the moment when both were
- * the same to one that nobody here has seen.
+ * Applies a fork's plan, the output of `reckon diff -o plan`. The rollback planner
+ * (history/rollback/rollback.h) treats it as a rollback whose target state is the fork's base state
+ * plus the plan's objects. The plan is untrusted: it cannot choose uids or creation times.
  *
  * Owner    documents belong to the exchange's arena; only the files exchange*.c include this.
  * Thread   the front's thread.
@@ -13,18 +13,19 @@
 #include "api/exchange_impl.h"
 #include "history/rollback/rollback.h"
 
-/* The objects that a plan is about, as a request for a way back names them; null where it is none.
- * Errors stick in the tree. */
-struct doc exchange_plan_objects(struct tree *tree, const struct doc *plan);
+/* The plan's objects in the form of a request's "objects"; null if `given` is not a plan.
+ * `out_plan` is the plan without the items that the fork's server added. Errors stick in the tree.
+ */
+struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, struct doc *out_plan);
 
-/* The state that the plan leads to from exchange->view, which is that of its beginning, with a
- * reference for the caller. `scopes`, one for each item, lose those that come with their namespace.
- * False: it cannot be had, which was answered. */
+/* Build the target state from the base state in exchange->view; the caller gets a reference.
+ * `scopes` has one entry per item; those inside a new namespace are unlinked, because the namespace
+ * includes them. False: an error response was sent. */
 bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
     struct rollback_scope **scopes, struct view **out_view);
 
-/* Whether `rollback`, from exchange->view on, does all of the plan, and undoes nothing that others
- * have done here since; false: 409 names what is in its way. */
+/* Check that `rollback` applies the whole plan to exchange->view and reverts no change made in this
+ * cluster since the fork. False: a 409 naming the conflict was sent. */
 bool exchange_plan_check(
     struct exchange *exchange, const struct doc *plan, const struct rollback *rollback);
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The way back: a request that makes objects what they were.
+ * POST /record/rollback: restores objects to an earlier state in one log entry
+ * (docs/reference/history-api.md).
  *
  * Owner    exchange_rollback.c; only the files exchange*.c include this.
- * Thread   the front's thread.
+ * Thread   the front's thread. A server handles these requests on its front without connections.
  */
 #ifndef API_HISTORY_EXCHANGE_ROLLBACK_H
 #define API_HISTORY_EXCHANGE_ROLLBACK_H
@@ -14,12 +15,12 @@ struct exchange;
 struct exchange_rollback;
 
 struct exchange_back {
-    struct view *then, *after; /* The past; NULL: it is not asked for. */
-    uint64_t revision;         /* To which the way leads; 0: nowhere. */
+    struct view *then, *after; /* As in struct rollback_source; NULL until they are read. */
+    uint64_t revision;         /* The target revision; 0 for a fork's plan. */
     struct exchange_rollback *rollback;
+    void (*on_released)(struct exchange *exchange); /* Frees all this; NULL: nothing is set. */
 };
 
-/* POST /record/rollback (docs/reference/history-api.md). */
 void exchange_roll_back(struct exchange *exchange);
 
 #endif

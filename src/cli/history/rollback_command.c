@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon rollback: objects become what they were, all at once.
+ * reckon rollback: atomically restores objects to an earlier state.
  */
 #include "cli/history/rollback_command.h"
 
@@ -24,13 +24,13 @@ struct rollback {
     struct kubectl_call call;
     struct arena arena;
     struct tree tree;
-    struct doc changes; /* What the file of --plan says; null: it names a dry run, if anything. */
+    struct doc changes; /* The contents of the --plan file; null if there is none. */
     struct error error;
 };
 
-/* -- What is asked for ------------------------------------------------------------------------- */
+/* -- The request ------------------------------------------------------------------------------- */
 
-/* The object that "TYPE/NAME" means. */
+/* Parse "TYPE/NAME". */
 static enum err read_object(struct rollback *rollback, const char *typed, struct doc *out_object)
 {
     struct tree *tree = &rollback->tree;
@@ -41,11 +41,11 @@ static enum err read_object(struct rollback *rollback, const char *typed, struct
 
     if (!text_next(&name, '/', &type) || name.size == 0) {
         return error_set(&rollback->error, ERR_INVALID,
-            "\"%.200s\" is none of TYPE/NAME, such as deploy/web or ns/shop", typed);
+            "\"%.200s\" is not TYPE/NAME, such as deploy/web or ns/shop", typed);
     }
     kind = schema_kind_named(type);
     if (kind == NULL) {
-        return error_set(&rollback->error, ERR_INVALID, "there is no type \"%.*s\"",
+        return error_set(&rollback->error, ERR_INVALID, "unknown resource type \"%.*s\"",
             type.size < 100 ? (int)type.size : 100, (const char *)type.base);
     }
     if (kind->is_namespaced && rollback->arguments->namespace != NULL) {
@@ -62,7 +62,7 @@ static enum err read_object(struct rollback *rollback, const char *typed, struct
     return err;
 }
 
-/* An object of a request, as an answer names it. */
+/* An item of a response, as an object of a request. */
 static struct doc object_of(struct tree *tree, const struct doc *named)
 {
     static const char *const parts[] = {"group", "resource", "namespace", "name"};
@@ -80,7 +80,7 @@ static bool is_session(const char *text)
                text, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.")] == '\0';
 }
 
-/* What one command of kubectl did: its objects, the moment before it, and the one behind. */
+/* Find the objects that one kubectl command changed, and the revisions before and after it. */
 static enum err read_session(
     struct rollback *rollback, const char *session, struct doc *request, struct doc *objects)
 {
@@ -93,7 +93,8 @@ static enum err read_session(
     enum err err;
 
     if (!is_session(session) || path.size == 0) {
-        return error_set(&rollback->error, ERR_INVALID, "--session: \"%.100s\" is none", session);
+        return error_set(
+            &rollback->error, ERR_INVALID, "--session: \"%.100s\" is not a session ID", session);
     }
     err = kubectl_call_raw(&rollback->call, (const char *)path.base, bytes_of(NULL, 0),
         &rollback->arena, &history, &rollback->error);
@@ -112,14 +113,14 @@ static enum err read_session(
     }
     if (objects->count == 0) {
         return error_set(&rollback->error, ERR_NOT_FOUND,
-            "--session: nothing is known of \"%s\", as far as the log is kept", session);
+            "--session: \"%s\" is not in the retained log", session);
     }
     tree_set(tree, request, "to", doc_int(first - 1));
     tree_set(tree, request, "until", doc_int(last));
     return ERR_OK;
 }
 
-/* --plan names what a dry run has shown, or a file that `reckon diff -o plan` has written. */
+/* --plan is the plan ID from a dry run, or a file written by `reckon diff -o plan`. */
 static enum err read_plan(struct rollback *rollback)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -131,7 +132,7 @@ static enum err read_plan(struct rollback *rollback)
     if (err == ERR_OK) {
         err = data_dir_read_path(env, plan, &text, &rollback->error);
     }
-    /* By itself it can only be a file. */
+    /* Without a scope it can only be a file. */
     if (err == ERR_NOT_FOUND && (plan == NULL || rollback->arguments->operands_count > 0 ||
                                     rollback->arguments->all || rollback->arguments->session)) {
         rollback->error = (struct error){0};
@@ -200,25 +201,32 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
     return err == ERR_OK ? ERR_OK : error_set(&rollback->error, err, "%s", err_text(err));
 }
 
-/* -- What comes back --------------------------------------------------------------------------- */
+/* -- The response ------------------------------------------------------------------------------ */
+
+struct row {
+    struct bytes label, name, text;
+};
 
 static bool is_whole_cluster(const struct rollback *rollback)
 {
     return rollback->arguments->operands_count == 0;
 }
 
-/* "configmap/settings", with its namespace where there are several. */
+/* "configmap/settings", with its namespace if the plan can span several. */
 static struct bytes name_of(struct rollback *rollback, const struct doc *change)
 {
     struct bytes namespace = tree_text(change, "namespace");
     bool has_namespace = is_whole_cluster(rollback) && namespace.size > 0;
 
+    if (tree_text(change, "name").size == 0) {
+        return bytes_of_string("(hidden)");
+    }
     return text_format(&rollback->arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(change, "kind")),
         TEXT_OF(tree_text(change, "name")), has_namespace ? " -n " : "",
         has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
 }
 
-/* What people should know of a change. */
+/* The changed fields and the notes of a change. */
 static struct bytes words_of(struct rollback *rollback, const struct doc *change)
 {
     struct bytes words = tree_text(change, "words"), why = tree_text(change, "why");
@@ -227,39 +235,88 @@ static struct bytes words_of(struct rollback *rollback, const struct doc *change
         words.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
 
     if (text_is(tree_text(change, "action"), "delete")) {
-        return bytes_of_string(has_changes(rollback) ? "" : "made since");
+        return bytes_of_string(has_changes(rollback) ? "" : "created since");
     }
     for (uint32_t i = 0; i < tree_count(readers); i++) {
         text = text_format(&rollback->arena, "%.*s%s%.*s", TEXT_OF(text),
-            i == 0 ? "\n          kept until they begin anew by: pod/" : ", pod/",
+            i == 0 ? "\n          old values stay in use until restart: pod/" : ", pod/",
             TEXT_OF(doc_bytes(&readers->elements[i])));
     }
     return text;
 }
 
-static void print_changes(struct rollback *rollback, const struct doc *changes)
+/* A consequence as a row of the same table as the changes. */
+static struct row row_of_consequence(struct rollback *rollback, const struct doc *consequence)
+{
+    static const struct {
+        const char *effect, *label, *pods;
+    } effects[] = {{"deleteData", "DESTROY", NULL}, {"reuseVolume", "REUSE", NULL},
+        {"restartPods", "restart", "restarted"}, {"deletePods", "stop", "deleted"},
+        {"runJob", "run", NULL}};
+    long long pods = (long long)tree_int(consequence, "pods");
+    struct row row = {.label = tree_text(consequence, "effect"),
+        .name = name_of(rollback, consequence),
+        .text = tree_text(consequence, "why")};
+
+    for (size_t i = 0; i < sizeof effects / sizeof effects[0]; i++) {
+        if (!text_is(tree_text(consequence, "effect"), effects[i].effect)) {
+            continue;
+        }
+        row.label = bytes_of_string(effects[i].label);
+        if (effects[i].pods != NULL) {
+            row.text = text_format(
+                &rollback->arena, "%lld pod%s %s", pods, pods == 1 ? "" : "s", effects[i].pods);
+        }
+    }
+    return row;
+}
+
+static struct row row_of_change(struct rollback *rollback, const struct doc *change)
+{
+    return (struct row){.label = tree_text(change, "action"),
+        .name = name_of(rollback, change),
+        .text = words_of(rollback, change)};
+}
+
+static void print_table(struct rollback *rollback, const struct doc *items,
+    struct row (*row_of)(struct rollback *rollback, const struct doc *item))
 {
     size_t width = 0;
 
-    for (uint32_t i = 0; i < tree_count(changes); i++) {
-        size_t size = name_of(rollback, &changes->elements[i]).size;
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        size_t size = name_of(rollback, &items->elements[i]).size;
         width = size > width ? size : width;
     }
-    for (uint32_t i = 0; i < tree_count(changes); i++) {
-        const struct doc *change = &changes->elements[i];
-        struct bytes name = name_of(rollback, change);
-        struct bytes words = words_of(rollback, change);
-        printf("%-8.*s  ", TEXT_OF(tree_text(change, "action")));
-        shown_text_print(stdout, name, false);
-        if (words.size > 0) {
-            printf("%*s", (int)(width - name.size) + 2, "");
-            shown_text_print(stdout, words, true);
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        struct row row = row_of(rollback, &items->elements[i]);
+
+        printf("%-8.*s  ", TEXT_OF(row.label));
+        shown_text_print(stdout, row.name, false);
+        if (row.text.size > 0) {
+            printf("%*s", (int)(width - row.name.size) + 2, "");
+            shown_text_print(stdout, row.text, true);
         }
         printf("\n");
     }
 }
 
-/* The command that does what was shown. */
+static void print_consequences(struct rollback *rollback, const struct doc *answer)
+{
+    const struct doc *consequences = tree_at(answer, "consequences");
+
+    if (tree_count(consequences) > 0) {
+        printf("Consequences:\n");
+        print_table(rollback, consequences, row_of_consequence);
+    }
+    if (tree_int(answer, "omitted") > 0) {
+        printf("... and %lld more.\n", (long long)tree_int(answer, "omitted"));
+    }
+    if (tree_is_true(answer, "incomplete")) {
+        printf("Warning: the plan is too large to predict all of its consequences.\n");
+    }
+}
+
+/* Print the command that applies exactly this plan. */
 static void print_command(const struct rollback *rollback, const struct doc *answer)
 {
     const struct arguments *arguments = rollback->arguments;
@@ -277,15 +334,13 @@ static void print_command(const struct rollback *rollback, const struct doc *ans
         {" --keep-new", arguments->keep_new},
         {" --replace", arguments->replace},
         {" --restart", arguments->restart},
+        {" --delete-data", tree_int(answer, "dataLoss") > 0},
     };
 
-    printf("reckon %s", rollback->name);
+    printf("reckon %s ", rollback->name);
     if (has_changes(rollback)) {
-        printf(" --plan %s\n", arguments->plan);
-        return;
-    }
-    printf(" ");
-    if (arguments->session != NULL) {
+        printf("--plan %s", arguments->plan);
+    } else if (arguments->session != NULL) {
         printf("--session %s", arguments->session);
     } else {
         printf("%s --to %lld", arguments->operands_count > 0 ? arguments->operands[0] : "--all",
@@ -299,44 +354,57 @@ static void print_command(const struct rollback *rollback, const struct doc *ans
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
         printf("%s", switches[i].is_given ? switches[i].name : "");
     }
-    printf(" --plan %.*s\n", TEXT_OF(tree_text(answer, "plan")));
+    if (!has_changes(rollback)) {
+        printf(" --plan %.*s", TEXT_OF(tree_text(answer, "plan")));
+    }
+    printf("\n");
+}
+
+static void print_outcome(const struct rollback *rollback, const struct doc *answer)
+{
+    long long refused = (long long)tree_int(answer, "refused");
+    long long losses = (long long)tree_int(answer, "dataLoss");
+
+    if (refused > 0) {
+        printf("Dry run: the plan cannot be applied, %lld of its changes are refused.\n", refused);
+    } else if (!rollback->arguments->dry_run) {
+        printf("Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
+    } else if (losses > 0) {
+        printf("Dry run: this plan DESTROYS DATA (%lld claim%s). To apply it anyway: ", losses,
+            losses == 1 ? "" : "s");
+        print_command(rollback, answer);
+    } else {
+        printf("Dry run: nothing was changed. To apply this plan: ");
+        print_command(rollback, answer);
+    }
 }
 
 static void print_summary(const struct rollback *rollback, const struct doc *answer)
 {
     uint32_t count = tree_count(tree_at(answer, "changes"));
     long long restarts = (long long)tree_int(answer, "restarts");
-    long long refused = (long long)tree_int(answer, "refused");
 
-    if (has_changes(rollback) && count == 0) {
-        printf("Nothing to do: all is as the plan says.\n");
-        return;
-    }
     if (count == 0) {
-        printf("Nothing to do: all is as of revision %lld, %.*s.\n",
-            (long long)tree_int(answer, "to"), TEXT_OF(tree_text(answer, "time")));
-        return;
-    }
-    printf("%u change%s ", count, count == 1 ? "" : "s");
-    if (has_changes(rollback)) {
-        printf("that the plan says; ");
+        printf("Nothing to do: no changes");
     } else {
-        printf("to what was as of revision %lld, %.*s; ", (long long)tree_int(answer, "to"),
+        printf("%u change%s", count, count == 1 ? "" : "s");
+    }
+    if (has_changes(rollback)) {
+        printf(" from the plan");
+    } else {
+        printf(" to restore revision %lld (%.*s)", (long long)tree_int(answer, "to"),
             TEXT_OF(tree_text(answer, "time")));
     }
+    if (count == 0) {
+        printf(".\n");
+        return;
+    }
     if (restarts == 0) {
-        printf("no pod restarts.\n");
+        printf("; no pod restarts.\n");
     } else {
-        printf("the pods of %lld owner%s are made anew.\n", restarts, restarts == 1 ? "" : "s");
+        printf("; the pods of %lld workload%s restart.\n", restarts, restarts == 1 ? "" : "s");
     }
-    if (refused > 0) {
-        printf("Nothing was done, nor can it be: %lld of them are refused.\n", refused);
-    } else if (rollback->arguments->dry_run) {
-        printf("Nothing was done; to do exactly this: ");
-        print_command(rollback, answer);
-    } else {
-        printf("Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
-    }
+    print_outcome(rollback, answer);
 }
 
 static void print_answer(struct rollback *rollback, const struct doc *answer)
@@ -344,7 +412,8 @@ static void print_answer(struct rollback *rollback, const struct doc *answer)
     AUTO(buffer_deinit) struct buffer json = {.size_max = KUBECTL_CALL_ANSWER_MAX};
 
     if (!rollback->arguments->json) {
-        print_changes(rollback, tree_at(answer, "changes"));
+        print_table(rollback, tree_at(answer, "changes"), row_of_change);
+        print_consequences(rollback, answer);
         print_summary(rollback, answer);
     } else if (doc_json_encode(answer, DOC_JSON_COMPACT, &json) == ERR_OK) {
         shown_text_print(stdout, buffer_bytes(&json), false);
@@ -352,7 +421,7 @@ static void print_answer(struct rollback *rollback, const struct doc *answer)
     }
 }
 
-/* -- What cannot be changed -------------------------------------------------------------------- */
+/* -- --replace --------------------------------------------------------------------------------- */
 
 static enum err await_end(struct rollback *rollback, const struct doc *change)
 {
@@ -369,8 +438,8 @@ static enum err await_end(struct rollback *rollback, const struct doc *change)
                      (const char *)object.base, &rollback->error);
 }
 
-/* Make the `objects` as they were at revision `to`. */
-static enum err make_again(struct rollback *rollback, struct doc objects, int64_t to)
+/* Recreate the `objects` as they were at revision `to`. */
+static enum err recreate(struct rollback *rollback, struct doc objects, int64_t to)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_ANSWER_MAX};
     struct tree *tree = &rollback->tree;
@@ -380,6 +449,9 @@ static enum err make_again(struct rollback *rollback, struct doc objects, int64_
     tree_set(tree, &request, "to", doc_int(to));
     tree_set(tree, &request, "onlyGone", doc_bool(true));
     tree_set(tree, &request, "objects", objects);
+    if (rollback->arguments->delete_data) {
+        tree_set(tree, &request, "deleteData", doc_bool(true));
+    }
     err = tree->err == ERR_OK ? doc_json_encode(&request, DOC_JSON_COMPACT, &text) : tree->err;
     if (err != ERR_OK) {
         return error_set(&rollback->error, err, "%s", err_text(err));
@@ -392,7 +464,7 @@ static enum err make_again(struct rollback *rollback, struct doc objects, int64_
     return err;
 }
 
-/* What was deleted to be made anew is made now, when it is gone. */
+/* Wait until the objects to be replaced are gone, and recreate them. */
 static enum err replace(struct rollback *rollback, const struct doc *answer)
 {
     const struct doc *changes = tree_at(answer, "changes");
@@ -409,11 +481,12 @@ static enum err replace(struct rollback *rollback, const struct doc *answer)
         }
     }
     if (err == ERR_OK && objects.count > 0) {
-        err = make_again(rollback, objects, to);
+        err = recreate(rollback, objects, to);
     }
     if (err != ERR_OK) {
         fprintf(stderr,
-            "reckon %s: what is replaced was deleted, and not made again; once it is gone: "
+            "reckon %s: the objects to replace were deleted but not recreated; when they are gone, "
+            "run: "
             "reckon undelete TYPE/NAME --to %lld\n",
             rollback->name, (long long)to);
     }
@@ -431,20 +504,20 @@ static enum err check(struct rollback *rollback, bool only_gone)
                        arguments->moment == NULL && !only_gone
                    ? ERR_OK
                    : error_set(&rollback->error, ERR_INVALID,
-                         "the file of --plan says by itself what is to change");
+                         "a plan file cannot be combined with TYPE/NAME, --all, --session or --to");
     }
     if ((arguments->operands_count > 0) + arguments->all + (arguments->session != NULL) != 1) {
-        return error_set(&rollback->error, ERR_INVALID, "one of TYPE/NAME%s or --all is needed",
+        return error_set(&rollback->error, ERR_INVALID, "one of TYPE/NAME%s or --all is required",
             only_gone ? "" : ", --session");
     }
     if (arguments->session != NULL) {
         return arguments->moment == NULL ? ERR_OK
                                          : error_set(&rollback->error, ERR_INVALID,
-                                               "--session says when by itself, without --to");
+                                               "--session cannot be combined with --to");
     }
     if (arguments->moment == NULL && (!only_gone || arguments->all)) {
         return error_set(&rollback->error, ERR_INVALID,
-            "--to is needed: a revision, a time, or how long ago, such as -15m");
+            "--to is required: a revision, a time, or a relative time such as -15m");
     }
     return ERR_OK;
 }
@@ -479,7 +552,7 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
         print_answer(&rollback, &answer);
         err = arguments->dry_run ? ERR_OK : replace(&rollback, &answer);
     }
-    if (err != ERR_OK && err != ERR_REFUSED) { /* Which kubectl has told. */
+    if (err != ERR_OK && err != ERR_REFUSED) { /* kubectl has printed that one. */
         fprintf(stderr, "reckon %s: %s\n", rollback.name, rollback.error.text);
     }
     arena_deinit(&rollback.arena);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What `reckon rollback` and `reckon undelete` share: one request to /record/rollback, and its
- * answer for people.
+ * Shared by `reckon rollback` and `reckon undelete`: sends a request to /record/rollback and prints
+ * the plan.
  *
  * Thread   any.
  */
@@ -10,7 +10,7 @@
 
 #include "cli/arguments.h"
 
-/* `only_gone`: nothing but what was deleted is made again. */
+/* `only_gone`: only recreate deleted objects. */
 enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone);
 
 #endif

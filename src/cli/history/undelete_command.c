@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon undelete: what was deleted is there again, as the same object.
+ * reckon undelete: recreates deleted objects with their original uids.
  */
 #include "cli/history/rollback_command.h"
 

@@ -81,6 +81,17 @@ enum err log_index_store_effect(struct log_index_store *shelf, uint64_t index, b
     return err;
 }
 
+enum err log_index_store_block(
+    struct log_index_store *shelf, uint64_t index, struct log_index_block *out_block)
+{
+    enum err err = open_body(shelf, index);
+
+    if (err == ERR_OK) {
+        *out_block = shelf->body.blocks[log_index_block(index)];
+    }
+    return err;
+}
+
 enum err log_index_store_read(const struct past_log *log, enum log_index_word word, uint64_t first,
     uint64_t last, archive_entry_fn on_entry, void *data)
 {

@@ -44,6 +44,10 @@ MUST_USE enum err log_index_store_find(struct log_index_store *shelf, enum log_i
 MUST_USE enum err log_index_store_effect(
     struct log_index_store *shelf, uint64_t index, bool *out_has_effect);
 
+/* The summary of the block that contains the entry at `index`. ERR_NOT_FOUND: it is not indexed. */
+MUST_USE enum err log_index_store_block(
+    struct log_index_store *shelf, uint64_t index, struct log_index_block *out_block);
+
 /*
  * As past_log_read_to(), but skips the entries that the log index rules out for `word`, a term with
  * an empty text.

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "history/replay/partial_replay.h"
+#include "history/replay/past_clock.h"
 #include "history/replay/snapshot_store.h"
 
 /* -- Moments ----------------------------------------------------------------------------------- */
@@ -17,6 +18,7 @@ static struct past_point point_of(const struct snapshot_head *head)
 struct search {
     const struct when *when;
     struct past_point point; /* Behind the last entry that was seen. */
+    uint64_t late_ms;        /* Timestamp of the entry that ended a search by time; else 0. */
     bool is_found;
 };
 
@@ -30,6 +32,7 @@ static enum err look(void *data, const struct archive_entry *entry)
         return ERR_CORRUPT;
     }
     if (search->when->revision == 0 && header.time_ms > search->when->time_ms) {
+        search->late_ms = header.time_ms;
         search->is_found = true;
         return ERR_CANCELED;
     }
@@ -116,6 +119,9 @@ enum err past_find(
 
     if (err == ERR_OK) {
         err = run_search(log, &search);
+    }
+    if (err == ERR_OK && search.late_ms != 0) {
+        err = past_clock_correct(log, when, search.late_ms, &search.point);
     }
     if (err != ERR_OK) {
         return err;

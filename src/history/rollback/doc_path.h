@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Places in documents by the keys that lead there, with a blank between: some keys have dots.
+ * Paths into documents. Keys are separated by spaces, because some keys contain dots.
  *
  *   "spec template metadata annotations kubectl.kubernetes.io/restartedAt"
  *
@@ -12,11 +12,11 @@
 
 #include "schema/tree.h"
 
-/* What stands there; NULL where there is none. */
+/* The value at the path; NULL if there is none. */
 const struct doc *doc_path_get(const struct doc *doc, const char *place);
 
-/* Put `value` there, or take out what is there where it is NULL. `object` is no one else's; what it
- * shares stays as it is. Failures of memory stick in the tree. */
+/* Set the value at the path; NULL removes it. `object` itself must not be shared; nested objects
+ * are copied before they are changed. Allocation failures stick in the tree. */
 void doc_path_set(
     struct tree *tree, struct doc *object, const char *place, const struct doc *value);
 

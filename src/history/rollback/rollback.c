@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "history/rollback/rollback.h"
+#include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
-#include "base/uuid.h"
 #include "history/rollback/doc_path.h"
-#include "history/rollback/rollback_claim.h"
-#include "history/rollback/rollback_impl.h"
 #include "history/rollback/rollback_managers.h"
 #include "history/rollback/rollback_merge.h"
 #include "history/rollback/rollback_owner.h"
@@ -13,74 +10,8 @@
 #include "schema/builtin.h"
 #include "schema/schema_validate.h"
 #include "state/object_doc.h"
-#include "state/object_peek.h"
 
-#define REVISION "metadata annotations deployment.kubernetes.io/revision"
-
-enum { CAPACITY_MIN = 16, RANKS = 3 };
-
-/* One object as of each view; NULL where there was none. */
-struct sight {
-    const struct schema_kind *kind;
-    struct object_key key;
-    const struct object *then, *after, *now;
-    struct doc was, is; /* The documents of `then` and `now`; null. */
-    bool is_asked_for;  /* By its name. */
-};
-
-struct plot {
-    struct rollback *rollback;
-    const struct rollback_source *source;
-    const struct rollback_scope *scope;
-    const struct rollback_options *options;
-    struct tree *tree;
-    bool has_only_owned; /* Objects that nobody looks after are no matter. */
-};
-
-/* -- Documents --------------------------------------------------------------------------------- */
-
-static bool is_same(const struct doc *a, const struct doc *b)
-{
-    return a == NULL || b == NULL ? a == b : doc_is_equal(a, b);
-}
-
-/* Take out what is empty: whether a map is missing or has nothing in it is no difference. */
-static void drop_empty(struct tree *tree, struct doc *object, const char *place)
-{
-    const struct doc *there = doc_path_get(object, place);
-
-    if (there != NULL && (there->type == DOC_NULL || there->type == DOC_OBJECT) &&
-        tree_count(there) == 0) {
-        doc_path_set(tree, object, place, NULL);
-    }
-}
-
-struct doc rollback_restorable_fields(
-    struct tree *tree, const struct schema_kind *kind, const struct doc *object)
-{
-    static const char *const kept[] = {"labels", "annotations", "ownerReferences"};
-    struct doc essence = tree_shallow(tree, object);
-    struct doc metadata = doc_object();
-
-    (void)kind;
-    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
-        const struct doc *value =
-            doc_get(doc_get(object, bytes_of_string("metadata")), bytes_of_string(kept[i]));
-        if (value != NULL) {
-            tree_set(tree, &metadata, kept[i], *value);
-        }
-    }
-    tree_set(tree, &essence, "metadata", metadata);
-    doc_path_set(tree, &essence, "status", NULL);
-    doc_path_set(tree, &essence, "kind", NULL);
-    doc_path_set(tree, &essence, "apiVersion", NULL);
-    doc_path_set(tree, &essence, REVISION, NULL);
-    doc_path_set(tree, &essence, ROLLBACK_RESTARTED, NULL);
-    drop_empty(tree, &essence, "metadata labels");
-    drop_empty(tree, &essence, "metadata annotations");
-    drop_empty(tree, &essence, "spec template metadata annotations");
-    return essence;
-}
+enum { RANKS = 3 };
 
 /* -- Steps ------------------------------------------------------------------------------------- */
 
@@ -98,63 +29,50 @@ const char *rollback_verb_name(enum rollback_verb verb)
     return names[verb];
 }
 
-enum err rollback_add(struct rollback *rollback, const struct rollback_step *step)
+static enum err add_step(struct rollback_planner *planner, const struct rollback_subject *subject,
+    struct rollback_step step)
 {
-    if (rollback->count == rollback->capacity) {
-        uint32_t capacity = rollback->capacity == 0 ? CAPACITY_MIN : 2 * rollback->capacity;
-        struct rollback_step *grown =
-            arena_alloc_array(rollback->tree.arena, capacity, sizeof *grown);
-        if (grown == NULL || rollback->count >= ROLLBACK_STEPS_MAX) {
-            return grown == NULL ? ERR_NO_MEMORY : ERR_TOO_MANY;
-        }
-        if (rollback->count > 0) {
-            memcpy(grown, rollback->steps, rollback->count * sizeof *grown);
-        }
-        rollback->steps = grown;
-        rollback->capacity = capacity;
-    }
-    rollback->refused += step->verb == ROLLBACK_REFUSE ? 1 : 0;
-    rollback->steps[rollback->count++] = *step;
-    return rollback->tree.err;
+    step.kind = subject->kind;
+    step.key = subject->key;
+    step.then = subject->then;
+    step.now = subject->now;
+    step.old = subject->is;
+    return rollback_add(planner->rollback, &step);
 }
 
-static enum err add_step(struct plot *plot, const struct sight *sight, struct rollback_step step)
+static enum err refuse(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct bytes why)
 {
-    step.kind = sight->kind;
-    step.key = sight->key;
-    step.then = sight->then;
-    step.now = sight->now;
-    step.old = sight->is;
-    return rollback_add(plot->rollback, &step);
+    return add_step(planner, subject, (struct rollback_step){.verb = ROLLBACK_REFUSE, .why = why});
 }
 
-static enum err refuse(struct plot *plot, const struct sight *sight, struct bytes why)
+static enum err refuse_terminating(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    return add_step(plot, sight, (struct rollback_step){.verb = ROLLBACK_REFUSE, .why = why});
+    return refuse(planner, subject, bytes_of_string("is being deleted: try again when it is gone"));
 }
 
-static bool is_ending(const struct object *object)
+/* Tell the user why the object is left as it is. An empty `why` needs no mention. */
+static enum err skip(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct bytes why)
 {
-    return object_peek_has(object, "metadata", "deletionTimestamp");
+    const struct rollback_consequence kept = {
+        .effect = ROLLBACK_KEEPS, .kind = subject->kind, .key = subject->key, .why = why};
+
+    return why.size == 0 ? planner->tree->err : rollback_add_consequence(planner->rollback, &kept);
 }
 
-static enum err refuse_ending(struct plot *plot, const struct sight *sight)
+/* Rewrite an object unchanged when its owner is recreated. The garbage collector may already have
+ * decided to delete it; the new resourceVersion makes that deletion fail. */
+static enum err protect(struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    return refuse(
-        plot, sight, bytes_of_string("is being deleted: it can come back when it is gone"));
+    return rollback_is_terminating(subject->now)
+               ? refuse_terminating(planner, subject)
+               : add_step(planner, subject,
+                     (struct rollback_step){.verb = ROLLBACK_UNDELETE, .wanted = subject->is});
 }
 
-/* What is still there when its owner comes back is written once more, as it is: the garbage
- * collector may have decided already that it goes, but expects what it saw. */
-static enum err keep(struct plot *plot, const struct sight *sight)
-{
-    return is_ending(sight->now)
-               ? refuse_ending(plot, sight)
-               : add_step(plot, sight,
-                     (struct rollback_step){.verb = ROLLBACK_UNDELETE, .wanted = sight->is});
-}
-
-/* Who manages what: as then, but for the status, which stays. */
+/* The field managers of `was`, but those of the status from `is`. */
 static struct doc managers_of(struct tree *tree, const struct doc *was, const struct doc *is)
 {
     const struct doc *documents[] = {was, is};
@@ -172,423 +90,409 @@ static struct doc managers_of(struct tree *tree, const struct doc *was, const st
     return managers;
 }
 
-/* -- What is there ----------------------------------------------------------------------------- */
+/* -- Existing objects -------------------------------------------------------------------------- */
 
-/* Fields that the server gives to an object, and that stay as they are. */
-static void keep_given(struct tree *tree, const struct sight *sight, struct doc *model)
+/* The restorable fields that the object should have; `current` are those that it has. */
+static enum err find_target(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *current, struct doc *out_target)
 {
-    static const struct {
-        enum builtin kind;
-        const char *place;
-        bool is_of_another; /* Only where the name went to another object since. */
-    } given[] = {
-        {KIND_NAMESPACE, "spec", false},
-        {KIND_SERVICE, "spec clusterIP", true},
-        {KIND_SERVICE, "spec clusterIPs", true},
-        {KIND_SERVICE, "spec healthCheckNodePort", true},
-    };
-    bool is_another = memcmp(object_uid(sight->then), object_uid(sight->now), OBJECT_UID_SIZE) != 0;
-
-    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
-        if (given[i].kind == sight->kind->builtin && (is_another || !given[i].is_of_another)) {
-            doc_path_set(tree, model, given[i].place, doc_path_get(&sight->is, given[i].place));
-        }
-    }
-    if (sight->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
-        rollback_claim_keep(tree, &sight->is, model);
-    }
-    if (tree_at(&sight->is, "aggregationRule") != NULL) { /* A reactor gathers them. */
-        doc_path_set(tree, model, "rules", doc_path_get(&sight->is, "rules"));
-    }
-}
-
-/* Who sets how many pods the object has, whatever people do; empty: they do. */
-static struct bytes find_scaler(const struct plot *plot, const struct sight *sight)
-{
-    struct bytes tool = rollback_managers_scaler(&sight->is);
-
-    return tool.size > 0 || doc_path_get(&sight->is, "spec replicas") == NULL
-               ? tool
-               : rollback_managers_autoscaler(
-                     plot->source->now, sight->kind, &sight->key, plot->source->arena);
-}
-
-/* The essence that the object is to have. */
-static enum err find_model(
-    struct plot *plot, const struct sight *sight, const struct doc *essence, struct doc *out_model)
-{
-    const struct rollback_source *source = plot->source;
-    struct tree *tree = plot->tree;
-    struct doc left;
+    const struct rollback_source *source = planner->source;
+    struct tree *tree = planner->tree;
+    struct doc after;
     bool is_partial;
-    enum err err;
 
-    *out_model = rollback_restorable_fields(tree, sight->kind, &sight->was);
+    *out_target = rollback_restorable_fields(tree, subject->kind, &subject->was);
     if (source->after != NULL) {
-        err = source->open(source->data, sight->kind, sight->after, source->arena, &left);
+        enum err err =
+            source->open(source->data, subject->kind, subject->after, source->arena, &after);
+
         if (err != ERR_OK) {
             return err;
         }
-        left = rollback_restorable_fields(tree, sight->kind, &left);
-        *out_model = rollback_merge(tree, out_model, &left, essence, &is_partial);
+        after = rollback_restorable_fields(tree, subject->kind, &after);
+        after = rollback_merge(tree, out_target, &after, current, &is_partial);
+        *out_target = tree_shallow(tree, &after);
     }
-    keep_given(tree, sight, out_model);
-    if (find_scaler(plot, sight).size > 0) {
-        doc_path_set(tree, out_model, "spec replicas", doc_path_get(&sight->is, "spec replicas"));
+    if (!rollback_is_equal(tree_at(out_target, "metadata.ownerReferences"),
+            tree_at(current, "metadata.ownerReferences"))) {
+        rollback_owner_trim(tree, source, planner->scope, subject->key.namespace, out_target);
     }
     return tree->err;
 }
 
-/* What people should know: who sets what, whatever they do. */
-static struct bytes warn_of_tools(const struct plot *plot, const struct sight *sight)
+/* The current object with the restorable fields of `target`. */
+static struct doc make_wanted(struct tree *tree, const struct rollback_subject *subject,
+    const struct doc *current, const struct doc *target)
 {
-    struct bytes applier = rollback_managers_applier(&sight->is);
-    struct bytes scaler = find_scaler(plot, sight);
+    static const char *const restored[] = {"labels", "annotations", "ownerReferences"};
+    const struct doc *restarted = rollback_is_equal(doc_path_get(current, "spec template"),
+                                      doc_path_get(target, "spec template"))
+                                      ? &subject->is
+                                      : &subject->was;
+    struct doc wanted = tree_shallow(tree, target);
+    struct doc metadata = tree_shallow(tree, doc_path_get(&subject->is, "metadata"));
 
-    return applier.size > 0  ? text_format(plot->source->arena,
-                                   "%.*s applies it, and will do so again", TEXT_OF(applier))
-           : scaler.size > 0 ? text_format(plot->source->arena, "%.*s sets how many pods there are",
-                                   TEXT_OF(scaler))
-                             : bytes_of(NULL, 0);
-}
-
-/* The object of today with the essence `model`. */
-static struct doc make_wanted(struct tree *tree, const struct sight *sight,
-    const struct doc *essence, const struct doc *model)
-{
-    static const char *const kept[] = {"labels", "annotations", "ownerReferences"};
-    const struct doc *restarted =
-        is_same(doc_path_get(essence, "spec template"), doc_path_get(model, "spec template"))
-            ? &sight->is
-            : &sight->was;
-    struct doc wanted = tree_shallow(tree, model);
-    struct doc metadata = tree_shallow(tree, doc_path_get(&sight->is, "metadata"));
-
-    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
-        doc_path_set(
-            tree, &metadata, kept[i], doc_path_get(doc_path_get(model, "metadata"), kept[i]));
+    for (size_t i = 0; i < sizeof restored / sizeof restored[0]; i++) {
+        doc_path_set(tree, &metadata, restored[i],
+            doc_path_get(doc_path_get(target, "metadata"), restored[i]));
     }
     tree_set(tree, &wanted, "metadata", metadata);
-    doc_path_set(tree, &wanted, REVISION, doc_path_get(&sight->is, REVISION));
+    rollback_copy_controller_annotations(tree, &subject->is, &wanted);
     doc_path_set(tree, &wanted, ROLLBACK_RESTARTED, doc_path_get(restarted, ROLLBACK_RESTARTED));
-    doc_path_set(tree, &wanted, "status", doc_path_get(&sight->is, "status"));
+    doc_path_set(tree, &wanted, "status", doc_path_get(&subject->is, "status"));
     return wanted;
 }
 
-/* What keeps `wanted` from taking the place of what is there, though it could stand by itself;
- * empty: nothing does, or it is wrong whatever there is, which the writer will say. */
-static enum err find_immutable(
-    struct plot *plot, const struct sight *sight, const struct doc *wanted, struct bytes *out_why)
+/* Why `wanted` is valid as a new object but not as an update; empty otherwise. The writer reports
+ * the errors that a new object would have too. */
+static enum err find_immutable(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *wanted, struct bytes *out_why)
 {
     struct issues change, alone;
 
     *out_why = bytes_of(NULL, 0);
-    issues_init(&change, plot->source->arena);
-    issues_init(&alone, plot->source->arena);
-    schema_validate(sight->kind, wanted, &sight->is, &change);
+    issues_init(&change, planner->source->arena);
+    issues_init(&alone, planner->source->arena);
+    schema_validate(subject->kind, wanted, &subject->is, &change);
     if (change.count > 0) {
-        schema_validate(sight->kind, wanted, NULL, &alone);
+        schema_validate(subject->kind, wanted, NULL, &alone);
     }
     if (change.count > alone.count) {
-        *out_why = text_format(plot->source->arena, "%.*s: %.*s", TEXT_OF(change.items[0].field),
+        *out_why = text_format(planner->source->arena, "%.*s: %.*s", TEXT_OF(change.items[0].field),
             TEXT_OF(change.items[0].message));
     }
     return change.err != ERR_OK ? change.err : alone.err;
 }
 
-static bool is_left(const struct plot *plot, const struct object *object)
+static bool has_returning_owner(const struct rollback_planner *planner, const struct object *object)
 {
-    return object != NULL && rollback_owner_left(plot->source, plot->scope, object);
+    return object != NULL && rollback_owner_left(planner->source, planner->scope, object);
 }
 
-static enum err restore(struct plot *plot, const struct sight *sight)
+static enum err replace(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct bytes why)
 {
-    struct tree *tree = plot->tree;
-    struct doc essence = rollback_restorable_fields(tree, sight->kind, &sight->is);
+    struct rollback_step step = {.verb = ROLLBACK_REPLACE, .why = why};
+
+    if (subject->kind->builtin == KIND_JOB && !rollback_is_finished(subject->kind, &subject->was)) {
+        rollback_add_note(
+            planner->tree, &step, bytes_of_string("the old Job runs again unless it has finished"));
+    }
+    return add_step(planner, subject, step);
+}
+
+static enum err restore(struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    struct tree *tree = planner->tree;
+    struct doc current = rollback_restorable_fields(tree, subject->kind, &subject->is), target;
     struct rollback_step step = {.verb = ROLLBACK_RESTORE};
-    struct bytes immutable;
-    struct doc model;
-    enum err err = find_model(plot, sight, &essence, &model);
+    struct bytes applier = rollback_managers_applier(&subject->is), immutable;
+    enum err err = find_target(planner, subject, &current, &target);
 
-    if (err != ERR_OK || is_same(&essence, &model) || plot->options->only_gone) {
-        return err == ERR_OK && is_left(plot, sight->now) ? keep(plot, sight) : err;
+    if (err != ERR_OK) {
+        return err;
     }
-    step.wanted = make_wanted(tree, sight, &essence, &model);
-    step.managers = managers_of(tree, &sight->was, &sight->is);
-    step.why = warn_of_tools(plot, sight);
-    err = tree->err == ERR_OK ? find_immutable(plot, sight, &step.wanted, &immutable) : tree->err;
-    if (err == ERR_OK && immutable.size > 0) {
-        step = (struct rollback_step){
-            .verb = plot->options->replaces ? ROLLBACK_REPLACE : ROLLBACK_REFUSE, .why = immutable};
+    rollback_exclude_fields(planner, subject, &target, &step);
+    if (doc_is_equal(&current, &target)) {
+        return has_returning_owner(planner, subject->now) ? protect(planner, subject)
+                                                          : skip(planner, subject, step.why);
     }
-    return err == ERR_OK ? add_step(plot, sight, step) : err;
+    if (step.verb == ROLLBACK_REFUSE) {
+        return refuse(planner, subject, step.why);
+    }
+    step.wanted = make_wanted(tree, subject, &current, &target);
+    step.managers = managers_of(tree, &subject->was, &subject->is);
+    if (applier.size > 0) {
+        rollback_add_note(tree, &step,
+            text_format(tree->arena, "%.*s manages it and will apply it again", TEXT_OF(applier)));
+    }
+    err = tree->err == ERR_OK ? find_immutable(planner, subject, &step.wanted, &immutable)
+                              : tree->err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (immutable.size == 0) {
+        return add_step(planner, subject, step);
+    }
+    return planner->options->replaces ? replace(planner, subject, immutable)
+                                      : refuse(planner, subject, immutable);
 }
 
-/* -- What is gone ------------------------------------------------------------------------------ */
+/* -- Deleted objects --------------------------------------------------------------------------- */
 
-/* Whether a pod or Job has ended: it must not run once more. */
-static bool is_finished(const struct schema_kind *kind, const struct doc *doc)
+/* Apply the rules for the object's kind; false: it stays deleted. */
+static bool prepare_undelete(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step)
 {
-    const struct doc *conditions = tree_at(doc, "status.conditions");
-    struct bytes phase = tree_text(tree_at(doc, "status"), "phase");
+    const struct rollback_source *source = planner->source;
+    const struct doc now = doc_string(source->now_text);
 
-    if (kind->builtin == KIND_POD) {
-        return text_is(phase, "Succeeded") || text_is(phase, "Failed");
+    switch (subject->kind->builtin) {
+    case KIND_JOB:
+    case KIND_POD:
+        return rollback_job_undelete(planner, subject, step);
+    case KIND_SECRET:
+        return rollback_token_review(planner, subject, &step->wanted, step);
+    case KIND_PERSISTENT_VOLUME_CLAIM:
+        rollback_claim_undelete(planner, subject, step);
+        break;
+    case KIND_SERVICE:
+        rollback_service_reallocate(planner, subject, &step->wanted, step);
+        /* The oldest Service wins an external IP, and another one may be using it by now. */
+        step->keeps_creation_time &= tree_count(tree_at(&subject->was, "spec.externalIPs")) == 0;
+        break;
+    case KIND_REPLICA_SET:
+        rollback_siblings_shrink(planner->tree, source->then, source->now, &step->wanted);
+        break;
+    case KIND_CRON_JOB: /* It does not catch up on missed schedules. */
+        doc_path_set(planner->tree, &step->wanted, "status", NULL);
+        doc_path_set(planner->tree, &step->wanted, "status lastScheduleTime", &now);
+        step->keeps_status = true;
+        break;
+    default:
+        break;
     }
-    for (uint32_t i = 0; kind->builtin == KIND_JOB && i < tree_count(conditions); i++) {
-        struct bytes type = tree_text(&conditions->elements[i], "type");
-        if ((text_is(type, "Complete") || text_is(type, "Failed")) &&
-            text_is(tree_text(&conditions->elements[i], "status"), "True")) {
-            return true;
-        }
-    }
-    return false;
+    return true;
 }
 
-static enum err undelete(struct plot *plot, const struct sight *sight)
+static enum err undelete(struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    struct tree *tree = plot->tree;
-    const struct doc *was = &sight->was;
-    bool is_job = sight->kind->builtin == KIND_JOB;
-    bool is_finished_now = is_finished(sight->kind, was);
+    enum builtin kind = subject->kind->builtin;
+    /* Tokens are bound to the uids of pods and ServiceAccounts, and must stay invalid. */
+    bool keeps_uid = kind != KIND_POD && kind != KIND_SERVICE_ACCOUNT;
     struct rollback_step step = {.verb = ROLLBACK_UNDELETE,
-        .wanted = tree_shallow(tree, was),
-        .managers = managers_of(tree, was, NULL),
-        .keeps_uid =
-            sight->kind->builtin != KIND_POD && sight->kind->builtin != KIND_SERVICE_ACCOUNT,
-        .keeps_status = is_job && is_finished_now};
+        .wanted = tree_shallow(planner->tree, &subject->was),
+        .managers = managers_of(planner->tree, &subject->was, NULL),
+        .keeps_uid = keeps_uid,
+        .keeps_creation_time = keeps_uid && !planner->source->is_fork};
 
-    if (sight->kind->builtin == KIND_POD && is_finished_now) {
+    if (!prepare_undelete(planner, subject, &step)) {
+        return kind == KIND_SECRET && subject->is_named ? refuse(planner, subject, step.why)
+                                                        : skip(planner, subject, step.why);
+    }
+    if (step.verb == ROLLBACK_REFUSE) {
+        return refuse(planner, subject, step.why);
+    }
+    rollback_owner_trim(
+        planner->tree, planner->source, planner->scope, subject->key.namespace, &step.wanted);
+    return add_step(planner, subject, step);
+}
+
+/* -- Objects with a controller ----------------------------------------------------------------- */
+
+/* Whether somebody created or deleted the object after the changes that are being reverted. */
+static bool is_overtaken(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    return planner->source->after != NULL && (subject->after == NULL) != (subject->now == NULL);
+}
+
+/* A recreated owner gets back its revision history, its finished or running Jobs, and its claims,
+ * including claims that were created since. */
+static bool comes_with_owner(const struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct object_owner *owner)
+{
+    enum builtin kind = subject->kind->builtin;
+    bool is_history =
+        subject->then != NULL &&
+        (kind == KIND_REPLICA_SET || kind == KIND_CONTROLLER_REVISION ||
+            (kind == KIND_JOB &&
+                (subject->now != NULL || rollback_is_finished(subject->kind, &subject->was))));
+
+    return (is_history || kind == KIND_PERSISTENT_VOLUME_CLAIM) &&
+           rollback_owner_judge(planner->source, planner->scope, subject->key.namespace, owner) ==
+               ROLLBACK_OWNER_RETURNS;
+}
+
+/* Whether a claim must be rolled back although it has a controller. A StatefulSet would recreate a
+ * deleted claim without its volume. A claim that was given to a scaled-down pod or to a newer
+ * StatefulSet would be garbage-collected with it. */
+static bool is_claim_at_risk(const struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct object_owner *owner)
+{
+    struct object_key set = object_key_of("apps", "statefulsets", "", "");
+    struct object_owner before;
+
+    if (subject->kind->builtin != KIND_PERSISTENT_VOLUME_CLAIM || subject->then == NULL) {
+        return false;
+    }
+    if (subject->now == NULL) {
+        return text_is(owner->kind, "StatefulSet");
+    }
+    if (rollback_is_terminating(subject->now) ||
+        (object_peek_controller(subject->then, &before) && text_is(before.kind, "Pod"))) {
+        return false;
+    }
+    set.namespace = subject->key.namespace;
+    set.name = owner->name;
+    return text_is(owner->kind, "Pod") ||
+           (text_is(owner->kind, "StatefulSet") && view_get(planner->source->then, &set) == NULL);
+}
+
+static enum err leave_to_controller(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct object_owner *owner)
+{
+    if (!subject->is_named || rollback_managers_is_version(subject->then, subject->now)) {
         return ERR_OK;
     }
-    if (sight->kind->builtin == KIND_POD) {
-        doc_path_set(tree, &step.wanted, "spec nodeName", NULL);
-    }
-    if (sight->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM &&
-        !rollback_claim_find(tree, plot->source->now, &step.wanted)) {
-        step.why = bytes_of_string("its volume is gone: it gets an empty one");
-    }
-    if (sight->kind->builtin == KIND_REPLICA_SET) {
-        rollback_siblings_shrink(tree, plot->source->then, plot->source->now, &step.wanted);
-    }
-    if (is_job && !is_finished_now) {
-        step.why = bytes_of_string("begins anew: it had not finished");
-    }
-    if (sight->kind->builtin == KIND_CRON_JOB) { /* It does not make up for what it missed. */
-        struct doc now = doc_string(plot->source->now_text);
-        doc_path_set(tree, &step.wanted, "status", NULL);
-        doc_path_set(tree, &step.wanted, "status lastScheduleTime", &now);
-        step.keeps_status = true;
-    }
-    rollback_owner_trim(tree, plot->source, plot->scope, sight->key.namespace, &step.wanted);
-    return add_step(plot, sight, step);
+    return refuse(planner, subject,
+        text_format(planner->source->arena, "is managed by %.*s %.*s: roll that back instead",
+            TEXT_OF(owner->kind), TEXT_OF(owner->name)));
 }
 
 /* -- One object -------------------------------------------------------------------------------- */
 
-/* What the server, its reactors and agents write by themselves. */
-static bool is_others(const struct sight *sight)
-{
-    static const enum builtin kinds[] = {KIND_CERTIFICATE_SIGNING_REQUEST, KIND_EVENT,
-        KIND_IP_ADDRESS, KIND_LEASE, KIND_NODE, KIND_PERSISTENT_VOLUME};
-    static const char *const marks[] = {
-        "endpoints.kubernetes.io/managed-by", "endpointslice.kubernetes.io/managed-by"};
-    const struct object *object = sight->now != NULL ? sight->now : sight->then;
-    struct bytes value;
-
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (sight->kind->builtin == kinds[i]) {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
-        if (object_peek_label(object, bytes_of_string(marks[i]), &value)) {
-            return true;
-        }
-    }
-    /* Rights that come with the server are its own, but one that was deleted may come back. */
-    return (sight->kind->builtin == KIND_CONFIG_MAP &&
-               text_is(sight->key.name, "kube-root-ca.crt")) ||
-           (sight->now != NULL && object_peek_label(sight->now,
-                                      bytes_of_string("kubernetes.io/bootstrapping"), &value));
-}
-
-/* What an owner keeps of its past comes back with it, and a Job that still runs goes on. So do the
- * claims that a StatefulSet takes along: those that were made since have data, too. */
-static bool comes_with_owner(
-    const struct plot *plot, const struct sight *sight, const struct object_owner *owner)
-{
-    enum builtin kind = sight->kind->builtin;
-    bool is_past =
-        sight->then != NULL &&
-        (kind == KIND_REPLICA_SET || kind == KIND_CONTROLLER_REVISION ||
-            (kind == KIND_JOB && (sight->now != NULL || is_finished(sight->kind, &sight->was))));
-
-    return (is_past || kind == KIND_PERSISTENT_VOLUME_CLAIM) &&
-           rollback_owner_judge(plot->source, plot->scope, sight->key.namespace, owner) ==
-               ROLLBACK_OWNER_RETURNS;
-}
-
-/* An object that somebody looks after follows by itself. */
-static enum err leave_to_owner(
-    struct plot *plot, const struct sight *sight, const struct object_owner *owner)
-{
-    if (comes_with_owner(plot, sight, owner)) {
-        return sight->now == NULL ? undelete(plot, sight) : keep(plot, sight);
-    }
-    return sight->is_asked_for && !rollback_managers_is_version(sight->then, sight->now)
-               ? refuse(plot, sight,
-                     text_format(plot->source->arena, "%.*s %.*s looks after it: take that back",
-                         TEXT_OF(owner->kind), TEXT_OF(owner->name)))
-               : ERR_OK;
-}
-
-/* Whether the namespace that the object is in was made since, and takes it along. */
-static bool goes_with_namespace(const struct plot *plot, const struct sight *sight)
+static bool is_in_new_namespace(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct object_key key = {
-        .resource = bytes_of_string("namespaces"), .name = sight->key.namespace};
+        .resource = bytes_of_string("namespaces"), .name = subject->key.namespace};
 
-    return key.name.size > 0 && view_get(plot->source->now, &key) != NULL &&
-           view_get(plot->source->then, &key) == NULL;
+    return key.name.size > 0 && view_get(planner->source->now, &key) != NULL &&
+           view_get(planner->source->then, &key) == NULL;
 }
 
-/* A claim that nobody has named stays with its data. */
-static bool has_data(const struct sight *sight)
+/* Delete an object that was created since, unless somebody changed it after `after`. */
+static enum err delete_new(struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    return sight->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && !sight->is_asked_for;
-}
+    const struct rollback_source *source = planner->source;
+    struct doc after, current;
 
-/* What others have made of it since `after` is theirs. */
-static enum err judge_new(struct plot *plot, const struct sight *sight)
-{
-    const struct rollback_source *source = plot->source;
-    struct doc left, essence;
-    enum err err;
-
-    if (plot->options->keeps_new || plot->options->only_gone || is_ending(sight->now) ||
-        has_data(sight) || (sight->after == NULL && goes_with_namespace(plot, sight))) {
+    if (planner->options->keeps_new || planner->options->only_gone ||
+        rollback_is_terminating(subject->now) ||
+        (subject->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && !subject->is_named) ||
+        (subject->after == NULL && is_in_new_namespace(planner, subject))) {
         return ERR_OK;
     }
-    if (sight->after != NULL) {
-        err = source->open(source->data, sight->kind, sight->after, source->arena, &left);
+    if (subject->after != NULL) {
+        enum err err =
+            source->open(source->data, subject->kind, subject->after, source->arena, &after);
+
         if (err != ERR_OK) {
             return err;
         }
-        left = rollback_restorable_fields(plot->tree, sight->kind, &left);
-        essence = rollback_restorable_fields(plot->tree, sight->kind, &sight->is);
-        if (!is_same(&left, &essence)) {
+        after = rollback_restorable_fields(planner->tree, subject->kind, &after);
+        current = rollback_restorable_fields(planner->tree, subject->kind, &subject->is);
+        if (!doc_is_equal(&after, &current)) {
             return ERR_OK;
         }
     }
-    return add_step(plot, sight, (struct rollback_step){.verb = ROLLBACK_DELETE});
+    return add_step(planner, subject, (struct rollback_step){.verb = ROLLBACK_DELETE});
 }
 
-/* What is to be taken back is no more: others have made or deleted the object since. */
-static bool is_overtaken(const struct plot *plot, const struct sight *sight)
+static enum err choose_step(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    return plot->source->after != NULL && (sight->after == NULL) != (sight->now == NULL);
-}
-
-static enum err judge(struct plot *plot, const struct sight *sight)
-{
-    const struct object *shown = sight->now != NULL ? sight->now : sight->then;
     struct object_owner owner;
 
-    if (object_peek_controller(shown, &owner)) {
-        return leave_to_owner(plot, sight, &owner);
+    if (object_peek_controller(subject->now != NULL ? subject->now : subject->then, &owner)) {
+        if (comes_with_owner(planner, subject, &owner)) {
+            return subject->now == NULL ? undelete(planner, subject) : protect(planner, subject);
+        }
+        if (!is_claim_at_risk(planner, subject, &owner)) {
+            return leave_to_controller(planner, subject, &owner);
+        }
     }
-    if (plot->has_only_owned || is_overtaken(plot, sight)) {
+    if (planner->has_only_owned || is_overtaken(planner, subject)) {
         return ERR_OK;
     }
-    if (sight->then == NULL) {
-        return judge_new(plot, sight);
+    if (subject->then == NULL) {
+        return delete_new(planner, subject);
     }
-    if (rollback_managers_is_version(sight->then, sight->now)) {
-        return keep(plot, sight);
+    if (rollback_managers_is_version(subject->then, subject->now)) {
+        return protect(planner, subject);
     }
-    if (rollback_managers_is_redacted(&sight->was)) {
-        return refuse(plot, sight, bytes_of_string("its data of then was redacted"));
+    if (rollback_managers_is_redacted(&subject->was)) {
+        return refuse(planner, subject, bytes_of_string("that version was redacted"));
     }
-    if (sight->now == NULL) {
-        return undelete(plot, sight);
+    if (subject->now == NULL) {
+        return undelete(planner, subject);
     }
-    return is_ending(sight->now) ? refuse_ending(plot, sight) : restore(plot, sight);
+    if (rollback_is_terminating(subject->now)) {
+        return refuse_terminating(planner, subject);
+    }
+    if (planner->options->only_gone) {
+        return has_returning_owner(planner, subject->now) ? protect(planner, subject) : ERR_OK;
+    }
+    return restore(planner, subject);
 }
 
-static enum err open_both(const struct plot *plot, struct sight *sight)
+static enum err open_both(const struct rollback_planner *planner, struct rollback_subject *subject)
 {
-    const struct rollback_source *source = plot->source;
+    const struct rollback_source *source = planner->source;
     enum err err = ERR_OK;
 
-    if (sight->then != NULL) {
-        err = source->open(source->data, sight->kind, sight->then, source->arena, &sight->was);
+    if (subject->then != NULL) {
+        err =
+            source->open(source->data, subject->kind, subject->then, source->arena, &subject->was);
     }
-    return err == ERR_OK && sight->now != NULL
-               ? source->open(source->data, sight->kind, sight->now, source->arena, &sight->is)
-               : err;
+    return err == ERR_OK && subject->now != NULL ? source->open(source->data, subject->kind,
+                                                       subject->now, source->arena, &subject->is)
+                                                 : err;
 }
 
-/* Look at one object; what is made for it goes where it needs no step. */
-static enum err look(struct plot *plot, struct sight *sight)
+/* Plan one object. Its documents are freed again if the plan does not mention it. */
+static enum err plan_subject(struct rollback_planner *planner, struct rollback_subject *subject)
 {
-    struct arena_mark mark = arena_mark(plot->source->arena);
-    uint32_t count = plot->rollback->count;
-    const struct object *then = sight->then, *now = sight->now;
+    struct arena_mark mark = arena_mark(planner->source->arena);
+    uint32_t count = planner->rollback->count + planner->rollback->consequences_count;
+    const struct object *then = subject->then, *now = subject->now;
     enum err err;
 
-    if (then != NULL && is_ending(then)) { /* It was as good as gone. */
-        if (now != NULL && memcmp(object_uid(then), object_uid(now), OBJECT_UID_SIZE) == 0) {
+    if (then != NULL && rollback_is_terminating(then)) { /* It counts as deleted. */
+        if (rollback_is_same_uid(then, now)) {
             return ERR_OK;
         }
-        sight->then = then = NULL;
+        subject->then = then = NULL;
     }
-    if (sight->after != NULL && is_ending(sight->after)) {
-        sight->after = NULL;
+    if (subject->after != NULL && rollback_is_terminating(subject->after)) {
+        subject->after = NULL;
     }
-    if (plot->source->after != NULL && rollback_managers_is_version(then, sight->after)) {
+    if (planner->source->after != NULL && rollback_managers_is_version(then, subject->after)) {
         return ERR_OK;
     }
-    if (rollback_managers_is_version(then, now) && !is_left(plot, now)) {
+    if (rollback_managers_is_version(then, now) && !has_returning_owner(planner, now)) {
         return ERR_OK;
     }
-    err = object_key_decode(object_key_encoded(now != NULL ? now : then), &sight->key);
-    if (err != ERR_OK || is_others(sight)) {
+    err = object_key_decode(object_key_encoded(now != NULL ? now : then), &subject->key);
+    if (err != ERR_OK || rollback_excludes_object(subject)) {
         return err == ERR_OK ? ERR_OK : ERR_CORRUPT;
     }
-    err = open_both(plot, sight);
+    err = open_both(planner, subject);
     if (err == ERR_OK) {
-        err = judge(plot, sight);
+        err = choose_step(planner, subject);
     }
-    if (err == ERR_OK && plot->rollback->count == count) {
-        arena_release(plot->source->arena, mark);
+    if (err == ERR_OK &&
+        planner->rollback->count + planner->rollback->consequences_count == count) {
+        arena_release(planner->source->arena, mark);
     }
     return err;
 }
 
-/* -- All of the scope -------------------------------------------------------------------------- */
+/* -- The whole scope --------------------------------------------------------------------------- */
 
-/* Look at one object by its key, if one of the views has it. */
-static enum err look_at(struct plot *plot, const struct schema_kind *kind,
-    const struct object_key *key, bool *out_is_there)
+enum err rollback_plan_object(
+    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
 {
-    const struct rollback_source *source = plot->source;
-    struct sight sight = {.kind = kind,
+    const struct rollback_source *source = planner->source;
+    struct rollback_subject subject = {.kind = kind,
         .key = *key,
         .then = view_get(source->then, key),
+        .after = source->after == NULL ? NULL : view_get(source->after, key),
         .now = view_get(source->now, key),
-        .is_asked_for = true};
+        .is_named = true};
 
-    sight.after = source->after == NULL ? NULL : view_get(source->after, key);
-    *out_is_there = sight.then != NULL || sight.now != NULL || sight.after != NULL;
-    return sight.then != NULL || sight.now != NULL ? look(plot, &sight) : ERR_OK;
+    if (subject.then == NULL && subject.now == NULL) {
+        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
+    }
+    return plan_subject(planner, &subject);
 }
 
-/* Look at all objects of a kind, of one namespace unless that is empty. */
-static enum err look_at_all(
-    struct plot *plot, const struct schema_kind *kind, struct bytes namespace)
+/* Plan all objects of a kind; an empty `namespace` means all namespaces. */
+static enum err plan_kind(
+    struct rollback_planner *planner, const struct schema_kind *kind, struct bytes namespace)
 {
-    const struct rollback_source *source = plot->source;
+    const struct rollback_source *source = planner->source;
     struct bytes first = bytes_of(NULL, 0);
     struct object_key_range range;
     struct view_list then, now;
@@ -611,22 +515,22 @@ static enum err look_at_all(
         int order = was == NULL  ? 1
                     : is == NULL ? -1
                                  : bytes_compare(object_key_encoded(was), object_key_encoded(is));
-        struct sight sight = {
+        struct rollback_subject subject = {
             .kind = kind, .then = order <= 0 ? was : NULL, .now = order >= 0 ? is : NULL};
         struct object_key key;
         if (source->after != NULL) {
             err = object_key_decode(
-                object_key_encoded(sight.now != NULL ? sight.now : sight.then), &key);
-            sight.after = err == ERR_OK ? view_get(source->after, &key) : NULL;
+                object_key_encoded(subject.now != NULL ? subject.now : subject.then), &key);
+            subject.after = err == ERR_OK ? view_get(source->after, &key) : NULL;
         }
-        err = err == ERR_OK ? look(plot, &sight) : err;
+        err = err == ERR_OK ? plan_subject(planner, &subject) : err;
         was = order <= 0 ? view_list_next(&then) : was;
         is = order >= 0 ? view_list_next(&now) : is;
     }
     return err;
 }
 
-/* Whether this is the form in which objects of the kind are stored, and they are people's. */
+/* Whether this is the storage version of a kind that users can write. */
 static bool is_stored(const struct schema_kind *kind)
 {
     struct object_key key = {.group = bytes_of_string(kind->stored_group),
@@ -637,7 +541,7 @@ static bool is_stored(const struct schema_kind *kind)
            object_doc_kind(&key) == kind;
 }
 
-static enum err look_at_kinds(struct plot *plot, struct bytes namespace)
+static enum err plan_namespace(struct rollback_planner *planner, struct bytes namespace)
 {
     size_t count;
     const struct schema_kind *kinds = schema_kinds(&count);
@@ -647,70 +551,69 @@ static enum err look_at_kinds(struct plot *plot, struct bytes namespace)
         for (size_t i = 0; err == ERR_OK && i < count; i++) {
             if (rollback_rank(&kinds[i]) == rank && is_stored(&kinds[i]) &&
                 (kinds[i].is_namespaced || namespace.size == 0)) {
-                err = look_at_all(plot, &kinds[i], namespace);
+                err = plan_kind(planner, &kinds[i], namespace);
             }
         }
     }
     return err;
 }
 
-/* What an owner that comes back has kept of its past. */
-static enum err look_at_past(struct plot *plot, struct bytes namespace)
+/* Plan the dependents that come back with a recreated owner. */
+static enum err plan_dependents(struct rollback_planner *planner, struct bytes namespace)
 {
     static const enum builtin kinds[] = {
         KIND_PERSISTENT_VOLUME_CLAIM, KIND_CONTROLLER_REVISION, KIND_JOB, KIND_REPLICA_SET};
     enum err err = ERR_OK;
 
-    plot->has_only_owned = true;
+    planner->has_only_owned = true;
     for (size_t i = 0; err == ERR_OK && i < sizeof kinds / sizeof kinds[0]; i++) {
-        err = look_at_all(plot, builtin_kind(kinds[i]), namespace);
+        err = plan_kind(planner, builtin_kind(kinds[i]), namespace);
     }
-    plot->has_only_owned = false;
+    planner->has_only_owned = false;
     return err;
 }
 
-/* One object, and what comes with it. */
-static enum err look_at_one(struct plot *plot, const struct rollback_scope *scope)
+/* Plan a named object and its contents or dependents. */
+static enum err plan_named(struct rollback_planner *planner, const struct rollback_scope *scope)
 {
     struct object_key key = {.group = bytes_of_string(scope->kind->stored_group),
         .resource = bytes_of_string(scope->kind->plural),
         .namespace = scope->namespace,
         .name = scope->name};
-    const struct rollback *rollback = plot->rollback;
+    const struct rollback *rollback = planner->rollback;
     uint32_t count = rollback->count, refused = rollback->refused;
-    struct rollback_source whole = *plot->source;
-    struct plot rest = *plot;
-    bool is_there;
-    enum err err = look_at(plot, scope->kind, &key, &is_there);
+    struct rollback_source whole = *planner->source;
+    struct rollback_planner rest = *planner;
+    enum err err = rollback_plan_object(planner, scope->kind, &key);
 
-    if (err != ERR_OK || !is_there) {
-        return err != ERR_OK ? err : ERR_NOT_FOUND;
+    if (err != ERR_OK) {
+        return err;
     }
     if (rollback->count == count || rollback->steps[count].verb != ROLLBACK_UNDELETE) {
         return scope->kind->builtin == KIND_NAMESPACE && rollback->refused == refused &&
-                       plot->source->after == NULL
-                   ? look_at_kinds(plot, scope->name)
+                       planner->source->after == NULL
+                   ? plan_namespace(planner, scope->name)
                    : ERR_OK;
     }
-    /* What went because the object did comes back with it. */
+    /* Controllers deleted its dependents later than `after`; they come back too. */
     whole.after = NULL;
     rest.source = &whole;
-    return scope->kind->builtin == KIND_NAMESPACE ? look_at_kinds(&rest, scope->name)
-                                                  : look_at_past(&rest, scope->namespace);
+    return scope->kind->builtin == KIND_NAMESPACE ? plan_namespace(&rest, scope->name)
+                                                  : plan_dependents(&rest, scope->namespace);
 }
 
-static enum err look_at_scope(struct plot *plot)
+static enum err plan_scope(struct rollback_planner *planner)
 {
     enum err err = ERR_OK;
 
-    if (plot->scope->kind == NULL) {
-        return look_at_kinds(plot, bytes_of(NULL, 0));
+    if (planner->scope->kind == NULL) {
+        return plan_namespace(planner, bytes_of(NULL, 0));
     }
     for (int rank = 0; rank < RANKS; rank++) {
-        for (const struct rollback_scope *scope = plot->scope; err == ERR_OK && scope != NULL;
+        for (const struct rollback_scope *scope = planner->scope; err == ERR_OK && scope != NULL;
              scope = scope->also) {
             if (rollback_rank(scope->kind) == rank) {
-                err = look_at_one(plot, scope);
+                err = plan_named(planner, scope);
             }
         }
     }
@@ -728,7 +631,7 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     const struct rollback_scope *scope, const struct rollback_options *options)
 {
     struct rollback_source source = *given;
-    struct plot plot = {.rollback = rollback,
+    struct rollback_planner planner = {.rollback = rollback,
         .source = &source,
         .scope = scope,
         .options = options,
@@ -738,7 +641,7 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
     *rollback = (struct rollback){0};
     tree_init(&rollback->tree, source.arena);
     source.open = source.open != NULL ? source.open : open_stored;
-    err = look_at_scope(&plot);
+    err = plan_scope(&planner);
     if (err == ERR_OK && scope->also != NULL) {
         rollback_order(rollback);
     }

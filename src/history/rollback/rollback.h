@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The course back: what has to happen so that objects are again as they were.
+ * The rollback plan: the steps that restore objects to an earlier state.
  *
- *   view then, view now, scope, options ──▶ steps ──▶ the writer (writer/writing.h) ──▶ one entry
+ *   target state, current state, scope, options ──▶ steps ──▶ writer/writing.h ──▶ one log entry
  *
- * A step names an object, says what becomes of it, and has the document that it shall be. What
- * reactors make of others, they make again: only what nobody looks after is looked at here. What
- * the server decides of an object stays as it is now: its uid, status, finalizers, addresses.
+ * A step names an object, an action and the desired document. Objects that a controller manages
+ * get no step: the controller recreates them. rollback_exclusions.c lists every object and field
+ * that a rollback leaves alone. rollback_consequences.h predicts what controllers do afterwards.
  *
  * Owner    the caller's storage; documents and steps belong to the arena, keys and objects to the
  *          views.
@@ -22,84 +22,122 @@
 
 #define ROLLBACK_STEPS_MAX 65536u
 
-/* What is looked at; a zeroed scope is everything. */
+/* The objects to roll back; a zeroed scope is the whole cluster. */
 struct rollback_scope {
-    const struct schema_kind *kind; /* Of one object; a Namespace stands for all that is in it. */
+    const struct schema_kind *kind; /* Of one object; a Namespace includes its contents. */
     struct bytes namespace;
     struct bytes name;
-    const struct rollback_scope *also; /* Another object; NULL: there is none. */
+    const struct rollback_scope *also; /* The next object; NULL: there is none. */
 };
 
 struct rollback_options {
-    bool keeps_new; /* What was made since stays. */
-    bool replaces;  /* What cannot be changed is deleted; a second course makes it anew. */
-    bool restarts;  /* Pods that would not see a change are made anew by who looks after them. */
-    bool only_gone; /* Nothing but what is gone is made again. */
+    bool keeps_new; /* Do not delete objects that were created since. */
+    bool replaces; /* Delete objects whose immutable fields differ; a second plan recreates them. */
+    bool restarts; /* Restart workloads whose pods would not see a restored ConfigMap or Secret. */
+    bool only_gone; /* Only recreate deleted objects. */
 };
 
-/* Where the documents come from. */
+/* The states that a plan is computed from. */
 struct rollback_source {
-    const struct view *then;
-    /* With it, only what changed from `then` to `after` is taken back, and only where nobody has
-     * changed it since; NULL: everything is as it was then. */
+    const struct view *then; /* The target state. */
+    /* If set, only the changes from `then` to `after` are reverted, and only in fields that have
+     * not changed again since. */
     const struct view *after;
     const struct view *now;
+    bool is_fork; /* `then` comes from a fork's plan file and never existed in this cluster. */
+    /* Final versions of the Jobs and pods that finished after `then`; NULL: none are known. */
+    const struct object_map *finished;
     struct arena *arena;
     struct bytes now_text; /* RFC 3339. */
-    /* The document of an object of one of the views, with its secrets open; NULL: as it is stored.
-     */
+    /* Decode an object and decrypt its Secret values; NULL: use it as it is stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);
     void *data;
 };
 
 enum rollback_verb {
-    ROLLBACK_RESTORE,  /* It is there, and becomes what it was. */
-    ROLLBACK_UNDELETE, /* It is gone, and is made again; or it would go after its owner, and stays.
-                        */
-    ROLLBACK_DELETE,   /* It was made since. */
-    ROLLBACK_REPLACE,  /* It is deleted, to be made again. */
-    ROLLBACK_RESTART,  /* Its pods are made anew. */
-    ROLLBACK_REFUSE    /* It cannot be as it was: nothing happens to any object. */
+    ROLLBACK_RESTORE,  /* Update an existing object. */
+    ROLLBACK_UNDELETE, /* Recreate a deleted object, or save one from the garbage collector. */
+    ROLLBACK_DELETE,   /* Delete an object that was created since. */
+    ROLLBACK_REPLACE,  /* Delete an object so that it can be recreated. */
+    ROLLBACK_RESTART,  /* Restart the pods of a workload. */
+    ROLLBACK_REFUSE    /* The object cannot be restored, which aborts the whole plan. */
 };
 
 struct rollback_step {
     enum rollback_verb verb;
+    bool keeps_uid;           /* These three apply to a recreated object. */
+    bool keeps_creation_time; /* metadata.creationTimestamp. */
+    bool keeps_status;
+    bool needs_token; /* A token Secret for which the API server issues a new token. */
+    bool allocates;   /* A Service that needs a new ClusterIP or node port. */
     const struct schema_kind *kind;
     struct object_key key;
-    const struct object *then; /* NULL: there was none. */
-    const struct object *now;  /* NULL: there is none. */
-    struct doc old;            /* Of `now`; null. */
-    struct doc wanted;         /* What it becomes; null where it goes or is refused. */
-    struct doc managers;       /* An array: who is to manage what. */
-    bool keeps_uid;            /* Of one that is made again. */
-    bool keeps_status;         /* The same. */
-    struct bytes why;          /* It is refused, or what people should know. May be empty. */
-    struct doc readers;        /* Names of pods that keep what they began with; or null. */
+    const struct object *then;   /* NULL: it did not exist. */
+    const struct object *now;    /* NULL: it does not exist. */
+    const struct object *volume; /* The PersistentVolume to reserve for a recreated claim. */
+    struct doc old;              /* The document of `now`, or null. */
+    struct doc wanted;           /* The desired document; null for a deletion or refusal. */
+    struct doc managers;         /* The desired metadata.managedFields. */
+    struct bytes why;            /* The reason for a refusal, or a note. May be empty. */
+    struct doc readers;          /* Names of pods that keep the old values until restarted. */
+};
+
+enum rollback_effect {
+    ROLLBACK_DELETES_DATA,  /* A claim is deleted, and its volume with it. */
+    ROLLBACK_REUSES_VOLUME, /* A claim may bind to a volume that has another claim's data. */
+    ROLLBACK_RESTARTS_PODS, /* Pods of a workload are replaced. */
+    ROLLBACK_DELETES_PODS,  /* Pods of a workload are deleted and not replaced. */
+    ROLLBACK_RUNS_JOB,      /* A Job starts or resumes. */
+    ROLLBACK_COLLECTS,      /* A controller deletes the object. */
+    ROLLBACK_KEEPS          /* The object differs from the target state and is left as it is. */
+};
+
+/* Something that follows from a plan without being one of its steps. */
+struct rollback_consequence {
+    enum rollback_effect effect;
+    uint32_t pods; /* How many pods are restarted or deleted. */
+    const struct schema_kind *kind;
+    struct object_key key;
+    struct bytes volume;        /* Name of a deleted claim's PersistentVolume, or empty. */
+    struct bytes why;           /* May be empty. */
+    const struct object *guard; /* The prediction depends on this version of an object; or NULL. */
 };
 
 struct rollback {
     struct tree tree;
-    struct rollback_step *steps; /* In the order in which they are to be written. */
+    struct rollback_step *steps; /* In the order in which they are written. */
     uint32_t count, capacity;
     uint32_t refused; /* Steps that are ROLLBACK_REFUSE. */
+    struct rollback_consequence *consequences;
+    uint32_t consequences_count, consequences_capacity;
+    uint32_t data_losses; /* Consequences for which rollback_loses_data() holds. */
+    bool is_incomplete;   /* The prediction of consequences reached a limit. */
 };
 
-/* Find the course. ERR_NOT_FOUND: neither view has one of the objects. ERR_TOO_MANY, ERR_TOO_BIG,
- * ERR_NO_MEMORY, ERR_CORRUPT; errors of open(). */
+/* Compute the steps, and the ROLLBACK_KEEPS consequences. ERR_NOT_FOUND: a named object is in none
+ * of the views. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT; errors of open(). */
 MUST_USE enum err rollback_plan(struct rollback *rollback, const struct rollback_source *source,
     const struct rollback_scope *scope, const struct rollback_options *options);
 
-/* A name that says what the course does: "4710-9f3c01ab". The first number is `revision`; as long
- * as the second part is the same, so is what happens, whatever has changed besides. ERR_NO_MEMORY,
- * ERR_TOO_BIG. */
+/* The plan ID, such as "4710-9f3c01ab": `revision`, and a hash of the steps and of the data that
+ * would be lost. Unrelated changes do not affect the hash. ERR_NO_MEMORY, ERR_TOO_BIG. */
 MUST_USE enum err rollback_plan_id(
     struct rollback *rollback, uint64_t revision, struct bytes *out_name);
 
-/* "restore", "undelete", as people read it. */
+/* "restore", "undelete" and so on. */
 const char *rollback_verb_name(enum rollback_verb verb);
 
-/* What `object` says that a course brings back: without its status and what the server decides. */
+/* Whether the effect needs the user's confirmation (--delete-data). */
+static inline bool rollback_loses_data(enum rollback_effect effect)
+{
+    return effect == ROLLBACK_DELETES_DATA || effect == ROLLBACK_REUSES_VOLUME;
+}
+
+/* Whether the object is a Job or pod that has succeeded or failed. */
+bool rollback_is_finished(const struct schema_kind *kind, const struct doc *object);
+
+/* The part of `object` that a rollback restores: no status and no server-managed metadata. */
 struct doc rollback_restorable_fields(
     struct tree *tree, const struct schema_kind *kind, const struct doc *object);
 

@@ -1,50 +1,157 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "history/rollback/rollback_claim.h"
+/* Rollback of PersistentVolumeClaims: a claim keeps its volume, and never gets another claim's. */
+#include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
+#include "schema/quantity.h"
 #include "state/object_doc.h"
 
-#define NOTES "metadata annotations "
+#define ANNOTATION "metadata annotations "
+#define BIND_COMPLETED ANNOTATION "pv.kubernetes.io/bind-completed"
+#define BOUND_BY_CONTROLLER ANNOTATION "pv.kubernetes.io/bound-by-controller"
 
-static const char *const given[] = {
-    "spec volumeName",
-    NOTES "pv.kubernetes.io/bind-completed",
-    NOTES "pv.kubernetes.io/bound-by-controller",
-    NOTES "volume.kubernetes.io/selected-node",
-    NOTES "volume.kubernetes.io/storage-provisioner",
-};
-
-void rollback_claim_keep(struct tree *tree, const struct doc *present, struct doc *claim)
+/* Copy the fields that the volume binder sets; a NULL `from` removes them. */
+static void copy_binding(struct tree *tree, const struct doc *from, struct doc *claim)
 {
-    const struct doc *notes;
+    static const char *const paths[] = {"spec volumeName", BIND_COMPLETED, BOUND_BY_CONTROLLER,
+        ANNOTATION "volume.kubernetes.io/selected-node",
+        ANNOTATION "volume.kubernetes.io/storage-provisioner",
+        ANNOTATION "volume.beta.kubernetes.io/storage-provisioner"};
 
-    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
-        doc_path_set(tree, claim, given[i], doc_path_get(present, given[i]));
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        doc_path_set(tree, claim, paths[i], doc_path_get(from, paths[i]));
     }
-    notes = doc_path_get(claim, "metadata annotations");
-    if (notes != NULL && tree_count(notes) == 0) {
+    if (tree_count(doc_path_get(claim, "metadata annotations")) == 0) {
         doc_path_set(tree, claim, "metadata annotations", NULL);
     }
 }
 
-bool rollback_claim_find(struct tree *tree, const struct view *now, struct doc *claim)
-{
-    struct bytes uid = tree_text(tree_at(claim, "metadata"), "uid");
-    struct object_key key = {.resource = bytes_of_string("persistentvolumes"),
-        .name = tree_text(tree_at(claim, "spec"), "volumeName")};
-    const struct object *object = key.name.size == 0 ? NULL : view_get(now, &key);
-    struct doc volume = doc_object(), nothing = doc_object();
+/* -- Existing claims --------------------------------------------------------------------------- */
 
+static struct bytes size_of(const struct doc *claim)
+{
+    return tree_text(tree_at(claim, "spec.resources.requests"), "storage");
+}
+
+static bool is_larger(const struct doc *claim, const struct doc *other)
+{
+    struct quantity size, other_size;
+
+    return quantity_parse(size_of(claim), &size) == ERR_OK &&
+           quantity_parse(size_of(other), &other_size) == ERR_OK &&
+           quantity_compare(&size, &other_size) > 0;
+}
+
+void rollback_claim_restore(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct doc *claim, struct rollback_step *step)
+{
+    struct tree *tree = planner->tree;
+    const struct doc *attributes = tree_at(claim, "spec.volumeAttributesClassName");
+    struct doc spec;
+
+    copy_binding(tree, &subject->is, claim);
+    if (subject->is_named && planner->options->replaces) {
+        return;
+    }
+    spec = tree_shallow(tree, tree_at(&subject->is, "spec"));
+    if (attributes != NULL) {
+        tree_set(tree, &spec, "volumeAttributesClassName", *attributes);
+    }
+    if (rollback_is_same_uid(subject->then, subject->now) && is_larger(claim, &subject->is)) {
+        tree_set(tree, &spec, "resources", *tree_at(claim, "spec.resources"));
+    }
+    if (is_larger(&subject->is, claim)) {
+        rollback_add_note(tree, step,
+            text_format(tree->arena, "the size stays %.*s: a volume cannot shrink",
+                TEXT_OF(size_of(&subject->is))));
+    } else if (!rollback_is_equal(&spec, tree_at(claim, "spec"))) {
+        rollback_add_note(tree, step, bytes_of_string("the spec is immutable and stays unchanged"));
+    }
+    tree_set(tree, claim, "spec", spec);
+}
+
+/* -- Deleted claims ---------------------------------------------------------------------------- */
+
+/* `out_volume` is null where the view has no such PersistentVolume. */
+static const struct object *read_volume(
+    struct tree *tree, const struct view *view, struct bytes name, struct doc *out_volume)
+{
+    struct object_key key = {.resource = bytes_of_string("persistentvolumes"), .name = name};
+    const struct object *object = view_get(view, &key);
+
+    *out_volume = doc_null();
     if (object != NULL && tree->err == ERR_OK) {
         tree->err =
-            object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, tree->arena, &volume);
+            object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, tree->arena, out_volume);
     }
-    if (key.name.size == 0 ||
-        bytes_are_equal(uid, tree_text(tree_at(&volume, "spec.claimRef"), "uid"))) {
-        return true;
+    return object;
+}
+
+static bool is_bound_to(const struct doc *volume, struct bytes claim_uid)
+{
+    return bytes_are_equal(tree_text(tree_at(volume, "spec.claimRef"), "uid"), claim_uid);
+}
+
+/* Whether claimRef is missing, or reserves the volume for a claim of this name. */
+static bool is_available_to(const struct doc *volume, const struct object_key *claim)
+{
+    const struct doc *holder = tree_at(volume, "spec.claimRef");
+
+    return holder == NULL ||
+           (tree_text(holder, "uid").size == 0 &&
+               bytes_are_equal(tree_text(holder, "namespace"), claim->namespace) &&
+               bytes_are_equal(tree_text(holder, "name"), claim->name));
+}
+
+/* A node or CSI driver may erase a released volume at any moment, and cannot be stopped. */
+static bool is_being_reclaimed(const struct doc *volume)
+{
+    const struct doc *status = tree_at(volume, "status");
+
+    return tree_at(volume, "metadata.deletionTimestamp") != NULL ||
+           text_is(tree_text(status, "reason"), "FolderRemoved") ||
+           (text_is(tree_text(status, "phase"), "Released") &&
+               text_is(
+                   tree_text(tree_at(volume, "spec"), "persistentVolumeReclaimPolicy"), "Delete"));
+}
+
+void rollback_claim_undelete(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step)
+{
+    struct tree *tree = planner->tree;
+    struct bytes uid = tree_text(tree_at(&subject->was, "metadata"), "uid");
+    struct bytes named = tree_text(tree_at(&subject->was, "spec"), "volumeName");
+    /* A claim that was still pending may have been provisioned since. */
+    struct bytes name = named.size > 0 ? named : text_format(tree->arena, "pvc-%.*s", TEXT_OF(uid));
+    struct doc volume, old_volume, name_doc = doc_string(name);
+    const struct object *object = read_volume(tree, planner->source->now, name, &volume);
+    bool is_own;
+
+    (void)read_volume(tree, planner->source->then, name, &old_volume);
+    is_own = named.size == 0 || is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
+    if (object != NULL && is_own && !is_being_reclaimed(&volume) &&
+        (is_bound_to(&volume, uid) || is_available_to(&volume, &subject->key))) {
+        doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
+        step->volume = object;
+        step->why = text_format(tree->arena, "reattached to volume %.*s", TEXT_OF(name));
+        return;
     }
-    rollback_claim_keep(tree, &nothing, claim);
-    return false;
+    if (object == NULL && named.size == 0) {
+        return;
+    }
+    if (!is_own && doc_path_get(&subject->was, BOUND_BY_CONTROLLER) == NULL) {
+        return; /* The user chose the volume name; the binder decides whether it can be used. */
+    }
+    copy_binding(tree, NULL, &step->wanted);
+    /* A provisioned volume is named after the claim's uid, and the old name is still in use. */
+    step->keeps_uid = object == NULL;
+    if (!planner->source->is_fork) {
+        step->why = text_format(tree->arena,
+            "volume %.*s %s: the claim comes back without its data", TEXT_OF(name),
+            object == NULL                ? "no longer exists"
+            : is_being_reclaimed(&volume) ? "is being deleted"
+                                          : "belongs to another claim");
+    }
 }

@@ -1,31 +1,112 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Inside a course: what its parts share.
+ * What the parts of the rollback planner share.
  *
- * Owner    rollback.c; only the files course*.c include this.
- * Thread   any: pure functions.
+ * Owner    rollback.c; only the files rollback*.c include this.
+ * Thread   any: pure functions. Allocation failures stick in the plan's tree.
  */
 #ifndef HISTORY_ROLLBACK_ROLLBACK_IMPL_H
 #define HISTORY_ROLLBACK_ROLLBACK_IMPL_H
 
 #include "history/rollback/rollback.h"
+#include "state/object_peek.h"
 
-/* Where `kubectl rollout restart` says that pods are to be made anew (doc_path.h). */
+/* The annotation that `kubectl rollout restart` sets, as a path of doc_path.h. */
 #define ROLLBACK_RESTARTED "spec template metadata annotations kubectl.kubernetes.io/restartedAt"
+
+struct rollback_planner {
+    struct rollback *rollback;
+    const struct rollback_source *source;
+    const struct rollback_scope *scope;
+    const struct rollback_options *options;
+    struct tree *tree;
+    bool has_only_owned; /* Consider only the dependents of a recreated owner. */
+};
+
+/* One object in each of the source's views; NULL where it does not exist. */
+struct rollback_subject {
+    const struct schema_kind *kind;
+    struct object_key key;
+    const struct object *then, *after, *now;
+    struct doc was, is; /* The documents of `then` and `now`, or null. */
+    bool is_named;      /* The request names it. */
+};
+
+static inline bool rollback_is_terminating(const struct object *object)
+{
+    return object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+static inline bool rollback_is_same_uid(const struct object *a, const struct object *b)
+{
+    return a != NULL && b != NULL && memcmp(object_uid(a), object_uid(b), OBJECT_UID_SIZE) == 0;
+}
+
+/* Either document may be NULL. */
+static inline bool rollback_is_equal(const struct doc *a, const struct doc *b)
+{
+    return a == NULL || b == NULL ? a == b : doc_is_equal(a, b);
+}
+
+/* rollback.c: add the step for one object, if it needs one. ERR_NOT_FOUND: no view has it. */
+MUST_USE enum err rollback_plan_object(
+    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key);
+
+/* -- rollback_order.c -------------------------------------------------------------------------- */
 
 /* ERR_TOO_MANY, ERR_NO_MEMORY. */
 MUST_USE enum err rollback_add(struct rollback *rollback, const struct rollback_step *step);
+MUST_USE enum err rollback_add_consequence(
+    struct rollback *rollback, const struct rollback_consequence *consequence);
 
-/* What others need is written first. */
+/* Append a sentence to the step's note. */
+void rollback_add_note(struct tree *tree, struct rollback_step *step, struct bytes text);
+
+/* Kinds of a lower rank are written first, because others depend on them. */
 int rollback_rank(const struct schema_kind *kind);
 
-/* Several objects that are asked for come in any order, and may bring each other along: put the
- * steps into that of all others, one for each object. rollback_order.c. */
+/* Sort the steps by rank and key, and remove duplicates. */
 void rollback_order(struct rollback *rollback);
 
-/* Name the pods that read what changes, but keep what they began with: by their environment, or by
- * a part of a volume. `restarts`: whoever looks after them makes them anew. rollback_stale_pods.c.
- * Errors as rollback_plan(). */
+/* -- rollback_exclusions.c --------------------------------------------------------------------- */
+
+/* Whether a rollback never touches the object. */
+bool rollback_excludes_object(const struct rollback_subject *subject);
+
+/* Reset the fields of `target` that must stay as they are to their current values. The step gets a
+ * note about each one that matters to the user, and may become a refusal. */
+void rollback_exclude_fields(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct doc *target, struct rollback_step *step);
+
+/* Copy the annotations that controllers maintain from `from` to `object`; NULL removes them. */
+void rollback_copy_controller_annotations(
+    struct tree *tree, const struct doc *from, struct doc *object);
+
+/* -- Rules for single kinds. Those that return false leave a deleted object deleted. ----------- */
+
+/* rollback_claim.c: an existing claim keeps its volume and size. */
+void rollback_claim_restore(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct doc *claim, struct rollback_step *step);
+
+/* rollback_claim.c: a recreated claim gets its own volume back, or a new one. */
+void rollback_claim_undelete(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct rollback_step *step);
+
+/* rollback_service.c: replace addresses and node ports that another Service has taken since. */
+void rollback_service_reallocate(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct doc *service, struct rollback_step *step);
+
+/* rollback_token.c: make a token Secret match its ServiceAccount. */
+bool rollback_token_review(struct rollback_planner *planner, const struct rollback_subject *subject,
+    struct doc *secret, struct rollback_step *step);
+
+/* rollback_job.c: a Job or pod that has finished does not run again. */
+bool rollback_job_undelete(struct rollback_planner *planner, const struct rollback_subject *subject,
+    struct rollback_step *step);
+
+/* rollback_stale_pods.c: list the pods that read a restored ConfigMap or Secret only at start,
+ * through environment variables or a subPath. With `restarts`, restart their workloads. Errors as
+ * rollback_plan(). */
 MUST_USE enum err rollback_note_readers(
     struct rollback *rollback, const struct rollback_source *source, bool restarts);
 

@@ -15,7 +15,7 @@ static bool begins_with_one(struct bytes name, const char *const *prefixes)
 
 struct bytes rollback_managers_scaler(const struct doc *object)
 {
-    static const char *const peoples[] = {
+    static const char *const interactive[] = {
         "kubectl", "reckon", "k9s", "headlamp", "Mozilla", "lens", "node-fetch", NULL};
     const struct doc *managers = tree_at(object, "metadata.managedFields");
 
@@ -24,11 +24,20 @@ struct bytes rollback_managers_scaler(const struct doc *object)
         struct bytes name = tree_text(entry, "manager");
         if (text_is(tree_text(entry, "subresource"), "scale") &&
             doc_path_get(entry, "fieldsV1 f:spec f:replicas") != NULL &&
-            !begins_with_one(name, peoples)) {
+            !begins_with_one(name, interactive)) {
             return name;
         }
     }
     return bytes_of(NULL, 0);
+}
+
+bool rollback_managers_is_target(
+    const struct doc *autoscaler, const struct schema_kind *kind, struct bytes name)
+{
+    const struct doc *target = tree_at(autoscaler, "spec.scaleTargetRef");
+
+    return text_is(tree_text(target, "kind"), kind->kind) &&
+           bytes_are_equal(tree_text(target, "name"), name);
 }
 
 struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
@@ -44,10 +53,10 @@ struct bytes rollback_managers_autoscaler(const struct view *view, const struct 
         err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(arena);
         struct object_key found;
         struct doc doc = doc_object();
         const struct schema_kind *scaler = NULL;
-        const struct doc *target;
 
         err = object_key_decode(object_key_encoded(object), &found);
         if (err == ERR_OK) {
@@ -56,11 +65,10 @@ struct bytes rollback_managers_autoscaler(const struct view *view, const struct 
         if (scaler != NULL) {
             err = object_doc_of(object, scaler, 0, arena, &doc);
         }
-        target = tree_at(&doc, "spec.scaleTargetRef");
-        if (err == ERR_OK && text_is(tree_text(target, "kind"), kind->kind) &&
-            bytes_are_equal(tree_text(target, "name"), key->name)) {
+        if (err == ERR_OK && rollback_managers_is_target(&doc, kind, key->name)) {
             return found.name;
         }
+        arena_release(arena, mark);
     }
     return bytes_of(NULL, 0);
 }

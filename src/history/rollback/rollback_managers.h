@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What an object says of itself that matters for the way back: tools that set its fields again and
- * again, by their names among its managers (metadata.managedFields), and whether it is whole.
+ * Autoscalers and GitOps tools that keep rewriting an object, recognised by their names in
+ * metadata.managedFields, and other facts about an object that the rollback planner needs.
  *
  * Owner    texts point into the document.
  * Thread   any: pure functions.
@@ -13,20 +13,24 @@
 #include "schema/tree.h"
 #include "state/view.h"
 
-/* Who sets spec.replicas by the subresource "scale" as an autoscaler does; empty: people do. */
+/* The non-interactive tool that sets spec.replicas through "scale"; empty: there is none. */
 struct bytes rollback_managers_scaler(const struct doc *object);
 
-/* The HorizontalPodAutoscaler in `view` that does so for the object of `kind` with this key. */
+/* Whether the HorizontalPodAutoscaler scales the object of this kind and name. */
+bool rollback_managers_is_target(
+    const struct doc *autoscaler, const struct schema_kind *kind, struct bytes name);
+
+/* The name of the HorizontalPodAutoscaler in `view` that scales the object; empty: none. */
 struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
     const struct object_key *key, struct arena *arena);
 
-/* Who applies the object from a repository, and will do so again; empty: nobody. */
+/* The GitOps tool that applies the object; empty: there is none. */
 struct bytes rollback_managers_applier(const struct doc *object);
 
-/* Whether its data was taken out of the log (redacted.h). */
+/* Whether this version was redacted from the log (redacted.h). */
 bool rollback_managers_is_redacted(const struct doc *object);
 
-/* Whether both are the same version of an object, or none. */
+/* Whether both are the same version of an object, or both are NULL. */
 bool rollback_managers_is_version(const struct object *a, const struct object *b);
 
 #endif

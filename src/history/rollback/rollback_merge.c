@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/rollback_merge.h"
 
-/* The same place in the three documents; NULL where one has none. */
+/* The same field in the three documents; NULL where it is missing. */
 struct place {
     const struct doc *before, *after, *now;
 };
@@ -60,7 +60,7 @@ static struct doc merge_members(
     return merged;
 }
 
-/* Lists that kept their length are taken element by element. */
+/* Lists of unchanged length are merged element by element. */
 static struct doc merge_elements(
     struct tree *tree, const struct place *at, unsigned depth, bool *partial)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One change taken back, while what others have changed since stays.
+ * Three-way merge that reverts one change and keeps later changes.
  *
- * Owner    what comes out belongs to the tree's arena and shares what did not change.
+ * Owner    the result belongs to the tree's arena and shares unchanged parts with the input.
  * Thread   any: pure functions.
  * Limit    the nesting of documents.
  */
@@ -11,9 +11,9 @@
 
 #include "schema/tree.h"
 
-/* `now` without what made `after` of `before`. What has changed again since stays, and
- * `out_is_partial` says that there is some. Each may be NULL: it was not there; so may what comes
- * out, whose type is null then. Failures of memory stick in the tree. */
+/* `now` with the change from `before` to `after` reverted. Fields that have changed again since
+ * keep their value, which sets `out_is_partial`. A NULL input means a missing value, and so does a
+ * null result. Allocation failures stick in the tree. */
 struct doc rollback_merge(struct tree *tree, const struct doc *before, const struct doc *after,
     const struct doc *now, bool *out_is_partial);
 

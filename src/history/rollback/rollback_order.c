@@ -1,10 +1,70 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Steps in the order in which they are written, one for each object. */
+/* The lists of a plan: adding steps and consequences, and ordering the steps. */
 #include "history/rollback/rollback_impl.h"
 
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "schema/builtin.h"
+
+enum { CAPACITY_MIN = 16 };
+
+/* A copy of the full array `items` with twice the capacity; NULL without memory. */
+static void *grow(struct arena *arena, const void *items, size_t item_size, uint32_t *capacity)
+{
+    uint32_t count = *capacity, grown_capacity = count == 0 ? CAPACITY_MIN : 2 * count;
+    void *grown = arena_alloc_array(arena, grown_capacity, item_size);
+
+    if (grown == NULL) {
+        return NULL;
+    }
+    if (count > 0) {
+        memcpy(grown, items, count * item_size);
+    }
+    *capacity = grown_capacity;
+    return grown;
+}
+
+enum err rollback_add(struct rollback *rollback, const struct rollback_step *step)
+{
+    if (rollback->count == ROLLBACK_STEPS_MAX) {
+        return ERR_TOO_MANY;
+    }
+    if (rollback->count == rollback->capacity) {
+        void *grown =
+            grow(rollback->tree.arena, rollback->steps, sizeof *step, &rollback->capacity);
+        if (grown == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        rollback->steps = grown;
+    }
+    rollback->refused += step->verb == ROLLBACK_REFUSE ? 1 : 0;
+    rollback->steps[rollback->count++] = *step;
+    return rollback->tree.err;
+}
+
+enum err rollback_add_consequence(
+    struct rollback *rollback, const struct rollback_consequence *consequence)
+{
+    if (rollback->consequences_count == rollback->consequences_capacity) {
+        void *grown = grow(rollback->tree.arena, rollback->consequences, sizeof *consequence,
+            &rollback->consequences_capacity);
+        if (grown == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        rollback->consequences = grown;
+    }
+    rollback->data_losses += rollback_loses_data(consequence->effect) ? 1 : 0;
+    rollback->consequences[rollback->consequences_count++] = *consequence;
+    return rollback->tree.err;
+}
+
+void rollback_add_note(struct tree *tree, struct rollback_step *step, struct bytes text)
+{
+    step->why = step->why.size == 0
+                    ? text
+                    : text_format(tree->arena, "%.*s; %.*s", TEXT_OF(step->why), TEXT_OF(text));
+}
 
 int rollback_rank(const struct schema_kind *kind)
 {
@@ -16,7 +76,7 @@ static int compare(const void *a, const void *b)
     const struct rollback_step *left = a, *right = b;
     int order = rollback_rank(left->kind) - rollback_rank(right->kind);
 
-    if (order == 0 && left->kind != right->kind) { /* As the table of kinds has them. */
+    if (order == 0 && left->kind != right->kind) { /* In the order of the table of kinds. */
         order = left->kind < right->kind ? -1 : 1;
     }
     order = order != 0 ? order : bytes_compare(left->key.namespace, right->key.namespace);

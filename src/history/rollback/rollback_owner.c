@@ -6,6 +6,8 @@
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 
+enum { OWNERS_DEEP = 4 };
+
 static bool covers(const struct rollback_scope *scope, const struct object_key *key)
 {
     if (scope->kind == NULL) {
@@ -21,8 +23,7 @@ static bool covers(const struct rollback_scope *scope, const struct object_key *
            bytes_are_equal(key->name, scope->name);
 }
 
-/* Whether the object with this key is asked for. */
-static bool is_covered(const struct rollback_scope *scope, const struct object_key *key)
+bool rollback_scope_covers(const struct rollback_scope *scope, const struct object_key *key)
 {
     while (scope != NULL && !covers(scope, key)) {
         scope = scope->also;
@@ -30,27 +31,34 @@ static bool is_covered(const struct rollback_scope *scope, const struct object_k
     return scope != NULL;
 }
 
+static struct object_key key_of(
+    const struct schema_kind *kind, struct bytes namespace, const struct object_owner *owner)
+{
+    return (struct object_key){.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = kind->is_namespaced ? namespace : bytes_of(NULL, 0),
+        .name = owner->name};
+}
+
 enum rollback_owner rollback_owner_judge(const struct rollback_source *source,
     const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner)
 {
     const struct schema_kind *kind = schema_kind_typed(owner->version, owner->kind);
-    struct object_key key = {.name = owner->name};
+    struct object_key key;
     const struct object *object;
     bool returns;
 
     if (kind == NULL) {
-        return ROLLBACK_OWNER_GONE;
+        return ROLLBACK_OWNER_THERE; /* As the garbage collector assumes. */
     }
-    key.group = bytes_of_string(kind->stored_group);
-    key.resource = bytes_of_string(kind->plural);
-    key.namespace = kind->is_namespaced ? namespace : key.namespace;
+    key = key_of(kind, namespace, owner);
     object = view_get(source->now, &key);
-    /* Pods and ServiceAccounts come back as others. */
+    /* Recreated pods and ServiceAccounts get new uids. */
     returns = object == NULL && kind->builtin != KIND_POD &&
-              kind->builtin != KIND_SERVICE_ACCOUNT && is_covered(scope, &key);
+              kind->builtin != KIND_SERVICE_ACCOUNT && rollback_scope_covers(scope, &key);
     object = returns ? view_get(source->then, &key) : object;
     if (returns && object != NULL && object_peek_has(object, "metadata", "deletionTimestamp")) {
-        return ROLLBACK_OWNER_GONE; /* It was as good as gone. */
+        return ROLLBACK_OWNER_GONE; /* It was already being deleted. */
     }
     if (object == NULL || memcmp(object_uid(object), owner->uid, OBJECT_UID_SIZE) != 0) {
         return ROLLBACK_OWNER_GONE;
@@ -97,4 +105,26 @@ void rollback_owner_trim(struct tree *tree, const struct rollback_source *source
         doc_path_set(
             tree, object, "metadata ownerReferences", standing.count > 0 ? &standing : NULL);
     }
+}
+
+const struct object *rollback_owner_top(const struct view *view, const struct object *object)
+{
+    struct object_owner owner;
+    struct object_key key;
+
+    for (int i = 0; i < OWNERS_DEEP && object_peek_controller(object, &owner); i++) {
+        const struct schema_kind *kind = schema_kind_typed(owner.version, owner.kind);
+        const struct object *above;
+
+        if (kind == NULL || object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
+            break;
+        }
+        key = key_of(kind, key.namespace, &owner);
+        above = view_get(view, &key);
+        if (above == NULL || memcmp(object_uid(above), owner.uid, OBJECT_UID_SIZE) != 0) {
+            break;
+        }
+        object = above;
+    }
+    return object;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Owners on the way back: which of them stand when all is done, and what is left behind until then.
+ * Owner references in a rollback: which owners exist once the plan is applied.
  *
  * Owner    documents belong to the tree's arena.
  * Thread   any: pure functions.
@@ -12,22 +12,28 @@
 #include "state/object_peek.h"
 
 enum rollback_owner {
-    ROLLBACK_OWNER_GONE,   /* And it stays so, or another has its name. */
-    ROLLBACK_OWNER_THERE,  /* All the time. */
-    ROLLBACK_OWNER_RETURNS /* It is gone, and comes back as the same object. */
+    ROLLBACK_OWNER_GONE,   /* It stays deleted, or another object has its name. */
+    ROLLBACK_OWNER_THERE,  /* It exists. */
+    ROLLBACK_OWNER_RETURNS /* The plan recreates it with the same uid. */
 };
 
-/* What becomes of an owner that an object in `namespace` names. */
+/* Whether the scope includes the object with this key. */
+bool rollback_scope_covers(const struct rollback_scope *scope, const struct object_key *key);
+
+/* Classify an owner of an object in `namespace`. */
 enum rollback_owner rollback_owner_judge(const struct rollback_source *source,
     const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner);
 
-/* Whether `object`, which is there, has an owner that returns: the garbage collector may have
- * decided already that the object goes. */
+/* Whether the plan recreates an owner of the existing `object`. The garbage collector may already
+ * have decided to delete the object. */
 bool rollback_owner_left(const struct rollback_source *source, const struct rollback_scope *scope,
     const struct object *object);
 
-/* Take references to owners that are gone out of `object`, which would go after them. */
+/* Remove references to deleted owners, which would get `object` garbage-collected. */
 void rollback_owner_trim(struct tree *tree, const struct rollback_source *source,
     const struct rollback_scope *scope, struct bytes namespace, struct doc *object);
+
+/* The workload at the top of the object's chain of controllers; the object if it has none. */
+const struct object *rollback_owner_top(const struct view *view, const struct object *object);
 
 #endif

@@ -8,7 +8,7 @@
 
 enum { NAME_SIZE = 4, STEP_TEXT_MAX = 32 << 20 };
 
-/* Go on from `hash` with what the step makes of the object. */
+/* Add the step's action, key and documents to `hash`. */
 static enum err hash_step(
     struct tree *tree, const struct rollback_step *step, uint8_t hash[SHA256_SIZE])
 {
@@ -19,10 +19,10 @@ static enum err hash_step(
 
     buffer_init(&text, STEP_TEXT_MAX);
     for (size_t i = 0; err == ERR_OK && i < sizeof documents / sizeof documents[0]; i++) {
-        /* What comes back is the same, whether the garbage collector has been there or not. */
+        /* The ID must not depend on whether the garbage collector has deleted it yet. */
         if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {
-            struct doc essence = rollback_restorable_fields(tree, step->kind, documents[i]);
-            err = tree->err == ERR_OK ? doc_json_encode(&essence, DOC_JSON_CANONICAL, &text)
+            struct doc fields = rollback_restorable_fields(tree, step->kind, documents[i]);
+            err = tree->err == ERR_OK ? doc_json_encode(&fields, DOC_JSON_CANONICAL, &text)
                                       : tree->err;
         }
     }
@@ -33,6 +33,17 @@ static enum err hash_step(
         sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
     }
     return err;
+}
+
+/* A confirmation by plan ID covers only the claims and volumes that the dry run listed. */
+static void hash_data_loss(const struct rollback_consequence *loss, uint8_t hash[SHA256_SIZE])
+{
+    const uint8_t sizes[] = {
+        (uint8_t)loss->effect, (uint8_t)loss->key.namespace.size, (uint8_t)loss->key.name.size};
+    const struct bytes parts[] = {bytes_of(hash, SHA256_SIZE), bytes_of(sizes, sizeof sizes),
+        loss->key.namespace, loss->key.name, loss->volume};
+
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
 }
 
 enum err rollback_plan_id(struct rollback *rollback, uint64_t revision, struct bytes *out_name)
@@ -49,6 +60,11 @@ enum err rollback_plan_id(struct rollback *rollback, uint64_t revision, struct b
     }
     if (err != ERR_OK) {
         return err;
+    }
+    for (uint32_t i = 0; i < rollback->consequences_count; i++) {
+        if (rollback_loses_data(rollback->consequences[i].effect)) {
+            hash_data_loss(&rollback->consequences[i], hash);
+        }
     }
     text_write_hex(bytes_of(hash, NAME_SIZE), digits);
     *out_name = text_format(arena, "%llu-%s", (unsigned long long)revision, digits);

@@ -14,7 +14,7 @@ static bool has_others(const struct view *now, const uint8_t uid[UUID_SIZE])
     return index_walk_next(&walk) != NULL;
 }
 
-/* Whether the set had its size from a Deployment that was to have as many pods as it has now. */
+/* Whether the ReplicaSet had already been scaled to match its Deployment's replica count. */
 static bool is_sized(const struct view *then, const struct doc *set, struct bytes owner)
 {
     const struct doc *metadata = tree_at(set, "metadata");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Objects of the same controller on the way back: together they keep its bounds.
+ * Undelete of a Deployment's ReplicaSets without exceeding its replica count.
  *
  * Owner    documents belong to the tree's arena.
  * Thread   any: pure functions.
@@ -11,9 +11,9 @@
 #include "schema/tree.h"
 #include "state/view.h"
 
-/* `set`, a ReplicaSet, comes back with its Deployment, as that was `then`. It has no pods at first
- * where all sets together would have more than the Deployment may: others of it are left, or it had
- * just been given another size. */
+/* The ReplicaSet `set` is recreated with its Deployment. Scale it to zero if other ReplicaSets of
+ * the Deployment still exist, or if the Deployment had just been scaled in `then`. The Deployment
+ * controller scales it up again. */
 void rollback_siblings_shrink(
     struct tree *tree, const struct view *then, const struct view *now, struct doc *set);
 

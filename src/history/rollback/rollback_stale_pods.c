@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pods that do not see that a ConfigMap or Secret has changed. */
+/* Pods that keep the old values of a restored ConfigMap or Secret until they restart. */
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
 #include "history/rollback/doc_path.h"
+#include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
-#include "state/object_peek.h"
 
-enum { OWNERS_DEEP = 4 };
-
-/* The steps that change what pods read: those of a kind stand together, in the order of keys. */
+/* The steps of one kind, which are adjacent and sorted by key. */
 struct span {
     uint32_t begin, end;
 };
@@ -21,7 +19,7 @@ struct search {
     struct span maps, secrets;
     struct object_key pod;
     bool restarts;
-    bool is_reader; /* The pod was named. */
+    bool is_reader; /* The pod reads a restored object. */
 };
 
 static struct span span_of(const struct rollback *rollback, enum builtin kind)
@@ -38,7 +36,7 @@ static struct span span_of(const struct rollback *rollback, enum builtin kind)
     return span;
 }
 
-/* The step that changes this object; NULL: it stays as it is, or is gone anyway. */
+/* The step that restores this object; NULL: there is none. */
 static struct rollback_step *find_step(
     const struct rollback *rollback, struct span span, struct bytes namespace, struct bytes name)
 {
@@ -105,7 +103,7 @@ static void note_volume(struct search *search, const struct doc *volume)
     }
 }
 
-/* A part of a volume is mounted as it is when the container begins. */
+/* A subPath mount is not updated after the container has started. */
 static void note_parts(struct search *search, const struct doc *spec, const struct doc *container)
 {
     const struct doc *mounts = tree_at(container, "volumeMounts");
@@ -126,25 +124,6 @@ static void note_parts(struct search *search, const struct doc *spec, const stru
 }
 
 /* -- Restarts ---------------------------------------------------------------------------------- */
-
-static const struct object *owner_of(const struct search *search, const struct object *object)
-{
-    struct object_owner owner;
-    const struct schema_kind *kind;
-    struct object_key key = {.namespace = search->pod.namespace};
-
-    if (!object_peek_controller(object, &owner)) {
-        return NULL;
-    }
-    kind = schema_kind_typed(owner.version, owner.kind);
-    if (kind == NULL) {
-        return NULL;
-    }
-    key.group = bytes_of_string(kind->stored_group);
-    key.resource = bytes_of_string(kind->plural);
-    key.name = owner.name;
-    return view_get(search->source->now, &key);
-}
 
 static enum err restart(struct search *search, const struct object *object)
 {
@@ -175,17 +154,12 @@ static enum err restart(struct search *search, const struct object *object)
     return rollback_add(rollback, &step);
 }
 
-/* Whoever looks after the pod by a template makes it anew. Others have to be told. */
+/* Only workloads with rolling updates can be restarted. Other pods are just listed. */
 static enum err restart_owner(struct search *search, const struct object *pod)
 {
-    const struct object *top = pod;
-    const struct object *above = owner_of(search, pod);
+    const struct object *top = rollback_owner_top(search->source->now, pod);
     struct object_key key;
 
-    for (int i = 0; i < OWNERS_DEEP && above != NULL; i++) {
-        top = above;
-        above = owner_of(search, top);
-    }
     if (object_key_decode(object_key_encoded(top), &key) != ERR_OK) {
         return ERR_CORRUPT;
     }
@@ -222,7 +196,7 @@ static enum err look_at_pod(struct search *search, const struct object *object)
     return search->is_reader && search->restarts ? restart_owner(search, object) : ERR_OK;
 }
 
-/* The namespace that all these steps are in; empty: there are several. */
+/* The namespace of all these steps; empty if there are several. */
 static struct bytes common_namespace(const struct rollback *rollback, struct span a, struct span b)
 {
     const struct rollback_step *steps = rollback->steps;

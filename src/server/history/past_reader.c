@@ -83,6 +83,7 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     reading->point = point;
     asked->revision = point.revision;
     asked->time_ms = point.time_ms;
+    asked->other_revision = point.other_revision;
     return err == ERR_OK && asked->fork != NULL ? make_fork(reading) : err;
 }
 

@@ -86,6 +86,17 @@ void service_alloc_delete(struct granting *granting, const struct object_key *ke
     }
 }
 
+bool service_alloc_is_given(const struct service_alloc *grant, const struct object_key *key)
+{
+    for (uint32_t i = 0; i < grant->made_count; i++) {
+        if (bytes_are_equal(grant->made[i].key.resource, key->resource) &&
+            bytes_are_equal(grant->made[i].key.name, key->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err service_alloc_holder(const struct view *view, struct bytes namespace, struct bytes name,
     struct arena *arena, struct doc *out_spec)
 {

@@ -55,4 +55,8 @@ struct doc service_alloc_address(
 MUST_USE enum err service_alloc_is_stale(
     const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale);
 
+/* Whether a Service other than `service` uses the node port. Errors as above. */
+MUST_USE enum err service_alloc_is_port_taken(const struct view *view,
+    const struct object_key *service, int64_t number, struct arena *arena, bool *out_is_taken);
+
 #endif

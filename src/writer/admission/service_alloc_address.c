@@ -179,18 +179,6 @@ enum err service_alloc_is_stale(
     return err;
 }
 
-/* Whether the same command gives it to another Service. */
-static bool is_given(const struct service_alloc *grant, const struct object_key *key)
-{
-    for (uint32_t i = 0; i < grant->made_count; i++) {
-        if (bytes_are_equal(grant->made[i].key.resource, key->resource) &&
-            bytes_are_equal(grant->made[i].key.name, key->name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Take the address, unless somebody has it. */
 static bool take(struct granting *granting, struct bytes address)
 {
@@ -205,7 +193,7 @@ static bool take(struct granting *granting, struct bytes address)
         granting->err =
             service_alloc_is_stale(grant->view, object, granting->tree->arena, &is_stale);
     }
-    if (granting->err != ERR_OK || !is_stale || is_given(grant, &key)) {
+    if (granting->err != ERR_OK || !is_stale || service_alloc_is_given(grant, &key)) {
         return false;
     }
     doc = service_alloc_address(granting->tree, &service, address, grant->now);

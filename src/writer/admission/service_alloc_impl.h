@@ -55,4 +55,7 @@ void service_alloc_ports(struct granting *granting);
 /* Release the NodePorts that it no longer uses. */
 void service_alloc_release_ports(struct granting *granting);
 
+/* Whether the same command already allocates this address or port to another Service. */
+bool service_alloc_is_given(const struct service_alloc *grant, const struct object_key *key);
+
 #endif

@@ -66,7 +66,8 @@ static bool take(struct granting *granting, struct claims *claims, int64_t numbe
         claims->has[number - SYSTEM_PORTS_NODE_FIRST] = true;
         return true;
     }
-    if (claims->has[number - SYSTEM_PORTS_NODE_FIRST] || granting->err != ERR_OK) {
+    if (claims->has[number - SYSTEM_PORTS_NODE_FIRST] || granting->err != ERR_OK ||
+        service_alloc_is_given(grant, &key)) {
         return false;
     }
     if (object != NULL) {
@@ -239,4 +240,27 @@ void service_alloc_release_ports(struct granting *granting)
         key = key_of(granting, number);
         service_alloc_delete(granting, &key);
     }
+}
+
+enum err service_alloc_is_port_taken(const struct view *view, const struct object_key *service,
+    int64_t number, struct arena *arena, bool *out_is_taken)
+{
+    struct object_key key = object_key_of(GROUP, RESOURCE, "", "");
+    const struct object *reservation;
+    struct bytes namespace, name;
+    struct doc spec;
+    enum err err;
+
+    key.name = text_format(arena, "%lld", (long long)number);
+    reservation = view_get(view, &key);
+    *out_is_taken = false;
+    if (reservation == NULL) {
+        return ERR_OK;
+    }
+    namespace = object_peek_text(reservation, "spec", "namespace");
+    name = object_peek_text(reservation, "spec", "name");
+    err = service_alloc_holder(view, namespace, name, arena, &spec);
+    *out_is_taken = has_port(&spec, number) && !(bytes_are_equal(namespace, service->namespace) &&
+                                                   bytes_are_equal(name, service->name));
+    return err;
 }

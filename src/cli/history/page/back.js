@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The way back: first what would happen, then exactly that.
+// The rollback dialog: shows a dry run, then applies exactly that plan.
 
 import { ask } from "./api.js";
 import { h, put } from "./dom.js";
@@ -8,24 +8,40 @@ import { fieldTable, time } from "./words.js";
 import { address } from "./way.js";
 
 const OPTIONS = [
-  { name: "keepNew", label: "Leave what was made since" },
-  { name: "restart", label: "Restart pods that read changed settings only when they begin" },
-  { name: "replace", label: "Delete what cannot be changed, so that it can be made again" },
+  { name: "keepNew", label: "Keep objects that were created since" },
+  { name: "restart", label: "Restart pods that read a restored ConfigMap or Secret only at start" },
+  { name: "replace", label: "Delete objects with changed immutable fields, so that they can be recreated" },
 ];
 
 const ACTIONS = {
-  restore: "becomes what it was", undelete: "is made again", delete: "was made since, and is deleted",
-  replace: "is deleted, to be made again", restart: "gets new pods", refuse: "cannot be what it was",
+  restore: "is restored", undelete: "is recreated", delete: "was created since and is deleted",
+  replace: "is deleted so that it can be recreated", restart: "is restarted", refuse: "cannot be restored",
 };
 
+const EFFECTS = {
+  deleteData: "loses its data", reuseVolume: "is at risk", restartPods: "restarts", deletePods: "deletes",
+  runJob: "runs", delete: "is deleted by a controller", keep: "is left unchanged",
+};
+const LOSSES = ["deleteData", "reuseVolume"];
+
+function drawObject({ kind, name, namespace }) {
+  return [h("span", { class: "object" }, `${kind}/${name}`), namespace && h("span", { class: "quiet" }, ` ${namespace}`)];
+}
+
+function drawConsequence(consequence) {
+  const { effect, name, pods, why } = consequence;
+
+  return h("li", { class: LOSSES.includes(effect) ? "refuse" : effect },
+    h("p", {}, name && [drawObject(consequence), ` ${EFFECTS[effect] ?? effect}`, pods && ` ${count(pods, "pod")}`, why && ": "], why));
+}
+
 function drawChange(change) {
-  const { action, kind, name, namespace, why, keptBy, fields } = change;
+  const { action, why, keptBy, fields } = change;
 
   return h("li", { class: action },
-    h("p", {}, h("span", { class: "object" }, `${kind}/${name}`), namespace && h("span", { class: "quiet" }, ` ${namespace}`),
-      ` ${ACTIONS[action] ?? action}`, why && `: ${why}`),
+    h("p", {}, drawObject(change), ` ${ACTIONS[action] ?? action}`, why && `: ${why}`),
     fields?.length > 0 && fieldTable(fields),
-    keptBy && h("p", { class: "quiet" }, `These pods keep what they began with: ${keptBy.join(", ")}`));
+    keptBy && h("p", { class: "quiet" }, `These pods keep the old values until they restart: ${keptBy.join(", ")}`));
 }
 
 function count(number, word) {
@@ -33,7 +49,7 @@ function count(number, word) {
 }
 
 class Back {
-  // request: what POST /record/rollback takes; findMoment(): to when, where it does not say so.
+  // request: the body of POST /record/rollback. findMoment() supplies `to` if that is missing.
   constructor(title, request, findMoment) {
     Object.assign(this, { request, findMoment });
     this.canceller = new AbortController();
@@ -59,7 +75,7 @@ class Back {
     this.look();
   }
 
-  // What is asked for now.
+  // The request with the current form values.
   body(more) {
     const to = this.moment.value.trim();
     const chosen = this.boxes.filter((box) => box.checked).map((box) => [box.name, true]);
@@ -67,7 +83,7 @@ class Back {
     return { ...this.request, ...(to && { to }), ...Object.fromEntries(chosen), ...more };
   }
 
-  // The dry run. Only what it has shown can be done.
+  // The dry run. Only the plan that it shows can be applied.
   async look() {
     this.go.disabled = true;
     this.shown = undefined;
@@ -78,19 +94,19 @@ class Back {
       }, () => this.look());
     }
     if (this.findMoment) {
-      return; // It failed, and says so.
+      return; // It failed, and the error is shown.
     }
     if (!this.request.onlyGone && !this.moment.value.trim()) {
-      put(this.plan, h("p", { class: "quiet" }, "To when? How long ago (-15m), a revision, or a time."));
+      put(this.plan, h("p", { class: "quiet" }, "Enter a relative time (-15m), a revision or a timestamp."));
       this.moment.focus();
       return;
     }
-    this.canceller.abort(); // What was asked before something else was chosen.
+    this.canceller.abort(); // Cancel the dry run for earlier form values.
     this.canceller = new AbortController();
     const asked = ask("/record/rollback", { body: this.body({ dryRun: true }), signal: this.canceller.signal });
     await fill(this.plan, asked, (answer) => {
       this.shown = answer;
-      this.go.disabled = answer.changes.length === 0 || answer.refused > 0;
+      this.go.disabled = answer.changes.length === 0 || answer.refused > 0 || answer.dataLoss > 0;
       return this.draw(answer);
     }, () => this.look());
     if (!this.go.disabled) {
@@ -98,23 +114,31 @@ class Back {
     }
   }
 
-  draw({ changes, refused, restarts, to, time: when }) {
+  draw({ changes, consequences = [], dataLoss, incomplete, omitted, refused, restarts, to, time: when }) {
+    const listed = consequences.length > 0 && [h("h3", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
+    // Each dry run gets a new, unticked box: a confirmation covers one plan only.
+    const confirm = h("input", { type: "checkbox", name: "deleteData", onchange: () => { this.go.disabled = !confirm.checked; } });
+
     if (changes.length === 0) {
-      return h("p", {}, "Nothing to do: it is what it was.");
+      return [h("p", {}, "Nothing to do: there are no changes to revert."), listed];
     }
     return [
       h("p", {}, `${count(changes.length, "change")}, as of revision ${to}, `, time(when), ". ",
-        restarts > 0 ? `${count(restarts, "object")} will make pods anew.` : "No pod restarts."),
-      refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be what they were: nothing can be done unless an option helps.`),
+        restarts > 0 ? `The pods of ${count(restarts, "workload")} restart.` : "No pod restarts."),
+      refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
+      incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences."),
       h("ul", {}, changes.map(drawChange)),
+      listed,
+      omitted > 0 && h("p", { class: "quiet" }, `… and ${omitted} more.`),
+      dataLoss > 0 && h("label", { class: "removed" }, confirm, ` Destroy the data of ${count(dataLoss, "claim")}. This cannot be undone.`),
     ];
   }
 
   async carryOut() {
-    const { plan, to } = this.shown;
+    const { plan, to, dataLoss } = this.shown;
 
     this.go.disabled = true;
-    await fill(this.plan, ask("/record/rollback", { body: this.body({ plan, ...(!this.request.onlyGone && { to: String(to) }) }) }),
+    await fill(this.plan, ask("/record/rollback", { body: this.body({ plan, ...(dataLoss > 0 && { deleteData: true }), ...(!this.request.onlyGone && { to: String(to) }) }) }),
       ({ revision, changes }) => {
         this.isDone = this.go.hidden = true;
         put(this.leave, "Close").focus();
@@ -127,7 +151,7 @@ class Back {
     this.canceller.abort();
     this.dialog.remove();
     if (this.isDone) {
-      dispatchEvent(new Event("recorded")); // What is shown is older than what was done.
+      dispatchEvent(new Event("recorded")); // The page is out of date now.
     }
   }
 }

@@ -110,11 +110,10 @@ static void what_another_cluster_has_tried_happens_here(void **cmocka_state)
     expect_map("a", 200, "data.y", "2");
     expect_map("old", 404, "", NULL);
     expect_map("new", 200, "data.z", "3");
-    expect_map("new", 200, "metadata.uid", UID);
     carry_out(items, 200, "\"changes\":[]");
 
     put_map("PUT", "a", "\"x\":\"7\"", NULL);
-    carry_out(items, 409, "others have changed it here");
+    carry_out(items, 409, "was changed in this cluster");
     expect_map("a", 200, "data.x", "7");
 }
 
@@ -132,6 +131,49 @@ static void a_new_namespace_comes_with_all_that_is_in_it(void **cmocka_state)
         200, "\"action\":\"create\"");
     ask("GET", "/api/v1/namespaces/fresh/configmaps/a", "", 200, &answer);
     api_answer_deinit(&answer);
+}
+
+#define OLD "2001-01-01T00:00:00Z"
+
+static void a_plan_chooses_neither_uids_nor_creation_times(void **cmocka_state)
+{
+    static const char items[] = ITEM("a",
+        "{\"metadata\":{\"name\":\"a\",\"ownerReferences\":[{\"apiVersion\":\"batch/v1\","
+        "\"kind\":\"Job\",\"name\":\"j\",\"uid\":\"" UID
+        "\"}]}}") ",{\"object\":{\"group\":\"batch\",\"resource\":\"jobs\",\"namespace\":\"shop\","
+                  "\"name\":"
+                  "\"j\"},\"document\":{\"metadata\":{\"name\":\"j\",\"uid\":\"" UID "\","
+                  "\"creationTimestamp\":\"" OLD "\"},\"spec\":{\"selector\":{\"matchLabels\":{"
+                  "\"batch.kubernetes.io/controller-uid\":\"" UID
+                  "\"}},\"template\":{\"metadata\":{"
+                  "\"labels\":{\"batch.kubernetes.io/controller-uid\":\"" UID "\"}},\"spec\":{"
+                  "\"restartPolicy\":\"Never\",\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}}"
+                  "}}";
+    struct api_answer job;
+    char uid[40];
+
+    (void)cmocka_state;
+    api_rig_keep_past(&rig, 0);
+    carry_out(items, 200, "\"effect\":\"runJob\"");
+    ask("GET", "/apis/batch/v1/namespaces/shop/jobs/j", "", 200, &job);
+    assert_null(memmem(job.text.base, job.text.size, UID, strlen(UID)));
+    assert_null(memmem(job.text.base, job.text.size, OLD, strlen(OLD)));
+    (void)snprintf(uid, sizeof uid, "%.*s", TEXT_OF(api_answer_text(&job, "metadata.uid")));
+    api_answer_deinit(&job);
+    expect_map("a", 200, "metadata.ownerReferences.0.uid", uid);
+}
+
+static void the_address_that_the_fork_gave_a_service_is_ignored(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_keep_past(&rig, 0);
+    carry_out("{\"object\":{\"resource\":\"services\",\"namespace\":\"shop\",\"name\":\"s\"},"
+              "\"document\":{\"metadata\":{\"name\":\"s\"},\"spec\":{\"clusterIP\":\"10.96.7.7\","
+              "\"ports\":[{\"port\":80}]}}},{\"object\":{\"group\":\"networking.k8s.io\","
+              "\"resource\":\"ipaddresses\",\"name\":\"10.96.7.7\"},\"document\":{\"metadata\":{"
+              "\"name\":\"10.96.7.7\",\"labels\":{\"ipaddress.kubernetes.io/managed-by\":"
+              "\"ipallocator.k8s.io\"}}}}",
+        200, "\"action\":\"create\"");
 }
 
 static void what_a_plan_would_not_obey_is_refused(void **cmocka_state)
@@ -167,7 +209,6 @@ static void what_is_no_plan_changes_nothing(void **cmocka_state)
     /* What a diff says without -o plan: nobody said that the object is to go. */
     carry_out("{\"object\":{\"resource\":\"configmaps\",\"namespace\":\"shop\",\"name\":\"a\"}}",
         400, "a plan is expected");
-    carry_out(ITEM("a", "{\"metadata\":{\"name\":\"a\"}}"), 400, "has no uid");
     carry_out(ITEM("a", "{\"metadata\":{\"name\":\"a\"},\"data\":7}"), 400, "configmap/a");
     carry_out("", 400, "1 to 1024 objects");
     (void)snprintf(body, sizeof body,
@@ -277,6 +318,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_another_cluster_has_tried_happens_here, begin, end),
         cmocka_unit_test_setup_teardown(a_new_namespace_comes_with_all_that_is_in_it, begin, end),
+        cmocka_unit_test_setup_teardown(a_plan_chooses_neither_uids_nor_creation_times, begin, end),
+        cmocka_unit_test_setup_teardown(
+            the_address_that_the_fork_gave_a_service_is_ignored, begin, end),
         cmocka_unit_test_setup_teardown(what_a_plan_would_not_obey_is_refused, begin, end),
         cmocka_unit_test_setup_teardown(what_is_no_plan_changes_nothing, begin, end),
         cmocka_unit_test_setup_teardown(

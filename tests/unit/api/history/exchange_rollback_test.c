@@ -436,7 +436,7 @@ static void many_objects_are_deleted_by_one_request(void **cmocka_state)
 
 static void what_is_more_than_an_entry_holds_is_refused(void **cmocka_state)
 {
-    static const char words[] = "until all servers have a newer version; take back a part";
+    static const char words[] = "until all servers are upgraded; roll back a part";
     struct api_answer answer;
     unsigned writes;
 

@@ -50,11 +50,31 @@ static void what_is_typed_is_asked_for(void **cmocka_state)
         "\"name\":\"settings\"}]}");
     assert_non_null(strstr(rig.out,
         "restore   configmap/settings  data.colour: red → blue\n"
-        "          kept until they begin anew by: pod/a, pod/b\n"
-        "delete    secret/db           made since\n"
-        "2 changes to what was as of revision 4703, 2026-12-21T02:06:02Z; no pod restarts.\n"
-        "Nothing was done; to do exactly this: reckon rollback cm/settings --to 4703 -n shop "
+        "          old values stay in use until restart: pod/a, pod/b\n"
+        "delete    secret/db           created since\n"
+        "2 changes to restore revision 4703 (2026-12-21T02:06:02Z); no pod restarts.\n"
+        "Dry run: nothing was changed. To apply this plan: "
+        "reckon rollback cm/settings --to 4703 -n shop "
         "--keep-new --replace --restart --plan 4710-9f3c01ab\n"));
+}
+
+static void data_loss_is_shown_and_confirmed(void **cmocka_state)
+{
+    (void)cmocka_state;
+    kubectl_paper_answer(&paper,
+        "{\"to\":7,\"plan\":\"9-ab\",\"dataLoss\":1,\"incomplete\":true,\"changes\":[{\"action\":"
+        "\"restore\",\"kind\":\"statefulset\",\"name\":\"db\"}],\"consequences\":[{\"effect\":"
+        "\"deleteData\",\"kind\":\"pvc\",\"name\":\"d\",\"why\":\"gone\"},{\"effect\":"
+        "\"deletePods\",\"kind\":\"sts\",\"name\":\"db\",\"pods\":2}]}",
+        0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--dry-run", NULL), 0);
+    assert_non_null(strstr(rig.out, "Consequences:\nDESTROY   pvc/d   gone\n"
+                                    "stop      sts/db  2 pods deleted\nWarning: "));
+    assert_non_null(strstr(rig.out, "DESTROYS DATA (1 claim). To apply it anyway: reckon rollback "
+                                    "ns/a --to 7 --delete-data --plan 9-ab\n"));
+    assert_null(strstr(kubectl_paper_request(&paper), "deleteData"));
+    assert_int_equal(reckon_rig_run(&rig, "undelete", "ns/a", "--delete-data", NULL), 0);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"deleteData\":true"));
 }
 
 static void everything_is_named_with_its_namespace(void **cmocka_state)
@@ -76,12 +96,12 @@ static void what_is_unclear_asks_nobody(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--to", "1", NULL), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.err, "one of TYPE/NAME, --session or --all"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/shop", NULL), EXIT_CODE_USAGE);
-    assert_non_null(strstr(rig.err, "--to is needed"));
+    assert_non_null(strstr(rig.err, "--to is required"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "shop", "--to", "1", NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "none of TYPE/NAME"));
+    assert_non_null(strstr(rig.err, "is not TYPE/NAME"));
     assert_int_equal(
         reckon_rig_run(&rig, "rollback", "what/shop", "--to", "1", NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "there is no type \"what\""));
+    assert_non_null(strstr(rig.err, "unknown resource type \"what\""));
     assert_string_equal(kubectl_paper_request(&paper), "");
     kubectl_paper_answer(&paper, "", 1);
     assert_int_equal(
@@ -106,7 +126,7 @@ static void a_plan_from_a_file_says_by_itself_what_happens(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--plan", path, "--dry-run", NULL), 0);
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"changes\":{\"from\":4703,\"items\":[]},\"dryRun\":true}");
-    assert_string_equal(rig.out, "Nothing to do: all is as the plan says.\n");
+    assert_string_equal(rig.out, "Nothing to do: no changes from the plan.\n");
     assert_int_equal(
         reckon_rig_run(&rig, "rollback", "--all", "--plan", path, NULL), EXIT_CODE_USAGE);
 }
@@ -115,6 +135,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_typed_is_asked_for, setup, teardown),
+        cmocka_unit_test_setup_teardown(data_loss_is_shown_and_confirmed, setup, teardown),
         cmocka_unit_test_setup_teardown(everything_is_named_with_its_namespace, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_unclear_asks_nobody, setup, teardown),
         cmocka_unit_test_setup_teardown(

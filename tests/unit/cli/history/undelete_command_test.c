@@ -22,7 +22,8 @@ static void what_is_gone_comes_back_as_it_was_at_last(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "undelete", "ns/shop", NULL), 0);
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"onlyGone\":true,\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}]}");
-    assert_string_equal(rig.out, "Nothing to do: all is as of revision 7, 2026-12-21T02:06:02Z.\n");
+    assert_string_equal(
+        rig.out, "Nothing to do: no changes to restore revision 7 (2026-12-21T02:06:02Z).\n");
     assert_int_equal(reckon_rig_run(&rig, "undelete", "--all", NULL), EXIT_CODE_USAGE);
     kubectl_paper_deinit(&paper);
     reckon_rig_deinit(&rig);

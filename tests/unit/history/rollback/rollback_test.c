@@ -18,7 +18,7 @@
 
 static struct crew_rig rig;
 
-/* The views, and the course that was found last. */
+/* The views, and the latest plan. */
 static struct {
     struct arena arena;
     struct view *then, *after, *now;
@@ -185,7 +185,7 @@ static void what_an_autoscaler_set_stays(void **cmocka_state)
     put_deployment("", "", "i:2", 7, "");
     assert_string_equal(plot(), "restore deployments/d");
     assert_string_equal(wanted("spec.replicas"), "7");
-    assert_string_equal(why(), "keda sets how many pods there are");
+    assert_string_equal(why(), "the replica count is left to keda");
     put_deployment("", "", "i:1", 7, "");
     managers = "";
     assert_string_equal(plot(), "");
@@ -468,7 +468,7 @@ static void what_is_being_deleted_comes_back_later(void **cmocka_state)
     put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default, "
         "deletionTimestamp: '2026-01-01T00:00:00Z'}}");
     assert_string_equal(plot(), "refuse configmaps/a");
-    assert_string_equal(why(), "is being deleted: it can come back when it is gone");
+    assert_string_equal(why(), "is being deleted: try again when it is gone");
     look_back();
     crew_rig_drop(&rig, "configmaps", "a");
     assert_string_equal(plot(), "");
@@ -497,7 +497,7 @@ static void what_was_redacted_does_not_come_back_empty(void **cmocka_state)
     look_back();
     put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {a: c}}");
     assert_string_equal(plot(), "refuse configmaps/a");
-    assert_string_equal(why(), "its data of then was redacted");
+    assert_string_equal(why(), "that version was redacted");
 }
 
 static void what_somebody_looks_after_is_refused_by_name(void **cmocka_state)
@@ -510,7 +510,7 @@ static void what_somebody_looks_after_is_refused_by_name(void **cmocka_state)
         .namespace = bytes_of_string("default"),
         .name = bytes_of_string("p")};
     assert_string_equal(plot(), "refuse pods/p");
-    assert_string_equal(why(), "Deployment d looks after it: take that back");
+    assert_string_equal(why(), "is managed by Deployment d: roll that back instead");
 }
 
 /* -- Who reads it ------------------------------------------------------------------------------ */

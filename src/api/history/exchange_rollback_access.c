@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Authorization of a rollback. The user needs every permission that making the same changes by hand
+ * would need, and a denial reveals nothing about objects that the user may not get.
+ */
+#include "api/history/exchange_rollback_impl.h"
+
+#include "api/exchange_access.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+
+static const struct object *namespace_in(const struct view *view, struct bytes name)
+{
+    return view_get(
+        view, &(struct object_key){.resource = bytes_of_string("namespaces"), .name = name});
+}
+
+/* Whether the namespace of that name in `past` has been deleted since. Its contents may have
+ * belonged to another tenant, so only cluster-wide permissions count for them. */
+static bool is_former(const struct exchange *exchange, const struct view *past, struct bytes name)
+{
+    const struct object *before = past == NULL ? NULL : namespace_in(past, name);
+    const struct object *today = namespace_in(exchange->shared->window.view, name);
+
+    return before != NULL &&
+           (today == NULL || memcmp(object_uid(before), object_uid(today), OBJECT_UID_SIZE) != 0);
+}
+
+/* `past` is the state that the object is read from, or NULL. */
+static struct rbac_action action_on(const struct exchange *exchange, const struct schema_kind *kind,
+    const struct object_key *key, const struct view *past)
+{
+    struct rbac_action action = {.verb = bytes_of_string("get"),
+        .group = bytes_of_string(kind->group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = kind->builtin == KIND_NAMESPACE ? key->name : key->namespace,
+        .name = key->name};
+
+    if (is_former(exchange, past, action.namespace)) {
+        action.namespace = bytes_of(NULL, 0);
+    }
+    return action;
+}
+
+bool exchange_rollback_may_get(
+    struct exchange *exchange, const struct schema_kind *kind, const struct object_key *key)
+{
+    struct rbac_action action = action_on(exchange, kind, key, exchange->past.back.then);
+
+    return exchange_may(exchange, &action);
+}
+
+/* -- The scope --------------------------------------------------------------------------------- */
+
+/* Whether the user may get some namespaced resource there; empty: in all namespaces. */
+static bool may_get_anything(struct exchange *exchange, struct bytes namespace)
+{
+    const struct object_key key = {.namespace = namespace};
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        struct rbac_action action = action_on(exchange, &kinds[i], &key, NULL);
+
+        if (kinds[i].is_namespaced && kinds[i].list != NULL && exchange_may(exchange, &action)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void deny_scope(struct exchange *exchange, const struct rbac_action *action, bool is_past)
+{
+    if (is_past && exchange->past.gone.size > 0) {
+        /* A 403 would reveal that the former tenant had an object of this name. */
+        exchange->past.past_read.result = ERR_NOT_FOUND;
+        exchange_past_recalled(exchange);
+        return;
+    }
+    exchange_forbid(exchange, action);
+}
+
+bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct view *past)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    for (const struct rollback_scope *scope = rollback->scopes; scope != NULL;
+         scope = scope->also) {
+        const struct schema_kind *kind =
+            scope->kind != NULL ? scope->kind : builtin_kind(KIND_NAMESPACE);
+        const struct object_key key = {.namespace = scope->namespace, .name = scope->name};
+        struct rbac_action action = action_on(exchange, kind, &key, past);
+        /* Whether a fork's plan changes anything tells what the object contains. */
+        bool is_container = kind->builtin == KIND_NAMESPACE && rollback->changes.type == DOC_NULL;
+
+        if (!exchange_may(exchange, &action) &&
+            !(is_container && may_get_anything(exchange, action.namespace))) {
+            deny_scope(exchange, &action, past != NULL);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- The steps --------------------------------------------------------------------------------- */
+
+static struct rbac_action action_of(
+    const struct exchange *exchange, const struct rollback_step *step, const char *verb)
+{
+    struct rbac_action action = action_on(
+        exchange, step->kind, &step->key, step->then != NULL ? exchange->past.back.then : NULL);
+
+    action.verb = bytes_of_string(verb);
+    return action;
+}
+
+static bool authorize(struct exchange *exchange, const struct rollback_step *step, const char *verb)
+{
+    struct rbac_action action = action_of(exchange, step, verb);
+
+    if (exchange_may(exchange, &action)) {
+        return true;
+    }
+    exchange_forbid(exchange, &action);
+    return false;
+}
+
+bool exchange_rollback_authorize_steps(struct exchange *exchange)
+{
+    static const char *const verbs[] = {
+        [ROLLBACK_RESTORE] = "update",
+        [ROLLBACK_UNDELETE] = "create",
+        [ROLLBACK_DELETE] = "delete",
+        [ROLLBACK_REPLACE] = "delete",
+        [ROLLBACK_RESTART] = "update",
+        [ROLLBACK_REFUSE] = "get",
+    };
+    const struct rollback *plan = &exchange->past.back.rollback->plan;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        struct rbac_action action = action_of(exchange, &plan->steps[i], "get");
+
+        if (!exchange_may(exchange, &action)) {
+            exchange_forbid_guesses(exchange);
+            exchange_fail(exchange,
+                failure_make(&exchange->arena, 403, "Forbidden",
+                    "forbidden: the plan changes objects that User \"%.*s\" cannot get; name "
+                    "single objects instead",
+                    TEXT_OF(exchange->actor.user)));
+            return false;
+        }
+    }
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+
+        if (!authorize(exchange, step, verbs[step->verb]) ||
+            (step->verb == ROLLBACK_REPLACE && !authorize(exchange, step, "create"))) {
+            return false;
+        }
+    }
+    return true;
+}

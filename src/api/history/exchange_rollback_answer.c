@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The responses to a rollback request. They name only objects that the user may get. */
+#include "api/history/exchange_rollback_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "history/diff/diff.h"
+#include "schema/builtin.h"
+#include "state/level.h"
+
+/* Additional memory for the response, which must not fail after the entry is committed. */
+#define ANSWER_MAX ((size_t)96 << 20)
+
+#define HIDDEN_LOSS "a PersistentVolumeClaim that you may not get would lose its data"
+
+enum {
+    FIELDS_SHOWN = 8, /* In the text for one object. */
+    WORDS_MAX = 1 << 20,
+    CONSEQUENCES_SHOWN = 10000, /* Beyond these, only data loss is listed. */
+    LOSSES_NAMED = 1000         /* In an error message. */
+};
+
+/* -- Steps ------------------------------------------------------------------------------------- */
+
+static void show_key(struct tree *tree, const struct schema_kind *kind,
+    const struct object_key *key, struct doc *shown)
+{
+    tree_set_some(tree, shown, "group", key->group);
+    tree_set(tree, shown, "resource", doc_string(key->resource));
+    tree_set(tree, shown, "kind", doc_text(kind->singular));
+    tree_set_some(tree, shown, "namespace", key->namespace);
+    tree_set(tree, shown, "name", doc_string(key->name));
+}
+
+/* The fields that a step changes, as a list and as one line of text. */
+static void show_fields(struct tree *tree, const struct rollback_step *step, struct doc *shown)
+{
+    AUTO(buffer_deinit) struct buffer words = {0};
+    struct diff diff = {0};
+
+    if (step->verb != ROLLBACK_RESTORE && step->verb != ROLLBACK_RESTART) {
+        return;
+    }
+    buffer_init(&words, WORDS_MAX);
+    diff_find(tree, step->kind, &step->old, &step->wanted, 0, &diff);
+    if (tree->err == ERR_OK) {
+        tree->err = diff_write(&diff, DIFF_LIST, FIELDS_SHOWN, &words);
+    }
+    tree_set(tree, shown, "words", tree_copy_text(tree, buffer_bytes(&words)));
+    tree_set(tree, shown, "fields", diff_doc(tree, &diff));
+}
+
+static struct doc show_readers(
+    struct exchange *exchange, struct tree *tree, const struct rollback_step *step)
+{
+    struct object_key pod = {.namespace = step->key.namespace};
+    struct doc readers = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(&step->readers); i++) {
+        pod.name = doc_bytes(&step->readers.elements[i]);
+        if (exchange_rollback_may_get(exchange, builtin_kind(KIND_POD), &pod)) {
+            tree_append(tree, &readers, step->readers.elements[i]);
+        }
+    }
+    return readers;
+}
+
+static struct doc show_step(
+    struct exchange *exchange, struct tree *tree, const struct rollback_step *step)
+{
+    const char *action = rollback_verb_name(step->verb);
+    struct doc shown = doc_object(), readers = show_readers(exchange, tree, step);
+
+    if (exchange->past.back.rollback->changes.type != DOC_NULL && step->verb <= ROLLBACK_UNDELETE) {
+        action = step->verb == ROLLBACK_RESTORE ? "change" : "create";
+    }
+    tree_set(tree, &shown, "action", doc_text(action));
+    show_key(tree, step->kind, &step->key, &shown);
+    tree_set_some(tree, &shown, "why", step->why);
+    if (readers.count > 0) {
+        tree_set(tree, &shown, "keptBy", readers);
+    }
+    show_fields(tree, step, &shown);
+    return shown;
+}
+
+/* -- Consequences ------------------------------------------------------------------------------ */
+
+static struct doc show_consequence(
+    struct tree *tree, const struct rollback_consequence *consequence)
+{
+    struct doc shown = doc_object();
+
+    tree_set(tree, &shown, "effect", doc_text(rollback_effect_name(consequence->effect)));
+    show_key(tree, consequence->kind, &consequence->key, &shown);
+    tree_set_some(tree, &shown, "volume", consequence->volume);
+    tree_set_some(tree, &shown, "why", consequence->why);
+    if (consequence->pods > 0) {
+        tree_set(tree, &shown, "pods", doc_uint(consequence->pods));
+    }
+    return shown;
+}
+
+static bool changes_template(const struct rollback_step *step)
+{
+    const struct doc *old = tree_at(&step->old, "spec.template");
+    const struct doc *wanted = tree_at(&step->wanted, "spec.template");
+
+    return old != NULL && wanted != NULL && !doc_is_equal(old, wanted);
+}
+
+static void show_consequences(struct exchange *exchange, struct tree *tree, struct doc *answer)
+{
+    const struct rollback *plan = &exchange->past.back.rollback->plan;
+    struct doc list = doc_array(), hidden = doc_object();
+    uint32_t losses = 0, restarts = 0, omitted = 0;
+
+    for (uint32_t i = 0; i < plan->consequences_count; i++) {
+        const struct rollback_consequence *consequence = &plan->consequences[i];
+        bool is_loss = rollback_loses_data(consequence->effect);
+
+        if (!exchange_rollback_may_get(exchange, consequence->kind, &consequence->key)) {
+            continue;
+        }
+        losses += is_loss;
+        restarts += consequence->effect == ROLLBACK_RESTARTS_PODS;
+        if (is_loss || list.count < CONSEQUENCES_SHOWN) {
+            tree_append(tree, &list, show_consequence(tree, consequence));
+        } else {
+            omitted++;
+        }
+    }
+    if (losses < plan->data_losses) { /* One item stands for all, so as not to reveal a count. */
+        tree_set(tree, &hidden, "effect", doc_text(rollback_effect_name(ROLLBACK_DELETES_DATA)));
+        tree_set(tree, &hidden, "why", doc_text(HIDDEN_LOSS));
+        tree_append(tree, &list, hidden);
+        losses++;
+    }
+    if (plan->is_incomplete || plan->refused > 0) {
+        restarts = 0;
+        for (uint32_t i = 0; i < plan->count; i++) {
+            restarts += changes_template(&plan->steps[i]);
+        }
+    }
+    tree_set(tree, answer, "restarts", doc_uint(restarts));
+    tree_set(tree, answer, "dataLoss", doc_uint(losses));
+    if (plan->is_incomplete) {
+        tree_set(tree, answer, "incomplete", doc_bool(true));
+    }
+    if (omitted > 0) {
+        tree_set(tree, answer, "omitted", doc_uint(omitted));
+    }
+    tree_set(tree, answer, "consequences", list);
+}
+
+void exchange_rollback_answer(struct exchange *exchange, uint64_t revision)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback *plan = &rollback->plan;
+    struct doc shown = doc_object(), changes = doc_array();
+    char time[TIMESTAMP_SIZE + 1];
+    struct tree tree;
+
+    exchange->arena.size_max += ANSWER_MAX;
+    tree_init(&tree, &exchange->arena);
+    timestamp_write(rollback->time_ms, time);
+    for (uint32_t i = 0; i < plan->count; i++) {
+        tree_append(&tree, &changes, show_step(exchange, &tree, &plan->steps[i]));
+    }
+    tree_set(&tree, &shown, "to", doc_uint(exchange->past.back.revision));
+    tree_set(&tree, &shown, "time", tree_copy_text(&tree, bytes_of_string(time)));
+    tree_set(&tree, &shown, "plan", doc_string(rollback->found_id));
+    tree_set(&tree, &shown, "refused", doc_int(plan->refused));
+    if (revision > 0) {
+        tree_set(&tree, &shown, "revision", doc_uint(revision));
+    }
+    tree_set(&tree, &shown, "changes", changes);
+    show_consequences(exchange, &tree, &shown);
+    if (tree.err != ERR_OK) {
+        exchange_fail_err(exchange, tree.err);
+    } else {
+        exchange_answer(exchange, 200, &shown);
+    }
+}
+
+/* -- Errors ------------------------------------------------------------------------------------ */
+
+static enum err append_line(struct exchange *exchange, struct buffer *out,
+    const struct schema_kind *kind, const struct object_key *key, struct bytes why)
+{
+    const struct rollback_scope *scope = exchange->past.back.rollback->scopes;
+    bool is_ambiguous = key->namespace.size > 0 && (scope->kind == NULL || scope->also != NULL);
+    struct bytes line = text_format(&exchange->arena, "\n%s/%.*s%s%.*s: %.*s", kind->singular,
+        TEXT_OF(key->name), is_ambiguous ? " -n " : "", is_ambiguous ? (int)key->namespace.size : 0,
+        (const char *)key->namespace.base, TEXT_OF(why));
+
+    return buffer_append(out, line.base, line.size);
+}
+
+void exchange_rollback_fail_refused(struct exchange *exchange)
+{
+    const struct rollback *plan = &exchange->past.back.rollback->plan;
+    AUTO(buffer_deinit) struct buffer lines = {.size_max = WORDS_MAX};
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+
+        if (step->verb == ROLLBACK_REFUSE) {
+            err = append_line(exchange, &lines, step->kind, &step->key, step->why);
+        }
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
+                                "nothing was changed: %u of %u objects cannot be restored:%.*s",
+                                plan->refused, plan->count, TEXT_OF(buffer_bytes(&lines))));
+}
+
+void exchange_rollback_fail_data_loss(struct exchange *exchange)
+{
+    const struct rollback *plan = &exchange->past.back.rollback->plan;
+    AUTO(buffer_deinit) struct buffer lines = {.size_max = WORDS_MAX};
+    uint32_t visible = 0;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < plan->consequences_count; i++) {
+        const struct rollback_consequence *loss = &plan->consequences[i];
+
+        if (rollback_loses_data(loss->effect) &&
+            exchange_rollback_may_get(exchange, loss->kind, &loss->key) &&
+            ++visible <= LOSSES_NAMED) {
+            err = append_line(exchange, &lines, loss->kind, &loss->key, loss->why);
+        }
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange_fail(exchange,
+        failure_make(&exchange->arena, 409, "Conflict",
+            "nothing was changed: the plan would destroy data; to confirm, use --delete-data "
+            "(deleteData in the API):%.*s%s%s",
+            TEXT_OF(buffer_bytes(&lines)),
+            visible > LOSSES_NAMED ? "\nand more: see a dry run" : "",
+            visible < plan->data_losses ? "\n" HIDDEN_LOSS : ""));
+}
+
+void exchange_rollback_fail(struct exchange *exchange, enum err err)
+{
+    bool is_packed = view_level(exchange->shared->window.view) >= LEVEL_PACKED;
+
+    if (!exchange_has_too_many(exchange, err)) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange->doc = exchange->attempt.doc;
+    arena_release(&exchange->arena, exchange->attempt.mark); /* Make room for the message. */
+    exchange_fail(exchange,
+        failure_make(&exchange->arena, 413, "RequestEntityTooLarge",
+            "nothing was changed: one log entry holds about %s objects%s; roll back a part at a "
+            "time, such as a namespace",
+            is_packed ? "60,000" : "5,000", is_packed ? "" : " until all servers are upgraded"));
+}

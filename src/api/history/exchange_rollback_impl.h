@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the parts of the rollback handler share. A function that returns false has already sent the
+ * error response.
+ *
+ * Owner    exchange_rollback.c; only the files exchange_rollback*.c include this.
+ * Thread   the front's thread.
+ */
+#ifndef API_HISTORY_EXCHANGE_ROLLBACK_IMPL_H
+#define API_HISTORY_EXCHANGE_ROLLBACK_IMPL_H
+
+#include "api/exchange_write_impl.h"
+#include "api/history/exchange_rollback.h"
+#include "history/rollback/rollback_consequences.h"
+
+/* The search for Jobs and pods that finished after the target revision. */
+struct exchange_rollback_scan {
+    struct core_catchup catchup;
+    struct object_key_range ranges[2]; /* Pods, then Jobs; an empty `end`: nothing to scan. */
+    unsigned range, pages;
+    struct exchange *exchange; /* NULL until the search starts. */
+    struct object_map finished;
+};
+
+struct exchange_rollback {
+    /* The request. */
+    struct when to, until;
+    bool has_until;
+    bool deletes_data;
+    struct rollback_scope *scopes;
+    struct rollback_options options;
+    struct doc changes;   /* A fork's plan (exchange_plan.h); null for a rollback. */
+    struct bytes plan_id; /* From a dry run; empty: any plan is accepted. */
+    uint64_t time_ms;     /* Of the target state. */
+    struct exchange_rollback_scan scan;
+    unsigned conflicts;
+    /* The current attempt. */
+    struct view *now;
+    struct rollback plan;
+    struct bytes found_id;
+    struct writing writing;
+    struct rollback_simulation *simulation;
+    uint64_t simulated_ns; /* Time spent on the simulation. */
+    bool is_long;          /* It counts in exchange_shared.long_predictions. */
+};
+
+/* exchange_rollback_request.c: parse the body. */
+bool exchange_rollback_read_request(struct exchange *exchange);
+
+/* -- exchange_rollback_access.c ---------------------------------------------------------------- */
+
+/* Check that the user may read the requested scope in `past`, or today if that is NULL. The result
+ * does not depend on which objects exist. */
+bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct view *past);
+
+/* Check that the user may read and write the object of every step. */
+bool exchange_rollback_authorize_steps(struct exchange *exchange);
+
+/* Whether the user may get an object today. Sends no response. */
+bool exchange_rollback_may_get(
+    struct exchange *exchange, const struct schema_kind *kind, const struct object_key *key);
+
+/* -- exchange_rollback_scan.c ------------------------------------------------------------------ */
+
+/* If the plan would run Jobs or pods again, search the log once for those that have finished, and
+ * then start the attempt over. Returns whether it does so. */
+bool exchange_rollback_scan_finished(struct exchange *exchange);
+
+/* -- exchange_rollback_write.c ----------------------------------------------------------------- */
+
+/* Turn the steps into operations, with admission and validation. */
+bool exchange_rollback_write_steps(struct exchange *exchange);
+
+/* Add the operations that guard the prediction, and encode everything into exchange->command. */
+bool exchange_rollback_encode(struct exchange *exchange);
+
+/* -- exchange_rollback_answer.c ---------------------------------------------------------------- */
+
+/* 200 with the plan. `revision` is that of its log entry; 0: nothing was written. */
+void exchange_rollback_answer(struct exchange *exchange, uint64_t revision);
+
+/* 409 with every refused step, or with every claim that would lose its data. */
+void exchange_rollback_fail_refused(struct exchange *exchange);
+void exchange_rollback_fail_data_loss(struct exchange *exchange);
+
+/* The response for `err`: 413 if it means that the plan does not fit in one log entry. */
+void exchange_rollback_fail(struct exchange *exchange, enum err err);
+
+#endif

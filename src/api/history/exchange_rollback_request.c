@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Parses the body of a rollback request. */
+#include "api/history/exchange_rollback_impl.h"
+
+#include "api/history/exchange_plan.h"
+#include "base/doc_json.h"
+#include "state/object_doc.h"
+
+enum { OBJECTS_MAX = 1024 };
+
+static bool fail_request(struct exchange *exchange, const char *field, const char *expected)
+{
+    exchange_fail(exchange, failure_bad(&exchange->arena, "%s: %s", field, expected));
+    return false;
+}
+
+static bool read_when(
+    struct exchange *exchange, const struct doc *request, const char *field, struct when *out_when)
+{
+    const struct doc *given = tree_at(request, field);
+    bool is_number = given != NULL && given->type == DOC_INT && given->integer > 0;
+
+    if (is_number) {
+        *out_when = (struct when){.revision = (uint64_t)given->integer};
+        return true;
+    }
+    return (given != NULL && given->type == DOC_STRING &&
+               when_parse(doc_bytes(given), env_wall_ms(exchange->shared->env), out_when) ==
+                   ERR_OK) ||
+           fail_request(exchange, field,
+               "expected a revision, a time such as 2026-01-02T03:04:05Z, or a relative time "
+               "such as -15m");
+}
+
+static bool read_object(
+    struct exchange *exchange, const struct doc *given, struct rollback_scope *scope)
+{
+    struct bytes resource = tree_text(given, "resource");
+    struct object_key key = {.group = tree_text(given, "group"),
+        .resource = resource,
+        .namespace = tree_text(given, "namespace"),
+        .name = tree_text(given, "name")};
+
+    scope->kind = object_key_validate(&key) == ERR_OK ? object_doc_kind(&key) : NULL;
+    if (scope->kind == NULL || scope->kind->is_namespaced != (key.namespace.size > 0)) {
+        return fail_request(exchange, "objects",
+            "each needs a group, resource and name, and a namespace if it is namespaced");
+    }
+    scope->namespace = key.namespace;
+    scope->name = key.name;
+    return true;
+}
+
+static bool read_objects(struct exchange *exchange, const struct doc *given)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    uint32_t count = tree_count(given);
+
+    if (given != NULL && (given->type != DOC_ARRAY || count == 0 || count > OBJECTS_MAX)) {
+        return fail_request(
+            exchange, "objects", "expected 1 to 1024 objects; omit it for the whole cluster");
+    }
+    rollback->scopes =
+        arena_alloc_array(&exchange->arena, count == 0 ? 1 : count, sizeof *rollback->scopes);
+    if (rollback->scopes == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return false;
+    }
+    rollback->scopes[0] = (struct rollback_scope){0};
+    for (uint32_t i = 0; i < count; i++) {
+        rollback->scopes[i] =
+            (struct rollback_scope){.also = i + 1 < count ? &rollback->scopes[i + 1] : NULL};
+        if (!read_object(exchange, &given->elements[i], &rollback->scopes[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Without "to", a single deleted object is restored to its last version. */
+static bool wants_last_version(struct exchange *exchange, const struct doc *request)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback_scope *scope = rollback->scopes;
+    struct object_key key = {.namespace = scope->namespace, .name = scope->name};
+
+    if (tree_at(request, "to") != NULL || !rollback->options.only_gone || scope->kind == NULL ||
+        scope->also != NULL) {
+        return false;
+    }
+    key.group = bytes_of_string(scope->kind->stored_group);
+    key.resource = bytes_of_string(scope->kind->plural);
+    return object_key_encode(&key, &exchange->past.gone) == ERR_OK;
+}
+
+/* A fork's plan has its own base revision and objects. */
+static bool read_changes(struct exchange *exchange, const struct doc *request)
+{
+    static const char *const others[] = {
+        "to", "until", "objects", "plan", "keepNew", "onlyGone", "replace"};
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct doc *changes = tree_at(request, "changes");
+    struct tree tree;
+    struct doc objects;
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        const struct doc *given = tree_at(request, others[i]);
+
+        if (given != NULL && (given->type != DOC_BOOL || tree_is_true(request, others[i]))) {
+            return fail_request(exchange, others[i], "cannot be combined with changes");
+        }
+    }
+    tree_init(&tree, &exchange->arena);
+    objects = exchange_plan_objects(&tree, changes, &rollback->changes);
+    if (tree.err != ERR_OK || objects.type == DOC_NULL) {
+        return fail_request(
+            exchange, "changes", "a plan is expected, as written by reckon diff -o plan");
+    }
+    return read_objects(exchange, &objects) && read_when(exchange, changes, "from", &rollback->to);
+}
+
+bool exchange_rollback_read_request(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct error error = {0};
+    struct doc request;
+
+    if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &request, &error) !=
+            ERR_OK ||
+        request.type != DOC_OBJECT) {
+        return fail_request(exchange, "the body", "a JSON object is expected");
+    }
+    exchange->is_dry_run = tree_is_true(&request, "dryRun");
+    rollback->deletes_data = tree_is_true(&request, "deleteData");
+    rollback->options = (struct rollback_options){.keeps_new = tree_is_true(&request, "keepNew"),
+        .replaces = tree_is_true(&request, "replace"),
+        .restarts = tree_is_true(&request, "restart"),
+        .only_gone = tree_is_true(&request, "onlyGone")};
+    if (tree_at(&request, "changes") != NULL) {
+        return read_changes(exchange, &request);
+    }
+    rollback->plan_id = tree_text(&request, "plan");
+    rollback->has_until = tree_at(&request, "until") != NULL;
+    return read_objects(exchange, tree_at(&request, "objects")) &&
+           (wants_last_version(exchange, &request) ||
+               read_when(exchange, &request, "to", &rollback->to)) &&
+           (!rollback->has_until || read_when(exchange, &request, "until", &rollback->until));
+}

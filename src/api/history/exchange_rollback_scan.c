@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds the Jobs and pods that were running at the target revision, finished later, and were then
+ * deleted. Neither the target state nor the current state shows that they finished; the log does.
+ */
+#include "api/history/exchange_rollback_impl.h"
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+/* A page has about 4,096 changes. A Job that is not found in these is planned to run again. */
+enum { PAGES_MAX = 64, RANGES = 2, SCRATCH_MAX = 64 << 20 };
+
+static enum err note_if_finished(struct exchange *exchange, struct object *object)
+{
+    AUTO(arena_deinit) struct arena scratch = {0};
+    const struct schema_kind *kind;
+    const struct object *then;
+    struct object_key key;
+    struct doc doc;
+    enum err err = object_key_decode(object_key_encoded(object), &key);
+
+    then = err == ERR_OK ? view_get(exchange->past.back.then, &key) : NULL;
+    /* A pod that is killed by its deletion ends too, but has not finished its work. */
+    if (then == NULL || memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) != 0 ||
+        object_peek_has(object, "metadata", "deletionTimestamp")) {
+        return err;
+    }
+    arena_init(&scratch, SCRATCH_MAX);
+    kind = object_doc_kind(&key);
+    err = object_doc_of(object, kind, 0, &scratch, &doc);
+    if (err == ERR_OK && rollback_is_finished(kind, &doc)) {
+        object_unref(
+            object_map_put(&exchange->past.back.rollback->scan.finished, object_ref(object)));
+    }
+    return err;
+}
+
+static void ask_page(struct exchange *exchange)
+{
+    core_catchup(
+        exchange->shared->core, exchange->shared->env, &exchange->past.back.rollback->scan.catchup);
+}
+
+static void on_page(struct core_catchup *catchup);
+
+/* Read the current range from `after` on, or start the attempt over if no range is left. */
+static void go_on(struct exchange *exchange, uint64_t after)
+{
+    struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
+
+    while (scan->range < RANGES && scan->ranges[scan->range].end.size == 0) {
+        scan->range++;
+    }
+    if (scan->range == RANGES) {
+        (void)exchange_try_again(exchange);
+        return;
+    }
+    scan->catchup = (struct core_catchup){
+        .after = after, .range = scan->ranges[scan->range], .on_done = on_page};
+    exchange_wait(exchange, ask_page);
+}
+
+static void on_page(struct core_catchup *catchup)
+{
+    AUTO(change_list_deinit) struct change_list changes = catchup->changes;
+    struct exchange_rollback_scan *scan =
+        LIST_ITEM(catchup, struct exchange_rollback_scan, catchup);
+    struct exchange *exchange = scan->exchange;
+    enum err err = catchup->result == ERR_GONE ? ERR_OK : catchup->result;
+
+    if (!exchange_stop_waiting(exchange)) {
+        return;
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < changes.count; i++) {
+        if (changes.items[i].after != NULL) {
+            err = note_if_finished(exchange, changes.items[i].after);
+        }
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+    } else if (changes.count > 0 && catchup->revision < view_stat(exchange->view)->revision &&
+               ++scan->pages < PAGES_MAX) {
+        go_on(exchange, catchup->revision);
+    } else {
+        scan->range++;
+        scan->pages = 0;
+        go_on(exchange, exchange->past.back.revision);
+    }
+}
+
+static bool could_have_finished(const struct rollback_step *step)
+{
+    enum builtin kind = step->kind->builtin;
+
+    return step->verb == ROLLBACK_UNDELETE && step->now == NULL && !step->keeps_status &&
+           (kind == KIND_JOB ||
+               (kind == KIND_POD &&
+                   !text_is(tree_text(tree_at(&step->wanted, "spec"), "restartPolicy"), "Always")));
+}
+
+bool exchange_rollback_scan_finished(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct exchange_rollback_scan *scan = &rollback->scan;
+    struct bytes namespaces[RANGES] = {0};
+
+    if (scan->exchange != NULL || rollback->changes.type != DOC_NULL) {
+        return false;
+    }
+    for (uint32_t i = 0; i < rollback->plan.count; i++) {
+        const struct rollback_step *step = &rollback->plan.steps[i];
+        int place = step->kind->builtin == KIND_JOB;
+
+        if (!could_have_finished(step)) {
+            continue;
+        }
+        /* The log is indexed by resource and by namespace; an empty one means all. */
+        if (scan->ranges[place].end.size == 0) {
+            namespaces[place] = step->key.namespace;
+        } else if (!bytes_are_equal(namespaces[place], step->key.namespace)) {
+            namespaces[place].size = 0;
+        }
+        CHECK(object_key_range_of(step->key.group, step->key.resource, namespaces[place],
+                  &scan->ranges[place]) == ERR_OK);
+        scan->exchange = exchange;
+    }
+    if (scan->exchange != NULL) {
+        go_on(exchange, exchange->past.back.revision);
+    }
+    return scan->exchange != NULL;
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Turns the steps of a rollback plan into the operations of one log entry. */
+#include "api/history/exchange_rollback_impl.h"
+
+#include "api/answer.h"
+#include "api/exchange_account.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "history/rollback/doc_path.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "writer/secret.h"
+
+/* Rewrite an object, with `claim_ref` as its spec.claimRef unless that is NULL. The entry then
+ * fails if the object changes first, and so does a controller's decision about the old version. */
+static enum err rewrite(
+    struct writing *writing, const struct object *object, const struct doc *claim_ref)
+{
+    const struct schema_kind *kind;
+    struct object_key key;
+    struct doc doc;
+    enum err err = object_key_decode(object_key_encoded(object), &key);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    kind = object_doc_kind(&key);
+    err = object_doc_of(object, kind, 0, writing->source.arena, &doc);
+    if (err == ERR_OK && claim_ref != NULL) {
+        doc_path_set(&writing->tree, &doc, "spec claimRef", claim_ref);
+        err = writing->tree.err;
+    }
+    return err == ERR_OK ? writing_put(writing, kind, object, NULL, &doc) : err;
+}
+
+/* Reserve the volume in the entry that recreates its claim, before another claim can take it. */
+static enum err reserve_volume(struct writing *writing, const struct rollback_step *step)
+{
+    struct tree *tree = &writing->tree;
+    struct doc claim_ref = doc_object();
+    char uid[UUID_TEXT_SIZE + 1];
+
+    uuid_write(object_uid(step->then), uid);
+    tree_set(tree, &claim_ref, "apiVersion", doc_text("v1"));
+    tree_set(tree, &claim_ref, "kind", doc_text("PersistentVolumeClaim"));
+    tree_set(tree, &claim_ref, "namespace", doc_string(step->key.namespace));
+    tree_set(tree, &claim_ref, "name", doc_string(step->key.name));
+    tree_set(tree, &claim_ref, "uid", tree_copy_text(tree, bytes_of_string(uid)));
+    return rewrite(writing, step->volume, &claim_ref);
+}
+
+/* The uid of the ServiceAccount of the token Secret in exchange->doc. It may be in this entry. */
+static struct bytes account_uid(struct exchange *exchange, const struct writing *writing)
+{
+    struct bytes namespace = exchange->route.namespace;
+    struct bytes name =
+        tree_text(tree_at(&exchange->doc, "metadata.annotations"), SECRET_ACCOUNT_NAME);
+    struct bytes uid =
+        account_token_uid_of(exchange->view, "serviceaccounts", namespace, name, &exchange->arena);
+    char text[UUID_TEXT_SIZE + 1];
+
+    for (uint32_t i = 0; uid.size == 0 && i < writing->count; i++) {
+        const struct operation *operation = &writing->operations[i];
+
+        if (text_is(operation->key.resource, "serviceaccounts") &&
+            bytes_are_equal(operation->key.namespace, namespace) &&
+            bytes_are_equal(operation->key.name, name)) {
+            uuid_write(operation->uid, text);
+            uid = text_format(&exchange->arena, "%s", text);
+        }
+    }
+    return uid;
+}
+
+static bool issue_token(struct exchange *exchange, struct writing *writing)
+{
+    struct doc asked = writing->field_manager.asked;
+    bool is_issued = exchange_fill_secret_of(exchange, writing, account_uid(exchange, writing));
+
+    writing->field_manager.asked = asked;
+    return is_issued;
+}
+
+static enum err recreate(
+    struct exchange *exchange, struct writing *writing, const struct rollback_step *step)
+{
+    struct writing_past past = {
+        .uid = step->keeps_uid ? object_uid(step->then) : NULL, .has_status = step->keeps_status};
+    enum err err;
+
+    if (step->keeps_creation_time) {
+        past.created = answer_text_at(&step->wanted, "metadata", "creationTimestamp");
+    }
+    err = writing_create_again(writing, step->kind, &past, &exchange->doc);
+    return err == ERR_OK && step->volume != NULL ? reserve_volume(writing, step) : err;
+}
+
+static enum err write_step(
+    struct exchange *exchange, struct writing *writing, const struct rollback_step *step)
+{
+    struct removal_options removal = {.grace_seconds = REMOVAL_GRACE_DEFAULT,
+        .propagation = REMOVAL_BACKGROUND,
+        .now = (int64_t)(writing->source.now_ms / 1000)};
+    struct writing_change change = {.kind = step->kind,
+        .before = step->now,
+        .old = &step->old,
+        .is_fence = step->verb == ROLLBACK_UNDELETE};
+    enum removal_outcome outcome;
+
+    if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
+        exchange->doc = tree_shallow(&writing->tree, &step->old);
+        return writing_remove(writing, step->kind, step->now, &removal, &exchange->doc, &outcome);
+    }
+    writing->field_manager.managers = step->managers;
+    return step->now == NULL ? recreate(exchange, writing, step)
+                             : writing_change(writing, &change, &exchange->doc);
+}
+
+static bool take_step(
+    struct exchange *exchange, struct writing *writing, const struct rollback_step *step)
+{
+    bool can_grant = step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE;
+    const struct doc *old = step->now != NULL ? &step->old : NULL;
+    enum err err;
+
+    /* Checks and error messages find the object in the route. */
+    exchange->route.kind = step->kind;
+    exchange->route.namespace = step->key.namespace;
+    exchange->route.name = step->key.name;
+    exchange->doc = step->wanted;
+    if (step->needs_token) {
+        exchange->doc = tree_shallow(&writing->tree, &step->wanted);
+        if (!issue_token(exchange, writing)) {
+            return false;
+        }
+    }
+    err = write_step(exchange, writing, step);
+    if (exchange_has_too_many(exchange, err)) {
+        exchange_rollback_fail(exchange, err);
+        return false;
+    }
+    if (err != ERR_OK) {
+        exchange_fail_writing(exchange, writing, err, step->key.name);
+        return false;
+    }
+    return !can_grant ||
+           (exchange_check_grant(exchange, old) && exchange_check_node(exchange, old));
+}
+
+bool exchange_rollback_write_steps(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    /* New addresses and ports are allocated last, so that they take none that a step asks for. */
+    for (int pass = 0; pass < 2; pass++) {
+        for (uint32_t i = 0; i < rollback->plan.count; i++) {
+            const struct rollback_step *step = &rollback->plan.steps[i];
+
+            if (step->verb != ROLLBACK_REFUSE && step->allocates == (pass == 1) &&
+                !take_step(exchange, &rollback->writing, step)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool exchange_rollback_encode(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct view *planned = rollback_simulation_outcome(rollback->simulation)->planned;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.consequences_count; i++) {
+        const struct object *guard = rollback->plan.consequences[i].guard;
+
+        /* An object that a step writes is guarded already. */
+        if (guard != NULL &&
+            object_map_get(view_map(planned), object_key_encoded(guard)) == guard) {
+            err = rewrite(&rollback->writing, guard, NULL);
+        }
+    }
+    buffer_clear(&exchange->command);
+    if (err == ERR_OK) {
+        err = writing_encode(&rollback->writing, &exchange->command);
+    }
+    if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+    }
+    return err == ERR_OK;
+}

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past_clock.h"
+
+#include "base/auto.h"
+#include "history/replay/log_index_store.h"
+#include "log/entry.h"
+
+struct search {
+    uint64_t time_ms, late_ms;
+    struct past_point best; /* The latest state that matches so far. */
+    bool is_found;
+};
+
+static void consider(struct search *search, struct past_point point)
+{
+    if (point.index > search->best.index && point.time_ms <= search->time_ms &&
+        point.time_ms >= search->best.time_ms &&
+        (search->is_found || point.time_ms + PAST_CLOCK_SKEW_MS < search->late_ms)) {
+        search->best = point;
+        search->is_found = true;
+    }
+}
+
+static enum err on_entry(void *data, const struct archive_entry *entry)
+{
+    struct entry_header header;
+
+    if (entry->entry.type != ENTRY_COMMAND) {
+        return ERR_OK;
+    }
+    if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    consider(data, (struct past_point){.index = entry->index,
+                       .revision = entry->revision + entry->operations - 1,
+                       .time_ms = header.time_ms});
+    return ERR_OK;
+}
+
+/* An index has only the latest timestamp of each block. A block whose latest one is too late can
+ * hide matching entries only next to a block that matches, or where the latest timestamps fall. */
+static enum err search_from(const struct past_log *log, uint64_t first, struct search *search)
+{
+    AUTO(log_index_store_deinit) struct log_index_store store = {.log = log};
+    struct log_index_block block;
+    uint64_t unread = first, previous_ms = 0; /* `unread`: start of the last block not ruled out. */
+    enum err err;
+
+    while ((err = log_index_store_block(&store, first, &block)) == ERR_OK) {
+        uint64_t last = (first - 1) / LOG_INDEX_BLOCK * LOG_INDEX_BLOCK + LOG_INDEX_BLOCK;
+
+        if (past_log_is_behind(log, last)) {
+            break;
+        }
+        if (block.time_ms <= search->time_ms) {
+            consider(
+                search, (struct past_point){
+                            .index = last, .revision = block.revision, .time_ms = block.time_ms});
+            unread = last + 1;
+        } else if (previous_ms <= search->time_ms || block.time_ms < previous_ms) {
+            err = past_log_read_to(log, unread, last, on_entry, search);
+            unread = last + 1;
+        } else {
+            unread = first;
+        }
+        if (err != ERR_OK) {
+            return err;
+        }
+        previous_ms = block.time_ms;
+        first = last + 1;
+    }
+    return err == ERR_OK || err == ERR_NOT_FOUND ? past_log_read(log, unread, on_entry, search)
+                                                 : err;
+}
+
+enum err past_clock_correct(
+    const struct past_log *log, const struct when *when, uint64_t late_ms, struct past_point *point)
+{
+    struct search search = {.time_ms = when->time_ms, .late_ms = late_ms, .best = *point};
+    enum err err;
+
+    if (point->time_ms + PAST_CLOCK_SKEW_MS >= late_ms) {
+        return ERR_OK; /* The clock did not jump here. */
+    }
+    err = search_from(log, point->index + 1, &search);
+    if (err != ERR_OK || !search.is_found) {
+        return err;
+    }
+    if (when->now_ms != 0 && late_ms > when->now_ms) {
+        *point = search.best;
+    } else {
+        point->other_revision = search.best.revision;
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What rollback_consequences.c and rollback_consequences_storage.c share.
+ *
+ * Owner    rollback_consequences.c.
+ * Thread   any: pure functions.
+ */
+#ifndef HISTORY_ROLLBACK_ROLLBACK_CONSEQUENCES_IMPL_H
+#define HISTORY_ROLLBACK_ROLLBACK_CONSEQUENCES_IMPL_H
+
+#include "history/rollback/rollback_consequences.h"
+#include "history/rollback/rollback_impl.h"
+
+/* The version of `object` in `view`; NULL if there is none. */
+static inline struct object *rollback_version_in(
+    const struct view *view, const struct object *object)
+{
+    return object_map_get(view_map(view), object_key_encoded(object));
+}
+
+/* Whether the existing `object` is gone in `view`, or has started terminating. */
+static inline bool rollback_is_deleted_in(const struct view *view, const struct object *object)
+{
+    const struct object *later = rollback_version_in(view, object);
+
+    return !rollback_is_same_uid(object, later) ||
+           (rollback_is_terminating(later) && !rollback_is_terminating(object));
+}
+
+/* Add a consequence for `object`, whose key is copied. */
+MUST_USE enum err rollback_consequences_add(
+    struct rollback *plan, const struct object *object, struct rollback_consequence consequence);
+
+/* Add the consequences for PersistentVolumeClaims. */
+MUST_USE enum err rollback_consequences_of_claims(
+    struct rollback *plan, const struct view *then, const struct rollback_outcome *outcome);
+
+#endif

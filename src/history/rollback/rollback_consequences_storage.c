@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which PersistentVolumeClaims lose their data in a rollback, or could get another claim's data. */
+#include "history/rollback/rollback_consequences_impl.h"
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/volume/volume_claim.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+#define CLAIMS "persistentvolumeclaims"
+#define VOLUMES "persistentvolumes"
+
+struct search {
+    struct rollback *plan;
+    struct tree *tree;
+    const struct view *then;
+    const struct rollback_outcome *outcome;
+    struct object_map used; /* Available volumes that may hold the data of a former claim. */
+};
+
+static void list_all(struct view_list *list, const struct view *view, const char *resource)
+{
+    struct object_key_range range;
+
+    CHECK(object_key_range_of(
+              bytes_of(NULL, 0), bytes_of_string(resource), bytes_of(NULL, 0), &range) == ERR_OK);
+    CHECK(view_list_init(list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+}
+
+static struct object *get_global(const struct view *view, const char *resource, struct bytes name)
+{
+    return view_get(
+        view, &(struct object_key){.resource = bytes_of_string(resource), .name = name});
+}
+
+static const struct object *volume_of(const struct view *view, const struct object *claim)
+{
+    return get_global(view, VOLUMES, object_peek_text(claim, "spec", "volumeName"));
+}
+
+static struct doc decode(struct tree *tree, const struct object *object, enum builtin kind)
+{
+    struct doc doc = doc_null();
+
+    if (object != NULL && tree->err == ERR_OK) {
+        tree->err = object_doc_of(object, builtin_kind(kind), 0, tree->arena, &doc);
+    }
+    return doc;
+}
+
+static bool is_deleted_with_claim(const struct object *volume)
+{
+    return volume != NULL &&
+           text_is(object_peek_text(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
+}
+
+static void add_namespace(struct object_map *set, const struct view *view, struct bytes name)
+{
+    struct object *namespace = get_global(view, "namespaces", name);
+
+    if (namespace != NULL) {
+        object_unref(object_map_put(set, object_ref(namespace)));
+    }
+}
+
+static bool is_in_namespaces(
+    const struct object_map *set, const struct view *view, const struct object *object)
+{
+    const struct object *namespace = get_global(view, "namespaces", lookup_key(object).namespace);
+
+    return namespace != NULL && object_map_get(set, object_key_encoded(namespace)) != NULL;
+}
+
+/* -- Deleted claims ---------------------------------------------------------------------------- */
+
+/* A generic ephemeral volume is scratch space: like an emptyDir, it ends with its pod. */
+static bool is_ephemeral(const struct search *search, const struct object *claim)
+{
+    struct object_key key = lookup_key(claim);
+    struct bytes name = key.name;
+    struct arena_mark mark = arena_mark(search->tree->arena);
+    struct object_owner owner;
+    const struct doc *volumes;
+    struct doc pod;
+    bool is_found = false;
+
+    if (!object_peek_controller(claim, &owner) || !text_is(owner.kind, "Pod")) {
+        return false;
+    }
+    key.resource = bytes_of_string("pods");
+    key.name = owner.name;
+    pod = decode(search->tree, view_get(search->outcome->before, &key), KIND_POD);
+    volumes = tree_at(&pod, "spec.volumes");
+    for (uint32_t i = 0; i < tree_count(volumes) && !is_found; i++) {
+        const struct doc *volume = &volumes->elements[i];
+
+        is_found =
+            tree_at(volume, "ephemeral") != NULL &&
+            bytes_are_equal(name, text_format(search->tree->arena, "%.*s-%.*s", TEXT_OF(owner.name),
+                                      TEXT_OF(tree_text(volume, "name"))));
+    }
+    arena_release(search->tree->arena, mark);
+    return is_found;
+}
+
+static enum err add_deleted(const struct search *search, const struct object *claim)
+{
+    const struct object *volume = volume_of(search->outcome->before, claim);
+    struct rollback_consequence consequence = {
+        .effect = ROLLBACK_COLLECTS, .volume = object_peek_text(claim, "spec", "volumeName")};
+
+    if (is_ephemeral(search, claim)) {
+        consequence.why = bytes_of_string("an ephemeral volume is deleted with its pod");
+    } else if (is_deleted_with_claim(volume)) {
+        consequence.effect = ROLLBACK_DELETES_DATA;
+        consequence.why = text_format(search->tree->arena, "volume %.*s is deleted with its data",
+            TEXT_OF(consequence.volume));
+    } else if (volume != NULL) {
+        consequence.why = text_format(
+            search->tree->arena, "volume %.*s is retained", TEXT_OF(consequence.volume));
+        consequence.guard = volume; /* Its reclaim policy could change. */
+    } else {
+        consequence.why = bytes_of_string("it has no volume");
+        consequence.guard = claim; /* It could be bound. */
+    }
+    return rollback_consequences_add(search->plan, claim, consequence);
+}
+
+/* -- Claims that look for a volume ------------------------------------------------------------- */
+
+static bool was_used(const struct search *search, const struct object *volume)
+{
+    struct arena_mark mark = arena_mark(search->tree->arena);
+    const struct object *then = rollback_version_in(search->then, volume);
+    struct doc doc = decode(search->tree, volume, KIND_PERSISTENT_VOLUME);
+    const struct doc *annotations = tree_at(&doc, "metadata.annotations");
+    bool is_used = (then != NULL && object_peek_has(then, "spec", "claimRef")) ||
+                   tree_text(annotations, "pv.kubernetes.io/bound-by-controller").size > 0 ||
+                   tree_text(annotations, "pv.kubernetes.io/provisioned-by").size > 0;
+
+    arena_release(search->tree->arena, mark);
+    return is_used;
+}
+
+static void find_used_volumes(struct search *search)
+{
+    struct view_list volumes;
+    struct object *volume;
+
+    list_all(&volumes, search->outcome->planned, VOLUMES);
+    while ((volume = view_list_next(&volumes)) != NULL) {
+        if (!object_peek_has(volume, "spec", "claimRef") && was_used(search, volume)) {
+            object_unref(object_map_put(&search->used, object_ref(volume)));
+        }
+    }
+}
+
+/* Whether the binder chooses a volume for a claim that the simulation created or changed. */
+static bool needs_volume(const struct rollback_outcome *outcome, const struct object *claim)
+{
+    const struct object *planned = rollback_version_in(outcome->planned, claim);
+    const struct object *settled = rollback_version_in(outcome->settled, claim);
+
+    return settled != NULL && (!rollback_is_same_uid(planned, settled) ||
+                                  object_peek_text(planned, "spec", "volumeName").size == 0);
+}
+
+/* The binder's choice depends on timing and placement, so every candidate volume counts, not only
+ * the one that it chose in the simulation. */
+static enum err check_candidates(const struct search *search, const struct object *object)
+{
+    struct arena *arena = search->tree->arena;
+    struct arena_mark mark = arena_mark(arena);
+    const struct object_key key = lookup_key(object);
+    struct volume_claim_offer *offers = NULL;
+    struct volume_claim claim;
+    uint32_t count = 0;
+    bool is_at_risk = false;
+    enum err err =
+        volume_claim_read(search->outcome->settled, key.namespace, key.name, arena, &claim);
+
+    claim.volume = bytes_of(NULL, 0);
+    if (err == ERR_OK) {
+        err = volume_claim_offers(search->outcome->planned, &claim, arena, &offers, &count);
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < count && !offers[0].is_meant; i++) {
+        const struct object *volume = get_global(search->outcome->planned, VOLUMES,
+            tree_text(tree_at(&offers[i].volume, "metadata"), "name"));
+
+        is_at_risk |= object_map_get(&search->used, object_key_encoded(volume)) != NULL;
+    }
+    arena_release(arena, mark);
+    if (err != ERR_OK || !is_at_risk) {
+        return err;
+    }
+    return rollback_consequences_add(search->plan, object,
+        (struct rollback_consequence){.effect = ROLLBACK_REUSES_VOLUME,
+            .why = bytes_of_string("may be bound to a volume that holds another claim's data")});
+}
+
+/* -- Incomplete simulations -------------------------------------------------------------------- */
+
+/* Collect the namespaces that the plan writes to. Returns whether it can affect all of them. */
+static bool find_namespaces(const struct search *search, struct object_map *out_namespaces)
+{
+    bool is_global = false;
+
+    for (uint32_t i = 0; i < search->plan->count; i++) {
+        const struct rollback_step *step = &search->plan->steps[i];
+        bool is_namespace = step->kind->builtin == KIND_NAMESPACE;
+
+        add_namespace(out_namespaces, search->outcome->before,
+            is_namespace ? step->key.name : step->key.namespace);
+        is_global |= !is_namespace && !step->kind->is_namespaced &&
+                     (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE);
+    }
+    return is_global;
+}
+
+static enum err assume_the_worst(const struct search *search)
+{
+    AUTO(object_map_deinit) struct object_map namespaces = {0};
+    const struct rollback_outcome *outcome = search->outcome;
+    bool is_global = find_namespaces(search, &namespaces);
+    struct rollback_consequence consequence = {.effect = ROLLBACK_DELETES_DATA,
+        .why = bytes_of_string("may be deleted with its data: the prediction is incomplete")};
+    struct view_list claims;
+    const struct object *claim;
+    enum err err = ERR_OK;
+
+    list_all(&claims, outcome->before, CLAIMS);
+    while (err == ERR_OK && (claim = view_list_next(&claims)) != NULL) {
+        if ((is_global || is_in_namespaces(&namespaces, outcome->before, claim)) &&
+            !rollback_is_deleted_in(outcome->settled, claim) &&
+            is_deleted_with_claim(volume_of(outcome->before, claim)) &&
+            !is_ephemeral(search, claim)) {
+            consequence.volume = object_peek_text(claim, "spec", "volumeName");
+            err = rollback_consequences_add(search->plan, claim, consequence);
+        }
+    }
+    consequence = (struct rollback_consequence){.effect = ROLLBACK_REUSES_VOLUME,
+        .why = bytes_of_string("may get another claim's data: the prediction is incomplete")};
+    for (uint32_t i = 0; err == ERR_OK && search->used.count > 0 && i < search->plan->count; i++) {
+        const struct rollback_step *step = &search->plan->steps[i];
+
+        consequence.kind = step->kind;
+        consequence.key = step->key;
+        if (tree_count(tree_at(&step->wanted, "spec.volumeClaimTemplates")) > 0) {
+            err = rollback_add_consequence(search->plan, &consequence);
+        }
+    }
+    return err;
+}
+
+/* -- All claims -------------------------------------------------------------------------------- */
+
+static bool is_claim(const struct object *object)
+{
+    return text_is(lookup_key(object).resource, CLAIMS);
+}
+
+enum err rollback_consequences_of_claims(
+    struct rollback *plan, const struct view *then, const struct rollback_outcome *outcome)
+{
+    struct search search = {.plan = plan, .tree = &plan->tree, .then = then, .outcome = outcome};
+    struct object_map_cursor cursor;
+    const struct object *object;
+    enum err err = ERR_OK;
+
+    find_used_volumes(&search);
+    object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
+    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+        const struct object *before;
+
+        if (!is_claim(object)) {
+            continue;
+        }
+        before = rollback_version_in(outcome->before, object);
+        if (before != NULL && rollback_is_deleted_in(outcome->settled, before)) {
+            err = add_deleted(&search, before);
+        }
+        if (err == ERR_OK && search.used.count > 0 && needs_volume(outcome, object)) {
+            err = check_candidates(&search, object);
+        }
+    }
+    if (err == ERR_OK && !outcome->is_complete) {
+        err = assume_the_worst(&search);
+    }
+    object_map_deinit(&search.used);
+    return err != ERR_OK ? err : plan->tree.err;
+}
+
+/* -- Changes since the simulation -------------------------------------------------------------- */
+
+static bool is_same_field(
+    const struct object *a, const struct object *b, const char *first, const char *second)
+{
+    return bytes_are_equal(
+        object_peek_value(a, first, second), object_peek_value(b, first, second));
+}
+
+/* Whether the claim is as exposed in `latest` as it was in `before`. */
+static bool is_unchanged(
+    const struct view *before, const struct view *latest, const struct object *claim)
+{
+    const struct object *old = rollback_version_in(before, claim);
+
+    return rollback_is_same_uid(old, claim) &&
+           is_same_field(old, claim, "metadata", "ownerReferences") &&
+           is_same_field(old, claim, "metadata", "deletionTimestamp") &&
+           is_same_field(old, claim, "spec", "volumeName") &&
+           is_deleted_with_claim(volume_of(before, old)) ==
+               is_deleted_with_claim(volume_of(latest, claim));
+}
+
+static bool has_new_available_volume(const struct view *before, const struct view *latest)
+{
+    struct view_list volumes;
+    const struct object *volume;
+
+    list_all(&volumes, latest, VOLUMES);
+    while ((volume = view_list_next(&volumes)) != NULL) {
+        const struct object *old = rollback_version_in(before, volume);
+
+        if (!object_peek_has(volume, "spec", "claimRef") &&
+            (old == NULL || object_peek_has(old, "spec", "claimRef"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rollback_consequences_hold(const struct rollback_outcome *outcome, const struct view *latest)
+{
+    AUTO(object_map_deinit) struct object_map namespaces = {0}; /* Where something is deleted. */
+    struct object_map_cursor cursor;
+    struct view_list claims;
+    const struct object *object;
+    bool binds = false;
+
+    object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        const struct object *before = rollback_version_in(outcome->before, object);
+        const struct object_key key = lookup_key(object);
+
+        if (!outcome->is_complete ||
+            (before != NULL && rollback_is_deleted_in(outcome->settled, before))) {
+            add_namespace(&namespaces, outcome->before,
+                text_is(key.resource, "namespaces") ? key.name : key.namespace);
+        }
+        binds = binds || (is_claim(object) && needs_volume(outcome, object));
+    }
+    list_all(&claims, latest, CLAIMS);
+    while (namespaces.count > 0 && (object = view_list_next(&claims)) != NULL) {
+        if (is_in_namespaces(&namespaces, latest, object) &&
+            !is_unchanged(outcome->before, latest, object)) {
+            return false;
+        }
+    }
+    return !binds || !has_new_available_volume(outcome->before, latest);
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Undelete of Jobs and pods: work that has finished does not run again. */
+#include "history/rollback/rollback_impl.h"
+
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "history/rollback/doc_path.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+/* The condition Complete or Failed; NULL while the Job has not finished. */
+static const struct doc *final_condition(const struct doc *job)
+{
+    const struct doc *conditions = tree_at(job, "status.conditions");
+
+    for (uint32_t i = 0; i < tree_count(conditions); i++) {
+        const struct doc *condition = &conditions->elements[i];
+        struct bytes type = tree_text(condition, "type");
+
+        if ((text_is(type, "Complete") || text_is(type, "Failed")) &&
+            text_is(tree_text(condition, "status"), "True")) {
+            return condition;
+        }
+    }
+    return NULL;
+}
+
+bool rollback_is_finished(const struct schema_kind *kind, const struct doc *object)
+{
+    struct bytes phase = tree_text(tree_at(object, "status"), "phase");
+
+    if (kind->builtin == KIND_POD) {
+        return text_is(phase, "Succeeded") || text_is(phase, "Failed");
+    }
+    return kind->builtin == KIND_JOB && final_condition(object) != NULL;
+}
+
+/* Whether the Job controller would delete the finished Job at once. */
+static bool is_expired(const struct doc *job, struct bytes now)
+{
+    const struct doc *ttl = tree_at(job, "spec.ttlSecondsAfterFinished");
+    int64_t finished = lookup_seconds(tree_text(final_condition(job), "lastTransitionTime"));
+
+    return ttl != NULL && finished + ttl->integer <= lookup_seconds(now);
+}
+
+bool rollback_job_undelete(struct rollback_planner *planner, const struct rollback_subject *subject,
+    struct rollback_step *step)
+{
+    const struct rollback_source *source = planner->source;
+    struct tree *tree = planner->tree;
+    const struct object *final = source->finished == NULL ? NULL
+                                                          : object_map_get(source->finished,
+                                                                object_key_encoded(subject->then));
+
+    if (final != NULL && tree->err == ERR_OK) {
+        tree->err = object_doc_of(final, subject->kind, 0, tree->arena, &step->wanted);
+        step->why = bytes_of_string("it has finished since and does not run again");
+    }
+    step->keeps_status = rollback_is_finished(subject->kind, &step->wanted);
+    if (subject->kind->builtin == KIND_POD) {
+        doc_path_set(tree, &step->wanted, "spec nodeName", NULL);
+        doc_path_set(tree, &step->wanted, "spec ephemeralContainers", NULL);
+        return !step->keeps_status;
+    }
+    if (!step->keeps_status) {
+        step->why = bytes_of_string(source->is_fork ? "" : "it had not finished and starts over");
+    } else if (is_expired(&step->wanted, source->now_text)) {
+        step->why = bytes_of_string("stays deleted: it has finished and its TTL has expired");
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_simulation.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/list.h"
+#include "base/text.h"
+#include "controllers/crew.h"
+#include "controllers/lookup.h"
+#include "controllers/roster.h"
+#include "controllers/seeded_random.h"
+#include "history/rollback/rollback_impl.h"
+#include "state/state.h"
+
+enum {
+    SALT_SIZE = 16,
+    OBJECT_OVERHEAD = 256,           /* Bytes for an object's header and index entries. */
+    CLOCK_JUMP_MS = 24 * 3600 * 1000 /* Skips minReadySeconds and every back-off. */
+};
+
+/* Controllers that only wait for time to pass see a clock that jumps ahead. All others see a frozen
+ * clock, so that schedules, deadlines and TTLs do not count as consequences of the plan. */
+enum clock { CLOCK_JUMPING, CLOCK_FROZEN, CLOCKS };
+
+static const struct reactor *const jumping[] = {&rollback_simulation_node, &daemonset_reactor,
+    &deployment_reactor, &garbage_reactor, &namespace_content_reactor, &replicaset_reactor,
+    &replicationcontroller_reactor, &resource_quota_reactor, &scheduler_reactor,
+    &statefulset_reactor, &volume_claims_reactor, &volume_phase_reactor};
+
+/* These need heartbeats, or only maintain derived objects that a plan does not list. */
+static const struct reactor *const skipped[] = {&api_endpoint_reactor, &endpoint_reactor,
+    &endpoint_mirror_reactor, &event_expiry_reactor, &finished_pods_reactor, &fork_node_reactor,
+    &node_health_reactor, &root_certificate_reactor, &signing_expiry_reactor};
+
+/* A controller's command that has not been applied yet. */
+struct pending {
+    struct list link;
+    struct crew_proposal *proposal;
+    bool has_origin;
+    size_t size;
+    uint8_t body[];
+};
+
+struct rollback_simulation {
+    struct state *state;
+    struct crew *crews[CLOCKS];
+    uint64_t clocks_ms[CLOCKS];
+    const struct reactor *frozen[CREW_REACTORS_MAX];
+    struct seeded_random random;
+    struct list pending;
+    struct object_map woken; /* Existing objects that were shown to the controllers. */
+    struct rollback_outcome outcome;
+    uint32_t reconciles;
+    int64_t growth;   /* Bytes by which controllers have grown the state. */
+    bool has_changed; /* Since the clock last jumped. */
+    bool has_failed;  /* A controller ran out of memory. */
+};
+
+/* -- The controllers' environment -------------------------------------------------------------- */
+
+static enum err propose(
+    void *data, struct crew_proposal *proposal, const struct crew_origin *origin, struct bytes body)
+{
+    struct rollback_simulation *simulation = data;
+    size_t size = body.size - SALT_SIZE;
+    struct pending *pending = malloc(sizeof *pending + size);
+
+    if (pending == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *pending = (struct pending){.proposal = proposal, .has_origin = origin->has_look, .size = size};
+    memcpy(pending->body, body.base + SALT_SIZE, size);
+    list_push_back(&simulation->pending, &pending->link);
+    return ERR_OK;
+}
+
+static struct view *current_view(void *data)
+{
+    return state_view(((struct rollback_simulation *)data)->state);
+}
+
+static uint64_t monotonic_ms(void *data)
+{
+    (void)data;
+    return 0;
+}
+
+static void fill_random(void *data, void *base, size_t size)
+{
+    seeded_random_fill(&((struct rollback_simulation *)data)->random, base, size);
+}
+
+static void on_look(void *data)
+{
+    ((struct rollback_simulation *)data)->reconciles++;
+}
+
+/* Other errors would happen in the real cluster too. */
+static void on_failed(
+    void *data, const struct reactor *reactor, struct bytes key, const char *what, enum err err)
+{
+    (void)reactor;
+    (void)key;
+    (void)what;
+    ((struct rollback_simulation *)data)->has_failed |= err == ERR_NO_MEMORY;
+}
+
+static const struct crew_ops ops = {.propose = propose,
+    .view = current_view,
+    .now = monotonic_ms,
+    .random = fill_random,
+    .on_look = on_look,
+    .on_failed = on_failed};
+
+/* -- Applying entries -------------------------------------------------------------------------- */
+
+static void wake(
+    struct rollback_simulation *simulation, struct object *object, struct change_list *out_woken)
+{
+    if (object_map_get(&simulation->woken, object_key_encoded(object)) == NULL) {
+        object_unref(object_map_put(&simulation->woken, object_ref(object)));
+        change_list_append(out_woken,
+            (struct change){.revision = object_revision(object), .after = object_ref(object)});
+    }
+}
+
+/* Wake the dependents of an object, or the pods of a terminating namespace. */
+static void wake_below(struct rollback_simulation *simulation, const struct view *view,
+    const struct object *owner, struct change_list *out_woken)
+{
+    struct object_key key = lookup_key(owner);
+    struct object_key_range range;
+    struct index_walk dependents;
+    struct view_list pods;
+    struct object *object;
+
+    view_find(&dependents, view, INDEX_BY_OWNER, lookup_uid(owner));
+    while ((object = index_walk_next(&dependents)) != NULL) {
+        wake(simulation, object, out_woken);
+    }
+    if (text_is(key.resource, "namespaces") && rollback_is_terminating(owner) &&
+        object_key_range_of(key.group, bytes_of_string("pods"), key.name, &range) == ERR_OK &&
+        view_list_init(&pods, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+        while ((object = view_list_next(&pods)) != NULL) {
+            wake(simulation, object, out_woken);
+        }
+    }
+}
+
+/* Controllers look only at what an entry changes. A pod that is already unready or terminating
+ * would block its workload for ever, so the dependents of a changed object are shown as well. */
+static void record_changes(struct rollback_simulation *simulation,
+    const struct change_list *changes, struct change_list *out_woken)
+{
+    AUTO(view_release) struct view *view = state_view(simulation->state);
+    struct object_map *changed = &simulation->outcome.changed;
+
+    for (uint32_t i = 0; i < changes->count; i++) {
+        const struct change *change = &changes->items[i];
+        struct object *object = change->after != NULL ? change->after : change->before;
+        struct object *replaced = object_map_put(changed, object_ref(object));
+
+        if (replaced == NULL) {
+            wake_below(simulation, view, object, out_woken);
+        }
+        object_unref(replaced);
+    }
+    for (uint32_t i = 0; i < out_woken->count; i++) { /* The list grows meanwhile. */
+        wake_below(simulation, view, out_woken->items[i].after, out_woken);
+    }
+}
+
+/* Originals stay in memory, so only versions that the simulation has written count. */
+static int64_t size_of(const struct rollback_simulation *simulation, const struct object *object)
+{
+    const struct view *planned = simulation->outcome.planned;
+
+    return object == NULL || planned == NULL ||
+                   object_revision(object) <= view_stat(planned)->revision
+               ? 0
+               : (int64_t)object_body(object).size + OBJECT_OVERHEAD;
+}
+
+static enum err apply(struct rollback_simulation *simulation, struct bytes body, bool has_origin)
+{
+    AUTO(change_list_deinit) struct change_list changes = {0};
+    AUTO(change_list_deinit) struct change_list woken = {0};
+    struct view_stat stat = state_stat(simulation->state);
+    struct state_entry entry = {.index = stat.index + 1,
+        .first_revision = stat.revision + 1,
+        .body = body,
+        .has_origin = has_origin};
+    uint32_t failed;
+    enum err err = command_operation_count(body, &entry.operations);
+
+    if (err == ERR_OK) {
+        err = state_apply(simulation->state, &entry, &changes, &failed);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    for (uint32_t i = 0; i < changes.count; i++) {
+        const struct change *change = &changes.items[i];
+
+        if (change->after != NULL) { /* `changed` keeps the last version of a deleted object. */
+            simulation->growth +=
+                size_of(simulation, change->after) - size_of(simulation, change->before);
+        }
+    }
+    record_changes(simulation, &changes, &woken);
+    for (int i = 0; i < CLOCKS; i++) {
+        crew_applied(simulation->crews[i], &changes, entry.index);
+        crew_applied(simulation->crews[i], &woken, entry.index);
+    }
+    simulation->has_changed = true;
+    return ERR_OK;
+}
+
+/* Give one group of controllers a turn and apply its commands. Returns whether it has more work. */
+static bool take_turn(struct rollback_simulation *simulation, enum clock clock)
+{
+    uint64_t now_ms = simulation->clocks_ms[clock];
+    bool is_busy = crew_turn(simulation->crews[clock], now_ms) <= now_ms;
+    struct list *link;
+
+    while ((link = list_pop_front(&simulation->pending)) != NULL) {
+        struct pending *pending = LIST_ITEM(link, struct pending, link);
+        enum err err =
+            apply(simulation, bytes_of(pending->body, pending->size), pending->has_origin);
+
+        crew_answered(pending->proposal, err, true, state_stat(simulation->state).index, now_ms);
+        free(pending);
+        is_busy = true;
+    }
+    return is_busy;
+}
+
+/* -- Life cycle -------------------------------------------------------------------------------- */
+
+static bool is_among(const struct reactor *reactor, const struct reactor *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (list[i] == reactor) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err start_controllers(struct rollback_simulation *simulation)
+{
+    enum { JUMPING = sizeof jumping / sizeof jumping[0] };
+    uint32_t count, frozen_count = 0;
+    const struct reactor *const *all = roster_reactors(&count);
+    enum err err;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_among(all[i], jumping, JUMPING) &&
+            !is_among(all[i], skipped, sizeof skipped / sizeof skipped[0])) {
+            simulation->frozen[frozen_count++] = all[i];
+        }
+    }
+    err = crew_create(jumping, JUMPING, &ops, simulation, &simulation->crews[CLOCK_JUMPING]);
+    if (err == ERR_OK) {
+        err = crew_create(
+            simulation->frozen, frozen_count, &ops, simulation, &simulation->crews[CLOCK_FROZEN]);
+    }
+    for (int i = 0; err == ERR_OK && i < CLOCKS; i++) {
+        crew_begin_dry_run(simulation->crews[i]);
+    }
+    return err;
+}
+
+static struct state *copy_state(const struct view *view)
+{
+    struct state *state = state_create();
+    struct object_map map;
+    struct index index;
+
+    object_map_ref(view_map(view), &map);
+    index_ref(view_index(view), &index);
+    state_install(state, &map, &index, view_stat(view));
+    return state;
+}
+
+enum err rollback_simulation_create(struct view *now, const struct operation *operations,
+    uint32_t count, uint64_t now_ms, struct rollback_simulation **out_simulation)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = COMMAND_WHOLE_MAX};
+    struct rollback_simulation *simulation = calloc(1, sizeof *simulation);
+    uint8_t seed[SEEDED_RANDOM_SEED_SIZE] = {0};
+    enum err err;
+
+    if (simulation == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    list_init(&simulation->pending);
+    simulation->state = copy_state(now);
+    simulation->outcome.before = state_view(simulation->state);
+    simulation->clocks_ms[CLOCK_JUMPING] = simulation->clocks_ms[CLOCK_FROZEN] = now_ms;
+    bytes_put_u64(seed, view_stat(now)->revision);
+    seeded_random_begin(&simulation->random, seed, 0);
+    err = start_controllers(simulation);
+    if (err == ERR_OK) {
+        err = command_encode(operations, count, &body);
+    }
+    if (err == ERR_OK) {
+        err = apply(simulation, buffer_bytes(&body), false);
+    }
+    if (err != ERR_OK) {
+        rollback_simulation_destroy(&simulation);
+        return err;
+    }
+    simulation->outcome.planned = state_view(simulation->state);
+    *out_simulation = simulation;
+    return ERR_OK;
+}
+
+void rollback_simulation_destroy(struct rollback_simulation **pointer)
+{
+    struct rollback_simulation *simulation = *pointer;
+
+    *pointer = NULL;
+    if (simulation == NULL) {
+        return;
+    }
+    for (int i = 0; i < CLOCKS; i++) {
+        crew_destroy(&simulation->crews[i]);
+    }
+    state_destroy(&simulation->state);
+    object_map_deinit(&simulation->woken);
+    object_map_deinit(&simulation->outcome.changed);
+    view_release(&simulation->outcome.before);
+    view_release(&simulation->outcome.planned);
+    view_release(&simulation->outcome.settled);
+    free(simulation);
+}
+
+bool rollback_simulation_step(struct rollback_simulation *simulation)
+{
+    bool is_busy;
+
+    if (simulation->has_failed || simulation->reconciles > ROLLBACK_SIMULATION_RECONCILES_MAX ||
+        simulation->growth > ROLLBACK_SIMULATION_BYTES_MAX) {
+        return false;
+    }
+    is_busy = take_turn(simulation, CLOCK_JUMPING);
+    is_busy |= take_turn(simulation, CLOCK_FROZEN);
+    if (is_busy || simulation->has_failed) {
+        return true;
+    }
+    if (!simulation->has_changed) { /* Not even time makes a difference. */
+        simulation->outcome.is_complete = true;
+        return false;
+    }
+    simulation->has_changed = false;
+    simulation->clocks_ms[CLOCK_JUMPING] += CLOCK_JUMP_MS;
+    return true;
+}
+
+const struct rollback_outcome *rollback_simulation_outcome(struct rollback_simulation *simulation)
+{
+    view_release(&simulation->outcome.settled);
+    simulation->outcome.settled = state_view(simulation->state);
+    return &simulation->outcome;
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "support/rollback_rig.h"
+
+#define CONFIG_MAPS "{apiGroups: [''], resources: [configmaps], verbs: ['*']}"
+#define SECRET "\"objects\":[{\"resource\":\"secrets\",\"namespace\":\"shop\",\"name\":\"db\"}]"
+#define OTHER "\"objects\":[{\"resource\":\"namespaces\",\"name\":\"other\"}]"
+
+/* The message of the 403 that the request gets. */
+static struct bytes denial(const char *members)
+{
+    rollback_rig_ask(members, 403);
+    return text_format(
+        &rollback_rig.arena, "%.*s", TEXT_OF(api_answer_text(&rollback_rig.answer, "message")));
+}
+
+static void a_denial_is_the_same_whether_the_secret_exists_or_not(void **cmocka_state)
+{
+    struct bytes missing;
+
+    (void)cmocka_state;
+    rollback_rig_add_tenant(CONFIG_MAPS);
+    rollback_rig_mark();
+    missing = denial(SECRET);
+    rollback_rig_create("secrets/db", "");
+    assert_true(bytes_are_equal(denial(SECRET), missing));
+    rollback_rig_mark();
+    assert_true(bytes_are_equal(denial(SECRET), missing));
+}
+
+static void a_denial_is_the_same_whatever_other_namespaces_contain(void **cmocka_state)
+{
+    struct bytes other, all;
+
+    (void)cmocka_state;
+    rollback_rig_add_tenant(CONFIG_MAPS);
+    rollback_rig_mark();
+    other = denial(OTHER);
+    all = denial("");
+    api_rig_make_namespace(&rollback_rig.api, "other");
+    assert_true(bytes_are_equal(denial(OTHER), other));
+    assert_true(bytes_are_equal(denial(""), all));
+}
+
+static void a_denial_names_no_object_that_the_user_may_not_get(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_add_tenant(CONFIG_MAPS);
+    rollback_rig_mark();
+    rollback_rig_create("secrets/payroll", "");
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 403);
+    assert_false(rollback_rig_says("payroll") || rollback_rig_says("secret"));
+}
+
+static void pods_that_read_a_config_map_are_named_only_to_who_may_get_them(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_add_tenant(CONFIG_MAPS);
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_create("pods/reader",
+        "spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: a}}]}]}");
+    rollback_rig_mark();
+    rollback_rig_patch("configmaps/a", "{\"data\":{\"k\":\"v\"}}");
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"dryRun\":true", 200);
+    assert_false(rollback_rig_says("reader"));
+    rollback_rig.user = NULL;
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 200);
+    assert_true(rollback_rig_says("reader"));
+}
+
+static void a_former_tenants_objects_cannot_be_probed(void **cmocka_state)
+{
+    static const char undelete[] = "{\"onlyGone\":true," SECRET "}";
+    struct api_answer answer;
+
+    (void)cmocka_state;
+    rollback_rig_create("secrets/db", "");
+    rollback_rig_mark();
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_settle();
+    api_rig_make_namespace(&rollback_rig.api, "shop");
+    rollback_rig_add_tenant("{apiGroups: [''], resources: ['*'], verbs: ['*']}");
+    rollback_rig_ask(SECRET, 403);
+    rollback_rig_ask(
+        "\"objects\":[{\"resource\":\"secrets\",\"namespace\":\"shop\",\"name\":\"none\"}]", 403);
+    api_rig_request(&rollback_rig.api, "POST", "/record/rollback", "Impersonate-User: tenant\r\n",
+        bytes_of_string(undelete), &answer);
+    assert_int_equal(answer.code, 404); /* As for a name that was never used. */
+    api_answer_deinit(&answer);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, rollback_rig_setup, rollback_rig_teardown)
+        TEST(a_denial_is_the_same_whether_the_secret_exists_or_not),
+        TEST(a_denial_is_the_same_whatever_other_namespaces_contain),
+        TEST(a_denial_names_no_object_that_the_user_may_not_get),
+        TEST(pods_that_read_a_config_map_are_named_only_to_who_may_get_them),
+        TEST(a_former_tenants_objects_cannot_be_probed),
+#undef TEST
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

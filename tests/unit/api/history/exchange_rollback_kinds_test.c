@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "support/rollback_rig.h"
+
+#define SHOP ROLLBACK_RIG_SHOP
+#define ONE(resource, name)                                                                        \
+    "\"objects\":[{\"resource\":\"" resource "\",\"namespace\":\"shop\",\"name\":\"" name "\"}]"
+#define RETAIN "{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}"
+
+static void assert_nothing_is_left_to_do(void)
+{
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_listed("changes"), "");
+}
+
+static void delete_shop(void)
+{
+    rollback_rig_delete("namespaces/shop");
+    rollback_rig_settle();
+}
+
+/* -- Claims ------------------------------------------------------------------------------------ */
+
+static void a_claim_that_has_grown_stays_with_its_data(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create_set(1, "");
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_mark();
+    rollback_rig_patch(
+        "pvc/d-db-0", "{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Mi\"}}}}");
+    rollback_rig_delete("configmaps/a");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP ",\"replace\":true,\"dryRun\":true", 200);
+    assert_string_equal(rollback_rig_listed("changes"), "undelete configmap/a");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep persistentvolumeclaim/d-db-0");
+    assert_true(rollback_rig_says("the size stays 2Mi"));
+    rollback_rig_ask(ONE("persistentvolumeclaims", "d-db-0") ",\"replace\":true", 409);
+    assert_true(rollback_rig_says("would destroy data"));
+}
+
+static void undeleted_claims_get_their_own_retained_volumes(void **cmocka_state)
+{
+    static const char *const claims[] = {"d-db-0", "d-db-1", "d-db-2"};
+    const char *volumes[3];
+
+    (void)cmocka_state;
+    rollback_rig_create_set(3, "");
+    rollback_rig_mark();
+    for (int i = 0; i < 3; i++) {
+        volumes[i] = rollback_rig_volume(claims[i]);
+        rollback_rig_patch(volumes[i], RETAIN);
+    }
+    delete_shop();
+    for (int i = 1; i < 3; i++) {
+        rollback_rig_patch(volumes[i], "{\"spec\":{\"claimRef\":null}}");
+    }
+    rollback_rig_ask(SHOP ",\"onlyGone\":true", 200);
+    assert_false(rollback_rig_says("without its data"));
+    for (int i = 0; i < 3; i++) { /* Reserved by the same entry. */
+        assert_string_equal(rollback_rig_field(volumes[i], "spec.claimRef.name"), claims[i]);
+    }
+    rollback_rig_settle();
+    for (int i = 0; i < 3; i++) {
+        assert_string_equal(rollback_rig_volume(claims[i]), volumes[i]);
+        assert_string_equal(rollback_rig_field(volumes[i], "status.phase"), "Bound");
+    }
+}
+
+static void a_volume_that_is_being_erased_is_not_reattached(void **cmocka_state)
+{
+    const char *volume;
+
+    (void)cmocka_state;
+    rollback_rig_create_set(1, "");
+    rollback_rig_mark();
+    volume = rollback_rig_volume("d-db-0");
+    delete_shop();
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("is being deleted: the claim comes back without its data"));
+    rollback_rig_settle();
+    assert_string_not_equal(rollback_rig_volume("d-db-0"), volume);
+    assert_string_equal(rollback_rig_field(volume, "status.phase"), "Released");
+}
+
+static void a_claim_of_a_scaled_down_set_comes_back_with_its_volume(void **cmocka_state)
+{
+    const char *volume;
+
+    (void)cmocka_state;
+    rollback_rig_create_set(
+        2, "persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Delete},");
+    rollback_rig_mark();
+    volume = rollback_rig_volume("d-db-1");
+    rollback_rig_patch(volume, RETAIN);
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":1}}");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+    assert_nothing_is_left_to_do();
+    assert_string_equal(rollback_rig_volume("d-db-1"), volume);
+}
+
+static void a_restored_object_does_not_refer_to_a_deleted_owner(void **cmocka_state)
+{
+    char owned[256];
+
+    (void)cmocka_state;
+    rollback_rig_create("configmaps/owner", "");
+    (void)snprintf(owned, sizeof owned,
+        "metadata: {name: a, ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: owner, uid: "
+        "%s}]}",
+        rollback_rig_field("configmaps/owner", "metadata.uid"));
+    rollback_rig_create("configmaps/a", owned);
+    rollback_rig_mark();
+    rollback_rig_patch(
+        "configmaps/a", "{\"metadata\":{\"ownerReferences\":null},\"data\":{\"k\":\"v\"}}");
+    rollback_rig_delete("configmaps/owner");
+    rollback_rig_ask(ONE("configmaps", "a"), 200);
+    rollback_rig_settle();
+    assert_string_equal(rollback_rig_field("configmaps/a", "data.k"), "");
+}
+
+/* -- Token Secrets ----------------------------------------------------------------------------- */
+
+static void create_token(void)
+{
+    char secret[512];
+
+    rollback_rig_create("serviceaccounts/robot", "");
+    (void)snprintf(secret, sizeof secret,
+        "metadata: {name: t, annotations: {kubernetes.io/service-account.name: robot, "
+        "kubernetes.io/service-account.uid: %s}}, type: kubernetes.io/service-account-token, data: "
+        "{token: b2xk}",
+        rollback_rig_field("serviceaccounts/robot", "metadata.uid"));
+    rollback_rig_create("secrets/t", secret);
+    rollback_rig_mark();
+}
+
+static void a_token_secret_survives_with_its_recreated_account(void **cmocka_state)
+{
+    (void)cmocka_state;
+    create_token();
+    delete_shop();
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("gets a new token"));
+    assert_nothing_is_left_to_do();
+    assert_string_equal(rollback_rig_field("secrets/t", "metadata.name"), "t");
+    assert_string_not_equal(rollback_rig_field("secrets/t", "data.token"), "b2xk");
+}
+
+static void the_plan_says_when_a_token_is_revived(void **cmocka_state)
+{
+    (void)cmocka_state;
+    create_token();
+    rollback_rig_delete("secrets/t");
+    rollback_rig_ask(ONE("secrets", "t") ",\"dryRun\":true", 200);
+    assert_true(rollback_rig_says("its old token becomes valid again"));
+    rollback_rig_delete("serviceaccounts/robot");
+    rollback_rig_ask(ONE("secrets", "t"), 409);
+    assert_true(rollback_rig_says("undelete it first"));
+}
+
+/* -- Autoscalers ------------------------------------------------------------------------------- */
+
+static void replicas_are_restored_unless_an_active_autoscaler_remains(void **cmocka_state)
+{
+    static const char autoscaler[] = "spec: {minReplicas: 2, maxReplicas: 5, scaleTargetRef: "
+                                     "{apiVersion: apps/v1, kind: StatefulSet, name: db}}";
+
+    (void)cmocka_state;
+    rollback_rig_create_set(2, "");
+    rollback_rig_mark();
+    rollback_rig_create("horizontalpodautoscalers/a", autoscaler);
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":4}}");
+    rollback_rig_ask(SHOP ",\"keepNew\":true", 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep statefulset/db");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("statefulsets/db", "spec.replicas"), "2");
+
+    rollback_rig_create("horizontalpodautoscalers/a", autoscaler);
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":0}}");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("statefulsets/db", "spec.replicas"), "2");
+}
+
+/* -- Jobs and pods ----------------------------------------------------------------------------- */
+
+#define POD "spec: {restartPolicy: Never, containers: [{name: c, image: i}]}"
+#define SUCCEEDED "{\"status\":{\"phase\":\"Succeeded\"}}"
+
+static void finish_job(const char *job)
+{
+    struct api_answer pods;
+    char text[256];
+
+    (void)snprintf(
+        text, sizeof text, "/api/v1/namespaces/shop/pods?labelSelector=job-name=%s", job);
+    api_rig_request(&rollback_rig.api, "GET", text, "", bytes_of(NULL, 0), &pods);
+    (void)snprintf(text, sizeof text, "pods/%.*s/status",
+        TEXT_OF(api_answer_text(&pods, "items.0.metadata.name")));
+    api_answer_deinit(&pods);
+    rollback_rig_patch(text, SUCCEEDED);
+    rollback_rig_settle();
+}
+
+static void work_that_finished_since_does_not_run_again(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create("jobs/expired", "spec: {ttlSecondsAfterFinished: 0, template: {" POD "}}");
+    rollback_rig_create("jobs/finished", "spec: {template: {" POD "}}");
+    rollback_rig_create("jobs/killed", "spec: {template: {" POD "}}");
+    rollback_rig_create("pods/p", POD);
+    rollback_rig_mark();
+    finish_job("expired");
+    finish_job("finished");
+    rollback_rig_patch("pods/p/status", SUCCEEDED);
+    rollback_rig_delete("jobs/finished");
+    rollback_rig_delete("jobs/killed");
+    rollback_rig_delete("pods/p");
+    rollback_rig_settle();
+    api_rig_run_for(&rollback_rig.api, 60000);
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(
+        rollback_rig_listed("changes"), "undelete job/finished, undelete job/killed");
+    assert_string_equal(
+        rollback_rig_listed("consequences"), "keep pod/p, keep job/expired, runJob job/killed");
+    rollback_rig_settle();
+    assert_string_equal(rollback_rig_field("jobs/finished", "status.succeeded"), "1");
+    assert_string_equal(rollback_rig_field("jobs/finished", "status.active"), "");
+}
+
+static void a_debug_container_blocks_nothing(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create("pods/p", ROLLBACK_RIG_POD);
+    api_rig_keep_past(&rollback_rig.api, 0); /* It has no node yet. */
+    rollback_rig_settle();
+    rollback_rig_patch("pods/p/ephemeralcontainers",
+        "{\"spec\":{\"ephemeralContainers\":[{\"name\":\"debug\",\"image\":\"i\"}]}}");
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep pod/p");
+    rollback_rig_mark();
+    delete_shop();
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_field("pods/p", "spec.ephemeralContainers.0.name"), "");
+}
+
+/* -- Services ---------------------------------------------------------------------------------- */
+
+/* Delete the Service "s", and give its node port and ClusterIP to one in another namespace. */
+static void take_over_service(void)
+{
+    struct api_answer answer;
+    char body[256];
+
+    (void)snprintf(body, sizeof body,
+        "{\"metadata\":{\"name\":\"rival\"},\"spec\":{\"type\":\"NodePort\",\"clusterIP\":\"%s\","
+        "\"ports\":[{\"port\":80,\"nodePort\":%s}]}}",
+        rollback_rig_field("services/s", "spec.clusterIP"),
+        rollback_rig_field("services/s", "spec.ports.0.nodePort"));
+    rollback_rig_mark();
+    rollback_rig_delete("services/s");
+    api_rig_request(&rollback_rig.api, "POST", "/api/v1/namespaces/default/services",
+        "Content-Type: application/json\r\n", bytes_of_string(body), &answer);
+    assert_int_equal(answer.code, 201);
+    api_answer_deinit(&answer);
+}
+
+static void assigned_ports_and_addresses_that_are_taken_are_replaced(void **cmocka_state)
+{
+    const char *port;
+
+    (void)cmocka_state;
+    rollback_rig_create("services/s", "spec: {type: NodePort, ports: [{port: 80}]}");
+    port = rollback_rig_field("services/s", "spec.ports.0.nodePort");
+    take_over_service();
+    rollback_rig_ask(SHOP, 200);
+    assert_true(rollback_rig_says("is now used by another Service"));
+    assert_false(rollback_rig_says("rival"));
+    assert_string_not_equal(rollback_rig_field("services/s", "spec.ports.0.nodePort"), port);
+    assert_nothing_is_left_to_do();
+}
+
+static void a_chosen_port_that_is_taken_is_refused(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create(
+        "services/s", "spec: {type: NodePort, ports: [{port: 80, nodePort: 30080}]}");
+    take_over_service();
+    rollback_rig_ask(SHOP, 409);
+    assert_true(rollback_rig_says("node port 30080 is now used by another Service"));
+    assert_false(rollback_rig_says("rival"));
+}
+
+static void a_service_with_external_ips_does_not_regain_its_age(void **cmocka_state)
+{
+    const char *created;
+
+    (void)cmocka_state;
+    rollback_rig_create("services/s", "spec: {externalIPs: [192.0.2.7], ports: [{port: 80}]}");
+    created = rollback_rig_field("services/s", "metadata.creationTimestamp");
+    rollback_rig_mark();
+    rollback_rig_delete("services/s");
+    api_rig_run_for(&rollback_rig.api, 2000);
+    rollback_rig_ask(SHOP, 200);
+    assert_string_not_equal(
+        rollback_rig_field("services/s", "metadata.creationTimestamp"), created);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, rollback_rig_setup, rollback_rig_teardown)
+        TEST(a_claim_that_has_grown_stays_with_its_data),
+        TEST(undeleted_claims_get_their_own_retained_volumes),
+        TEST(a_volume_that_is_being_erased_is_not_reattached),
+        TEST(a_claim_of_a_scaled_down_set_comes_back_with_its_volume),
+        TEST(a_restored_object_does_not_refer_to_a_deleted_owner),
+        TEST(a_token_secret_survives_with_its_recreated_account),
+        TEST(the_plan_says_when_a_token_is_revived),
+        TEST(replicas_are_restored_unless_an_active_autoscaler_remains),
+        TEST(work_that_finished_since_does_not_run_again),
+        TEST(a_debug_container_blocks_nothing),
+        TEST(assigned_ports_and_addresses_that_are_taken_are_replaced),
+        TEST(a_chosen_port_that_is_taken_is_refused),
+        TEST(a_service_with_external_ips_does_not_regain_its_age),
+#undef TEST
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

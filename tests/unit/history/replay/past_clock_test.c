@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/replay/past_clock.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "history/replay/log_index.h"
+#include "support/history_rig.h"
+
+enum { MINUTE = 60000, DAY = 24 * 60 * MINUTE };
+
+static struct history_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_init(&rig);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_deinit(&rig);
+    return 0;
+}
+
+static uint64_t write_at(uint64_t time_ms)
+{
+    rig.time_ms = time_ms;
+    return history_rig_put(&rig, "a", "{'k': 1}");
+}
+
+static struct past_point find(uint64_t time_ms, uint64_t now_ms)
+{
+    struct past_point point;
+
+    assert_int_equal(
+        past_find(&rig.log, &(struct when){.time_ms = time_ms, .now_ms = now_ms}, &point), ERR_OK);
+    return point;
+}
+
+static void an_entry_from_the_future_is_ignored(void **cmocka_state)
+{
+    uint64_t ancient = write_at(MINUTE), good;
+    struct past_point point;
+
+    (void)cmocka_state;
+    (void)write_at(DAY);
+    good = write_at(3 * MINUTE);
+    (void)write_at(5 * MINUTE);
+    point = find(4 * MINUTE, 6 * MINUTE);
+    assert_int_equal(point.revision, good);
+    assert_int_equal(point.time_ms, 3 * MINUTE);
+    assert_int_equal(point.other_revision, 0);
+    assert_int_equal(find(2 * MINUTE, 6 * MINUTE).revision, ancient);
+}
+
+static void later_on_the_time_is_ambiguous(void **cmocka_state)
+{
+    uint64_t ancient = write_at(MINUTE), good, last;
+
+    (void)cmocka_state;
+    (void)write_at(DAY);
+    good = write_at(3 * MINUTE);
+    last = write_at(5 * MINUTE);
+    assert_int_equal(find(4 * MINUTE, 2 * DAY).revision, ancient);
+    assert_int_equal(find(4 * MINUTE, 2 * DAY).other_revision, good);
+    assert_int_equal(find(DAY + MINUTE, 2 * DAY).revision, last);
+}
+
+static void an_entry_from_the_past_changes_nothing(void **cmocka_state)
+{
+    uint64_t good = write_at(DAY);
+
+    (void)cmocka_state;
+    (void)write_at(DAY + 2 * MINUTE);
+    (void)write_at(MINUTE);
+    assert_int_equal(find(DAY + MINUTE, 2 * DAY).revision, good);
+    assert_int_equal(find(DAY + MINUTE, 2 * DAY).other_revision, 0);
+}
+
+/* The first match is hidden in a block with future entries; the second follows matching blocks. */
+static void indexed_entries_are_found_too(void **cmocka_state)
+{
+    uint64_t hidden, good;
+
+    (void)cmocka_state;
+    (void)write_at(MINUTE);
+    rig.time_ms = DAY;
+    history_rig_fill(&rig, 3 * LOG_INDEX_BLOCK + 10);
+    hidden = write_at(3 * MINUTE);
+    rig.time_ms = 5 * MINUTE;
+    history_rig_fill(&rig, 9 * LOG_INDEX_BLOCK + 10);
+    good = write_at(7 * MINUTE);
+    rig.time_ms = 9 * MINUTE;
+    history_rig_fill(&rig, LOG_INDEX_ENTRIES + 10);
+    assert_int_equal(history_rig_log_index(&rig), 1);
+    assert_int_equal(find(4 * MINUTE, 10 * MINUTE).revision, hidden);
+    assert_int_equal(find(8 * MINUTE, 10 * MINUTE).revision, good);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        TEST(an_entry_from_the_future_is_ignored),
+        TEST(later_on_the_time_is_ambiguous),
+        TEST(an_entry_from_the_past_changes_nothing),
+        TEST(indexed_entries_are_found_too),
+#undef TEST
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
