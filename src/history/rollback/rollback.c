@@ -143,6 +143,17 @@ static struct doc make_wanted(struct tree *tree, const struct rollback_subject *
     return wanted;
 }
 
+static bool has_issue(const struct issues *issues, const struct issue *issue)
+{
+    for (uint32_t i = 0; i < issues->count; i++) {
+        if (bytes_are_equal(issues->items[i].field, issue->field) &&
+            bytes_are_equal(issues->items[i].message, issue->message)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Why `wanted` is valid as a new object but not as an update; empty otherwise. The writer reports
  * the errors that a new object would have too. */
 static enum err find_immutable(struct rollback_planner *planner,
@@ -157,9 +168,11 @@ static enum err find_immutable(struct rollback_planner *planner,
     if (change.count > 0) {
         schema_validate(subject->kind, wanted, NULL, &alone);
     }
-    if (change.count > alone.count) {
-        *out_why = text_format(planner->source->arena, "%.*s: %.*s", TEXT_OF(change.items[0].field),
-            TEXT_OF(change.items[0].message));
+    for (uint32_t i = 0; i < change.count && out_why->size == 0; i++) {
+        if (!has_issue(&alone, &change.items[i])) {
+            *out_why = text_format(planner->source->arena, "%.*s: %.*s",
+                TEXT_OF(change.items[i].field), TEXT_OF(change.items[i].message));
+        }
     }
     return change.err != ERR_OK ? change.err : alone.err;
 }

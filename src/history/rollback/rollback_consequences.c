@@ -176,7 +176,7 @@ static enum err examine(struct search *search, const struct object *object)
     const struct object *after = rollback_version_in(outcome->settled, object);
     struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS};
 
-    if (kind == NULL || (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && before != NULL)) {
+    if (kind == NULL || kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
         return ERR_OK;
     }
     if (kind->builtin == KIND_POD && (before != NULL || after != NULL)) {

@@ -109,8 +109,8 @@ static bool is_ephemeral(const struct search *search, const struct object *claim
 static enum err add_deleted(const struct search *search, const struct object *claim)
 {
     const struct object *volume = volume_of(search->outcome->before, claim);
-    struct rollback_consequence consequence = {
-        .effect = ROLLBACK_COLLECTS, .volume = object_peek_text(claim, "spec", "volumeName")};
+    struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS,
+        .volume = volume == NULL ? bytes_of(NULL, 0) : lookup_key(volume).name};
 
     if (is_ephemeral(search, claim)) {
         consequence.why = bytes_of_string("an ephemeral volume is deleted with its pod");
@@ -124,7 +124,8 @@ static enum err add_deleted(const struct search *search, const struct object *cl
         consequence.guard = volume; /* Its reclaim policy could change. */
     } else {
         consequence.why = bytes_of_string("it has no volume");
-        consequence.guard = claim; /* It could be bound. */
+        consequence.guard =
+            rollback_version_in(search->outcome->before, claim); /* It could be bound. */
     }
     return rollback_consequences_add(search->plan, claim, consequence);
 }
@@ -158,20 +159,35 @@ static void find_used_volumes(struct search *search)
     }
 }
 
-/* Whether the binder chooses a volume for a claim that the simulation created or changed. */
+/* Whether the binder chooses a volume for this claim, which the simulation created or changed. It
+ * may have been deleted again by the end. */
 static bool needs_volume(const struct rollback_outcome *outcome, const struct object *claim)
 {
     const struct object *planned = rollback_version_in(outcome->planned, claim);
-    const struct object *settled = rollback_version_in(outcome->settled, claim);
 
-    return settled != NULL && (!rollback_is_same_uid(planned, settled) ||
-                                  object_peek_text(planned, "spec", "volumeName").size == 0);
+    if (!rollback_is_same_uid(planned, claim)) {
+        return !rollback_is_same_uid(rollback_version_in(outcome->before, claim), claim);
+    }
+    return object_peek_text(planned, "spec", "volumeName").size == 0 &&
+           (object_peek_text(claim, "spec", "volumeName").size > 0 ||
+               !rollback_is_terminating(claim));
+}
+
+/* A view with `object` added; the caller gets a reference. */
+static struct view *view_with(const struct view *view, struct object *object)
+{
+    AUTO(object_map_deinit) struct object_map map = {0};
+
+    object_map_ref(view_map(view), &map);
+    object_unref(object_map_put(&map, object_ref(object)));
+    return view_create(&map, NULL, NULL, view_stat(view));
 }
 
 /* The binder's choice depends on timing and placement, so every candidate volume counts, not only
  * the one that it chose in the simulation. */
-static enum err check_candidates(const struct search *search, const struct object *object)
+static enum err check_candidates(const struct search *search, struct object *object)
 {
+    AUTO(view_release) struct view *view = view_with(search->outcome->planned, object);
     struct arena *arena = search->tree->arena;
     struct arena_mark mark = arena_mark(arena);
     const struct object_key key = lookup_key(object);
@@ -179,8 +195,7 @@ static enum err check_candidates(const struct search *search, const struct objec
     struct volume_claim claim;
     uint32_t count = 0;
     bool is_at_risk = false;
-    enum err err =
-        volume_claim_read(search->outcome->settled, key.namespace, key.name, arena, &claim);
+    enum err err = volume_claim_read(view, key.namespace, key.name, arena, &claim);
 
     claim.volume = bytes_of(NULL, 0);
     if (err == ERR_OK) {
@@ -267,20 +282,23 @@ enum err rollback_consequences_of_claims(
 {
     struct search search = {.plan = plan, .tree = &plan->tree, .then = then, .outcome = outcome};
     struct object_map_cursor cursor;
-    const struct object *object;
+    struct object *object;
     enum err err = ERR_OK;
 
     find_used_volumes(&search);
     object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
     while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
-        const struct object *before;
+        const struct object *claim;
 
         if (!is_claim(object)) {
             continue;
         }
-        before = rollback_version_in(outcome->before, object);
-        if (before != NULL && rollback_is_deleted_in(outcome->settled, before)) {
-            err = add_deleted(&search, before);
+        claim = rollback_version_in(outcome->before, object);
+        if (claim == NULL) { /* The plan may recreate it, only for a controller to delete it. */
+            claim = rollback_version_in(outcome->planned, object);
+        }
+        if (claim != NULL && rollback_is_deleted_in(outcome->settled, claim)) {
+            err = add_deleted(&search, claim);
         }
         if (err == ERR_OK && search.used.count > 0 && needs_volume(outcome, object)) {
             err = check_candidates(&search, object);

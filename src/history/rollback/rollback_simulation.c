@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_msgpack.h"
 #include "base/list.h"
 #include "base/text.h"
 #include "controllers/crew.h"
@@ -19,9 +21,15 @@ enum {
     CLOCK_JUMP_MS = 24 * 3600 * 1000 /* Skips minReadySeconds and every back-off. */
 };
 
-/* Controllers that only wait for time to pass see a clock that jumps ahead. All others see a frozen
- * clock, so that schedules, deadlines and TTLs do not count as consequences of the plan. */
-enum clock { CLOCK_JUMPING, CLOCK_FROZEN, CLOCKS };
+/* The controllers run in three groups, each with its own clock. */
+enum group {
+    GROUP_JUMPING, /* They only wait for time to pass, so their clock jumps ahead. */
+    GROUP_FROZEN,  /* Their clock stands still: schedules and TTLs are not the plan's doing. */
+    GROUP_LATE,    /* Autoscalers act at some later time. The worst case is after all others. */
+    GROUPS
+};
+
+static const struct reactor *const late[] = {&autoscaler_reactor};
 
 static const struct reactor *const jumping[] = {&rollback_simulation_node, &daemonset_reactor,
     &deployment_reactor, &garbage_reactor, &namespace_content_reactor, &replicaset_reactor,
@@ -44,8 +52,8 @@ struct pending {
 
 struct rollback_simulation {
     struct state *state;
-    struct crew *crews[CLOCKS];
-    uint64_t clocks_ms[CLOCKS];
+    struct crew *crews[GROUPS];
+    uint64_t clocks_ms[GROUPS];
     const struct reactor *frozen[CREW_REACTORS_MAX];
     struct seeded_random random;
     struct list pending;
@@ -148,6 +156,43 @@ static void wake_below(struct rollback_simulation *simulation, const struct view
     }
 }
 
+/* An autoscaler notices a change of its target only at its next periodic check. */
+static void wake_autoscalers(
+    struct rollback_simulation *simulation, const struct view *view, struct change_list *out_woken)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct object_key_range range;
+    struct view_list autoscalers;
+    struct object *autoscaler;
+
+    CHECK(object_key_range_of(bytes_of_string("autoscaling"),
+              bytes_of_string("horizontalpodautoscalers"), bytes_of(NULL, 0), &range) == ERR_OK);
+    CHECK(view_list_init(&autoscalers, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+    arena_init(&arena, OBJECT_BODY_MAX);
+    while ((autoscaler = view_list_next(&autoscalers)) != NULL) {
+        struct object_key key = lookup_key(autoscaler);
+        struct object_key_bytes encoded;
+        const struct schema_kind *kind;
+        struct doc target = doc_null();
+
+        arena_reset(&arena);
+        simulation->has_failed |=
+            doc_msgpack_decode(object_peek_value(autoscaler, "spec", "scaleTargetRef"), &arena,
+                &target, NULL) == ERR_NO_MEMORY;
+        kind = schema_kind_typed(tree_text(&target, "apiVersion"), tree_text(&target, "kind"));
+        if (kind == NULL) {
+            continue;
+        }
+        key.group = bytes_of_string(kind->stored_group);
+        key.resource = bytes_of_string(kind->plural);
+        key.name = tree_text(&target, "name");
+        if (object_key_encode(&key, &encoded) == ERR_OK &&
+            object_map_get(&simulation->outcome.changed, object_key_bytes_of(&encoded)) != NULL) {
+            wake(simulation, autoscaler, out_woken);
+        }
+    }
+}
+
 /* Controllers look only at what an entry changes. A pod that is already unready or terminating
  * would block its workload for ever, so the dependents of a changed object are shown as well. */
 static void record_changes(struct rollback_simulation *simulation,
@@ -165,6 +210,9 @@ static void record_changes(struct rollback_simulation *simulation,
             wake_below(simulation, view, object, out_woken);
         }
         object_unref(replaced);
+    }
+    if (simulation->outcome.planned == NULL) { /* This is the plan's entry. */
+        wake_autoscalers(simulation, view, out_woken);
     }
     for (uint32_t i = 0; i < out_woken->count; i++) { /* The list grows meanwhile. */
         wake_below(simulation, view, out_woken->items[i].after, out_woken);
@@ -209,7 +257,7 @@ static enum err apply(struct rollback_simulation *simulation, struct bytes body,
         }
     }
     record_changes(simulation, &changes, &woken);
-    for (int i = 0; i < CLOCKS; i++) {
+    for (int i = 0; i < GROUPS; i++) {
         crew_applied(simulation->crews[i], &changes, entry.index);
         crew_applied(simulation->crews[i], &woken, entry.index);
     }
@@ -218,10 +266,10 @@ static enum err apply(struct rollback_simulation *simulation, struct bytes body,
 }
 
 /* Give one group of controllers a turn and apply its commands. Returns whether it has more work. */
-static bool take_turn(struct rollback_simulation *simulation, enum clock clock)
+static bool take_turn(struct rollback_simulation *simulation, enum group group)
 {
-    uint64_t now_ms = simulation->clocks_ms[clock];
-    bool is_busy = crew_turn(simulation->crews[clock], now_ms) <= now_ms;
+    uint64_t now_ms = simulation->clocks_ms[group];
+    bool is_busy = crew_turn(simulation->crews[group], now_ms) <= now_ms;
     struct list *link;
 
     while ((link = list_pop_front(&simulation->pending)) != NULL) {
@@ -248,7 +296,7 @@ static bool is_among(const struct reactor *reactor, const struct reactor *const 
     return false;
 }
 
-static enum err start_controllers(struct rollback_simulation *simulation)
+static enum err start_controllers(struct rollback_simulation *simulation, uint64_t now_ms)
 {
     enum { JUMPING = sizeof jumping / sizeof jumping[0] };
     uint32_t count, frozen_count = 0;
@@ -256,18 +304,22 @@ static enum err start_controllers(struct rollback_simulation *simulation)
     enum err err;
 
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_among(all[i], jumping, JUMPING) &&
+        if (!is_among(all[i], jumping, JUMPING) && all[i] != late[0] &&
             !is_among(all[i], skipped, sizeof skipped / sizeof skipped[0])) {
             simulation->frozen[frozen_count++] = all[i];
         }
     }
-    err = crew_create(jumping, JUMPING, &ops, simulation, &simulation->crews[CLOCK_JUMPING]);
+    err = crew_create(jumping, JUMPING, &ops, simulation, &simulation->crews[GROUP_JUMPING]);
     if (err == ERR_OK) {
         err = crew_create(
-            simulation->frozen, frozen_count, &ops, simulation, &simulation->crews[CLOCK_FROZEN]);
+            simulation->frozen, frozen_count, &ops, simulation, &simulation->crews[GROUP_FROZEN]);
     }
-    for (int i = 0; err == ERR_OK && i < CLOCKS; i++) {
+    if (err == ERR_OK) {
+        err = crew_create(late, 1, &ops, simulation, &simulation->crews[GROUP_LATE]);
+    }
+    for (int i = 0; err == ERR_OK && i < GROUPS; i++) {
         crew_begin_dry_run(simulation->crews[i]);
+        simulation->clocks_ms[i] = now_ms;
     }
     return err;
 }
@@ -298,10 +350,9 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
     list_init(&simulation->pending);
     simulation->state = copy_state(now);
     simulation->outcome.before = state_view(simulation->state);
-    simulation->clocks_ms[CLOCK_JUMPING] = simulation->clocks_ms[CLOCK_FROZEN] = now_ms;
     bytes_put_u64(seed, view_stat(now)->revision);
     seeded_random_begin(&simulation->random, seed, 0);
-    err = start_controllers(simulation);
+    err = start_controllers(simulation, now_ms);
     if (err == ERR_OK) {
         err = command_encode(operations, count, &body);
     }
@@ -325,7 +376,7 @@ void rollback_simulation_destroy(struct rollback_simulation **pointer)
     if (simulation == NULL) {
         return;
     }
-    for (int i = 0; i < CLOCKS; i++) {
+    for (int i = 0; i < GROUPS; i++) {
         crew_destroy(&simulation->crews[i]);
     }
     state_destroy(&simulation->state);
@@ -345,17 +396,18 @@ bool rollback_simulation_step(struct rollback_simulation *simulation)
         simulation->growth > ROLLBACK_SIMULATION_BYTES_MAX) {
         return false;
     }
-    is_busy = take_turn(simulation, CLOCK_JUMPING);
-    is_busy |= take_turn(simulation, CLOCK_FROZEN);
+    is_busy = take_turn(simulation, GROUP_JUMPING);
+    is_busy |= take_turn(simulation, GROUP_FROZEN);
     if (is_busy || simulation->has_failed) {
         return true;
     }
     if (!simulation->has_changed) { /* Not even time makes a difference. */
-        simulation->outcome.is_complete = true;
-        return false;
+        simulation->outcome.is_complete =
+            !take_turn(simulation, GROUP_LATE) && !simulation->has_failed;
+        return !simulation->outcome.is_complete;
     }
     simulation->has_changed = false;
-    simulation->clocks_ms[CLOCK_JUMPING] += CLOCK_JUMP_MS;
+    simulation->clocks_ms[GROUP_JUMPING] += CLOCK_JUMP_MS;
     return true;
 }
 

@@ -29,7 +29,7 @@ struct rollback_outcome {
     struct view *before;       /* The current state. */
     struct view *planned;      /* Right after the plan's log entry. */
     struct view *settled;      /* When the controllers stopped. */
-    struct object_map changed; /* Some version of every object that was created or changed. */
+    struct object_map changed; /* The last version of every object that was created or changed. */
     bool is_complete;          /* The controllers had nothing left to do. */
 };
 

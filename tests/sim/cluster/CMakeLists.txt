@@ -21,8 +21,15 @@ if(NOT RECKON_FUZZ)
                 COMMAND ${realm_program} --seed ${first} --count 50 --servers ${servers})
             set_tests_properties(sim/cluster-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
+        foreach(first 1 101)
+            add_test(NAME sim/rollback-${first}
+                COMMAND ${realm_program} --rollback --nodes 2 --seed ${first} --count 100)
+            set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
+        endforeach()
     endif()
     add_test(NAME sim/cluster-twice COMMAND realm_run --seed 901 --count 3 --twice)
-    set_tests_properties(sim/cluster-twice
+    add_test(NAME sim/rollback-twice
+        COMMAND realm_run --rollback --nodes 2 --seed 901 --count 2 --twice)
+    set_tests_properties(sim/cluster-twice sim/rollback-twice
         PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")
 endif()

@@ -41,7 +41,7 @@ static void act(void *data, bool is_calm)
         realm->back.kills_ms = 0;
         realm->kills += realm->back.is_asked && sim_plane_kill_leader(realm->plane);
     }
-    if (now_ms >= realm->next_user_ms) {
+    if (now_ms >= realm->next_user_ms && realm->rollback == NULL) {
         realm->next_user_ms = now_ms + (is_calm ? SETTLE_MS : 1 + realm_chance(realm, USER_MS));
         if (is_calm) {
             realm_user_settle(realm);

@@ -25,6 +25,7 @@
 #define REALM_BACK_MAX 256
 
 struct realm;
+struct realm_rollback;
 struct network_paper;
 struct volumes_paper;
 
@@ -32,7 +33,8 @@ struct realm_options {
     uint64_t seed;
     uint32_t servers_count;
     uint32_t nodes_count;
-    bool is_back; /* Users want little but a state back, and leaders die meanwhile. */
+    bool is_back;     /* Users want little but a state back, and leaders die meanwhile. */
+    bool is_rollback; /* Check the rollback property instead (realm_rollback.h). */
     bool is_verbose;
 };
 
@@ -96,6 +98,7 @@ struct realm {
     struct realm_fall falls[REALM_FALLS_MAX]; /* The last ones, in a ring. */
     uint32_t falls_next;
     struct realm_back back;
+    struct realm_rollback *rollback; /* Acts in place of the users; NULL: they act. */
     uint64_t requests, refusals, exits, harms, returns;
     uint64_t kills; /* Of leaders, while a client waited for a rollback. */
     uint64_t backs; /* Entries that led back, with an answer or without: realm_back_check(). */

@@ -7,6 +7,7 @@
 #include "base/trace.h"
 #include "base/uuid.h"
 #include "sim/cluster/realm_look.h"
+#include "sim/cluster/realm_rollback.h"
 
 /* -- Slots ------------------------------------------------------------------------------------- */
 
@@ -219,6 +220,9 @@ void realm_check(struct realm *realm, const struct view *view, const struct chan
     realm_note_falls(&look, changes);
     realm_check_bounds(&look, changes);
     realm_back_look(&look, changes->count);
+    if (realm->rollback != NULL) {
+        realm_rollback_observe(realm->rollback, &look, changes);
+    }
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
         struct object_key key;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/compression.h"
 #include "sim/cluster/realm.h"
+#include "sim/cluster/realm_rollback.h"
 
 enum {
     TROUBLE_MS = 50000,
@@ -29,7 +30,7 @@ struct run_options {
 
 static const char usage[] =
     "usage: realm_run [--seed N] [--count N] [--servers N] [--nodes N] [--back]\n"
-    "                 [--twice] [--log FILE] [--verbose]\n"
+    "                 [--rollback] [--twice] [--log FILE] [--verbose]\n"
     "\n"
     "Runs a whole cluster per seed: servers, nodes and users in one process on virtual time.\n"
     "\n"
@@ -38,6 +39,7 @@ static const char usage[] =
     "  --servers N  1 or 3 (default 1)\n"
     "  --nodes N    from 1 to 8 (default 3)\n"
     "  --back       little but ways back, each with a leader that may die before its answer\n"
+    "  --rollback   check that rollbacks do what their plans say, and nothing else\n"
     "  --twice      run each seed twice and compare the hashes\n"
     "  --log FILE   write the log, packed: tests/golden/decisions-1.bin is that of --seed 49\n"
     "  --verbose    tell what happens\n";
@@ -98,6 +100,12 @@ static uint64_t run(const struct realm_options *options, const char *log, bool *
     return hash;
 }
 
+static uint64_t run_either(const struct realm_options *options, const char *log, bool *out_is_well)
+{
+    return options->is_rollback ? realm_rollback_run(options, out_is_well)
+                                : run(options, log, out_is_well);
+}
+
 static bool run_seed(const struct run_options *options, uint64_t seed)
 {
     struct realm_options realm = options->realm;
@@ -105,8 +113,8 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
     uint64_t hash;
 
     realm.seed = seed;
-    hash = run(&realm, options->log, &is_well);
-    if (options->is_twice && run(&realm, NULL, &is_well_again) != hash) {
+    hash = run_either(&realm, options->log, &is_well);
+    if (options->is_twice && run_either(&realm, NULL, &is_well_again) != hash) {
         printf("seed %" PRIu64 ": two runs differ\n", seed);
         is_well = false;
     }
@@ -114,7 +122,9 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
         printf("replay: %s --seed %" PRIu64 " --servers %" PRIu32 " --nodes %" PRIu32
                "%s --verbose\n",
             options->program, seed, realm.servers_count, realm.nodes_count,
-            realm.is_back ? " --back" : "");
+            realm.is_rollback ? " --rollback"
+            : realm.is_back   ? " --back"
+                              : "");
     }
     return is_well;
 }
@@ -125,7 +135,8 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
         {"count", required_argument, NULL, 'c'}, {"servers", required_argument, NULL, 'S'},
         {"nodes", required_argument, NULL, 'n'}, {"twice", no_argument, NULL, 't'},
         {"back", no_argument, NULL, 'b'}, {"log", required_argument, NULL, 'l'},
-        {"verbose", no_argument, NULL, 'v'}, {NULL, 0, NULL, 0}};
+        {"rollback", no_argument, NULL, 'r'}, {"verbose", no_argument, NULL, 'v'},
+        {NULL, 0, NULL, 0}};
     int option;
 
     *out_options = (struct run_options){
@@ -151,6 +162,9 @@ static bool read_options(int argc, char **argv, struct run_options *out_options)
             break;
         case 'b':
             out_options->realm.is_back = true;
+            break;
+        case 'r':
+            out_options->realm.is_rollback = true;
             break;
         case 'l':
             out_options->log = optarg;

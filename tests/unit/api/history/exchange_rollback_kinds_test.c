@@ -240,6 +240,18 @@ static void work_that_finished_since_does_not_run_again(void **cmocka_state)
     assert_string_equal(rollback_rig_field("jobs/finished", "status.active"), "");
 }
 
+static void a_job_that_was_created_again_can_be_replaced(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create("jobs/j", "spec: {template: {" POD "}}");
+    rollback_rig_mark();
+    rollback_rig_delete("jobs/j");
+    rollback_rig_create("jobs/j", "spec: {template: {" POD "}}");
+    rollback_rig_ask(SHOP, 409);
+    rollback_rig_ask(SHOP ",\"replace\":true", 200);
+    assert_string_equal(rollback_rig_listed("changes"), "replace job/j");
+}
+
 static void a_debug_container_blocks_nothing(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -331,6 +343,7 @@ int main(void)
         TEST(the_plan_says_when_a_token_is_revived),
         TEST(replicas_are_restored_unless_an_active_autoscaler_remains),
         TEST(work_that_finished_since_does_not_run_again),
+        TEST(a_job_that_was_created_again_can_be_replaced),
         TEST(a_debug_container_blocks_nothing),
         TEST(assigned_ports_and_addresses_that_are_taken_are_replaced),
         TEST(a_chosen_port_that_is_taken_is_refused),

@@ -70,6 +70,19 @@ static void a_scale_down_that_waits_for_a_broken_pod_counts_too(void **cmocka_st
     assert_true(rollback_rig_says("persistentvolumeclaim/d-db-1"));
 }
 
+static void a_scale_down_by_an_existing_autoscaler_counts_too(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create_set(2, WHEN_SCALED);
+    rollback_rig_mark();
+    rollback_rig_delete("statefulsets/db");
+    rollback_rig_create("horizontalpodautoscalers/a",
+        "spec: {maxReplicas: 1, scaleTargetRef: {apiVersion: "
+        "apps/v1, kind: StatefulSet, name: db}}");
+    rollback_rig_ask(DB, 409);
+    assert_true(rollback_rig_says("persistentvolumeclaim/d-db-1"));
+}
+
 static void a_new_namespace_takes_its_claims_along(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -271,6 +284,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rollback_rig_setup, rollback_rig_teardown)
         TEST(a_scale_down_that_deletes_a_claim_needs_confirmation),
         TEST(a_scale_down_that_waits_for_a_broken_pod_counts_too),
+        TEST(a_scale_down_by_an_existing_autoscaler_counts_too),
         TEST(a_new_namespace_takes_its_claims_along),
         TEST(a_new_set_takes_the_claims_that_it_owns_along),
         TEST(a_restart_that_releases_a_terminating_claim_loses_its_data),
