@@ -234,6 +234,9 @@ bool doc_is_equal(const struct doc *a, const struct doc *b)
     struct pair open[DOC_DEPTH_MAX];
     int depth = 0;
 
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
     for (;;) {
         bool is_container = a->type == DOC_ARRAY || a->type == DOC_OBJECT;
 

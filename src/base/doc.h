@@ -102,7 +102,8 @@ const struct doc *doc_get(const struct doc *doc, struct bytes key);
  * "spec.containers.0.image": for keys without dots. */
 const struct doc *doc_lookup(const struct doc *doc, const char *path);
 
-/* The same values in both, whatever the order of members. 1 and 1.0 differ. */
+/* The same values in both, whatever the order of members. 1 and 1.0 differ. NULL equals NULL only.
+ */
 bool doc_is_equal(const struct doc *a, const struct doc *b);
 
 /* -- Building ---------------------------------------------------------------------------------- */

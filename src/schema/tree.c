@@ -83,6 +83,9 @@ struct doc tree_shallow(struct tree *tree, const struct doc *doc)
     struct doc copy = doc_array();
     uint32_t duplicate;
 
+    if (doc == NULL) {
+        return doc_object();
+    }
     if (doc->type == DOC_OBJECT) {
         copy = doc_object();
         if (tree->err == ERR_OK && doc->count > 0) {

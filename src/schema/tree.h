@@ -42,7 +42,7 @@ struct doc tree_copy_text(struct tree *tree, struct bytes text);
 struct doc tree_strings(struct tree *tree, const char *const *list);
 
 /* A container of its own with the same elements or members, whose values are shared; anything else
- * as it is. */
+ * as it is. NULL, a missing member, gives an empty object. */
 struct doc tree_shallow(struct tree *tree, const struct doc *doc);
 
 /* The same of an object, without the members that `is_wanted` refuses. */
