@@ -4,8 +4,8 @@
  * groups, conmon and the OCI runtime.
  *
  *   DATA/images                       image_store_linux.h
- *   DATA/runtime/sandboxes/POD-UID    sandbox.json, hosts, resolv.conf, hostname; mounts: shm, and
- *                                     the namespaces uts, ipc, pid
+ *   DATA/runtime/sandboxes/POD-UID    sandbox.json, hosts, resolv.conf, hostname; mounts: shm,
+ *                                     configs and the namespaces uts, ipc, pid
  *   DATA/runtime/containers/ID        container.json, config.json, upper, work, rootfs, volumes,
  *                                     and what conmon needs
  *   DATA/runtime/exits/ID             exit codes, by conmon

@@ -257,10 +257,7 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
         err = oci_config_write(&config, &text, error);
     }
     if (err == ERR_OK) {
-        err = engine_container_path(engine, id, "config.json", path, error);
-    }
-    if (err == ERR_OK) {
-        err = folder_write(path, buffer_bytes(&text), 0600, false, error);
+        err = engine_write_config(engine, container, id, buffer_bytes(&text), error);
     }
     buffer_deinit(&machine.seccomp);
     free(paths);

@@ -59,6 +59,12 @@ MUST_USE enum err engine_read_sandbox(struct engine *engine, const char *pod_uid
 MUST_USE enum err engine_have_namespaces(
     struct engine *engine, const struct runtime_sandbox *sandbox, struct error *error);
 
+/* Write the container's config.json. Its environment may hold Secret values, so the file is on a
+ * tmpfs of the sandbox and the bundle gets a symbolic link. */
+MUST_USE enum err engine_write_config(struct engine *engine,
+    const struct runtime_container *container, const char *id, struct bytes text,
+    struct error *error);
+
 MUST_USE enum err engine_read_container(struct engine *engine, const char *id, struct arena *arena,
     struct runtime_record *out_record, struct error *error);
 /* The same of one that runs. ERR_NOT_FOUND: it does not. */

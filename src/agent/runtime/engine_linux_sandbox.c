@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "agent/runtime/namespaces_linux.h"
 #include "agent/runtime/pause_linux.h"
@@ -91,22 +92,54 @@ static bool is_mount_point(const char *path, const char *parent)
     return stat(path, &inner) == 0 && stat(parent, &outer) == 0 && inner.st_dev != outer.st_dev;
 }
 
-static enum err have_shm(
-    struct engine *engine, const struct runtime_sandbox *sandbox, struct error *error)
+/* Mount a tmpfs on the sandbox's folder `name`, unless there is one. */
+static enum err have_tmpfs(struct engine *engine, const char *pod_uid, const char *name,
+    const char *options, struct error *error)
 {
     char parent[FOLDER_PATH_MAX];
     char path[FOLDER_PATH_MAX];
-    enum err err = engine_sandbox_path(engine, sandbox->pod_uid, NULL, parent, error);
+    enum err err = engine_sandbox_path(engine, pod_uid, NULL, parent, error);
 
     if (err == ERR_OK) {
-        err = engine_sandbox_path(engine, sandbox->pod_uid, "shm", path, error);
+        err = engine_sandbox_path(engine, pod_uid, name, path, error);
     }
     if (err != ERR_OK || is_mount_point(path, parent)) {
         return err;
     }
-    return mount("shm", path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, SHM_OPTIONS) == 0
-               ? ERR_OK
-               : folder_fail(error, "mount", path);
+    err = folder_make(path, error);
+    if (err == ERR_OK &&
+        mount(name, path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, options) != 0) {
+        return folder_fail(error, "mount", path);
+    }
+    return err;
+}
+
+enum err engine_write_config(struct engine *engine, const struct runtime_container *container,
+    const char *id, struct bytes text, struct error *error)
+{
+    char name[FOLDER_PATH_MAX];
+    char path[FOLDER_PATH_MAX];
+    char link[FOLDER_PATH_MAX];
+    enum err err = engine_is_name(container->name)
+                       ? folder_path(name, error, "configs/%s.json", container->name)
+                       : error_set(error, ERR_INVALID, "invalid container name");
+
+    if (err == ERR_OK) {
+        err = have_tmpfs(engine, container->pod_uid, "configs", "mode=700", error);
+    }
+    if (err == ERR_OK) {
+        err = engine_sandbox_path(engine, container->pod_uid, name, path, error);
+    }
+    if (err == ERR_OK) {
+        err = folder_write(path, text, 0600, false, error);
+    }
+    if (err == ERR_OK) {
+        err = engine_container_path(engine, id, "config.json", link, error);
+    }
+    if (err == ERR_OK && symlink(path, link) != 0) {
+        return folder_fail(error, "symlink", link);
+    }
+    return err;
 }
 
 /* A namespace of processes that the containers share, and its first process. */
@@ -163,7 +196,7 @@ enum err engine_have_namespaces(
         err = engine_sandbox_path(engine, sandbox->pod_uid, "ipc", ipc, error);
     }
     if (err == ERR_OK && needs_ipc) {
-        err = have_shm(engine, sandbox, error);
+        err = have_tmpfs(engine, sandbox->pod_uid, "shm", SHM_OPTIONS, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -221,7 +254,7 @@ static void drop_if_of_pod(void *data, const char *id)
 
 static enum err unmount_all(struct engine *engine, const char *pod_uid, struct error *error)
 {
-    static const char *const names[] = {"shm", "uts", "ipc", "pid"};
+    static const char *const names[] = {"configs", "shm", "uts", "ipc", "pid"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         char path[FOLDER_PATH_MAX];

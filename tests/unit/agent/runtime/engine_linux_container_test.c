@@ -185,6 +185,38 @@ static void folders_that_the_image_declares_as_volumes_can_be_written(void **cmo
     assert_int_equal(runtime_rig_remove_sandbox(rig, alone.pod_uid), ERR_OK);
 }
 
+static void the_environment_is_not_written_to_disk(void **cmocka_state)
+{
+    static const struct runtime_sandbox alone = {.pod_uid = "env-pod", .name = "env"};
+    AUTO(buffer_deinit) struct buffer text = {0};
+    struct runtime_rig *rig = *cmocka_state;
+    char reference[160];
+    char log[256];
+    char search[512];
+    struct runtime_container container = {.pod_uid = alone.pod_uid,
+        .name = "env",
+        .command = (const char *const[]){"/bin/sh", "-c", "echo $PASSWORD done; sleep 600", NULL},
+        .env = (const char *const[]){"PASSWORD=correct-horse", NULL},
+        .log_path = log,
+        .security = {.user = -1, .group = -1}};
+
+    buffer_init(&text, TEXT_MAX);
+    image_rig_push(&rig->images, "env", "1", (const char *const[]){NULL},
+        (const char *const[]){NULL}, reference);
+    assert_int_equal(runtime_rig_image(rig, reference, RUNTIME_PULL_MISSING), ERR_OK);
+    container.image_id = rig->image_id;
+    runtime_rig_log_path(rig, container.name, log);
+    assert_int_equal(runtime_rig_sandbox(rig, &alone), ERR_OK);
+    assert_int_equal(runtime_rig_create(rig, &container), ERR_OK);
+    assert_int_equal(runtime_rig_start(rig, rig->id), ERR_OK);
+    runtime_rig_await_output(rig, container.name, " correct-horse done\n", &text);
+    /* With -xdev only the data directory's own file system is searched. */
+    snprintf(search, sizeof search,
+        "test -z \"$(find %s/runtime -xdev -type f -exec grep -l correct-horse {} +)\"", rig->data);
+    assert_int_equal(system(search), 0);
+    assert_int_equal(runtime_rig_remove_sandbox(rig, alone.pod_uid), ERR_OK);
+}
+
 static void note_image(void *data, const char *reference, const char *image_id)
 {
     (void)reference;
@@ -239,6 +271,7 @@ static int run(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(containers_may_share_their_processes),
         cmocka_unit_test(a_confined_container_makes_no_namespaces),
         cmocka_unit_test(folders_that_the_image_declares_as_volumes_can_be_written),
+        cmocka_unit_test(the_environment_is_not_written_to_disk),
         cmocka_unit_test(an_image_may_have_as_many_layers_as_the_kernel_stacks)};
 
     return cmocka_run_group_tests(tests, open_rig, close_rig);
