@@ -38,7 +38,6 @@ struct client {
     size_t failures; /* In a row. */
     size_t refusals; /* In a row: servers that do not accept us, or whom we do not. */
     struct link *link;
-    bool is_paused;
     uint64_t heard_ms;   /* When the server has last said something, or was first asked. */
     uint64_t probed_ms;  /* When it was last asked whether it is there. */
     uint64_t connect_ms; /* Not before. */
@@ -174,7 +173,6 @@ static void disconnect(struct client *client)
     struct list *next;
 
     link_destroy(&client->link, false);
-    client->is_paused = false;
     move_front(&client->proposals_sent, &client->proposals);
     for (struct list *at = client->requests_sent.next; at != &client->requests_sent; at = next) {
         struct client_request *request = LIST_ITEM(at, struct client_request, link);
@@ -481,7 +479,7 @@ static void probe(struct client *client, uint64_t now_ms)
  * it goes to the next one. */
 static void watch(struct client *client, uint64_t now_ms)
 {
-    if (client->link == NULL || !link_is_ready(client->link) || client->is_paused ||
+    if (client->link == NULL || !link_is_ready(client->link) ||
         client->hello.purpose != LINK_CLIENT || !is_waiting(client)) {
         return;
     }
@@ -587,23 +585,6 @@ void client_forget(struct client *client, struct client_request *request)
     if (slot != NULL && slot->request == request) {
         free_slot(client, request->number);
         list_remove(&request->link);
-    }
-}
-
-void client_pause(struct client *client)
-{
-    if (client->link != NULL && !client->is_paused) {
-        client->is_paused = true;
-        link_pause(client->link);
-    }
-}
-
-void client_resume(struct client *client)
-{
-    if (client->link != NULL && client->is_paused) {
-        client->is_paused = false;
-        client->heard_ms = env_now_ms(client->env);
-        link_resume(client->link);
     }
 }
 

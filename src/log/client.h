@@ -103,10 +103,6 @@ void client_forget(struct client *client, struct client_request *request);
 
 /* -- The connection ---------------------------------------------------------------------------- */
 
-/* Read no further, to slow a stream of replies down, and go on. */
-void client_pause(struct client *client);
-void client_resume(struct client *client);
-
 /* Why the last attempt to reach a server failed; code ERR_OK where none did since the last
  * connection. */
 const struct error *client_error(const struct client *client);

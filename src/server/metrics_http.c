@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/http/http_head.h"
+#include "base/text.h"
+
 enum { TEXT_MAX = 1 << 20 };
 
 struct visit {
@@ -75,18 +78,19 @@ static enum err make_answer(struct visit *visit, bool is_found)
     return err;
 }
 
-static bool begins_with(const struct buffer *buffer, const char *text)
+static bool asks_for_metrics(struct bytes text)
 {
-    return buffer->size >= strlen(text) && memcmp(buffer->base, text, strlen(text)) == 0;
+    struct http_head head;
+
+    return http_head_decode(text, &head) == ERR_OK && text_is(head.method, "GET") &&
+           (text_is(head.target, "/metrics") || text_begins(head.target, "/metrics?"));
 }
 
-static void serve(struct visit *visit)
+static void serve(struct visit *visit, struct bytes head)
 {
-    bool is_found = begins_with(&visit->request, "GET /metrics HTTP/1.") ||
-                    begins_with(&visit->request, "GET /metrics?");
     struct bytes part;
 
-    if (make_answer(visit, is_found) != ERR_OK) {
+    if (make_answer(visit, asks_for_metrics(head)) != ERR_OK) {
         end_visit(visit);
         return;
     }
@@ -101,6 +105,7 @@ static void serve(struct visit *visit)
 static void on_read(void *data, enum err result, struct bytes chunk)
 {
     struct visit *visit = data;
+    size_t head_size;
 
     if (visit->is_answered && result == ERR_OK) {
         return;
@@ -109,8 +114,9 @@ static void on_read(void *data, enum err result, struct bytes chunk)
         end_visit(visit);
         return;
     }
-    if (memmem(visit->request.base, visit->request.size, "\r\n\r\n", 4) != NULL) {
-        serve(visit);
+    head_size = http_head_size(buffer_bytes(&visit->request));
+    if (head_size > 0) {
+        serve(visit, bytes_of(visit->request.base, head_size));
     }
 }
 

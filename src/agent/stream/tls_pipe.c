@@ -289,12 +289,6 @@ void tls_pipe_destroy(struct tls_pipe **pointer)
     release(pipe);
 }
 
-void tls_pipe_set_hooks(struct tls_pipe *pipe, const struct tls_pipe_hooks *hooks, void *data)
-{
-    pipe->hooks = hooks;
-    pipe->data = data;
-}
-
 const struct pki_identity *tls_pipe_peer(const struct tls_pipe *pipe)
 {
     return pipe->tls == NULL || pipe->phase == SHAKING ? NULL : tls_session_peer(pipe->tls);

@@ -51,9 +51,6 @@ MUST_USE enum err tls_pipe_create(struct env *env, struct tls_context *tls,
 /* Leaves NULL; accepts NULL inside. What is not sent yet is lost. */
 void tls_pipe_destroy(struct tls_pipe **pipe);
 
-/* From now on these are called. */
-void tls_pipe_set_hooks(struct tls_pipe *pipe, const struct tls_pipe_hooks *hooks, void *data);
-
 /* Who the client is; NULL without TLS, and before on_opened. */
 const struct pki_identity *tls_pipe_peer(const struct tls_pipe *pipe);
 

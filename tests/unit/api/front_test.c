@@ -251,10 +251,23 @@ static void a_stream_that_comes_too_slowly_is_told_so_and_others_go_on(void **cm
 
 static void a_front_stops_while_a_client_waits(void **cmocka_state)
 {
+    struct speaker watcher, writer;
     struct api_rig rig;
     (void)cmocka_state;
 
-    api_rig_init(&rig, NULL);
+    api_rig_init_simulated(&rig);
+    speaker_init(&watcher, &rig);
+    say(&rig, &watcher, "GET /api/v1/namespaces?watch=true HTTP/1.1\r\n\r\n", 1000);
+    assert_heard(&watcher, "HTTP/1.1 200 ");
+    speaker_init(&writer, &rig);
+    say(&rig, &writer, "POST /api/v1/namespaces HTTP/1.1\r\nContent-Length: 25\r\n\r\n{", 1000);
+    assert_false(watcher.is_closed || writer.is_closed);
+    api_rig_restart(&rig, NULL); /* Returns when the old front has stopped. */
+    api_rig_run_for(&rig, 1000);
+    assert_true(watcher.is_closed);
+    assert_true(writer.is_closed);
+    speaker_deinit(&writer);
+    speaker_deinit(&watcher);
     api_rig_deinit(&rig);
 }
 

@@ -51,6 +51,8 @@ static void destroying_nothing_is_harmless(void **cmocka_state)
     env_stream_destroy(&stream);
     env_file_close(&file);
     env_process_destroy(&process);
+    assert_true(timer == NULL && turn == NULL && worker == NULL && listener == NULL);
+    assert_true(stream == NULL && file == NULL && process == NULL);
 }
 
 static void on_call(void *data)

@@ -76,7 +76,7 @@ static void what_cannot_be_served_is_said(void **cmocka_state)
     node_rig_deinit(&rig);
 }
 
-static void a_client_that_asks_nothing_does_not_keep_the_server(void **cmocka_state)
+static void a_client_that_follows_a_log_does_not_keep_the_server(void **cmocka_state)
 {
     struct node_rig rig;
     (void)cmocka_state;
@@ -85,7 +85,11 @@ static void a_client_that_asks_nothing_does_not_keep_the_server(void **cmocka_st
     snprintf(rig.target.container_id, sizeof rig.target.container_id, "c");
     node_rig_append(&rig, "");
     node_rig_ask(&rig, "/containerLogs/a/b/c?follow=1", "", false);
-    posix_world_run_for(&rig.world, 20);
+    node_rig_append(&rig, "2026-01-02T03:04:05.000000000Z stdout F line\n");
+    posix_world_run_until(&rig.world, &rig.body_size, (int)strlen("line\n"));
+    assert_int_equal(rig.ended, 0);
+    node_server_destroy(&rig.server);
+    posix_world_run_until(&rig.world, &rig.ended, 1);
     node_rig_deinit(&rig);
 }
 
@@ -95,7 +99,7 @@ int main(void)
         cmocka_unit_test(members_and_api_servers_are_served_and_others_refused),
         cmocka_unit_test(what_a_revoked_member_opened_is_closed),
         cmocka_unit_test(what_cannot_be_served_is_said),
-        cmocka_unit_test(a_client_that_asks_nothing_does_not_keep_the_server),
+        cmocka_unit_test(a_client_that_follows_a_log_does_not_keep_the_server),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
