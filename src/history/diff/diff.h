@@ -50,6 +50,13 @@ struct diff {
 void diff_find(struct tree *tree, const struct schema_kind *kind, const struct doc *before,
     const struct doc *after, unsigned flags, struct diff *diff);
 
+/* Move the metadata to the end, annotations last, so that the change that matters is read first.
+ * The order is otherwise kept. Allocation failures are recorded in the tree. */
+void diff_put_metadata_last(struct tree *tree, struct diff *diff);
+
+/* Whether all fields are annotations or finalizers. */
+bool diff_is_bookkeeping(const struct diff *diff);
+
 /* -- Formatting -------------------------------------------------------------------------------- */
 
 enum diff_form {

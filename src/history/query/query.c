@@ -226,9 +226,15 @@ enum err query_describe(const struct history_query *history_query, struct tree *
         err = query_compare(
             history_query, &work, change->before, change->after, is_all ? DIFF_STATUS : 0, &diff);
     }
-    if (err != ERR_OK || work.err != ERR_OK || (is_change && !is_all && diff.count == 0)) {
+    if (err != ERR_OK || work.err != ERR_OK) {
         return err != ERR_OK ? err : work.err;
     }
+    if (is_change && !is_all &&
+        (diff.count == 0 ||
+            (change->header->causes.reactor.size > 0 && diff_is_bookkeeping(&diff)))) {
+        return ERR_OK;
+    }
+    diff_put_metadata_last(&work, &diff);
     tree_set(tree, &told, "object", query_object(tree, change->key));
     tree_set(tree, &told, "change",
         doc_text(is_change                ? "changed"

@@ -70,8 +70,9 @@ bool query_is_shown(const struct history_query *history_query, const struct past
 
 /*
  * Describe a change: "object", "change" ("created", "changed", "deleted"), "fields" and "who".
- * Without QUERY_ALL the result is null if only the status changed. `scratch` is reset and holds
- * only temporary data. Errors as query_compare().
+ * Without QUERY_ALL the result is null if only the status changed, or if a controller changed only
+ * annotations or finalizers. `scratch` is reset and holds only temporary data. Errors as
+ * query_compare().
  */
 MUST_USE enum err query_describe(const struct history_query *history_query, struct tree *tree,
     struct arena *scratch, const struct past_change *change, struct doc *out_told);

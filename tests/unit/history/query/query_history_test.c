@@ -82,6 +82,28 @@ static void an_object_has_all_its_versions(void **cmocka_state)
     assert_history(&history, 0, "5 a deleted, 3 a changed, 1 a created");
 }
 
+static void the_change_that_matters_comes_first(void **cmocka_state)
+{
+    const struct history_query history_query = {.log = &past.log};
+    struct object_key_bytes key = key_of("a");
+    struct query_history history = {.scope = {.key = object_key_bytes_of(&key)}, .count_max = 10};
+    struct doc answer;
+
+    (void)cmocka_state;
+    (void)history_rig_put(
+        &past, "a", "{'metadata': {'annotations': {'n': '1'}}, 'data': {'x': '1'}}");
+    (void)history_rig_put(
+        &past, "a", "{'metadata': {'annotations': {'n': '2'}}, 'data': {'x': '2'}}");
+    past.causes.reactor = bytes_of_string("deployment-controller");
+    (void)history_rig_put(
+        &past, "a", "{'metadata': {'annotations': {'n': '3'}}, 'data': {'x': '2'}}");
+    assert_history(&history, 0, "2 a changed, 1 a created");
+    assert_history(&history, QUERY_ALL, "3 a changed, 2 a changed, 1 a created");
+    assert_int_equal(query_history_make(&history_query, &history, &arena, &answer), ERR_OK);
+    assert_true(text_is(tree_text(tree_at(&answer, "items.0.fields.0"), "path"), "data.x"));
+    assert_int_equal(tree_count(tree_at(&answer, "items.0.fields")), 2);
+}
+
 static void a_namespace_has_what_was_asked_for(void **cmocka_state)
 {
     struct query_history history = {
@@ -144,6 +166,7 @@ static void what_the_asker_may_not_know_of_is_left_out(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_change_that_matters_comes_first, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_object_has_all_its_versions, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_namespace_has_what_was_asked_for, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_command_is_found_by_its_session, set_up, tear_down),
