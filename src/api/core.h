@@ -105,6 +105,7 @@ struct core_read {
 
 /* A state of the past. */
 struct core_read_past {
+    struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
     struct when when;
     struct object_key_bytes gone;  /* Not `when`, but before this object began to go; empty: `when`.
                                     */
@@ -128,7 +129,8 @@ struct core_read_past {
 
 /* Changes that a front's window has no more. */
 struct core_catchup {
-    uint64_t after;                /* Those behind this revision, */
+    struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
+    uint64_t after;     /* Those behind this revision, */
     struct object_key_range range; /* of these objects, the oldest first. */
     core_recount_fn on_done;
     enum err result;            /* ERR_GONE: some of them are no longer kept. */
@@ -141,9 +143,10 @@ struct core_catchup {
 
 /* A question about the past. */
 struct core_inquiry {
-    struct bytes proof;             /* What stands there below /record/log/; empty: the question. */
+    struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
+    struct bytes proof; /* What stands there below /record/log/; empty: the question. */
     struct query_question question; /* Its texts stay until the answer. */
-    unsigned flags;                 /* LINEAGE_*: what the asker may have in any case. */
+    unsigned flags;                 /* QUERY_*: what the asker may have in any case. */
     uint64_t now_ms;                /* Wall time. */
     const struct seal_keys *roots;  /* Which open the keys of Secrets; NULL: none. */
     /* Whether the asker may know of the change of that object; called on a worker. */

@@ -230,12 +230,13 @@ void exchange_start(struct exchange *exchange)
         !exchange_past_allow(exchange)) {
         return;
     }
+    if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&
+        budget_is_spent(core_held(exchange->shared->core))) {
+        exchange_fail_err(exchange, ERR_TOO_MANY);
+        return;
+    }
     switch (route->place) {
     case ROUTE_OBJECTS:
-        if (budget_is_spent(core_held(exchange->shared->core))) {
-            exchange_fail_err(exchange, ERR_TOO_MANY);
-            return;
-        }
         warn_of_kind(exchange);
         dispatch_verb(exchange);
         return;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/audit/exchange_audit.h"
+#include "api/history/past_access.h"
 #include "base/auto.h"
 #include "state/command_pack.h"
 #include "state/level.h"
@@ -162,6 +163,7 @@ void exchange_inquire(
 {
     if (begin_waiting(exchange, on_step)) {
         exchange->past.inquiry = inquiry;
+        inquiry->queue = past_access_queue(exchange);
         inquiry->data = exchange;
         inquiry->on_done = on_inquired;
         core_inquire(exchange->shared->core, exchange->shared->env, inquiry);

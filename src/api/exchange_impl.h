@@ -56,11 +56,12 @@ struct exchange_watch {
     uint64_t start_revision;               /* Changes up to it are told as the state. */
     uint64_t deadline_ms;                  /* 0: none. */
     uint64_t bookmark_ms;                  /* When the next bookmark is due; 0: none are wanted. */
-    struct view_list state; /* Objects of exchange->view to be told first, while it is there. */
-    size_t work;            /* In this turn, in bytes that are copied. */
-    bool is_telling;        /* Some of them are left. */
-    bool has_columns;       /* A table's columns were sent. */
-    bool is_busy;           /* Events are being handed over. */
+    struct view_list state;   /* Objects of exchange->view to be told first, while it is there. */
+    size_t work;              /* In this turn, in bytes that are copied. */
+    bool is_telling;          /* Some of them are left. */
+    bool ends_with_namespace; /* The user's permission is limited to the namespace. */
+    bool has_columns;         /* A table's columns were sent. */
+    bool is_busy;             /* Events are being handed over. */
 };
 
 /* What list and watch requests say in their query. */
@@ -292,7 +293,6 @@ struct doc exchange_table_columns(struct exchange *exchange, struct tree *tree);
 /* What stands before the objects of the list. exchange_list.c. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err exchange_write_list_head(struct exchange *exchange, struct buffer *out);
 
-/* End a watch that streams. */
 void exchange_watch_deinit(struct exchange *exchange);
 void exchange_watch_advance(struct exchange *exchange);
 void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms);

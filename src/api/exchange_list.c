@@ -3,6 +3,7 @@
 
 #include "api/answer.h"
 #include "api/exchange_neighbour.h"
+#include "api/history/past_access.h"
 #include "api/kube_proto.h"
 #include "api/metrics/exchange_metrics.h"
 #include "base/auto.h"
@@ -403,7 +404,13 @@ static void on_newest_read(struct exchange *exchange)
     }
     if (!exchange->past.is_asked &&
         ((is_continued && wanted != CONTINUE_TOKEN_NEWEST) || list->is_exact)) {
-        view = is_continued && wanted < window->pages_floor
+        bool is_allowed = past_access_allows(exchange, wanted, NULL);
+        if (!is_allowed && !is_continued) {
+            exchange_fail(exchange, failure_make(&exchange->arena, 410, "Expired",
+                                        "The resourceVersion for the provided list is too old."));
+            return;
+        }
+        view = !is_allowed || (is_continued && wanted < window->pages_floor)
                    ? NULL
                    : feed_window_view(window, exchange->view, wanted);
         if (view == NULL && !is_continued) {

@@ -4,6 +4,7 @@
 #include "api/answer.h"
 #include "api/exchange_choice.h"
 #include "api/exchange_neighbour.h"
+#include "api/history/past_access.h"
 #include "api/kube_proto.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -316,6 +317,17 @@ static enum err add_recounted(struct exchange *exchange, struct buffer *out)
     return watch->catchup.phase == CATCHUP_FAILED ? ERR_GONE : err;
 }
 
+/* The name may now pass to another tenant, whose objects this watch must not deliver. */
+static bool deletes_namespace(const struct exchange *exchange, const struct change *change)
+{
+    struct object_key key;
+
+    return change->after == NULL && exchange->watch.ends_with_namespace &&
+           object_key_decode(change_key(change), &key) == ERR_OK && key.group.size == 0 &&
+           text_is(key.resource, "namespaces") &&
+           bytes_are_equal(key.name, exchange->route.namespace);
+}
+
 /* Go on with the changes. */
 static enum err add_changes(struct exchange *exchange, struct buffer *out)
 {
@@ -334,6 +346,9 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
             watch->revision =
                 watch->revision < window->revision ? window->revision : watch->revision;
             return ERR_OK;
+        }
+        if (err == ERR_OK && deletes_namespace(exchange, change)) {
+            return ERR_GONE;
         }
         if (err == ERR_OK && change->revision > watch->start_revision &&
             is_about(exchange, change)) {
@@ -442,6 +457,7 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
     enum err err = ERR_OK;
 
     watch->selector = list->selector;
+    watch->ends_with_namespace = !past_access_is_cluster_wide(exchange);
     watch->start_revision = revision;
     watch->revision = revision;
     set_deadline(exchange, now_ms);
@@ -460,6 +476,10 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
     }
     if (err != ERR_OK) {
         end_with(exchange, failure_of(&watch->arena, err));
+        return;
+    }
+    if (!tells_state && !exchange->past.is_asked && !past_access_allows(exchange, revision, NULL)) {
+        end_as_too_old(exchange, revision);
         return;
     }
     /* The past has changed no more. */

@@ -76,6 +76,9 @@ void feed_window_init(struct feed_window *window, struct view *view)
     uint64_t revision = view_stat(view)->revision;
 
     *window = (struct feed_window){.view = view, .floor = revision, .revision = revision};
+    for (unsigned i = 0; i < FEED_RECENT_STEPS; i++) {
+        window->recent[i] = revision;
+    }
 }
 
 static struct feed_batch **slot(const struct feed_window *window, uint64_t number)
@@ -164,8 +167,23 @@ void feed_window_keep(struct feed_window *window, struct view *view)
     *place = view_ref(view);
 }
 
+static void note_recent(struct feed_window *window, uint64_t now_ms)
+{
+    window->recent_ms = window->recent_ms == 0 ? now_ms : window->recent_ms;
+    for (; window->recent_ms <= now_ms; window->recent_ms += FEED_RECENT_STEP_MS) {
+        window->recent[window->recent_oldest] = window->revision;
+        window->recent_oldest = (window->recent_oldest + 1) % FEED_RECENT_STEPS;
+    }
+}
+
+uint64_t feed_window_recent(const struct feed_window *window)
+{
+    return window->recent[window->recent_oldest];
+}
+
 void feed_window_age(struct feed_window *window, uint64_t now_ms)
 {
+    note_recent(window, now_ms);
     if (now_ms < window->pages_ms) {
         return;
     }

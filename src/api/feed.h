@@ -21,6 +21,8 @@
 #define FEED_WINDOW_SIZE_MAX (64u << 20)
 #define FEED_VIEWS_MAX 64 /* Kept for lists that come in pages. */
 #define FEED_PAGES_MS (5 * 60 * 1000)
+#define FEED_RECENT_STEP_MS 10000
+#define FEED_RECENT_STEPS 30 /* Five minutes. */
 
 struct feed_batch;
 
@@ -55,6 +57,9 @@ struct feed_window {
     uint64_t pages_floor; /* Lists in pages go on in states of this revision or later. */
     uint64_t pages_next;  /* What that becomes ... */
     uint64_t pages_ms;    /* ... at this time. */
+    uint64_t recent[FEED_RECENT_STEPS]; /* `revision` at each of the last steps; a ring. */
+    unsigned recent_oldest;             /* Position in the ring. */
+    uint64_t recent_ms;                 /* When the next step is due; 0 before the first. */
 };
 
 /* Begin with the state `view`, whose reference moves to the window. */
@@ -71,6 +76,10 @@ void feed_window_keep(struct feed_window *window, struct view *view);
 /* To be called now and then: ends lists in pages of a state that was the newest FEED_PAGES_MS ago
  * last, at most twice that, and lets go what was kept for them. */
 void feed_window_age(struct feed_window *window, uint64_t now_ms);
+
+/* The oldest revision that was this window's newest during the last five minutes. It may be up to
+ * FEED_RECENT_STEP_MS too new, and is never older than the window itself. */
+uint64_t feed_window_recent(const struct feed_window *window);
 
 /* The state as of `revision`, with a reference for the caller: `newest` itself, one that was kept,
  * or one behind a batch; NULL where it is not there any more. */

@@ -437,7 +437,7 @@ static bool allows_core(const struct view *view, struct bytes node,
         return is_writing(action) && action->subresource.size == 0;
     }
     if (text_is(resource, "services") || text_is(resource, "namespaces")) {
-        return is_reading(action);
+        return is_reading(action) && action->subresource.size == 0;
     }
     if (text_is(resource, "secrets") || text_is(resource, "configmaps")) {
         return is_reading(action) &&
@@ -496,7 +496,9 @@ static bool allows_storage(
 bool node_rights_allow(const struct view *view, struct bytes node, const struct rbac_action *action,
     struct bytes field_selector, struct arena *arena)
 {
-    if (action->path.size > 0) {
+    static const char *const subresources[] = {"", "eviction", "status", "token", NULL};
+
+    if (action->path.size > 0 || !schema_list_has(subresources, action->subresource)) {
         return false;
     }
     if (action->group.size == 0) {

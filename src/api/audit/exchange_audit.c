@@ -119,3 +119,21 @@ void exchange_audit_fork(struct exchange *exchange)
         audit_see(exchange->shared->audit, &sight);
     }
 }
+
+void exchange_audit_secret_query(struct exchange *exchange, const struct query_subject *subject)
+{
+    bool is_of_secrets = subject->kind != NULL && subject->kind->builtin == KIND_SECRET;
+    bool is_named = is_of_secrets && subject->name.size > 0;
+    const struct audit_sight sight = {.actor = &exchange->actor,
+        .verb = bytes_of_string(is_named ? "get" : "list"),
+        .subresource = exchange->route.document,
+        .resource = bytes_of_string("secrets"),
+        .namespace = subject->namespace,
+        .name = is_named ? subject->name : bytes_of(NULL, 0)};
+    /* The chain of causes of any object can lead through a Secret. */
+    bool may_show = subject->kind == NULL || is_of_secrets || text_is(sight.subresource, "why");
+
+    if (may_show && exchange->shared->audit != NULL) {
+        audit_see(exchange->shared->audit, &sight);
+    }
+}

@@ -27,4 +27,7 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code);
 /* Record in the audit log that a whole state is exported for a fork. */
 void exchange_audit_fork(struct exchange *exchange);
 
+/* Record a history query that shows Secret values as a read of the Secrets that it covers. */
+void exchange_audit_secret_query(struct exchange *exchange, const struct query_subject *subject);
+
 #endif

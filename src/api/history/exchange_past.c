@@ -3,6 +3,7 @@
 
 #include "api/exchange_access.h"
 #include "api/exchange_impl.h"
+#include "api/history/past_access.h"
 #include "api/seal_keys.h"
 #include "base/text.h"
 #include "base/timestamp.h"
@@ -90,39 +91,21 @@ bool exchange_past_allow(struct exchange *exchange)
     return true;
 }
 
-static struct bytes uid_of_namespace(const struct view *view, struct bytes name)
-{
-    struct object_key key = object_key_of("", "namespaces", "", "");
-    const struct object *object;
-
-    key.name = name;
-    object = view_get(view, &key);
-    return object == NULL ? bytes_of(NULL, 0) : bytes_of(object_uid(object), OBJECT_UID_SIZE);
-}
-
-/* Names of namespaces change tenants: what lay in another one of that name is only for who may read
- * the resource everywhere. */
-static bool may_read_namespace(struct exchange *exchange)
+/* Answers 403 for the permission that would be needed: the one in all namespaces. */
+static bool may_read_state(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
     struct rbac_action action = {.verb = bytes_of_string(route_verb_name(route->verb))};
-    struct bytes then;
 
-    if (route->namespace.size == 0) {
-        return true;
-    }
-    then = uid_of_namespace(exchange->view, route->namespace);
-    if (then.size == 0 ||
-        bytes_are_equal(then, uid_of_namespace(exchange->shared->window.view, route->namespace))) {
+    /* Forks and rollbacks read every kind, and have their own rules. */
+    if (route->kind == NULL ||
+        past_access_allows(exchange, exchange->past.past_read.revision, exchange->view)) {
         return true;
     }
     action.group = bytes_of_string(route->kind->group);
     action.resource = bytes_of_string(route->kind->plural);
     if (route->subresource != NULL) {
         action.subresource = bytes_of_string(route->subresource->name);
-    }
-    if (exchange_may(exchange, &action)) {
-        return true;
     }
     exchange_forbid(exchange, &action);
     return false;
@@ -171,7 +154,7 @@ void exchange_past_recalled(struct exchange *exchange)
         fail_past(exchange);
         return;
     }
-    if (!may_read_namespace(exchange)) {
+    if (!may_read_state(exchange)) {
         return;
     }
     if (exchange->past.is_asked && exchange->route.kind != NULL) { /* Others say so themselves. */
@@ -195,6 +178,7 @@ enum err exchange_past_ask(struct exchange *exchange)
     enum err err;
 
     *past_read = (struct core_read_past){.when = exchange->past.when,
+        .queue = past_access_queue(exchange),
         .gone = exchange->past.gone,
         .namespace = route->namespace,
         .fork = exchange->forking};

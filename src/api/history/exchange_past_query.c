@@ -5,25 +5,28 @@
  */
 #include "api/exchange_impl.h"
 
+#include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
+#include "api/history/past_access.h"
 #include "base/text.h"
 #include "state/fork.h"
 
 #define ANSWER_MAX (64u << 20)
 
-/* What the asker may know of the objects of a kind. */
-enum verdict {
-    IN_NAMESPACE = 1, /* Those in the namespace that is asked about, as long as it is this one. */
-    EVERYWHERE = 2,
-    BY_NAME = 4 /* The one that is asked for. */
+#define NEVER UINT64_MAX
+
+/* The oldest revisions at which the user may see objects of one kind; NEVER: at none. */
+struct floors {
+    uint64_t everywhere;
+    uint64_t in_namespace; /* Of the query. */
+    uint64_t by_name;      /* For the object that the query names. */
 };
 
 /* Stays in the exchange's arena until the answer. */
 struct inquiry {
     struct core_inquiry core;
     struct query_subject subject;
-    uint64_t since;    /* Revision that made the present namespace; names change tenants. */
-    uint8_t *verdicts; /* For each of schema_kinds(). */
+    struct floors *floors; /* For each of schema_kinds(). */
 };
 
 /* -- Who may know what ------------------------------------------------------------------------- */
@@ -40,7 +43,15 @@ static bool may_read(struct exchange *exchange, const struct schema_kind *kind,
     return exchange_may(exchange, &action);
 }
 
-static void judge(struct exchange *exchange, struct inquiry *inquiry)
+static uint64_t find_floor(struct exchange *exchange, const struct schema_kind *kind,
+    struct bytes namespace, struct bytes name)
+{
+    return may_read(exchange, kind, namespace, name)
+               ? past_access_floor(exchange, kind, name.size > 0 ? "get" : "list", namespace, NULL)
+               : NEVER;
+}
+
+static void find_floors(struct exchange *exchange, struct inquiry *inquiry)
 {
     const struct query_subject *subject = &inquiry->subject;
     const struct bytes none = {0};
@@ -48,17 +59,15 @@ static void judge(struct exchange *exchange, struct inquiry *inquiry)
     const struct schema_kind *kinds = schema_kinds(&count);
 
     for (size_t i = 0; i < count; i++) {
-        uint8_t verdict = may_read(exchange, &kinds[i], none, none) ? EVERYWHERE : 0;
-        if (verdict == 0 && subject->namespace.size > 0 && kinds[i].is_namespaced &&
-            may_read(exchange, &kinds[i], subject->namespace, none)) {
-            verdict = IN_NAMESPACE;
+        struct floors *floors = &inquiry->floors[i];
+        *floors = (struct floors){find_floor(exchange, &kinds[i], none, none), NEVER, NEVER};
+        if (floors->everywhere == NEVER && subject->namespace.size > 0 && kinds[i].is_namespaced) {
+            floors->in_namespace = find_floor(exchange, &kinds[i], subject->namespace, none);
         }
         if (subject->kind != NULL && subject->name.size > 0 &&
-            subject->kind->builtin == kinds[i].builtin &&
-            may_read(exchange, &kinds[i], subject->namespace, subject->name)) {
-            verdict |= BY_NAME;
+            subject->kind->builtin == kinds[i].builtin) {
+            floors->by_name = find_floor(exchange, &kinds[i], subject->namespace, subject->name);
         }
-        inquiry->verdicts[i] = verdict;
     }
 }
 
@@ -67,7 +76,7 @@ static bool is_allowed(const struct core_inquiry *core, struct bytes encoded, ui
 {
     const struct inquiry *inquiry = (const void *)core; /* Its first member. */
     bool is_named = bytes_are_equal(encoded, object_key_bytes_of(&inquiry->subject.key));
-    bool is_here, is_now = revision >= inquiry->since;
+    bool is_here;
     struct object_key key;
     size_t count;
     const struct schema_kind *kinds = schema_kinds(&count);
@@ -77,10 +86,11 @@ static bool is_allowed(const struct core_inquiry *core, struct bytes encoded, ui
     }
     is_here = bytes_are_equal(key.namespace, inquiry->subject.namespace);
     for (size_t i = 0; i < count; i++) {
-        uint8_t verdict = inquiry->verdicts[i];
+        const struct floors *floors = &inquiry->floors[i];
         if (text_is(key.resource, kinds[i].plural) && text_is(key.group, kinds[i].group)) {
-            return (verdict & EVERYWHERE) || (is_here && is_now && (verdict & IN_NAMESPACE)) ||
-                   (is_named && is_now && (verdict & BY_NAME));
+            return revision >= floors->everywhere ||
+                   (is_here && revision >= floors->in_namespace) ||
+                   (is_named && revision >= floors->by_name);
         }
     }
     return false;
@@ -102,20 +112,6 @@ static bool allow(struct exchange *exchange, const struct inquiry *inquiry)
     action.resource = bytes_of_string(subject->kind->plural);
     exchange_forbid(exchange, &action);
     return false;
-}
-
-/* The revision that made the namespace; later than all where there is none. */
-static uint64_t since_of(const struct exchange *exchange, struct bytes namespace)
-{
-    struct object_key key = object_key_of("", "namespaces", "", "");
-    const struct object *object;
-
-    if (namespace.size == 0) {
-        return 0;
-    }
-    key.name = namespace;
-    object = view_get(exchange->shared->window.view, &key);
-    return object == NULL ? UINT64_MAX : object_created_revision(object);
 }
 
 /* -- The exchange ------------------------------------------------------------------------------ */
@@ -189,9 +185,10 @@ void exchange_tell(struct exchange *exchange)
 
     (void)schema_kinds(&count);
     if (inquiry != NULL) {
-        *inquiry = (struct inquiry){.verdicts = arena_alloc(&exchange->arena, count)};
+        *inquiry = (struct inquiry){
+            .floors = arena_alloc_array(&exchange->arena, count, sizeof(struct floors))};
     }
-    if (inquiry == NULL || inquiry->verdicts == NULL) {
+    if (inquiry == NULL || inquiry->floors == NULL) {
         exchange_fail_err(exchange, ERR_NO_MEMORY);
         return;
     }
@@ -203,8 +200,10 @@ void exchange_tell(struct exchange *exchange)
     if (!allow(exchange, inquiry) || !is_plan_for_others(exchange, &inquiry->core.question)) {
         return;
     }
-    judge(exchange, inquiry);
-    inquiry->since = since_of(exchange, inquiry->subject.namespace);
+    find_floors(exchange, inquiry);
+    if (text_is(inquiry->core.question.secrets, "true")) {
+        exchange_audit_secret_query(exchange, &inquiry->subject);
+    }
     inquiry->core.is_allowed = is_allowed;
     inquiry->core.flags = exchange_may(exchange, &actors) ? QUERY_ACTORS : 0;
     inquiry->core.now_ms = env_wall_ms(exchange->shared->env);

@@ -1,34 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/history/exchange_watch_catchup.h"
 
-#include "api/exchange_access.h"
 #include "api/exchange_impl.h"
-
-/* Whether names can have changed hands since: what lay in another namespace of that name is only
- * for who may read the resource everywhere. */
-static bool may_look_back(struct exchange *exchange, uint64_t revision)
-{
-    const struct route *route = &exchange->route;
-    struct object_key key = object_key_of("", "namespaces", "", "");
-    struct rbac_action action = {.verb = bytes_of_string("watch")};
-    const struct object *namespace;
-
-    if (route->namespace.size == 0) {
-        return true;
-    }
-    key.name = route->namespace;
-    namespace = view_get(exchange->shared->window.view, &key);
-    if (namespace != NULL && object_created_revision(namespace) <= revision) {
-        return true;
-    }
-    action.group = bytes_of_string(route->kind->group);
-    action.resource = bytes_of_string(route->kind->plural);
-    return exchange_may(exchange, &action);
-}
+#include "api/history/past_access.h"
 
 bool exchange_watch_catchup_begin(struct exchange *exchange, uint64_t revision)
 {
-    if (revision == 0 || !may_look_back(exchange, revision)) {
+    if (revision == 0 || !past_access_allows(exchange, revision, NULL)) {
         return false;
     }
     exchange->watch.catchup = (struct exchange_watch_catchup){.phase = CATCHUP_WANTED};
@@ -73,10 +51,14 @@ void exchange_watch_catchup_ask(struct exchange *exchange)
     const struct schema_kind *kind = exchange->route.kind;
     struct core_catchup *asked = &watch->catchup.asked;
 
-    *asked = (struct core_catchup){.after = watch->revision, .on_done = on_recounted};
-    if (object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
+    *asked = (struct core_catchup){
+        .after = watch->revision, .queue = past_access_queue(exchange), .on_done = on_recounted};
+    /* The namespace may have been recreated since the last batch. */
+    if (!past_access_allows(exchange, watch->revision, NULL) ||
+        object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
             exchange->route.namespace, &asked->range) != ERR_OK) {
         watch->catchup.phase = CATCHUP_FAILED;
+        exchange_pause(exchange, exchange_watch_advance);
         return;
     }
     watch->catchup.phase = CATCHUP_ASKED;

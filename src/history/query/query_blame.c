@@ -182,7 +182,13 @@ static enum err find_unchanged(struct blaming *blaming, const struct past_scope 
         return err;
     }
     object = object_doc_kind(&key) == NULL ? NULL : view_get(view, &key);
-    return object == NULL ? ERR_NOT_FOUND : open_fields(blaming, object);
+    if (object == NULL ||
+        !query_is_shown(blaming->history_query,
+            &(struct past_change){
+                .key = scope->key, .revision = object_revision(object), .after = object})) {
+        return ERR_NOT_FOUND;
+    }
+    return open_fields(blaming, object);
 }
 
 static struct doc item_of(struct blaming *blaming, uint32_t at)

@@ -167,7 +167,7 @@ static enum err attribute(void *data, const struct past_change *change)
     struct tree scratch;
     enum err err;
 
-    if (item == NULL || item->open == 0) {
+    if (item == NULL || item->open == 0 || !query_is_shown(differing->history_query, change)) {
         return ERR_OK;
     }
     if (object_map_get(&differing->then, item->key) == NULL ||

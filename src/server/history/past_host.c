@@ -8,7 +8,8 @@
 struct past_host {
     struct store *store;
     struct beacon stop;
-    unsigned jobs; /* Under way. */
+    struct list running; /* Of jobs. */
+    struct list waiting; /* Oldest first; empty unless a job runs. */
     struct past_views views;
     uint64_t purges;
     const struct state_machine *machine; /* NULL: none is followed. */
@@ -24,6 +25,8 @@ enum err past_host_create(struct store *store, struct past_host **out_host)
         return ERR_NO_MEMORY;
     }
     host->store = store;
+    list_init(&host->running);
+    list_init(&host->waiting);
     *out_host = host;
     return ERR_OK;
 }
@@ -108,26 +111,54 @@ static enum err run_job(
     return job->run(job, &job->log);
 }
 
-static void on_job_done(struct store_job *store_job, enum err result)
-{
-    struct past_job *job = LIST_ITEM(store_job, struct past_job, job);
+struct job_counts {
+    unsigned queued;   /* Jobs that belong to any queue. */
+    unsigned in_queue; /* Jobs of the given queue. */
+};
 
-    job->host->jobs--;
-    drop_log(job);
-    job->on_done(job, result);
+static struct job_counts count_jobs(struct list *jobs, struct bytes queue)
+{
+    struct job_counts counts = {0};
+
+    for (struct list *link = jobs->next; link != jobs; link = link->next) {
+        const struct past_job *job = LIST_ITEM(link, struct past_job, link);
+        counts.queued += job->queue.size > 0;
+        counts.in_queue += bytes_are_equal(job->queue, queue);
+    }
+    return counts;
 }
 
-enum err past_host_submit(struct past_host *host, struct past_job *job)
+static bool may_start(struct job_counts running)
+{
+    return running.queued < PAST_RUNNING_MAX && running.in_queue < PAST_QUEUE_RUNNING_MAX;
+}
+
+/* The waiting job whose turn it is; NULL if none may start. */
+static struct past_job *find_next(struct past_host *host)
+{
+    struct past_job *next = NULL;
+    unsigned fewest = PAST_QUEUE_RUNNING_MAX;
+
+    for (struct list *link = host->waiting.next; link != &host->waiting; link = link->next) {
+        struct past_job *job = LIST_ITEM(link, struct past_job, link);
+        struct job_counts running = count_jobs(&host->running, job->queue);
+        if (may_start(running) && running.in_queue < fewest) {
+            next = job;
+            fewest = running.in_queue;
+        }
+    }
+    return next;
+}
+
+static void on_job_done(struct store_job *store_job, enum err result);
+
+static enum err start(struct past_host *host, struct past_job *job)
 {
     enum err err;
 
     if (beacon_see(&host->stop) != 0) {
         return ERR_SHUTDOWN;
     }
-    if (host->jobs >= PAST_JOBS_MAX) {
-        return ERR_TOO_MANY;
-    }
-    job->host = host;
     job->tail = NULL;
     job->log = (struct past_log){.last_index = store_committed(host->store), .stop = &host->stop};
     job->log.effects = host->machine == NULL ? NULL : &job->effects;
@@ -139,9 +170,45 @@ enum err past_host_submit(struct past_host *host, struct past_job *job)
         drop_log(job);
         return err;
     }
-    host->jobs++;
+    list_push_back(&host->running, &job->link);
     job->job = (struct store_job){.run = run_job, .on_done = on_job_done};
     store_study(host->store, &job->job);
+    return ERR_OK;
+}
+
+static void on_job_done(struct store_job *store_job, enum err result)
+{
+    struct past_job *job = LIST_ITEM(store_job, struct past_job, job);
+    struct past_host *host = job->host;
+    struct past_job *next;
+
+    list_remove(&job->link);
+    drop_log(job);
+    while ((next = find_next(host)) != NULL) {
+        enum err err;
+        list_remove(&next->link);
+        err = start(host, next);
+        if (err != ERR_OK) {
+            next->on_done(next, err);
+        }
+    }
+    job->on_done(job, result);
+}
+
+enum err past_host_submit(struct past_host *host, struct past_job *job)
+{
+    struct job_counts running = count_jobs(&host->running, job->queue);
+    struct job_counts waiting = count_jobs(&host->waiting, job->queue);
+
+    job->host = host;
+    if (job->queue.size == 0 || may_start(running) || beacon_see(&host->stop) != 0) {
+        return start(host, job);
+    }
+    if (running.in_queue + waiting.in_queue >= PAST_QUEUE_JOBS_MAX ||
+        running.queued + waiting.queued >= PAST_JOBS_MAX) {
+        return ERR_TOO_MANY;
+    }
+    list_push_back(&host->waiting, &job->link);
     return ERR_OK;
 }
 
@@ -172,7 +239,7 @@ void past_host_destroy(struct past_host **pointer)
 
     *pointer = NULL;
     if (host != NULL) {
-        CHECK(host->jobs == 0);
+        CHECK(list_is_empty(&host->running) && list_is_empty(&host->waiting));
         state_machine_unlisten(&host->listener);
         effects_deinit(&host->effects);
         past_views_deinit(&host->views);

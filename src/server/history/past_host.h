@@ -4,19 +4,26 @@
  *
  * Owner    create/destroy; ended before the store is closed.
  * Thread   loop thread; jobs run on the store's workers.
- * Limit    PAST_JOBS_MAX jobs at a time; further jobs get ERR_TOO_MANY.
+ * Limit    each queue (one per user) has PAST_QUEUE_RUNNING_MAX running jobs and
+ * PAST_QUEUE_JOBS_MAX in all; all queues together have PAST_RUNNING_MAX and PAST_JOBS_MAX. Further
+ * jobs get ERR_TOO_MANY. A waiting job holds no memory of the log. A free worker takes the oldest
+ *          job of the queues with the fewest running jobs, so one user cannot delay the others.
  * Promise  each accepted job is answered exactly once, and never before the call that accepted it
  *          has returned. It sees every entry that this server had applied by then.
  */
 #ifndef SERVER_HISTORY_PAST_HOST_H
 #define SERVER_HISTORY_PAST_HOST_H
 
+#include "base/list.h"
 #include "history/replay/past.h"
 #include "log/store.h"
 #include "server/history/past_views.h"
 #include "server/state_machine.h"
 
-#define PAST_JOBS_MAX 64
+#define PAST_RUNNING_MAX STORE_STUDIES_MAX
+#define PAST_JOBS_MAX 512
+#define PAST_QUEUE_RUNNING_MAX 2
+#define PAST_QUEUE_JOBS_MAX 32
 
 struct past_host;
 
@@ -24,11 +31,14 @@ struct past_host;
 struct past_job {
     enum err (*run)(struct past_job *job, const struct past_log *log); /* On a worker. */
     void (*on_done)(struct past_job *job, enum err result);            /* With run()'s result. */
-    struct past_host *host;                                            /* Private. */
-    struct past_log log;                                               /* Private. */
-    struct effects effects;                                            /* Private. */
-    struct run **tail;                                                 /* Private. */
-    struct store_job job;                                              /* Private. */
+    struct bytes
+        queue;        /* Stays until on_done; empty for the server's own jobs, which never wait. */
+    struct list link; /* Private. */
+    struct past_host *host; /* Private. */
+    struct past_log log;    /* Private. */
+    struct effects effects; /* Private. */
+    struct run **tail;      /* Private. */
+    struct store_job job;   /* Private. */
 };
 
 /* ERR_NO_MEMORY. */

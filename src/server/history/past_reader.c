@@ -114,10 +114,11 @@ enum err past_reader_ask(struct past_host *host, struct core_read_past *asked)
     if (reading == NULL) {
         return ERR_NO_MEMORY;
     }
-    *reading = (struct reading){.job = {.run = read_past, .on_done = on_read},
-        .asked = asked,
-        .host = host,
-        .purges = past_host_purges(host)};
+    *reading =
+        (struct reading){.job = {.run = read_past, .on_done = on_read, .queue = asked->queue},
+            .asked = asked,
+            .host = host,
+            .purges = past_host_purges(host)};
     past_views_copy(past_host_views(host), &reading->views);
     err = past_host_submit(host, &reading->job);
     if (err != ERR_OK) {
@@ -166,6 +167,7 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
     struct core_catchup *asked = recounting->asked;
     struct past_walk walk = {.scope.range = &asked->range,
         .after = asked->after,
+        .to = asked->revision,
         .on_change = keep_change,
         .data = recounting};
     enum err err = past_changes(log, &walk);
@@ -197,8 +199,8 @@ enum err past_reader_catchup(struct past_host *host, uint64_t revision, struct c
         return ERR_NO_MEMORY;
     }
     asked->revision = revision;
-    *recounting =
-        (struct recounting){.job = {.run = catchup, .on_done = on_recounted}, .asked = asked};
+    *recounting = (struct recounting){
+        .job = {.run = catchup, .on_done = on_recounted, .queue = asked->queue}, .asked = asked};
     err = past_host_submit(host, &recounting->job);
     if (err != ERR_OK) {
         free(recounting);

@@ -68,7 +68,8 @@ enum err query_host_ask(struct past_host *host, struct core_inquiry *asked)
     if (telling == NULL) {
         return ERR_NO_MEMORY;
     }
-    *telling = (struct telling){.job = {.run = tell, .on_done = on_told}, .asked = asked};
+    *telling = (struct telling){
+        .job = {.run = tell, .on_done = on_told, .queue = asked->queue}, .asked = asked};
     err = past_host_submit(host, &telling->job);
     if (err != ERR_OK) {
         free(telling);

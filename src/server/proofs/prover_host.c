@@ -135,7 +135,9 @@ static enum err ask(struct prover_host *host, struct bytes path, const struct as
     if (question == NULL) {
         return ERR_NO_MEMORY;
     }
-    question->job = (struct past_job){.run = answer, .on_done = on_answered};
+    question->job = (struct past_job){.run = answer,
+        .on_done = on_answered,
+        .queue = asker->asked != NULL ? asker->asked->queue : bytes_of(NULL, 0)};
     question->host = host;
     question->key = host->key;
     question->asker = *asker;

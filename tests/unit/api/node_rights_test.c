@@ -60,6 +60,16 @@ static void a_node_changes_only_what_is_its_own(void **cmocka_state)
     state_destroy(&state);
 }
 
+static void a_node_uses_no_proxy(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_true(allows(NULL, "get", "", "services", "", "one", "web"));
+    assert_false(allows(NULL, "get", "", "services", "proxy", "one", "web"));
+    assert_false(allows(NULL, "get", "", "nodes", "proxy", "", "n1"));
+    assert_false(allows(NULL, "get", "", "pods", "proxy", "one", "web"));
+    assert_false(allows(NULL, "get", "discovery.k8s.io", "endpointslices", "proxy", "one", "web"));
+}
+
 static void a_node_reads_what_its_own_pods_refer_to(void **cmocka_state)
 {
     struct crew_rig rig;
@@ -198,6 +208,7 @@ static void a_node_is_known_by_name_and_group(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_uses_no_proxy),
         cmocka_unit_test(a_node_changes_only_what_is_its_own),
         cmocka_unit_test(a_node_reads_what_its_own_pods_refer_to),
         cmocka_unit_test(a_node_has_its_own_drivers_and_attachments),

@@ -93,12 +93,71 @@ static void nobody_waits_for_a_host_that_was_stopped(void **cmocka_state)
     assert_true(counting.result == ERR_SHUTDOWN || counting.last == 10);
 }
 
+static int finished; /* Jobs so far. */
+
+static void on_ranked(struct past_job *job, enum err result)
+{
+    struct counting *counting = LIST_ITEM(job, struct counting, job);
+
+    counting->done = ++finished;
+    counting->result = result;
+}
+
+static enum err submit(struct counting *counting, const char *queue)
+{
+    *counting = (struct counting){
+        .job = {.run = count, .on_done = on_ranked, .queue = bytes_of_string(queue)}};
+    return past_host_submit(host, &counting->job);
+}
+
+static void one_user_can_neither_fill_the_queue_nor_take_all_workers(void **cmocka_state)
+{
+    struct counting flood[PAST_QUEUE_JOBS_MAX + 1], other;
+
+    (void)cmocka_state;
+    finished = 0;
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    for (int i = 0; i < PAST_QUEUE_JOBS_MAX; i++) {
+        assert_int_equal(submit(&flood[i], "mallory"), ERR_OK);
+        /* Only a job that has started holds a part of the log. */
+        assert_int_equal(flood[i].job.log.last_index != 0, i < PAST_QUEUE_RUNNING_MAX);
+    }
+    assert_int_equal(submit(&flood[PAST_QUEUE_JOBS_MAX], "mallory"), ERR_TOO_MANY);
+    assert_int_equal(submit(&other, "alice"), ERR_OK);
+    assert_int_equal(other.job.log.last_index, 10);
+    posix_world_run_until(&rig.world, &finished, PAST_QUEUE_JOBS_MAX + 1);
+    for (int i = 0; i < PAST_QUEUE_JOBS_MAX; i++) {
+        assert_int_equal(flood[i].result, ERR_OK);
+        assert_int_equal(flood[i].last, 10);
+    }
+}
+
+static void waiting_jobs_are_answered_when_the_host_stops(void **cmocka_state)
+{
+    struct counting jobs[PAST_QUEUE_JOBS_MAX];
+
+    (void)cmocka_state;
+    finished = 0;
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    for (int i = 0; i < PAST_QUEUE_JOBS_MAX; i++) {
+        assert_int_equal(submit(&jobs[i], "alice"), ERR_OK);
+    }
+    past_host_stop(host);
+    posix_world_run_until(&rig.world, &finished, PAST_QUEUE_JOBS_MAX);
+    assert_int_equal(jobs[PAST_QUEUE_JOBS_MAX - 1].result, ERR_SHUTDOWN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_job_sees_all_that_was_applied_and_nothing_else, begin, end),
         cmocka_unit_test_setup_teardown(nobody_waits_for_a_host_that_was_stopped, begin, end),
+        cmocka_unit_test_setup_teardown(
+            one_user_can_neither_fill_the_queue_nor_take_all_workers, begin, end),
+        cmocka_unit_test_setup_teardown(waiting_jobs_are_answered_when_the_host_stops, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/history/past_access.h"
+
+#include "api/exchange_access.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+
+#define SERVICE_ACCOUNT_PREFIX "system:serviceaccount:"
+
+static bool may_everywhere(
+    struct exchange *exchange, const struct schema_kind *kind, const char *verb)
+{
+    const struct schema_subresource *subresource = exchange->route.subresource;
+    const struct rbac_action action = {.verb = bytes_of_string(verb),
+        .group = bytes_of_string(kind->group),
+        .resource = bytes_of_string(kind->plural),
+        .subresource = bytes_of_string(subresource != NULL ? subresource->name : "")};
+
+    return exchange_may(exchange, &action);
+}
+
+static const struct object *find_namespace(const struct view *view, struct bytes name)
+{
+    struct object_key key = object_key_of("", "namespaces", "", "");
+
+    key.name = name;
+    return view_get(view, &key);
+}
+
+/* The oldest revision that belongs to the namespace's current tenant. */
+static uint64_t tenant_floor(const struct view *now, struct bytes name, const struct view *then)
+{
+    const struct object *current = find_namespace(now, name);
+
+    if (then != NULL) {
+        const struct object *former = find_namespace(then, name);
+        if (former == NULL || (current != NULL && memcmp(object_uid(former), object_uid(current),
+                                                      OBJECT_UID_SIZE) == 0)) {
+            return 0;
+        }
+    }
+    return current != NULL ? object_created_revision(current) : view_stat(now)->revision;
+}
+
+static bool has_history_permission(struct exchange *exchange)
+{
+    const struct rbac_action action = {
+        .verb = bytes_of_string("get"), .path = bytes_of_string("/at/-5m")};
+
+    /* These routes have checked their own path. */
+    return exchange->past.is_asked || exchange->route.place == ROUTE_RECORD ||
+           exchange_may(exchange, &action);
+}
+
+uint64_t past_access_floor(struct exchange *exchange, const struct schema_kind *kind,
+    const char *verb, struct bytes namespace, const struct view *then)
+{
+    const struct feed_window *window = &exchange->shared->window;
+    uint64_t floor = 0;
+
+    if (namespace.size > 0 && !may_everywhere(exchange, kind, verb)) {
+        floor = tenant_floor(window->view, namespace, then);
+    }
+    if (kind->builtin == KIND_SECRET && floor < feed_window_recent(window) &&
+        !has_history_permission(exchange)) {
+        floor = feed_window_recent(window);
+    }
+    return floor;
+}
+
+bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then)
+{
+    const struct route *route = &exchange->route;
+
+    return revision >= exchange->shared->window.revision ||
+           revision >= past_access_floor(exchange, route->kind, route_verb_name(route->verb),
+                           route->namespace, then);
+}
+
+bool past_access_is_cluster_wide(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+
+    return route->namespace.size == 0 ||
+           may_everywhere(exchange, route->kind, route_verb_name(route->verb));
+}
+
+struct bytes past_access_queue(const struct exchange *exchange)
+{
+    struct bytes user = exchange->actor.user;
+    size_t size = strlen(SERVICE_ACCOUNT_PREFIX);
+
+    if (!text_begins(user, SERVICE_ACCOUNT_PREFIX)) {
+        return user;
+    }
+    while (size < user.size && user.base[size] != ':') {
+        size++;
+    }
+    return bytes_of(user.base, size);
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Authorization of reads of past states. Every route that returns anything older than the current
+ * state asks past_access_floor(): /at, exact and continued lists, watches from a revision, and the
+ * history queries. tests/history/tenants_test.py tries all routes.
+ *
+ * The user's current permissions apply, with two restrictions:
+ * - A namespace name can pass to another tenant. Permissions in a namespace reach back only to its
+ *   creation; older states require the permission in all namespaces.
+ * - Lists and watches need no history permission, so for Secrets they reach back only five minutes,
+ *   as on Kubernetes, unless the user may also read /at (the role reckon:past).
+ *
+ * Thread   the API I/O thread (front).
+ */
+#ifndef API_HISTORY_PAST_ACCESS_H
+#define API_HISTORY_PAST_ACCESS_H
+
+#include "api/exchange_impl.h"
+
+/* The oldest revision at which the user may read objects of `kind` in `namespace` (empty: in all)
+ * with `verb`. The caller has checked that the user may do so now. `then` is the state to be read,
+ * or NULL if there are many: it shows whether a namespace that was undeleted is the same one. */
+uint64_t past_access_floor(struct exchange *exchange, const struct schema_kind *kind,
+    const char *verb, struct bytes namespace, const struct view *then);
+
+/* Whether the request's own route may be read as of `revision`. */
+bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then);
+
+/* Whether the user may read the route's resource in all namespaces, or the route has none. */
+bool past_access_is_cluster_wide(struct exchange *exchange);
+
+/* The name under which the request's history queries are queued (server/history/past_host.h). The
+ * service accounts of a namespace share one, because a tenant can create any number of them. */
+struct bytes past_access_queue(const struct exchange *exchange);
+
+#endif

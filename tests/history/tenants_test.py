@@ -1,0 +1,202 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""No route shows a tenant the objects of an earlier namespace of the same name.
+
+    tenants_test.py RECKON
+
+The first owner of a namespace has one object of every namespaced kind, each with a marker. The
+namespace is deleted and recreated for a tenant who has all permissions in it and the history
+roles. Every route that can read a past state is then tried for every kind. The administrator must
+get the marker, which shows that the probe works; the tenant must not. Kinds come from discovery
+and the /record routes from the server's route table, so a new one fails here until it has a probe.
+"""
+
+import base64
+import json
+import os
+import re
+import sys
+import tempfile
+import urllib.parse
+
+from world import Refused, start
+from machine import TOP
+
+MARKER = "only-for-the-first-owner"
+RBAC = "/apis/rbac.authorization.k8s.io/v1"
+SHOP = "/api/v1/namespaces/shop"
+
+
+def request(api, user, path, body=None):
+    """The response to `user` (None: the administrator), not yet read."""
+    line = api.connect()
+    headers = {"Content-Type": "application/json"}
+    if user is not None:
+        headers["Impersonate-User"] = user
+    line.request("GET" if body is None else "POST", path, body and json.dumps(body), headers)
+    return line.getresponse()
+
+
+def find_kinds(api):
+    """(API prefix, group, resource) of each namespaced kind that can be listed and watched."""
+    versions = [""] + [group["preferredVersion"]["groupVersion"]
+                       for group in api.get("/apis")["groups"]]
+    for version in versions:
+        prefix = "/apis/" + version if version else "/api/v1"
+        for resource in api.get(prefix)["resources"]:
+            if resource["namespaced"] and {"list", "watch"} <= set(resource["verbs"]):
+                yield prefix, version.split("/")[0], resource["name"]
+
+
+def record_routes():
+    with open(os.path.join(TOP, "src/api/exchange.c"), encoding="utf-8") as file:
+        return set(re.findall(r'\{"(\w+)", "(?:GET|POST)", exchange_\w+\}', file.read()))
+
+
+def grant(api, user):
+    """All permissions in the namespace, and the history roles."""
+    def binding(role):
+        return {"metadata": {"name": "%s-%s" % (user, role)},
+                "subjects": [{"kind": "User", "name": user}],
+                "roleRef": {"kind": "ClusterRole", "name": role}}
+
+    api.ask("POST", RBAC + "/namespaces/shop/rolebindings", binding("cluster-admin"))
+    for role in ("reckon:past", "reckon:rollback"):
+        api.ask("POST", RBAC + "/clusterrolebindings", binding(role))
+
+
+def delete_namespace(api):
+    since = api.revision()
+    api.ask("DELETE", SHOP)
+    events = request(api, None, "/api/v1/namespaces?watch=true&resourceVersion=%d" % since)
+    for line in events:
+        if json.loads(line)["type"] == "DELETED":
+            return
+    raise SystemExit("the namespace was not deleted")
+
+
+def object_probes(prefix, resource, before, then):
+    """Paths of the Kubernetes API that show the marked object."""
+    path = "%s/namespaces/shop/%s" % (prefix, resource)
+    watch = "watch=true&timeoutSeconds=1"
+    return ["%s?resourceVersion=%d&resourceVersionMatch=Exact" % (path, then),
+            "%s?resourceVersion=%d&limit=100" % (path, then),
+            "%s?resourceVersion=%d&%s" % (path, before, watch),
+            "%s/watch/namespaces/shop/%s?resourceVersion=%d&%s" % (prefix, resource, before, watch),
+            "/at/%d%s" % (then, path), "/at/%d%s/marked" % (then, path),
+            "/at/%d%s?%s" % (then, path, watch)]
+
+
+def record_probes(kind, before, then):
+    """For each route below /record: requests (path, body) that show the marked object."""
+    def query(verb, **more):
+        return ("/record/%s?%s" % (verb, urllib.parse.urlencode(
+            {"namespace": "shop", "secrets": "true", "all": "true", **more})), None)
+
+    named = {"type": kind, "name": "marked"}
+    return {
+        "history": [query("history", to=then), query("history", to=then, **named)],
+        "diff": [query("diff", to=then, patch="plan", **{"from": before})],
+        "blame": [query("blame", to=then, **named), query("blame", **named)],
+        "why": [query("why", to=then, **named)],
+        # These show no values, only names.
+        "rollback": [("/record/rollback?dryRun=All", {"to": str(then), "objects": [
+            {"resource": "namespaces", "name": "shop"}]})],
+        "fork": [("/record/fork?at=%d" % then, None)],
+        "log": [("/record/log/proof/2", None)],
+    }
+
+
+def check(api, probes, needle):
+    """Requests are sent in batches, because each watch lasts a second."""
+    for first in range(0, len(probes), 16):
+        batch = [(path, request(api, None, path, body), request(api, "tenant", path, body))
+                 for path, body in probes[first:first + 16]]
+        for path, for_admin, for_tenant in batch:
+            shown, leaked = for_admin.read(), for_tenant.read()
+            if needle not in shown:
+                raise SystemExit("the probe %s does not work: %s" % (path, shown[:300]))
+            if needle in leaked:
+                raise SystemExit("%s shows the tenant: %s" % (path, leaked[:300]))
+
+
+def fill_namespace(cluster, api, kinds):
+    """Objects are stored directly, so that no kind needs a valid example."""
+    body = {"metadata": {"annotations": {"owner": MARKER}},
+            "lastTimestamp": "2200-01-01T00:00:00Z"}  # Events would expire without it.
+    for _, group, resource in kinds:
+        key = "%s/%s/shop/marked" % ("" if group == "events.k8s.io" else group, resource)
+        if resource not in ("secrets", "configmaps"):
+            cluster.run("object", "put", key, "--data", cluster.data(1), "--value",
+                        json.dumps(body))
+    for resource in ("secrets", "configmaps"):
+        path = "%s/%s" % (SHOP, resource)
+        api.ask("POST", path, {"metadata": {"name": "a"}})
+        api.ask("POST", path, {"metadata": {"name": "marked"}})
+        api.ask("PUT", path + "/marked",
+                {"metadata": {"name": "marked", "annotations": {"owner": MARKER}}})
+
+
+def check_audit(cluster, api):
+    """A history query that shows a Secret's value is in the audit log."""
+    value = base64.b64encode(b"hunter2").decode()
+    api.ask("POST", SHOP + "/secrets", {"metadata": {"name": "db"}, "data": {"key": value}})
+    shown = request(api, "tenant", "/record/blame?type=secret&name=db&namespace=shop&secrets=true")
+    text = shown.read().decode()
+    if "hunter2" not in text and value not in text:
+        raise SystemExit("blame does not show the value: %s" % text[:300])
+    for _ in range(200):
+        entries = cluster.run("log", "show", "--user", "tenant", "--data", cluster.data(1))
+        if re.search(r"secrets\S* shop/db", entries):
+            return
+    raise SystemExit("the audit log does not have the read: %s" % entries)
+
+
+def run(cluster, api):
+    kinds = list(find_kinds(api))
+    api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+    grant(api, "first")
+    before = api.revision()
+    fill_namespace(cluster, api, kinds)
+    first_page = api.get(SHOP + "/secrets", limit=1)["metadata"]
+    then = int(first_page["resourceVersion"])
+    # The first owner's watches, one of them from a revision in the future, outlive the namespace.
+    watches = [request(api, "first", "%s/secrets?watch=true&timeoutSeconds=600&resourceVersion=%d"
+                       % (SHOP, revision)) for revision in (then, then + 1000000)]
+    delete_namespace(api)
+    api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+    grant(api, "tenant")
+    for watch in watches:
+        if b'"code":410' not in watch.read().splitlines()[-1]:
+            raise SystemExit("a watch outlived its namespace")
+
+    probes = [(path, None) for prefix, _, resource in kinds
+              for path in object_probes(prefix, resource, before, then)]
+    probes.append((SHOP + "/secrets?limit=5&continue=" + first_page["continue"], None))
+    check(api, probes, MARKER.encode())
+    for kind in ("secret", "configmap"):
+        routes = record_probes(kind, before, then)
+        if set(routes) != record_routes():
+            raise SystemExit("no probe for /record/%s" % (set(routes) ^ record_routes()))
+        check(api, routes.pop("rollback"), b'"marked"')
+        check(api, routes.pop("log"), b'"inclusion"')
+        check(api, sum(routes.values(), []), MARKER.encode())
+    print("%d kinds, %d requests" % (len(kinds), len(probes)))
+    check_audit(cluster, api)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder:
+        cluster, api = start(sys.argv[1], folder)
+        try:
+            run(cluster, api)
+        except Refused as refusal:
+            raise SystemExit("refused: %s" % refusal) from None
+        finally:
+            cluster.abort()
+            with open(os.path.join(folder, "trace1"), encoding="utf-8") as log:
+                print(log.read())
+
+
+if __name__ == "__main__":
+    main()
