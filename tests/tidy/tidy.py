@@ -22,6 +22,8 @@ import subprocess
 import sys
 import tempfile
 
+import field_paths as field_lookups
+
 # What a module may include, beside itself. "x/y" allows the header y.h and those whose stem
 # begins with y_ (and, where x/y is a folder, what is in it).
 MAY_INCLUDE = {
@@ -594,6 +596,13 @@ def fuzz_per_decoder(tree):
             if not re.search(r"\b%s\b" % match.group(1), fuzzed):
                 yield source.finding(source.line_of(match.start()),
                                      "%s() is in no tests/fuzz/*_fuzz.c" % match.group(1))
+
+
+@rule
+def field_paths(tree):
+    """A literal field name in a document lookup is in the schema tables (field_paths.py)."""
+    for found in field_lookups.findings(tree.root, list(tree.files((".c",), "src"))):
+        yield Finding(*found)
 
 
 @rule

@@ -140,7 +140,7 @@ static int sync_now(int file)
     "tests/unit/state/thing_decoded_test.c": SPDX + "int y;\n",
     "tests/fuzz/thing_fuzz.c": SPDX + "int fuzz(void)\n{\n    return thing_decode(0, 1);\n}\n",
     "tests/CMakeLists.txt": "# SPDX-License-Identifier: Apache-2.0\n",
-    "docs/internals/invariants.md": "- **I-01 Things are counted.** See [run](../tools/run).\n",
+    "docs/internals/invariants.md": "- **I-01 Things are counted.** See [run](../../tools/run).\n",
     "README.md": "Run `tools/run`, or ./tools/run --help.\n",
     "tools/run": "#!/bin/sh\n# SPDX-License-Identifier: Apache-2.0\n",
 }
@@ -157,6 +157,8 @@ BAD = [
     ("include-directions", "src/controllers/new.c", '#include "state/map.h"\n', "may not include"),
     ("include-directions", "src/state/new.c", "#include <sys/socket.h>\n", "<sys/socket.h>"),
     ("include-directions", "src/wild/new.c", "", "not a module"),
+    ("field-paths", "src/state/new.c", 'x = doc_lookup(pod, "spec.nodename");\n', "spec.nodename"),
+    ("field-paths", "tests/tidy/other_fields.txt", "src/cli: unused\n", "remove it"),
     ("one-owner", "src/log/new.c", "#include <raft.h>\n", "log/consensus.h"),
     ("include-order", "src/state/thing.c", '#include <stdio.h>\n#include "state/thing.h"\n',
      "own header"),
