@@ -117,14 +117,14 @@ foreach(source ${fuzz_sources})
     endif()
     if(RECKON_CHECK)
         add_test(NAME fuzz/${stem} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run
-            ${PROJECT_SOURCE_DIR}/build/clang/tests ${stem} ${RECKON_FUZZ_SECONDS})
+            ${PROJECT_SOURCE_DIR}/build/clang/tests/${stem}_fuzz ${RECKON_FUZZ_SECONDS})
         set_tests_properties(fuzz/${stem} PROPERTIES LABELS fuzz ${computes} TIMEOUT ${fuzz_timeout}
             ENVIRONMENT "${sanitizer_environment}")
     endif()
 endforeach()
 
 # Each further kind of test brings its own list.
-foreach(part tidy lint raft sim power nemesis e2e history)
+foreach(part tidy lint raft sim power nemesis e2e history docs)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

@@ -40,3 +40,8 @@ endforeach()
 e2e_test(fork fork)
 # The page of `reckon browse`, in a browser.
 e2e_test(browse browse)
+
+# These also run without --full.
+foreach(name kubectl_3 rollout_1 transcript_calm history rollback services)
+    set_property(TEST e2e/${name} APPEND PROPERTY LABELS core)
+endforeach()

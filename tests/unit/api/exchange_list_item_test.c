@@ -46,7 +46,7 @@ static int set_up(void **cmocka_state)
 {
     struct api_rig *rig = test_calloc(1, sizeof *rig);
 
-    api_rig_init(rig, NULL);
+    api_rig_init_simulated(rig); /* Tables have ages: the wall clock must not tick between two. */
     api_rig_seal(rig, 1);
     api_rig_make_namespace(rig, "one");
     api_rig_open_aside(rig);

@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# The manual: its links, and its commands as they are printed.
+if(RECKON_FUZZ OR RECKON_SANITIZE STREQUAL "thread")
+    return()
+endif()
+
+add_test(NAME docs/links COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
+set_tests_properties(docs/links PROPERTIES LABELS "docs;core" ${computes})
+
+if(RECKON_CHECK)
+    add_test(NAME docs/getting-started COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/getting_started_test.py
+        ${PROJECT_SOURCE_DIR}/build/release/reckon)
+    set_tests_properties(docs/getting-started PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77)
+endif()
