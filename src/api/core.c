@@ -34,8 +34,9 @@ struct core {
     bool is_due;                /* Something was applied since the last batch. */
     bool is_reset;              /* Changes are missing before the next batch. */
     bool is_closed;
-    bool is_alone;        /* As of the last turn. */
-    struct beacon newest; /* The revision that has all that was acknowledged, or NOBODY_KNOWS. */
+    struct beacon disk_full; /* 1 while it is. */
+    bool is_alone;           /* As of the last turn. */
+    struct beacon newest;    /* The revision that has all that was acknowledged, or NOBODY_KNOWS. */
     struct beacon strangers;
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
@@ -91,6 +92,9 @@ static void look_around(struct core *core)
     bool is_alone = !core->is_closed && core->ops->is_alone(core->data);
     struct view *view;
 
+    if (!core->is_closed && core->ops->is_disk_full != NULL) {
+        beacon_show(&core->disk_full, core->ops->is_disk_full(core->data));
+    }
     if (is_alone == core->is_alone) {
         return;
     }
@@ -162,6 +166,11 @@ void core_reset(struct core *core)
 bool core_is_newest(const struct core *core, uint64_t revision)
 {
     return revision >= beacon_see(&core->newest);
+}
+
+bool core_is_disk_full(const struct core *core)
+{
+    return beacon_see(&core->disk_full) != 0;
 }
 
 void core_count_stranger(struct core *core)

@@ -97,10 +97,11 @@ struct core_read {
     bool is_local; /* Whatever this server has will do. */
     core_read_fn on_done;
     enum err result;
-    struct view *view;  /* The caller's; NULL unless result is ERR_OK. */
-    struct core *core;  /* Private. */
-    struct env *home;   /* Private. */
-    struct env_job job; /* Private. */
+    struct view *view;            /* The caller's; NULL unless result is ERR_OK. */
+    char leader[ENV_ADDRESS_MAX]; /* After ERR_NO_SPACE: where the leader serves the API, or "". */
+    struct core *core;            /* Private. */
+    struct env *home;             /* Private. */
+    struct env_job job;           /* Private. */
 };
 
 /* A state of the past. */
@@ -181,6 +182,8 @@ struct core_ops {
     struct view *(*view)(void *data);
     /* Whether that has all that was ever acknowledged: no other server could have done so. */
     bool (*is_alone)(void *data);
+    /* Whether the server's disk is full; NULL: never. */
+    bool (*is_disk_full)(void *data);
     /* NULL: there is no past. */
     enum err (*past_read)(void *data, struct core_read_past *past_read);
     enum err (*catchup)(void *data, struct core_catchup *catchup);
@@ -223,6 +226,9 @@ void core_inquired(struct core_inquiry *inquiry, enum err result);
 /* Any thread: whether a state as of `revision` has all that was acknowledged anywhere before this
  * call; then there is no need to ask the core thread. False where only that one can tell. */
 bool core_is_newest(const struct core *core, uint64_t revision);
+
+/* Any thread: whether the server's disk was full at the end of the last turn. */
+bool core_is_disk_full(const struct core *core);
 
 /* Any thread: somebody came with a certificate or token that is not good; how many did. */
 void core_count_stranger(struct core *core);

@@ -7,6 +7,7 @@
 #include "api/audit/exchange_audit.h"
 #include "api/history/past_access.h"
 #include "base/auto.h"
+#include "base/text.h"
 #include "state/command_pack.h"
 #include "state/level.h"
 #include "state/object_heartbeat.h"
@@ -97,6 +98,14 @@ void exchange_pause(struct exchange *exchange, exchange_step_fn on_step)
     env_post(exchange->shared->env, &exchange->pause);
 }
 
+/* A follower with a full disk cannot catch up, so it sends the client to the leader. */
+static void redirect(struct exchange *exchange, const char *address)
+{
+    exchange_add_header(exchange, "Location",
+        text_format(&exchange->arena, "https://%s%.*s", address, TEXT_OF(exchange->head.target)));
+    exchange_answer_text(exchange, 307, "the disk of this server is full; ask the leader\n");
+}
+
 static void on_read_done(struct core_read *read)
 {
     struct exchange *exchange = LIST_ITEM(read, struct exchange, read);
@@ -110,6 +119,8 @@ static void on_read_done(struct core_read *read)
         exchange->on_step(exchange);
     } else if (exchange->on_unread != NULL) {
         exchange->on_unread(exchange);
+    } else if (read->leader[0] != '\0' && strcmp(read->leader, exchange->shared->address) != 0) {
+        redirect(exchange, read->leader);
     } else {
         exchange_fail_err(exchange, read->result);
     }

@@ -3,13 +3,13 @@
 
 #include "base/text.h"
 
-/* What stands behind an answer. Being alive is enough unless readiness was asked for; then the log
- * must have a leader that answers, and this server all that was acknowledged: one read shows both.
- */
+/* Liveness checks nothing else. Readiness needs a leader that answers and a server that has applied
+ * every acknowledged write, both of which one read shows, and a log that has disk space. */
 static const struct check {
     const char *name;
-    bool is_read; /* Needs the read, and belongs to readiness alone. */
-} checks[] = {{"ping", false}, {"log", true}, {"informer-sync", true}};
+    bool is_read;    /* Needs the read, and belongs to readiness alone. */
+    bool needs_disk; /* Fails on a full disk. */
+} checks[] = {{"ping", false, false}, {"log", true, true}, {"informer-sync", true, false}};
 
 enum { CHECKS_COUNT = sizeof checks / sizeof checks[0] };
 
@@ -50,15 +50,16 @@ static struct bytes unmatched(struct exchange *exchange)
     return text;
 }
 
-/* One line for each check, as people read it. */
-static void answer_verbose(struct exchange *exchange, bool is_healthy)
+/* One line per check. `is_disk_alone`: the only failure is a full disk. */
+static void answer_verbose(struct exchange *exchange, bool is_healthy, bool is_disk_alone)
 {
     struct bytes text = bytes_of_string("");
     struct bytes strange = unmatched(exchange);
 
     for (unsigned i = 0; i < CHECKS_COUNT; i++) {
         bool is_left_out = is_excluded(exchange, &checks[i]);
-        bool has_failed = !is_healthy && !is_left_out && checks[i].is_read;
+        bool has_failed = !is_healthy && !is_left_out &&
+                          (is_disk_alone ? checks[i].needs_disk : checks[i].is_read);
         if (is_made(exchange, &checks[i])) {
             text = text_format(&exchange->arena, "%.*s%s%s%s\n", TEXT_OF(text),
                 has_failed ? "[-]" : "[+]", checks[i].name,
@@ -83,22 +84,35 @@ static void answer_verbose(struct exchange *exchange, bool is_healthy)
 static void on_healthy(struct exchange *exchange)
 {
     if (url_has_parameter(&exchange->url, "verbose") && exchange->url.segments_count == 1) {
-        answer_verbose(exchange, true);
+        answer_verbose(exchange, true, false);
     } else {
         exchange_answer_text(exchange, 200, "ok");
     }
 }
 
-static void on_unhealthy(struct exchange *exchange)
+static void answer_unhealthy(struct exchange *exchange, enum err err, bool is_disk_alone)
 {
     if (exchange->url.segments_count == 1) {
-        answer_verbose(exchange, false);
+        answer_verbose(exchange, false, is_disk_alone);
         return;
     }
     exchange_answer_text(exchange, 500,
-        (const char *)text_format(
-            &exchange->arena, "internal server error: %s\n", err_text(exchange->read.result))
+        (const char *)text_format(&exchange->arena, "internal server error: %s\n", err_text(err))
             .base);
+}
+
+static void on_unhealthy(struct exchange *exchange)
+{
+    answer_unhealthy(exchange, exchange->read.result, false);
+}
+
+static void on_read_check_disk(struct exchange *exchange)
+{
+    if (core_is_disk_full(exchange->shared->core)) {
+        answer_unhealthy(exchange, ERR_NO_SPACE, true);
+    } else {
+        on_healthy(exchange);
+    }
 }
 
 void exchange_answer_health(struct exchange *exchange)
@@ -106,6 +120,7 @@ void exchange_answer_health(struct exchange *exchange)
     const struct url *url = &exchange->url;
     bool is_known = url->segments_count == 1;
     bool is_read = false;
+    bool needs_disk = false;
 
     for (unsigned i = 0; i < CHECKS_COUNT; i++) {
         bool is_asked = url->segments_count == 1
@@ -114,11 +129,12 @@ void exchange_answer_health(struct exchange *exchange)
         is_asked = is_asked && is_made(exchange, &checks[i]);
         is_known = is_known || is_asked;
         is_read = is_read || (is_asked && checks[i].is_read);
+        needs_disk = needs_disk || (is_asked && checks[i].needs_disk);
     }
     if (!is_known) {
         exchange_answer_nowhere(exchange);
         return;
     }
     exchange->on_unread = on_unhealthy;
-    exchange_read(exchange, !is_read, on_healthy);
+    exchange_read(exchange, !is_read, needs_disk ? on_read_check_disk : on_healthy);
 }

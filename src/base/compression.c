@@ -56,3 +56,10 @@ enum err compression_unpack(struct bytes packed, size_t size_max, struct buffer 
     buffer_commit(out, size);
     return ERR_OK;
 }
+
+uint64_t compression_size(struct bytes packed)
+{
+    unsigned long long claimed = ZSTD_getFrameContentSize(packed.base, packed.size);
+
+    return claimed == ZSTD_CONTENTSIZE_ERROR || claimed == ZSTD_CONTENTSIZE_UNKNOWN ? 0 : claimed;
+}

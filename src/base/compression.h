@@ -19,4 +19,7 @@ MUST_USE enum err compression_pack(struct bytes bytes, struct buffer *out);
  */
 MUST_USE enum err compression_unpack(struct bytes packed, size_t size_max, struct buffer *out);
 
+/* The unpacked size that `packed` declares; 0 if it declares none. */
+uint64_t compression_size(struct bytes packed);
+
 #endif

@@ -2,10 +2,9 @@
 /*
  * reckon backup and reckon restore.
  *
- * A backup is the archive of the server that was asked, as of the moment when the request came:
- * every entry that is kept, and the last image. Restored, it begins a cluster of one server;
- * history and cluster id go on, the authority and all certificates are new, so that no former
- * member can mix with it.
+ * A backup is a copy of one server's archive: every retained entry and the newest state image. A
+ * restore creates a one-member cluster from it. The log and the cluster ID are kept; the CA and all
+ * certificates are new, so former members cannot connect.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -20,6 +19,7 @@
 #include "cli/history/fork_world.h"
 #include "cli/new_cluster.h"
 #include "cli/progress.h"
+#include "cli/recovery/backup_offline.h"
 #include "cli/seal_query.h"
 #include "history/replay/command_body.h"
 #include "history/replay/replay.h"
@@ -125,13 +125,29 @@ static enum err receive_backup(struct console *console, const char *path,
     return err;
 }
 
-enum exit_code run_backup(const struct arguments *arguments)
+static void report(const char *path, uint64_t size, const struct seal_query_key *key)
+{
+    char key_name[SEAL_KEYS_NAME_MAX];
+
+    printf("%s: %" PRIu64 " bytes\n", path, size);
+    if (key != NULL) {
+        seal_keys_name(key->id, key_name);
+        printf("its Secrets need the key (reckon seal key) %s\n", key_name);
+    }
+}
+
+static const uint8_t *id_of(const struct seal_query_key *key)
+{
+    static const uint8_t none[SEAL_ID_SIZE];
+
+    return key != NULL ? key->id : none;
+}
+
+static enum exit_code back_up_running(const struct arguments *arguments)
 {
     AUTO(console_close) struct console console = {0};
     struct error error = {0};
     uint64_t size = 0;
-    uint8_t key_id[SEAL_ID_SIZE] = {0};
-    char key_name[SEAL_KEYS_NAME_MAX];
     struct seal_query keys = {0};
     const struct seal_query_key *key = NULL;
     enum err err = console_open(&console, arguments, &error);
@@ -143,21 +159,90 @@ enum exit_code run_backup(const struct arguments *arguments)
         err = seal_query_secrets(&console, &keys, &error);
         key = keys.secrets > 0 ? seal_query_newest(&keys) : NULL;
     }
-    if (key != NULL) {
-        memcpy(key_id, key->id, SEAL_ID_SIZE);
-    }
     if (err == ERR_OK) {
-        err = receive_backup(&console, arguments->operands[0], key_id, &size, &error);
+        err = receive_backup(&console, arguments->operands[0], id_of(key), &size, &error);
     }
     if (err != ERR_OK) {
         return console_fail(&console, "backup", &error);
     }
-    printf("%s: %" PRIu64 " bytes\n", arguments->operands[0], size);
-    if (key != NULL) {
-        seal_keys_name(key_id, key_name);
-        printf("its Secrets need the key (reckon seal key) %s\n", key_name);
-    }
+    report(arguments->operands[0], size, key);
     return EXIT_CODE_OK;
+}
+
+static enum err back_up_stopped(
+    struct stopped_server *server, const char *path, struct error *error)
+{
+    const struct seal_query_key *key;
+    struct seal_query keys;
+    uint64_t size = 0;
+    enum err err = stopped_server_load(server, error);
+
+    if (err == ERR_OK) {
+        err = seal_query_view(server->view, &keys, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    key = keys.secrets > 0 ? seal_query_newest(&keys) : NULL;
+    err = backup_offline_write(server, path, id_of(key), &size, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    report(path, size, key);
+    fprintf(stderr,
+        "reckon backup: the server is stopped; its log ends at term %" PRIu64 ", index %" PRIu64
+        "%s\n",
+        server->last_term, server->last_index,
+        server->members.count > 1 ? ", and other members may have newer entries" : "");
+    return ERR_OK;
+}
+
+static enum exit_code fail(const char *command, enum err err, const struct error *error)
+{
+    fprintf(
+        stderr, "reckon %s: %s\n", command, error->code != ERR_OK ? error->text : err_text(err));
+    return err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+}
+
+/* The directory of a stopped server is read only if its cluster is down too, or with --offline: a
+ * working cluster has newer data. */
+enum exit_code run_backup(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(stopped_server_close) struct stopped_server server = {0};
+    struct arguments redirected = *arguments;
+    struct error error = {0};
+    const struct member *running = NULL;
+    bool has_leader = false;
+    enum err err;
+
+    if (arguments->offline && (arguments->data == NULL || arguments->server != NULL)) {
+        fprintf(stderr, "reckon backup: --offline requires --data and excludes --server\n");
+        return EXIT_CODE_USAGE;
+    }
+    if (arguments->data == NULL || arguments->server != NULL) {
+        return back_up_running(arguments);
+    }
+    err = env_posix_create(&env);
+    if (err == ERR_OK) {
+        err = stopped_server_open(env, arguments->data, &server, &error);
+    }
+    if (err != ERR_OK && !arguments->offline && err != ERR_CORRUPT) {
+        stopped_server_close(&server);
+        return back_up_running(arguments);
+    }
+    if (err == ERR_OK && !arguments->offline) {
+        running = stopped_server_find_running(&server, &has_leader);
+    }
+    if (running != NULL && has_leader) {
+        stopped_server_close(&server);
+        redirected.server = running->address;
+        return back_up_running(&redirected);
+    }
+    if (err == ERR_OK) {
+        err = back_up_stopped(&server, arguments->operands[0], &error);
+    }
+    return err == ERR_OK ? EXIT_CODE_OK : fail("backup", err, &error);
 }
 
 /* -- Restore ----------------------------------------------------------------------------------- */
@@ -263,8 +348,8 @@ static enum err read_keys(struct env *env, const struct arguments *arguments, co
     }
     seal_keys_name(id, name);
     return error_set(error, ERR_INVALID,
-        "%s: its Secrets need the key %s: give a file that has it with --seal-key, or say with "
-        "--yes that they are lost",
+        "%s: its Secrets need the key %s; pass a file that contains it with --seal-key, or use "
+        "--yes to restore without readable Secrets",
         arguments->operands[0], name);
 }
 
@@ -349,7 +434,47 @@ static enum err check_seal(struct env_file *source, uint64_t offset, struct back
                                                                                    : ERR_CORRUPT;
 }
 
-static enum err copy_file(struct env *env, const char *from, const char *to, struct error *error)
+static enum err refuse(const char *path, struct error *error)
+{
+    return error_set(error, ERR_CORRUPT,
+        "%s is not a complete backup written by reckon backup; to use the data directory of a "
+        "stopped server, run reckon recover --data DIR",
+        path);
+}
+
+static void ignore_name(void *data, const char *name)
+{
+    (void)data;
+    (void)name;
+}
+
+/* Only version 0.1.0 wrote backups without a checksum. The `archive` file of a data directory looks
+ * the same, but lacks the acknowledged writes that are still in the journal: it is recognised by
+ * its newer format, or by the lock file beside it. `dir` holds the copy of `path`. */
+static enum err check_without_checksum(
+    struct env *env, const char *path, const char *dir, struct error *error)
+{
+    AUTO(env_file_close) struct env_file *lock = NULL;
+    char lock_path[PATH_MAX + sizeof "-lock"];
+    struct archive *archive = NULL;
+    bool is_backup;
+    enum err err;
+
+    snprintf(lock_path, sizeof lock_path, "%s-lock", path);
+    if (env_file_open(env, lock_path, ENV_FILE_READ_ONLY, &lock, NULL) == ERR_OK) {
+        return refuse(path, error);
+    }
+    err = archive_lmdb_ops.open(env, dir, true, &archive, error);
+    if (err != ERR_OK) {
+        return err == ERR_NO_MEMORY || err == ERR_NO_SPACE ? err : refuse(path, error);
+    }
+    is_backup = archive_lmdb_is_first_release(archive);
+    archive_lmdb_ops.close(&archive);
+    return is_backup ? ERR_OK : refuse(path, error);
+}
+
+static enum err copy_file(
+    struct env *env, const char *from, const char *to, bool *out_is_sealed, struct error *error)
 {
     AUTO(env_file_close) struct env_file *source = NULL;
     AUTO(env_file_close) struct env_file *target = NULL;
@@ -368,10 +493,13 @@ static enum err copy_file(struct env *env, const char *from, const char *to, str
     if (err == ERR_OK) {
         err = backup_checksum_expect(size, &is_sealed);
     }
-    if (err != ERR_OK) {
-        return error_set(error, err, "%s: %s", from,
-            err == ERR_CORRUPT ? "it is no backup, or was cut off" : err_text(err));
+    if (err == ERR_CORRUPT || (err == ERR_OK && size <= BACKUP_CHECKSUM_SIZE)) {
+        return refuse(from, error);
     }
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s: %s", from, err_text(err));
+    }
+    *out_is_sealed = is_sealed;
     size -= is_sealed ? BACKUP_CHECKSUM_SIZE : 0;
     err = env_path_check_room(env, to, size, error);
     if (err != ERR_OK) {
@@ -382,7 +510,7 @@ static enum err copy_file(struct env *env, const char *from, const char *to, str
     if (err == ERR_OK && is_sealed) {
         err = check_seal(source, size, &seal);
         if (err == ERR_CORRUPT) {
-            return error_set(error, err, "%s: it is damaged: not what was written", from);
+            return error_set(error, err, "%s is damaged: the checksum does not match", from);
         }
     }
     if (err == ERR_OK) {
@@ -416,12 +544,19 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
 {
     const struct arguments *arguments = ((const struct restoring *)data)->arguments;
     char archive[PATH_MAX];
-    enum err err = ERR_OK;
+    bool is_sealed = false;
+    enum err err;
 
     if (snprintf(archive, sizeof archive, "%s/archive", dir) >= (int)sizeof archive) {
         return error_set(error, ERR_INVALID, "%s: the path is too long", dir);
     }
-    err = copy_file(env, arguments->operands[0], archive, error);
+    if (env_dir_list(env, arguments->operands[0], ignore_name, NULL) == ERR_OK) {
+        return refuse(arguments->operands[0], error);
+    }
+    err = copy_file(env, arguments->operands[0], archive, &is_sealed, error);
+    if (err == ERR_OK && !is_sealed) {
+        err = check_without_checksum(env, arguments->operands[0], dir, error);
+    }
     if (err == ERR_OK) { /* What the file says of them was checked with it. */
         err = bring_keys(env, arguments, dir, error);
     }
@@ -464,9 +599,5 @@ enum exit_code run_restore(const struct arguments *arguments)
     if (err == ERR_OK) {
         err = restore(env, arguments, &error);
     }
-    if (err != ERR_OK) {
-        fprintf(stderr, "reckon restore: %s\n", error.code != ERR_OK ? error.text : err_text(err));
-        return err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
-    }
-    return EXIT_CODE_OK;
+    return err == ERR_OK ? EXIT_CODE_OK : fail("restore", err, &error);
 }

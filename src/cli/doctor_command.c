@@ -91,6 +91,26 @@ static void look_at_store(const struct status_record *record, struct report *rep
     print_finding(report, &finding);
 }
 
+static void look_at_quota(const struct machine_usage *usage, struct report *report)
+{
+    struct doctor_finding finding = {.name = "state quota"};
+    bool is_over = machine_is_over_quota(usage);
+
+    if (usage->quota == 0) {
+        return;
+    }
+    snprintf(finding.text, sizeof finding.text, "%" PRIu64 " of %" PRIu64 " MiB used%s",
+        usage->size >> 20, usage->quota >> 20,
+        is_over ? ": writes that grow the state are refused; delete objects or raise "
+                  "--max-state-size"
+                : "");
+    if (usage->size >= usage->quota / 5 * 4) {
+        finding.state = is_over ? DOCTOR_TROUBLE : DOCTOR_WARNING;
+        snprintf(finding.next, sizeof finding.next, "reckon log show --last 20");
+    }
+    print_finding(report, &finding);
+}
+
 static void look_at_witness(const struct status_witness *witness, struct report *report)
 {
     struct doctor_finding finding = {.name = "witness"};
@@ -283,6 +303,7 @@ static enum err look_at_cluster(struct console *console, struct report *report, 
     }
     look_at_members(&record.replica, report);
     look_at_store(&record, report);
+    look_at_quota(&record.replica.state, report);
     look_at_witness(&record.witness, report);
     look_at_certificates(console, report);
     err = look_at_level(console, report, error);

@@ -64,7 +64,10 @@ static void print_status(const struct status_record *record, const char *fork, b
         {"archiveBytes", record->archive_size}, {"archiveUsedBytes", record->archive_used},
         {"journalBytes", record->journal_size}, {"journalUsedBytes", record->journal_used},
         {"proposals", status->proposals}, {"elections", status->elections},
-        {"isFull", record->is_full}, {"witnessIndex", record->witness.index}};
+        {"isFull", record->is_full}, {"stateBytes", status->state.size},
+        {"stateQuotaBytes", status->state.quota},
+        {"isOverQuota", machine_is_over_quota(&status->state)},
+        {"witnessIndex", record->witness.index}};
 
     if (is_json) {
         printf("{\"role\":\"%s\"", status_pack_role(status->role));
@@ -113,6 +116,16 @@ static void warn_of_witness(const struct status_witness *witness)
     }
 }
 
+static void warn_of_space(const struct status_record *record)
+{
+    if (record->is_full) {
+        fprintf(stderr, "reckon status: the disk of this server is full\n");
+    }
+    if (machine_is_over_quota(&record->replica.state)) {
+        fprintf(stderr, "reckon status: %s\n", err_text(ERR_QUOTA));
+    }
+}
+
 static void warn_of_ends(struct console *console)
 {
     const struct pki_identity *server = client_server_identity(console->client);
@@ -153,6 +166,7 @@ static enum exit_code show(const struct arguments *arguments, const char *words,
         print_members(&record.replica, arguments->json);
     } else {
         print_status(&record, fork, arguments->json);
+        warn_of_space(&record);
         warn_of_ends(&console);
         warn_of_witness(&record.witness);
     }

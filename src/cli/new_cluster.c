@@ -11,28 +11,36 @@
 #include "server/certificates.h"
 #include "server/data_dir.h"
 
-/* The entry that makes this server the only member. */
-static enum err write_members(
-    struct store *store, const struct store_start *start, const char *address, struct error *error)
+static enum err append_members(struct run *run, uint64_t id, const char *address, uint64_t term)
 {
-    AUTO(run_unref) struct run *run = NULL;
-    AUTO(buffer_deinit) struct buffer encoded;
+    AUTO(buffer_deinit) struct buffer encoded = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    struct entry entry = {.term = term, .type = ENTRY_CONFIGURATION};
     struct members members = {0};
-    uint64_t term = start->mark.term + 1;
-    enum err err = members_add(&members, start->identity.server_id, address, true);
+    enum err err = members_add(&members, id, address, true);
 
-    buffer_init(&encoded, ARCHIVE_CONFIGURATION_MAX);
     if (err == ERR_OK) {
         err = members_encode(&members, &encoded);
     }
-    if (err == ERR_OK) {
-        struct entry entry = {
-            .term = term, .type = ENTRY_CONFIGURATION, .body = buffer_bytes(&encoded)};
-        run = run_create(encoded.size + RUN_ENTRY_OVERHEAD);
-        err = run != NULL ? run_append(run, &entry) : ERR_NO_MEMORY;
+    entry.body = buffer_bytes(&encoded);
+    return err == ERR_OK ? run_append(run, &entry) : err;
+}
+
+enum err new_cluster_write_members(struct store *store, const struct store_start *start,
+    const char *address, const struct entry *command, struct error *error)
+{
+    AUTO(run_unref) struct run *run = run_create(0);
+    uint64_t term = (start->term > start->mark.term ? start->term : start->mark.term) + 1;
+    enum err err =
+        run == NULL ? ERR_NO_MEMORY : append_members(run, start->identity.server_id, address, term);
+
+    if (err == ERR_OK && command != NULL) {
+        err = run_append(run, &(struct entry){.term = term,
+                                  .type = ENTRY_COMMAND,
+                                  .header = command->header,
+                                  .body = command->body});
     }
     if (err == ERR_OK) {
-        run_set_first_index(run, start->mark.index + 1);
+        run_set_first_index(run, store_start_last(start) + 1);
         err = store_write_now(store, run, term, 0);
     }
     return err == ERR_OK
@@ -45,7 +53,6 @@ static enum err write_members(
 static enum err make_certificates(struct env *env, const char *dir, const char *address,
     const struct archive_identity *identity, struct error *error)
 {
-    AUTO(certificates_destroy) struct certificates *certificates = NULL;
     AUTO(authority_deinit) struct authority authority = {0};
     const struct certificates_options options = {.env = env,
         .dir = dir,
@@ -62,7 +69,7 @@ static enum err make_certificates(struct env *env, const char *dir, const char *
     if (err == ERR_OK) {
         err = certificates_make_admin(env, dir, &authority, error);
     }
-    return err == ERR_OK ? certificates_create(&options, &certificates, error) : err;
+    return err == ERR_OK ? certificates_make_server(&options, error) : err;
 }
 
 static enum err set_up(struct env *env, const char *dir, const char *address,
@@ -86,7 +93,7 @@ static enum err set_up(struct env *env, const char *dir, const char *address,
         err = data_dir_write(env, dir, DATA_FILE_ADDRESSES, bytes_of_string(line), error);
     }
     if (err == ERR_OK) {
-        err = write_members(store, &start, address, error);
+        err = new_cluster_write_members(store, &start, address, NULL, error);
     }
     out_made->server_id = start.identity.server_id;
     out_made->entries = start.mark.index;

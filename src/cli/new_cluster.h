@@ -13,6 +13,7 @@
 #include <limits.h>
 
 #include "base/env.h"
+#include "log/store.h"
 
 struct new_cluster_options {
     struct env *env;
@@ -36,5 +37,10 @@ struct new_cluster {
  * is there; else what on_fill gave, or what a disk does. Nothing is left after a failure. */
 MUST_USE enum err new_cluster_make(
     const struct new_cluster_options *options, struct new_cluster *out_made, struct error *error);
+
+/* Append to a store that was just opened the entry that makes its server the only member, at
+ * `address`, followed by `command` (NULL: none). Both become durable in one step. */
+MUST_USE enum err new_cluster_write_members(struct store *store, const struct store_start *start,
+    const char *address, const struct entry *command, struct error *error);
 
 #endif

@@ -114,3 +114,32 @@ enum err seal_query_secrets(struct console *console, struct seal_query *query, s
 {
     return walk_all(console, "", "secrets", note_secret, query, error);
 }
+
+/* -- Without a server -------------------------------------------------------------------------- */
+
+enum err seal_query_view(const struct view *view, struct seal_query *out_query, struct error *error)
+{
+    struct asking asking = {.query = out_query};
+    struct object_key_range range = seal_keys_range();
+    const struct object *object;
+    struct view_list list;
+    enum err err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+
+    *out_query = (struct seal_query){0};
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        const struct state_record record = {.key = object_key_encoded(object),
+            .created_revision = object_created_revision(object),
+            .body = object_body(object)};
+
+        err = note_key(&asking, &record, error);
+    }
+    if (err == ERR_OK) {
+        err = object_key_range_of(
+            bytes_of_string(""), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
+    }
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    out_query->secrets = err == ERR_OK ? list.left : 0;
+    return err;
+}

@@ -40,4 +40,8 @@ void seal_query_open(struct console *console, struct seal_keys *out_keys);
 MUST_USE enum err seal_query_secrets(
     struct console *console, struct seal_query *query, struct error *error);
 
+/* The keys and the total number of Secrets, read from a state instead of a server. */
+MUST_USE enum err seal_query_view(
+    const struct view *view, struct seal_query *out_query, struct error *error);
+
 #endif

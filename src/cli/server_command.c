@@ -13,6 +13,7 @@
 #include "cli/arguments.h"
 #include "cli/daemon_log.h"
 #include "cli/history/fork_world.h"
+#include "cli/memory_limit_linux.h"
 #include "cli/service_manager_linux.h"
 #include "log/replica.h"
 #include "security/pki.h"
@@ -22,6 +23,7 @@
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 #define RETENTION_DAYS_DEFAULT 30
+#define MEMORY_PER_STATE 8
 #define HOARD_SIZE ((size_t)256 << 20)
 
 struct running {
@@ -164,6 +166,14 @@ static enum err enter_world(struct env *env, struct server_options *options, str
                : err;
 }
 
+/* A server needs several times the stored size of an object: for its JSON and protobuf forms, the
+ * indexes, older versions that watches hold, and past states that history queries rebuild. */
+static uint64_t state_quota(const struct arguments *arguments)
+{
+    return arguments->max_state_size != 0 ? arguments->max_state_size << 20
+                                          : memory_limit_read("") / MEMORY_PER_STATE;
+}
+
 enum exit_code run_server(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -184,6 +194,7 @@ enum exit_code run_server(const struct arguments *arguments)
         .witness_entries = arguments->witness_entries,
         .certificate_ms = arguments->certificate_minutes * 60 * 1000,
         .journal_size = arguments->journal_size << 20,
+        .state_quota = state_quota(arguments),
         .retention_ms = days * DAY_MS,
         .retention_bytes = arguments->retention_size << 20,
         .heartbeat_ms = (uint32_t)arguments->heartbeat_ms,

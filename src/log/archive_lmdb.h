@@ -25,6 +25,9 @@ MUST_USE enum err archive_lmdb_open(struct env *env, const char *dir, bool is_re
 MUST_USE enum err archive_lmdb_open_damaged(
     struct env *env, const char *dir, struct archive **out_archive, struct error *error);
 
+/* R. Whether version 0.1.0 was the last to write it. */
+bool archive_lmdb_is_first_release(struct archive *archive);
+
 /* R. Where reading from `index` on gave ERR_CORRUPT: what can be told apart in that record goes to
  * `on_entry` from `index` on, until it fails (that code is returned) or there is no more
  * (ERR_CORRUPT). Nothing of it is vouched for. */

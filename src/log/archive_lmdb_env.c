@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "log/archive_lmdb.h"
 
 #define FORMAT 1       /* Without tomes, */
 #define FORMAT_TOMES 2 /* and with them. */
@@ -371,4 +372,22 @@ enum err archive_configuration_put(
         err = archive_meta_put(archive, txn, ARCHIVE_META_CONFIGURATION, buffer_bytes(&content));
     }
     return err;
+}
+
+static enum err get_format(struct archive *archive, MDB_txn *txn, void *data)
+{
+    struct bytes content = {0};
+    enum err err = archive_meta_get(archive, txn, ARCHIVE_META_STATE, &content);
+
+    if (err == ERR_OK && content.size >= STATE_SIZE) {
+        *(uint32_t *)data = bytes_get_u32(content.base + STATE_FORMAT_AT);
+    }
+    return err;
+}
+
+bool archive_lmdb_is_first_release(struct archive *archive)
+{
+    uint32_t format = FORMAT_LEVELS;
+
+    return archive_lmdb_read(archive, get_format, &format) == ERR_OK && format < FORMAT_LEVELS;
 }

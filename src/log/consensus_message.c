@@ -99,7 +99,7 @@ static void receive_append_result(struct consensus *consensus, uint64_t id, stru
         .term = result.term,
         .rejected = result.rejected,
         .last_log_index = result.last_index,
-        .features = result.features,
+        .features = (uint16_t)(result.features & ~MESSAGE_DISK_FULL),
         .capacity = result.capacity};
     receive(consensus, id, &input);
 }
@@ -261,6 +261,9 @@ static size_t put_append_result(const struct consensus *consensus,
         .features = result->features,
         .capacity = result->capacity};
 
+    if (store_is_full(consensus->store)) {
+        out.features |= MESSAGE_DISK_FULL;
+    }
     /* 0.22.1 leaves this unset where it rejects an old term. */
     if (out.last_index > consensus_last_index(consensus)) {
         out.last_index = 0;

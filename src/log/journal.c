@@ -360,6 +360,19 @@ uint64_t journal_room(const struct journal *journal)
     return bytes < ROOM_LEAST ? 0 : bytes / 2;
 }
 
+uint64_t journal_spare(const struct journal *journal)
+{
+    bool has_slot = journal->planned_free > 1 && count_slots(journal, JOURNAL_SLOT_FREE) > 0;
+    uint64_t bytes = has_slot ? slot_capacity(journal) : journal->planned_rest;
+
+    return journal->planned_free == 0 || bytes < ROOM_LEAST ? 0 : bytes / 2;
+}
+
+bool journal_is_cramped(const struct journal *journal)
+{
+    return journal->is_cramped;
+}
+
 uint64_t journal_used(const struct journal *journal)
 {
     uint32_t slot_from = (uint32_t)(journal->from.offset / journal->slot_size);

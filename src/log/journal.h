@@ -56,6 +56,12 @@ uint64_t journal_run_max(const struct journal *journal);
 
 /* Bytes of runs for which room is certain, and bytes taken by records since the release. */
 uint64_t journal_room(const struct journal *journal);
+
+/* Bytes of runs that fit into slots that exist, including what journal_room() holds back. */
+uint64_t journal_spare(const struct journal *journal);
+
+/* Whether the last attempt to create a slot failed. */
+bool journal_is_cramped(const struct journal *journal);
 uint64_t journal_used(const struct journal *journal);
 uint64_t journal_size(const struct journal *journal);
 

@@ -25,7 +25,34 @@ struct machine_entry {
     struct bytes body;   /* The operations, without the salt; empty where the body was purged. */
 };
 
+/* A command that is not in the log yet. */
+struct machine_command {
+    uint32_t kind; /* enum command_kind. */
+    uint32_t operations;
+    struct bytes body; /* The operations, without the salt. */
+    uint64_t term;     /* Of the leader that asks. */
+    uint64_t pending;  /* Bytes that admitted commands may still add to the state. */
+};
+
+struct machine_usage {
+    uint64_t size;  /* Bytes of the state. */
+    uint64_t quota; /* Bytes; 0: none. */
+};
+
+static inline bool machine_is_over_quota(const struct machine_usage *usage)
+{
+    return usage->quota != 0 && usage->size >= usage->quota;
+}
+
 struct machine_ops {
+    /* On the leader: whether the command may enter the log (ERR_QUOTA), and by about how many bytes
+     * it grows the state. NULL: every command may. */
+    enum err (*admit)(
+        struct machine *machine, const struct machine_command *command, uint64_t *out_growth);
+
+    /* NULL: not known. */
+    struct machine_usage (*usage)(struct machine *machine);
+
     /* Apply; the returned code is the entry's outcome (ERR_CONFLICT and the like: the entry
      * stays, nothing changed) and must be the same on every server. */
     enum err (*apply)(struct machine *machine, const struct machine_entry *entry);

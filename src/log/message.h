@@ -30,6 +30,9 @@ struct message_append {
         *run; /* Decoded: the entries, first index set; NULL where count is 0; caller unrefs. */
 };
 
+/* In the features of an APPEND_RESULT, beside libraft's: the sender's disk is full. */
+#define MESSAGE_DISK_FULL 0x8000u
+
 struct message_append_result {
     uint64_t term;
     uint64_t rejected; /* Index that did not match; 0: accepted. */

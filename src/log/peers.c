@@ -53,6 +53,8 @@ struct peers {
     void *data;
     peers_revoked_fn is_revoked; /* NULL: none is. */
     void *revoked_data;
+    peers_removed_fn is_removed; /* NULL: none was. */
+    void *removed_data;
     bool is_open;
     size_t count;
     struct peer *peers[PEERS_MAX]; /* In the order in which they became known. */
@@ -455,8 +457,20 @@ void peers_set_open(struct peers *peers, bool is_open)
 
 bool peers_is_welcome(const struct peers *peers, uint64_t id)
 {
-    return id != 0 && id != peers->hello.server_id &&
-           (find(peers, id) != NULL || (peers->is_open && peers->count < PEERS_MAX));
+    if (id == 0 || id == peers->hello.server_id) {
+        return false;
+    }
+    if (find(peers, id) != NULL) {
+        return true;
+    }
+    return peers->is_open && peers->count < PEERS_MAX &&
+           (peers->is_removed == NULL || !peers->is_removed(peers->removed_data, id));
+}
+
+void peers_set_removed(struct peers *peers, peers_removed_fn is_removed, void *data)
+{
+    peers->is_removed = is_removed;
+    peers->removed_data = data;
 }
 
 void peers_set_revoked(struct peers *peers, peers_revoked_fn is_revoked, void *data)

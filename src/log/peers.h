@@ -90,6 +90,13 @@ void peers_set_revoked(struct peers *peers, peers_revoked_fn is_revoked, void *d
 bool peers_is_revoked(
     const struct peers *peers, const struct pki_identity *identity, struct error *error);
 
+/* Whether the server with this ID was removed from the cluster for good. */
+typedef bool (*peers_removed_fn)(void *data, uint64_t id);
+
+/* Such servers are not accepted as guests (NULL: none was removed, as at first). After a recovery
+ * they may hold a log that has diverged from ours. */
+void peers_set_removed(struct peers *peers, peers_removed_fn is_removed, void *data);
+
 /* Something was revoked: end the connections to and from servers that it opened. */
 void peers_review(struct peers *peers);
 

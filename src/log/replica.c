@@ -177,6 +177,7 @@ static void on_turn_ended(void *data)
         }
         if (is_tick_due && !replica->is_stopped) {
             consensus_tick(replica->consensus);
+            replica_space_tick(replica, now_ms);
             replica_change_tick(replica, now_ms);
             replica_image_tick(replica, now_ms);
             replica_history_tick(replica, now_ms);
@@ -412,6 +413,8 @@ static void fill_members(const struct replica *replica, struct replica_status *s
 
     for (uint32_t i = 0; i < members->count; i++) {
         struct replica_member *member = &status->members[i];
+        const struct remote *remote =
+            replica_remote((struct replica *)(uintptr_t)replica, members->items[i].id);
         member->id = members->items[i].id;
         member->is_voter = members->items[i].is_voter;
         member->is_connected =
@@ -419,12 +422,18 @@ static void fill_members(const struct replica *replica, struct replica_status *s
         snprintf(member->address, sizeof member->address, "%s", members->items[i].address);
         if (replica->role == REPLICA_LEADER) {
             status->match_index[i] = consensus_match_index(replica->consensus, member->id);
+            member->is_disk_full = remote != NULL ? remote->is_disk_full : status->is_disk_full;
         }
         if (member->id == status->leader_id) {
             snprintf(status->leader_address, sizeof status->leader_address, "%s", member->address);
         }
     }
     status->members_count = members->count;
+}
+
+bool replica_is_disk_full(const struct replica *replica)
+{
+    return store_is_full(replica->store);
 }
 
 void replica_status(const struct replica *replica, struct replica_status *out_status)
@@ -443,7 +452,11 @@ void replica_status(const struct replica *replica, struct replica_status *out_st
         .proposals = replica->proposals_total,
         .proposals_waiting = replica->proposals_count,
         .elections = replica->elections,
+        .is_disk_full = replica_is_disk_full(replica),
     };
+    if (replica->machine->ops->usage != NULL) {
+        out_status->state = replica->machine->ops->usage(replica->machine);
+    }
     if (replica->is_started) {
         out_status->last_index = consensus_last_index(replica->consensus);
         out_status->stored_index = consensus_stored_index(replica->consensus);

@@ -52,6 +52,7 @@ struct replica_member {
     char address[ENV_ADDRESS_MAX];
     bool is_voter;     /* False: a learner, which receives the log and does not vote. */
     bool is_connected; /* In a status: we reach it now, or are it. */
+    bool is_disk_full; /* In the status of a leader. */
 };
 
 struct replica_status {
@@ -75,6 +76,8 @@ struct replica_status {
     uint64_t proposals;              /* Accepted since the start. */
     uint64_t proposals_waiting;
     uint64_t elections; /* Started here. */
+    bool is_disk_full;
+    struct machine_usage state;
 };
 
 struct replica_callbacks {
@@ -147,11 +150,13 @@ struct proposal {
     uint64_t revision;    /* Private. */
     enum err result;      /* Private. */
     uint64_t deadline_ms; /* Private. */
+    uint64_t growth;      /* Private: as machine_ops.admit() estimated it. */
     struct bytes payload; /* Private: the command encoded, while it waits for a leader. */
 };
 
 /* Propose at any server: a follower forwards to the leader and proposes again when that changes.
- * ERR_TOO_MANY, ERR_MALFORMED, ERR_TOO_BIG, ERR_SHUTDOWN: refused at once, on_done never runs. */
+ * ERR_TOO_MANY, ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_SPACE, ERR_QUOTA, ERR_SHUTDOWN: refused at once,
+ * on_done never runs. */
 MUST_USE enum err replica_propose(struct replica *replica, struct proposal *proposal);
 
 /* -- Reads ----------------------------------------------------------------------------------- */
@@ -169,7 +174,8 @@ struct replica_read {
 };
 
 /* Call on_done when this server's machine reflects everything that was acknowledged anywhere before
- * this call: leadership was confirmed by a majority, without writing to the log. */
+ * this call: leadership was confirmed by a majority, without writing to the log. A follower that
+ * has fallen behind because its disk is full answers ERR_NO_SPACE. */
 MUST_USE enum err replica_read(struct replica *replica, struct replica_read *read);
 
 /* Whether this server leads and is the only one with a vote: its machine reflects all that was ever
@@ -211,6 +217,9 @@ MUST_USE enum err replica_change(struct replica *replica, struct replica_change 
 void replica_want_image(struct replica *replica, uint64_t index);
 
 /* -- Figures --------------------------------------------------------------------------------- */
+
+/* As store_is_full(). */
+bool replica_is_disk_full(const struct replica *replica);
 
 void replica_status(const struct replica *replica, struct replica_status *out_status);
 

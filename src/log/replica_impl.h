@@ -61,6 +61,7 @@ struct remote {
     struct store_read read;
     uint64_t told_commit;     /* The last commit index that we sent. */
     uint64_t confirmed_round; /* The last round of reads that it confirmed. */
+    bool is_disk_full;        /* As of its last answer to an APPEND. */
     struct image_send image;
     struct history_give history;
 };
@@ -168,6 +169,10 @@ struct replica {
     /* replica_receive.c */
     uint64_t heard_commit; /* Highest commit index that a leader has told. */
 
+    /* replica_space.c */
+    bool is_dropping;     /* The last entries from the leader found no room. */
+    uint64_t handover_ms; /* No further attempt to hand over leadership before this time. */
+
     /* replica_send.c; the parts of a remote belong to who sends them */
     struct list remotes;
 
@@ -203,6 +208,7 @@ struct replica {
     struct list garbage;   /* Payloads that may still be referred to in this turn. */
     struct inflight inflight;
     uint64_t uncommitted_bytes; /* Proposed here in this term and not applied yet. */
+    uint64_t growth_pending;    /* Sum of the `growth` of all proposals. */
     uint64_t request_next;      /* Random at first; replica_read.c takes numbers too. */
     uint32_t proposals_count;
     uint64_t proposals_total;
@@ -247,6 +253,19 @@ void replica_on_peer_up(void *data, uint64_t id);
 
 /* -- replica_receive.c -- */
 void replica_on_frame(void *data, uint64_t id, struct frame *frame);
+
+/* -- replica_space.c -- */
+/* Note whether the sender of an APPEND_RESULT has a full disk. */
+void replica_space_hear(struct remote *remote, struct bytes payload);
+/* Follower: whether to store these entries; if not they are dropped, and sent again. */
+bool replica_space_accepts(
+    struct replica *replica, const struct message_append *append, const struct run *run);
+/* Follower: whether a full disk keeps it from reaching entry `index`. */
+bool replica_space_blocks(const struct replica *replica, uint64_t index);
+/* Leader: whether enough followers have disk space to commit new commands. */
+bool replica_space_has_majority(const struct replica *replica);
+/* Leader: hand over leadership if our disk is full. */
+void replica_space_tick(struct replica *replica, uint64_t now_ms);
 
 /* -- replica_send.c -- */
 void replica_send_message(struct replica *replica, const struct consensus_message *message);

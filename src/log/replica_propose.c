@@ -49,6 +49,7 @@ static void finish(struct replica *replica, struct proposal *proposal, enum err 
     discard_payload(replica, proposal);
     CHECK(replica->proposals_count > 0);
     replica->proposals_count--;
+    replica->growth_pending -= proposal->growth;
     proposal->on_done(proposal, result, is_committed, is_committed ? proposal->index : 0, revision);
 }
 
@@ -131,7 +132,6 @@ static enum err make_room(struct replica *replica, size_t size)
 {
     uint64_t run_max = store_run_max(replica->store);
     size_t open_size = 0;
-    struct store_stat stat;
 
     if (size > run_max) {
         return ERR_TOO_BIG;
@@ -141,13 +141,12 @@ static enum err make_room(struct replica *replica, size_t size)
     if (replica->open != NULL) {
         open_size = run_packed(replica->open, 0, run_count(replica->open)).size;
     }
-    if (replica->is_full) {
+    if (replica->is_full || !replica_space_has_majority(replica)) {
         return ERR_NO_SPACE;
     }
     if (replica->uncommitted_bytes + size > replica->options.uncommitted_max ||
         open_size + size > store_room(replica->store)) {
-        store_stat(replica->store, &stat);
-        return stat.is_full ? ERR_NO_SPACE : ERR_TOO_MANY;
+        return store_is_full(replica->store) ? ERR_NO_SPACE : ERR_TOO_MANY;
     }
     if (open_size > 0 &&
         (run_count(replica->open) >= RUN_ENTRIES_MAX / 2 || open_size + size > run_max)) {
@@ -286,12 +285,33 @@ void replica_propose_receive_heard(struct replica *replica, uint64_t id, struct 
 
 /* -- Leading ----------------------------------------------------------------------------------- */
 
+/* Only the leader asks its machine, and only before a command enters the log: applying never
+ * depends on a limit, so servers with different limits cannot diverge. */
+static enum err admit(
+    struct replica *replica, struct proposal *proposal, uint32_t operations, uint64_t *out_growth)
+{
+    const struct machine_ops *ops = replica->machine->ops;
+    struct machine_command command = {
+        .kind = proposal->kind, .operations = operations, .term = replica->term};
+
+    replica->growth_pending -= proposal->growth; /* From an earlier term. */
+    proposal->growth = 0;
+    *out_growth = 0;
+    if (ops->admit == NULL || operations == 0) {
+        return ERR_OK;
+    }
+    command.body =
+        bytes_of(proposal->body.base + ENTRY_SALT_SIZE, proposal->body.size - ENTRY_SALT_SIZE);
+    command.pending = replica->growth_pending;
+    return ops->admit(replica->machine, &command, out_growth);
+}
+
 /* As the leader, take in a proposal whose link is in no list. */
 static enum err lead(struct replica *replica, struct proposal *proposal)
 {
     const struct recent_result *recent;
     struct entry_parts parts;
-    uint64_t index, now_ms;
+    uint64_t index, now_ms, growth;
     enum err err;
 
     if (proposal->kind == COMMAND_HEARTBEAT) {
@@ -317,11 +337,16 @@ static enum err lead(struct replica *replica, struct proposal *proposal)
     now_ms = env_wall_ms(replica->env);
     note_since(replica, proposal);
     err = judge_age(replica, proposal, now_ms);
+    if (err == ERR_OK) {
+        err = admit(replica, proposal, parts.operations, &growth);
+    }
     if (err != ERR_OK) {
         return err;
     }
     err = append(replica, proposal, &parts, now_ms);
     if (err == ERR_OK) {
+        proposal->growth = growth;
+        replica->growth_pending += growth;
         list_remove(&proposal->link);
         list_push_back(&replica->opened, &proposal->link);
     }
@@ -410,6 +435,7 @@ enum err replica_propose(struct replica *replica, struct proposal *proposal)
         return err;
     }
     list_init(&proposal->link);
+    proposal->growth = 0;
     proposal->payload = bytes_of(NULL, 0);
     proposal->deadline_ms = env_now_ms(replica->env) + timeout_ms;
     if (replica->is_started && may_append(replica)) {

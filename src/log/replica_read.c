@@ -243,11 +243,20 @@ void replica_read_receive_index_result(
 
 /* -- Both -------------------------------------------------------------------------------------- */
 
+/* A leader knows what is committed once an entry of its own term is. A sole voter knows anyway, and
+ * does not wait if that entry finds no disk space. */
+static bool knows_commit_index(const struct replica *replica)
+{
+    return consensus_commit_index(replica->consensus) >= replica->ready_index ||
+           (replica->is_full &&
+               members_is_sole_voter(consensus_members(replica->consensus), replica->options.id) &&
+               !consensus_is_changing(replica->consensus));
+}
+
 void replica_read_flush(struct replica *replica)
 {
     if (replica->role == REPLICA_LEADER) {
-        if (!replica->is_round_open &&
-            consensus_commit_index(replica->consensus) >= replica->ready_index) {
+        if (!replica->is_round_open && knows_commit_index(replica)) {
             open_round(replica);
         }
     } else if (list_is_empty(&replica->reads_round) && !list_is_empty(&replica->reads_new)) {
@@ -268,13 +277,15 @@ void replica_read_applied(struct replica *replica)
     for (struct list *at = replica->reads_apply.next; at != &replica->reads_apply; at = next) {
         struct replica_read *read = LIST_ITEM(at, struct replica_read, link);
         next = at->next;
-        if (read->index <= replica->applied) {
+        if (read->index <= replica->applied || replica_space_blocks(replica, read->index)) {
             list_remove(&read->link);
             list_push_back(&done, &read->link);
         }
     }
     while (!list_is_empty(&done)) {
-        finish(replica, LIST_ITEM(done.next, struct replica_read, link), ERR_OK);
+        struct replica_read *read = LIST_ITEM(done.next, struct replica_read, link);
+
+        finish(replica, read, read->index <= replica->applied ? ERR_OK : ERR_NO_SPACE);
     }
 }
 

@@ -150,8 +150,7 @@ static void receive_append(struct replica *replica, uint64_t id, struct frame *f
             (unsigned long long)id, (unsigned long long)append.term);
     } else if (run == NULL) {
         consensus_receive_append(replica->consensus, id, &append, NULL, false);
-    } else if (replica->is_full ||
-               run_packed(run, 0, run_count(run)).size > store_room(replica->store)) {
+    } else if (!replica_space_accepts(replica, &append, run)) {
         /* No room: as lost on the network. The leader goes on with the others and comes back. */
         append.run = NULL;
         append.count = 0;
@@ -236,6 +235,9 @@ void replica_on_frame(void *data, uint64_t id, struct frame *frame)
         receive_append(replica, id, frame);
         break;
     case FRAME_APPEND_RESULT:
+        replica_space_hear(replica_remote(replica, id), frame_payload(frame));
+        consensus_receive(replica->consensus, id, frame->type, frame_payload(frame));
+        break;
     case FRAME_VOTE:
     case FRAME_VOTE_RESULT:
         consensus_receive(replica->consensus, id, frame->type, frame_payload(frame));

@@ -3,7 +3,8 @@
 
 #include "base/pack.h"
 
-enum { FIELDS = 25, FIELDS_FIRST = 23, FIELDS_MAX = 256, MEMBER_FIELDS = 5 };
+/* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS. */
+enum { FIELDS = 27, FIELDS_WITNESS = 25, FIELDS_FIRST = 23, FIELDS_MAX = 256, MEMBER_FIELDS = 5 };
 
 const char *status_pack_role(enum replica_role role)
 {
@@ -71,6 +72,8 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_bool(&writer, record->is_full);
     pack_write_uint(&writer, record->witness.state);
     pack_write_uint(&writer, record->witness.index);
+    pack_write_uint(&writer, status->state.size);
+    pack_write_uint(&writer, status->state.quota);
     return pack_writer_result(&writer);
 }
 
@@ -108,7 +111,7 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     struct pack_reader reader;
     struct status_record record = {0};
     struct replica_status *status = &record.replica;
-    uint32_t count;
+    uint32_t count, known = FIELDS_FIRST;
 
     pack_reader_init(&reader, packed);
     count = pack_read_array(&reader, FIELDS_MAX);
@@ -135,12 +138,18 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     record.journal_size = read_number(&reader);
     record.journal_used = read_number(&reader);
     record.is_full = pack_read_bool(&reader);
-    if (count >= FIELDS) { /* Earlier versions have no witness. */
+    if (count >= FIELDS_WITNESS) {
+        known = FIELDS_WITNESS;
         record.witness.state =
             (enum status_witness_state)pack_read_uint(&reader, STATUS_WITNESS_CONTRADICTS);
         record.witness.index = read_number(&reader);
     }
-    for (uint32_t i = count < FIELDS ? FIELDS_FIRST : FIELDS; i < count; i++) {
+    if (count >= FIELDS) {
+        known = FIELDS;
+        status->state.size = read_number(&reader);
+        status->state.quota = read_number(&reader);
+    }
+    for (uint32_t i = known; i < count; i++) {
         pack_read_skip(&reader);
     }
     if (count < FIELDS_FIRST || pack_reader_end(&reader) != ERR_OK) {

@@ -33,7 +33,7 @@ struct status_record {
     uint64_t archive_used;
     uint64_t journal_size;
     uint64_t journal_used;
-    bool is_full; /* The last write was refused for want of space. */
+    bool is_full; /* The disk is full. */
     struct status_witness witness;
 };
 

@@ -21,6 +21,12 @@ void store_start_deinit(struct store_start *start)
     *start = (struct store_start){0};
 }
 
+uint64_t store_start_last(const struct store_start *start)
+{
+    return start->tail_count > 0 ? run_last_index(start->tail[start->tail_count - 1])
+                                 : start->mark.index;
+}
+
 struct run *store_slice(const struct run *run, uint32_t position, uint32_t count)
 {
     struct bytes packed = run_packed(run, position, count);
@@ -445,8 +451,8 @@ static void settle(struct store *store, const struct journal_position *position)
         write->result = store->flush.result;
         if (write->result == ERR_OK && write->held != NULL) {
             CHECK(store_tail_put(&store->tail, write->held, position));
-            store->is_full = false;
         }
+        store->is_full = store->is_full && write->result != ERR_OK;
     }
 }
 
@@ -672,6 +678,16 @@ uint64_t store_room(const struct store *store)
     return store->is_failed ? 0 : journal_room(store->journal);
 }
 
+uint64_t store_spare(const struct store *store)
+{
+    return store->is_failed ? 0 : journal_spare(store->journal);
+}
+
+bool store_is_full(const struct store *store)
+{
+    return store->is_full || store->archiver.is_delayed || journal_is_cramped(store->journal);
+}
+
 uint64_t store_run_max(const struct store *store)
 {
     return journal_run_max(store->journal);
@@ -765,6 +781,5 @@ void store_stat(const struct store *store, struct store_stat *out_stat)
     out_stat->journal_used = journal_used(store->journal);
     out_stat->memory_bytes = store->tail.bytes;
     out_stat->is_failed = store->is_failed;
-    out_stat->is_full =
-        store->is_full || (store->slot.retry_ms != 0 && journal_room(store->journal) == 0);
+    out_stat->is_full = store_is_full(store);
 }

@@ -63,6 +63,9 @@ struct store_start {
 /* Releases what the struct holds; accepts a zeroed one. */
 void store_start_deinit(struct store_start *start);
 
+/* Index of the last entry, committed or not. */
+uint64_t store_start_last(const struct store_start *start);
+
 /* Blocking, at start only. ERR_BUSY where another process has the directory open, ERR_CORRUPT,
  * ERR_NO_SPACE, ERR_IO: `error` names the file and says what to do. */
 MUST_USE enum err store_open(struct env *env, const struct store_options *options,
@@ -100,6 +103,14 @@ MUST_USE enum err store_write_now(
 /* Bytes of runs that may still be written before older entries have been archived. The replica
  * refuses proposals while this is less than what it needs. */
 uint64_t store_room(const struct store *store);
+
+/* The same including the reserve, which is for the entries that a new leader must commit before it
+ * can serve reads. */
+uint64_t store_spare(const struct store *store);
+
+/* Whether the disk is full: the journal or the archive cannot grow. The journal's files may still
+ * have room. */
+bool store_is_full(const struct store *store);
 
 /* Largest size of packed entries that one run may have; a larger one is answered ERR_TOO_BIG. */
 uint64_t store_run_max(const struct store *store);
@@ -224,7 +235,7 @@ struct store_stat {
     uint64_t journal_used;
     uint64_t memory_bytes; /* Of runs held. */
     bool is_failed;        /* Fail-stop after an I/O error of the journal. */
-    bool is_full;          /* The last write was refused for want of space, or the next would be. */
+    bool is_full;          /* As store_is_full(). */
 };
 
 void store_stat(const struct store *store, struct store_stat *out_stat);

@@ -164,6 +164,22 @@ enum err openssl_request_read(
     return ERR_OK;
 }
 
+/* An EC key file also stores the public key, and OpenSSL compares only that half with a
+ * certificate: a damaged private half would go unnoticed until peers reject its signatures. */
+static bool is_consistent(EVP_PKEY *key)
+{
+    EVP_PKEY_CTX *context;
+    bool is_sound;
+
+    if (!EVP_PKEY_is_a(key, "EC")) {
+        return true;
+    }
+    context = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
+    is_sound = context != NULL && EVP_PKEY_pairwise_check(context) == 1;
+    EVP_PKEY_CTX_free(context);
+    return is_sound;
+}
+
 enum err openssl_key_read(
     struct bytes pem, const char *what, EVP_PKEY **out_key, struct error *error)
 {
@@ -177,6 +193,10 @@ enum err openssl_key_read(
     key = PEM_read_bio_PrivateKey(bio, NULL, refuse_pass_phrase, NULL);
     if (key == NULL) {
         return openssl_fail(error, ERR_MALFORMED, "%s is not a PEM private key", what);
+    }
+    if (!is_consistent(key)) {
+        EVP_PKEY_free(key);
+        return openssl_fail(error, ERR_MALFORMED, "%s is damaged", what);
     }
     ERR_clear_error();
     *out_key = key;

@@ -659,6 +659,64 @@ enum err pki_key_match(struct bytes certificate, struct bytes key, struct error 
     return ERR_OK;
 }
 
+/* PEM readers skip a block whose first or last line is damaged. */
+static bool has_only_blocks(struct bytes text)
+{
+    const uint8_t *gap = text.base;
+    struct bytes block;
+
+    while (pki_next(&text, &block)) {
+        if (memchr(gap, '-', (size_t)(block.base - gap)) != NULL) {
+            return false;
+        }
+        gap = text.base;
+    }
+    return text.size == 0 || memchr(text.base, '-', text.size) == NULL;
+}
+
+static enum err check_key(struct bytes block, struct error *error)
+{
+    AUTO(openssl_key_release) EVP_PKEY *key = NULL;
+
+    return openssl_key_read(block, "a key", &key, error);
+}
+
+static enum err check_authority(struct bytes block, struct error *error)
+{
+    AUTO(openssl_x509_release) X509 *x509 = NULL;
+    enum err err = openssl_certificate_read(block, "a certificate", &x509, error);
+
+    if (err == ERR_OK && X509_verify(x509, X509_get0_pubkey(x509)) != 1) {
+        return openssl_fail(error, ERR_MALFORMED, "a certificate has an invalid signature");
+    }
+    return err;
+}
+
+static enum err check_blocks(
+    struct bytes text, enum err (*check)(struct bytes, struct error *), struct error *error)
+{
+    struct bytes block;
+    enum err err;
+
+    if (!has_only_blocks(text) || !pki_next(&text, &block)) {
+        return error_set(error, ERR_MALFORMED, "not valid PEM");
+    }
+    do {
+        err = check(block, error);
+    } while (err == ERR_OK && pki_next(&text, &block));
+    return err;
+}
+
+enum err pki_keys_check(struct bytes keys, struct error *error)
+{
+    return check_blocks(keys, check_key, error);
+}
+
+enum err pki_authorities_check(struct bytes certificates, struct error *error)
+{
+    return check_blocks(certificates, check_authority, error);
+}
+
 enum err pki_certificate_verify(
     struct bytes authority, struct bytes certificate, uint64_t wall_ms, struct error *error)
 {

@@ -89,6 +89,13 @@ MUST_USE enum err pki_certificate_issue(const struct pki_authority *authority,
 /* ERR_CONFLICT where `key` is not the private half of the certificate's key; ERR_MALFORMED. */
 MUST_USE enum err pki_key_match(struct bytes certificate, struct bytes key, struct error *error);
 
+/* Check that `keys`, one or more PEM private keys, are undamaged. ERR_MALFORMED. */
+MUST_USE enum err pki_keys_check(struct bytes keys, struct error *error);
+
+/* Check that each certificate in `certificates` carries its own valid signature, as the certificate
+ * of a root CA does. ERR_MALFORMED. */
+MUST_USE enum err pki_authorities_check(struct bytes certificates, struct error *error);
+
 /* ERR_OK where `certificate` was signed by `authority` (a PEM certificate) and both are valid at
  * `wall_ms`; ERR_UNAUTHORIZED names the reason otherwise. ERR_MALFORMED. */
 MUST_USE enum err pki_certificate_verify(

@@ -44,5 +44,5 @@ enum err address_book_save(
             return error_set(error, ERR_NO_MEMORY, "out of memory");
         }
     }
-    return data_dir_write(env, dir, DATA_FILE_ADDRESSES, buffer_bytes(&text), error);
+    return data_dir_update(env, dir, DATA_FILE_ADDRESSES, buffer_bytes(&text), error);
 }

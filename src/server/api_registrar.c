@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/check.h"
+#include "base/text.h"
 #include "server/join_record.h"
 #include "server/record_writer.h"
 
@@ -58,32 +60,29 @@ static void propose(
 
 /* -- Who is away ------------------------------------------------------------------------------- */
 
-/* Whether the leader has missed the member for long enough. */
-static bool is_away(struct absence *absence, const struct replica_member *member)
+/* Whether the member has been unreachable, or out of disk space, for long enough. While the
+ * leader's disk is full too, a full member is as good an endpoint as any. */
+static bool is_away(
+    struct absence *absence, const struct replica_member *member, bool is_leader_full)
 {
-    if (absence->id != member->id || member->is_connected) {
+    bool is_serving = member->is_connected && (!member->is_disk_full || is_leader_full);
+
+    if (absence->id != member->id || is_serving) {
         *absence = (struct absence){.id = member->id};
     }
-    absence->looks += !member->is_connected;
+    absence->looks += !is_serving;
     return absence->looks >= ABSENCE_LOOKS;
 }
 
-/* The leader says who is away, so that nobody is led there; who comes back says so itself. */
-static void look_for_absent(struct api_registrar *registrar)
+/* The leader marks absent members so that pods are not sent there; they unmark themselves. */
+static void look_for_absent(struct api_registrar *registrar, const struct replica_status *status)
 {
-    struct replica_status status;
-
-    replica_status(registrar->options.replica, &status);
-    if (status.role != REPLICA_LEADER) {
-        memset(registrar->absences, 0, sizeof registrar->absences);
-        return;
-    }
-    for (uint32_t i = 0; i < status.members_count && !registrar->writer.is_busy; i++) {
+    for (uint32_t i = 0; i < status->members_count && !registrar->writer.is_busy; i++) {
         char name[JOIN_RECORD_NAME_MAX];
         struct join_server server;
 
-        join_record_name_server(status.members[i].id, name);
-        if (is_away(&registrar->absences[i], &status.members[i]) &&
+        join_record_name_server(status->members[i].id, name);
+        if (is_away(&registrar->absences[i], &status->members[i], status->is_disk_full) &&
             look_up(registrar, name, &server) && !server.is_removed) {
             server.is_removed = true;
             propose(registrar, name, &server);
@@ -91,19 +90,72 @@ static void look_for_absent(struct api_registrar *registrar)
     }
 }
 
+static bool is_member(const struct replica_status *status, struct bytes name)
+{
+    uint64_t id = 0;
+
+    (void)text_read_uint(name, &id);
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        if (status->members[i].id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Delete one record of a server that was removed, or left behind by a restore or a recovery. */
+static void forget_former(struct api_registrar *registrar, const struct replica_status *status)
+{
+    AUTO(view_release)
+    struct view *view = state_view(state_machine_state(registrar->options.machine));
+    struct object_key_range range;
+    struct object_key key;
+    struct view_list list;
+    const struct object *object;
+
+    CHECK(object_key_range_of(bytes_of_string(JOIN_RECORD_GROUP),
+              bytes_of_string(JOIN_RECORD_API_SERVERS), bytes_of(NULL, 0), &range) == ERR_OK);
+    CHECK(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+    while (!registrar->writer.is_busy && (object = view_list_next(&list)) != NULL) {
+        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+            !is_member(status, key.name)) {
+            record_writer_delete(&registrar->writer, object);
+        }
+    }
+}
+
+/* Make our own record say where we serve the API, or that we do not. */
+static void register_self(struct api_registrar *registrar)
+{
+    const struct object *record =
+        record_writer_find(&registrar->writer, JOIN_RECORD_API_SERVERS, registrar->name);
+
+    if (registrar->address[0] == '\0' && record != NULL) {
+        record_writer_delete(&registrar->writer, record);
+    } else if (registrar->address[0] != '\0' && !is_known(registrar)) {
+        propose(registrar, registrar->name,
+            &(struct join_server){.address = bytes_of_string(registrar->address)});
+    }
+}
+
 static void on_timer_expired(void *data)
 {
     struct api_registrar *registrar = data;
+    struct replica_status status;
 
     if (registrar->writer.is_busy) {
         return;
     }
-    if (!is_known(registrar)) {
-        propose(registrar, registrar->name,
-            &(struct join_server){.address = bytes_of_string(registrar->address)});
+    replica_status(registrar->options.replica, &status);
+    if (!status.is_disk_full || status.role == REPLICA_LEADER) {
+        register_self(registrar);
+    }
+    if (status.role != REPLICA_LEADER) {
+        memset(registrar->absences, 0, sizeof registrar->absences);
         return;
     }
-    look_for_absent(registrar);
+    forget_former(registrar, &status);
+    look_for_absent(registrar, &status);
 }
 
 enum err api_registrar_create(
@@ -116,7 +168,8 @@ enum err api_registrar_create(
         return ERR_NO_MEMORY;
     }
     registrar->options = *options;
-    snprintf(registrar->address, sizeof registrar->address, "%s", options->address);
+    snprintf(registrar->address, sizeof registrar->address, "%s",
+        options->address != NULL ? options->address : "");
     join_record_name_server(options->server_id, registrar->name);
     err = record_writer_init(&registrar->writer, options->env, options->replica, options->machine);
     if (err == ERR_OK) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tells the cluster where this server serves the Kubernetes API, so that nodes and pods find it: an
- * object apiservers/<number>, written whenever the state lacks it. The leader notes there who is
- * away.
+ * Records where this server serves the Kubernetes API, so that nodes and pods find it: the object
+ * apiservers/<number>. The leader also marks members that are unreachable or out of disk space, and
+ * deletes the records of servers that are no longer members.
  *
  * Owner    create; close before the replica goes, destroy after it.
  * Thread   loop thread.
@@ -20,7 +20,7 @@ struct api_registrar_options {
     struct replica *replica;
     const struct state_machine *machine;
     uint64_t server_id;
-    const char *address; /* Where clients reach the API: "host:port"; copied. */
+    const char *address; /* Where clients reach the API: "host:port"; copied. NULL: none. */
 };
 
 /* ERR_NO_MEMORY. */

@@ -106,9 +106,59 @@ enum err authority_make(struct env *env, struct authority *authority, struct err
     struct pki_profile profile;
 
     init_profile(env, authority, AUTHORITY_YEARS * YEAR_MS, &profile);
+    /* The CA cannot be reissued, so it must stay usable if the clock turns out to be ahead. */
+    profile.not_before_ms -= smaller(AUTHORITY_YEARS * YEAR_MS, profile.not_before_ms);
     snprintf(name, sizeof name, "reckon cluster %.8s", authority->cluster_name);
     profile.common_name = name;
     return pki_authority_create(&profile, &authority->certificate, &authority->key, error);
+}
+
+struct bytes authority_signing(const struct authority *authority)
+{
+    struct bytes rest = buffer_bytes(&authority->certificate), block;
+
+    return pki_next(&rest, &block) ? block : buffer_bytes(&authority->certificate);
+}
+
+static struct pki_authority authority_of(const struct authority *authority)
+{
+    struct pki_authority signer = {
+        .certificate = authority_signing(authority), .key = buffer_bytes(&authority->key)};
+    struct bytes rest = signer.key, block;
+
+    while (pki_next(&rest, &block)) {
+        if (pki_key_match(signer.certificate, block, NULL) == ERR_OK) {
+            signer.key = block;
+            break;
+        }
+    }
+    return signer;
+}
+
+static enum err fail_damaged(
+    const char *dir, const char *file, const struct error *cause, struct error *error)
+{
+    return error_set(error, ERR_CORRUPT,
+        "%s/pki/%s is damaged (%.100s); copy the file from another server of this cluster", dir,
+        file, cause->text);
+}
+
+/* A damaged CA key would sign certificates that nobody accepts, and derive the wrong keys for
+ * Secrets and service account tokens. */
+static enum err check_files(const struct authority *authority, const char *dir, struct error *error)
+{
+    struct error cause = {0};
+    struct pki_authority signer;
+
+    if (pki_authorities_check(buffer_bytes(&authority->certificate), &cause) != ERR_OK) {
+        return fail_damaged(dir, "ca.crt", &cause, error);
+    }
+    signer = authority_of(authority);
+    if (pki_keys_check(buffer_bytes(&authority->key), &cause) != ERR_OK ||
+        pki_key_match(signer.certificate, signer.key, &cause) != ERR_OK) {
+        return fail_damaged(dir, "ca.key", &cause, error);
+    }
+    return ERR_OK;
 }
 
 enum err authority_load(
@@ -117,8 +167,10 @@ enum err authority_load(
     enum err err =
         data_dir_read(env, dir, DATA_FILE_AUTHORITY_CERTIFICATE, &authority->certificate, error);
 
-    return err == ERR_OK ? data_dir_read(env, dir, DATA_FILE_AUTHORITY_KEY, &authority->key, error)
-                         : err;
+    if (err == ERR_OK) {
+        err = data_dir_read(env, dir, DATA_FILE_AUTHORITY_KEY, &authority->key, error);
+    }
+    return err == ERR_OK ? check_files(authority, dir, error) : err;
 }
 
 enum err authority_save(
@@ -158,28 +210,6 @@ static enum err fill_server(uint64_t id, const char *address, char host[ENV_HOST
         profile->dns_names = names;
     }
     return ERR_OK;
-}
-
-struct bytes authority_signing(const struct authority *authority)
-{
-    struct bytes rest = buffer_bytes(&authority->certificate), block;
-
-    return pki_next(&rest, &block) ? block : buffer_bytes(&authority->certificate);
-}
-
-static struct pki_authority authority_of(const struct authority *authority)
-{
-    struct pki_authority signer = {
-        .certificate = authority_signing(authority), .key = buffer_bytes(&authority->key)};
-    struct bytes rest = signer.key, block;
-
-    while (pki_next(&rest, &block)) {
-        if (pki_key_match(signer.certificate, block, NULL) == ERR_OK) {
-            signer.key = block;
-            break;
-        }
-    }
-    return signer;
 }
 
 enum err authority_issue_server(struct env *env, const struct authority *authority, uint64_t id,

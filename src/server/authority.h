@@ -47,7 +47,7 @@ void authority_deinit(struct authority *authority);
 /* Make key and certificate of a new cluster. */
 MUST_USE enum err authority_make(struct env *env, struct authority *authority, struct error *error);
 
-/* Read both from a data directory. */
+/* Read both from a data directory. ERR_CORRUPT: a file is damaged, or the two do not match. */
 MUST_USE enum err authority_load(
     struct env *env, const char *dir, struct authority *authority, struct error *error);
 

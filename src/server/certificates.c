@@ -9,15 +9,16 @@
 #include "server/data_dir.h"
 #include "state/object.h"
 
-/* How often the wall clock is looked at: it may jump, and the machine may sleep. */
-enum { LOOK_MIN_MS = 10000, LOOK_MAX_MS = 3600 * 1000, SCRATCH_MAX = 1 << 20 };
+/* How often the wall clock is checked: it may jump, and the machine may sleep. */
+enum { LOOK_MIN_MS = 10000, LOOK_MAX_MS = 60000, SCRATCH_MAX = 1 << 20 };
 
 struct certificates {
     struct certificates_options options;
     struct tls_context *tls;
     struct env_timer *timer;
     struct pki_identity own;
-    bool is_behind; /* Something could not be written: it is tried again soon. */
+    uint64_t issued_ms; /* Wall time when the API's in-memory certificates were last issued. */
+    bool is_behind;     /* Something could not be written: it is tried again soon. */
     const struct state_machine *machine; /* NULL: nothing is followed yet. */
     struct state_machine_listener listener;
 };
@@ -53,38 +54,65 @@ static enum err save_pair(
     return data_dir_write_both(env, dir, texts, error);
 }
 
-/* Whether the certificate is good for longer. A clock that is far behind renews nothing. */
+/* Whether the CA is valid yet. If not, the clock is far behind, and renewing would not help. */
+static bool is_clock_plausible(const struct certificates_options *options)
+{
+    struct pki_identity signer;
+
+    return pki_identity_read(authority_signing(options->authority), &signer, NULL) != ERR_OK ||
+           env_wall_ms(options->env) >= signer.not_before_ms;
+}
+
+/* Whether the certificate is valid now and not due for renewal. */
 static bool is_fit(const struct certificates_options *options, const struct pair *pair)
 {
     const struct pki_identity *identity = &pair->identity;
     uint64_t now_ms = env_wall_ms(options->env);
 
-    now_ms = now_ms > identity->not_before_ms ? now_ms : identity->not_before_ms;
+    if (now_ms < identity->not_before_ms && !is_clock_plausible(options)) {
+        now_ms = identity->not_before_ms;
+    }
     return now_ms < pki_identity_due_ms(identity) &&
            pki_certificate_verify(authority_signing(options->authority),
                buffer_bytes(&pair->certificate), now_ms, NULL) == ERR_OK;
 }
 
-/* The pair in the directory. ERR_GONE where it cannot be used any more, ERR_NOT_FOUND where there
- * is no certificate. */
+/* Read the pair in the directory. ERR_GONE: it must be replaced; ERR_NOT_FOUND: there is no
+ * certificate. */
 static enum err read_pair(const struct certificates_options *options, struct pair *pair)
 {
-    enum err err =
-        data_dir_read(options->env, options->dir, pair->certificate_file, &pair->certificate, NULL);
+    struct error error = {0};
+    enum err err = data_dir_read(
+        options->env, options->dir, pair->certificate_file, &pair->certificate, &error);
 
     if (err == ERR_NOT_FOUND) {
         return err;
     }
     if (err == ERR_OK) {
-        err = data_dir_read(options->env, options->dir, pair->key_file, &pair->key, NULL);
+        err = data_dir_read(options->env, options->dir, pair->key_file, &pair->key, &error);
     }
     if (err == ERR_OK) {
-        err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, NULL);
+        err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, &error);
     }
     if (err == ERR_OK) {
-        err = pki_key_match(buffer_bytes(&pair->certificate), buffer_bytes(&pair->key), NULL);
+        err = pki_key_match(buffer_bytes(&pair->certificate), buffer_bytes(&pair->key), &error);
+    }
+    if (err != ERR_OK) {
+        trace(TRACE_WARNING, "server", "replacing the %s certificate and key in %s/pki: %s",
+            pair->key_file == DATA_FILE_ADMIN_KEY ? "admin" : "server", options->dir, error.text);
     }
     return err == ERR_OK && is_fit(options, pair) ? ERR_OK : ERR_GONE;
+}
+
+enum err certificates_make_server(const struct certificates_options *options, struct error *error)
+{
+    AUTO(pair_deinit) struct pair pair = {0};
+    enum err err;
+
+    pair_init(&pair, DATA_FILE_SERVER_CERTIFICATE, DATA_FILE_SERVER_KEY);
+    err = authority_issue_server(options->env, options->authority, options->server_id,
+        options->address, &pair.certificate, &pair.key, error);
+    return err == ERR_OK ? save_pair(options->env, options->dir, &pair, error) : err;
 }
 
 enum err certificates_make_admin(
@@ -126,9 +154,11 @@ static enum err set_tls(
                                      : tls_context_renew(certificates->tls, &options, error);
 }
 
-static enum err make_own(
-    const struct certificates_options *options, struct pair *pair, struct error *error)
+/* A full disk must not keep the server from running: the pair is then used from memory. */
+static enum err make_own(struct certificates *certificates, struct pair *pair, struct error *error)
 {
+    const struct certificates_options *options = &certificates->options;
+    struct error failure = {0};
     enum err err;
 
     buffer_clear(&pair->certificate);
@@ -138,7 +168,16 @@ static enum err make_own(
     if (err == ERR_OK) {
         err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, error);
     }
-    return err == ERR_OK ? save_pair(options->env, options->dir, pair, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = save_pair(options->env, options->dir, pair, &failure);
+    if (err == ERR_NO_SPACE) {
+        trace(TRACE_WARNING, "server", "the new certificate is not saved yet: %s", failure.text);
+        certificates->is_behind = true;
+        return ERR_OK;
+    }
+    return err == ERR_OK ? err : error_set(error, err, "%s", failure.text);
 }
 
 /* Use what the directory has, or make another one. */
@@ -150,7 +189,7 @@ static enum err renew_own(struct certificates *certificates, struct error *error
 
     pair_init(&pair, DATA_FILE_SERVER_CERTIFICATE, DATA_FILE_SERVER_KEY);
     if (read_pair(options, &pair) != ERR_OK || pair.identity.server_id != options->server_id) {
-        err = make_own(options, &pair, error);
+        err = make_own(certificates, &pair, error);
     }
     if (err == ERR_OK) {
         err = set_tls(certificates, &pair, error);
@@ -161,7 +200,7 @@ static enum err renew_own(struct certificates *certificates, struct error *error
     return err;
 }
 
-/* Look again when it is due, but not later than in an hour. */
+/* Check again when renewal is due, and at least every LOOK_MAX_MS. */
 static void look_later(struct certificates *certificates)
 {
     uint64_t due_ms = pki_identity_due_ms(&certificates->own);
@@ -178,6 +217,7 @@ static enum err renew(struct certificates *certificates, struct error *error)
     struct error failure = {0};
     enum err err = renew_own(certificates, error);
 
+    certificates->issued_ms = env_wall_ms(certificates->options.env);
     if (renew_admin(&certificates->options, &failure) != ERR_OK) {
         trace(TRACE_WARNING, "server", "cannot renew pki/admin.crt: %s", failure.text);
         certificates->is_behind = true;
@@ -290,6 +330,20 @@ void certificates_follow(struct certificates *certificates, struct state_machine
 
 /* -- Time -------------------------------------------------------------------------------------- */
 
+/* The API's certificates date from `issued_ms`, so a clock that was corrected in either direction
+ * since can invalidate them even while the server's own is still good. */
+static bool is_due(const struct certificates *certificates)
+{
+    const struct certificates_options *options = &certificates->options;
+    uint64_t now_ms = env_wall_ms(options->env);
+
+    if (now_ms < certificates->issued_ms) {
+        return is_clock_plausible(options);
+    }
+    return now_ms >= pki_identity_due_ms(&certificates->own) ||
+           now_ms - certificates->issued_ms >= authority_life_ms(options->authority) / 3 * 2;
+}
+
 static void on_timer_expired(void *data)
 {
     struct certificates *certificates = data;
@@ -301,7 +355,7 @@ static void on_timer_expired(void *data)
     if (was_behind && certificates->machine != NULL) {
         follow_state(certificates);
     }
-    if (was_behind || env_wall_ms(options->env) >= pki_identity_due_ms(&certificates->own)) {
+    if (was_behind || is_due(certificates)) {
         if (renew(certificates, &error) == ERR_OK) {
             trace(TRACE_INFO, "server", "renewed the server's certificates");
             options->on_renewed(options->data);
@@ -333,6 +387,11 @@ enum err certificates_create(const struct certificates_options *options,
         error_prefix(error, "%s/pki: ", options->dir);
         certificates_destroy(&certificates);
         return err;
+    }
+    if (!is_clock_plausible(options)) {
+        trace(TRACE_ERROR, "server",
+            "%s/pki/ca.crt is not valid yet, so TLS connections will fail: check the system clock",
+            options->dir);
     }
     look_later(certificates);
     *out_certificates = certificates;

@@ -48,6 +48,10 @@ struct tls_context *certificates_tls(const struct certificates *certificates);
 uint64_t certificates_end_ms(const struct certificates *certificates);
 uint64_t certificates_authority_end_ms(const struct certificates *certificates);
 
+/* Issue a certificate and key for a stopped server and write them to its directory. */
+MUST_USE enum err certificates_make_server(
+    const struct certificates_options *options, struct error *error);
+
 /* Make the certificate of a new cluster's administrator, or the next one, in the directory. */
 MUST_USE enum err certificates_make_admin(
     struct env *env, const char *dir, const struct authority *authority, struct error *error);

@@ -159,6 +159,18 @@ enum err data_dir_write_path(
     return err == ERR_OK ? put_in_place(env, &file, 1, error) : err;
 }
 
+enum err data_dir_update(struct env *env, const char *dir, enum data_file file,
+    struct bytes content, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer present = {.size_max = DATA_FILE_SIZE_MAX};
+
+    if (data_dir_read(env, dir, file, &present, NULL) == ERR_OK &&
+        bytes_are_equal(buffer_bytes(&present), content)) {
+        return ERR_OK;
+    }
+    return data_dir_write(env, dir, file, content, error);
+}
+
 enum err data_dir_write(struct env *env, const char *dir, enum data_file file, struct bytes content,
     struct error *error)
 {

@@ -32,6 +32,11 @@ MUST_USE enum err data_dir_read(
 MUST_USE enum err data_dir_write(struct env *env, const char *dir, enum data_file file,
     struct bytes content, struct error *error);
 
+/* data_dir_write() unless the file already has this content, so that a server can start on a full
+ * disk. */
+MUST_USE enum err data_dir_update(struct env *env, const char *dir, enum data_file file,
+    struct bytes content, struct error *error);
+
 /* What a file is to hold. */
 struct data_text {
     enum data_file file;

@@ -434,7 +434,7 @@ static enum err judge_server(const struct asking *asking, struct error *error)
     }
     object = find(asking->doorkeeper, JOIN_RECORD_SERVERS, name);
     if (object == NULL || join_record_decode_server(object_body(object), &server) != ERR_OK) {
-        return error_set(error, ERR_GONE, "server %s is not known to the cluster", name);
+        return error_set(error, ERR_CONFLICT, "server %s is not known to the cluster", name);
     }
     if (server.is_removed) {
         return error_set(error, ERR_GONE, "server %s was removed from the cluster", name);

@@ -9,6 +9,8 @@
 
 enum { LOOK_MS = 500, ALONE_MS = 3000, ASK_TIMEOUT_MS = 90000 };
 
+enum { PROBE_TIMEOUT_MS = 1000, PROBE_EVERY_MS = 3000 };
+
 struct entering {
     struct entering_options options;
     char address[ENV_ADDRESS_MAX];
@@ -19,7 +21,9 @@ struct entering {
     struct client_request request;
     struct buffer arguments;
     bool is_answered;
-    uint64_t led_ms; /* When a leader was last known. */
+    bool is_probe;     /* The request is only to find out whether we were removed. */
+    uint64_t probe_ms; /* When the next probe is due. */
+    uint64_t led_ms;   /* When a leader was last known. */
 };
 
 /* Whether we are a voter that hears of a leader. One that does not may have been removed, and will
@@ -52,7 +56,8 @@ static void on_reply(struct client_request *request, const struct reply *reply)
         return;
     }
     entering->is_answered = true; /* The client goes when the timer next expires. */
-    if (reply->result == ERR_OK || reply->result == ERR_SHUTDOWN) {
+    if (reply->result == ERR_OK || reply->result == ERR_SHUTDOWN ||
+        (entering->is_probe && reply->result != ERR_GONE)) {
         return;
     }
     error_set(&error, reply->result, "%.*s", (int)reply->text.size, (const char *)reply->text.base);
@@ -63,7 +68,9 @@ static void on_reply(struct client_request *request, const struct reply *reply)
     }
 }
 
-static void ask(struct entering *entering)
+/* A probe goes only to members that we have no connection to. `reckon recover` may have made one of
+ * them a cluster of its own; the rest of us must then stop, even if we still have a quorum. */
+static void ask(struct entering *entering, bool is_probe)
 {
     const char *addresses[CLIENT_ADDRESSES_MAX];
     struct client_options options = {
@@ -72,11 +79,11 @@ static void ask(struct entering *entering)
 
     replica_status(entering->options.replica, &status);
     for (uint32_t i = 0; i < status.members_count; i++) {
-        if (status.members[i].id != status.id) {
+        if (status.members[i].id != status.id && !(is_probe && status.members[i].is_connected)) {
             addresses[options.addresses_count++] = status.members[i].address;
         }
     }
-    for (size_t i = 0; i < entering->known_count; i++) {
+    for (size_t i = 0; !is_probe && i < entering->known_count; i++) {
         if (options.addresses_count < CLIENT_ADDRESSES_MAX) {
             addresses[options.addresses_count++] = entering->known[i];
         }
@@ -89,9 +96,10 @@ static void ask(struct entering *entering)
         return;
     }
     entering->is_answered = false;
+    entering->is_probe = is_probe;
     entering->request = (struct client_request){.verb = VERB_ENTER,
         .arguments = buffer_bytes(&entering->arguments),
-        .timeout_ms = ASK_TIMEOUT_MS,
+        .timeout_ms = is_probe ? PROBE_TIMEOUT_MS : ASK_TIMEOUT_MS,
         .on_reply = on_reply};
     if (client_ask(entering->client, &entering->request) != ERR_OK) {
         entering->is_answered = true;
@@ -101,12 +109,19 @@ static void ask(struct entering *entering)
 static void on_timer_expired(void *data)
 {
     struct entering *entering = data;
+    uint64_t now_ms = env_now_ms(entering->options.env);
 
     if (entering->client != NULL && entering->is_answered) {
         client_destroy(&entering->client);
     }
-    if (entering->client == NULL && !is_settled(entering)) {
-        ask(entering);
+    if (entering->client != NULL) {
+        return;
+    }
+    if (!is_settled(entering)) {
+        ask(entering, false);
+    } else if (now_ms >= entering->probe_ms) {
+        entering->probe_ms = now_ms + PROBE_EVERY_MS;
+        ask(entering, true);
     }
 }
 

@@ -182,3 +182,20 @@ void joining_destroy(struct joining **pointer)
     pki_secret_deinit(&joining->arguments);
     free(joining);
 }
+
+enum err joining_save(struct env *env, const char *dir, const struct join_reply *reply,
+    struct bytes key, struct error *error)
+{
+    const struct data_text files[] = {
+        {DATA_FILE_AUTHORITY_KEY, reply->authority_key},
+        {DATA_FILE_AUTHORITY_CERTIFICATE, reply->authority_certificate},
+        {DATA_FILE_SERVER_KEY, key},
+        {DATA_FILE_SERVER_CERTIFICATE, reply->certificate},
+    };
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
+        err = data_dir_write(env, dir, files[i].file, files[i].content, error);
+    }
+    return err;
+}

@@ -39,4 +39,8 @@ MUST_USE enum err joining_check(
 /* Leaves NULL; accepts NULL inside. */
 void joining_destroy(struct joining **joining);
 
+/* Write the CA and the certificate from `reply`, and `key`, to the data directory of a server. */
+MUST_USE enum err joining_save(struct env *env, const char *dir, const struct join_reply *reply,
+    struct bytes key, struct error *error);
+
 #endif

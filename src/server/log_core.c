@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/log_core.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "log/entry.h"
 #include "server/history/past_reader.h"
 #include "server/history/query_host.h"
+#include "server/join_record.h"
 
 _Static_assert(CORE_ID_SIZE == ENTRY_ID_SIZE, "an id is an id");
 
@@ -18,6 +21,7 @@ struct writing {
 struct reading {
     struct replica_read read;
     struct core_read *asked;
+    const struct log_core *log_core;
 };
 
 static void on_proposal_done(struct proposal *proposal, enum err result, bool is_committed,
@@ -84,10 +88,30 @@ static enum err propose(void *data, struct core_write *write)
     return err;
 }
 
+static void find_leader_api(const struct log_core *log_core, char out[ENV_ADDRESS_MAX])
+{
+    char name[JOIN_RECORD_NAME_MAX];
+    struct replica_status status;
+    struct join_server server;
+    struct object_key key;
+    const struct object *record;
+
+    replica_status(log_core->replica, &status);
+    join_record_name_server(status.leader_id, name);
+    key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_API_SERVERS, "", name);
+    record = state_get(state_machine_state(log_core->machine), &key);
+    if (record != NULL && join_record_decode_server(object_body(record), &server) == ERR_OK) {
+        snprintf(out, ENV_ADDRESS_MAX, "%.*s", TEXT_OF(server.address));
+    }
+}
+
 static void on_read_done(struct replica_read *read, enum err result)
 {
     struct reading *reading = LIST_ITEM(read, struct reading, read);
 
+    if (result == ERR_NO_SPACE) {
+        find_leader_api(reading->log_core, reading->asked->leader);
+    }
     core_answered(reading->asked, result);
     free(reading);
 }
@@ -101,7 +125,8 @@ static enum err read_newest(void *data, struct core_read *asked)
     if (reading == NULL) {
         return ERR_NO_MEMORY;
     }
-    *reading = (struct reading){.read = {.on_done = on_read_done}, .asked = asked};
+    *reading =
+        (struct reading){.read = {.on_done = on_read_done}, .asked = asked, .log_core = log_core};
     err = replica_read(log_core->replica, &reading->read);
     if (err != ERR_OK) {
         free(reading);
@@ -117,6 +142,11 @@ static struct view *view_of(void *data)
 static bool is_alone(void *data)
 {
     return replica_is_alone(((struct log_core *)data)->replica);
+}
+
+static bool is_disk_full(void *data)
+{
+    return replica_is_disk_full(((struct log_core *)data)->replica);
 }
 
 static enum err past_read(void *data, struct core_read_past *asked)
@@ -161,6 +191,7 @@ static const struct core_ops core_ops = {.propose = propose,
     .read = read_newest,
     .view = view_of,
     .is_alone = is_alone,
+    .is_disk_full = is_disk_full,
     .past_read = past_read,
     .catchup = catchup,
     .inquire = inquire,

@@ -68,16 +68,13 @@ static void propose(struct record_writer *writer, const struct operation *operat
     }
 }
 
-void record_writer_put(
-    struct record_writer *writer, const char *resource, const char *name, struct bytes payload)
+void record_writer_put_key(
+    struct record_writer *writer, const struct object_key *key, struct bytes payload)
 {
-    const struct object *before = record_writer_find(writer, resource, name);
+    const struct object *before = state_get(state_machine_state(writer->machine), key);
     uint8_t uid[OBJECT_UID_SIZE];
-    struct operation operation = {.kind = OPERATION_PUT,
-        .key = object_key_of(JOIN_RECORD_GROUP, resource, "", name),
-        .uid = uid,
-        .is_expecting = true,
-        .payload = payload};
+    struct operation operation = {
+        .kind = OPERATION_PUT, .key = *key, .uid = uid, .is_expecting = true, .payload = payload};
 
     if (before != NULL) {
         memcpy(uid, object_uid(before), sizeof uid);
@@ -86,6 +83,14 @@ void record_writer_put(
         env_random(writer->env, uid, sizeof uid);
     }
     propose(writer, &operation);
+}
+
+void record_writer_put(
+    struct record_writer *writer, const char *resource, const char *name, struct bytes payload)
+{
+    struct object_key key = object_key_of(JOIN_RECORD_GROUP, resource, "", name);
+
+    record_writer_put_key(writer, &key, payload);
 }
 
 void record_writer_delete(struct record_writer *writer, const struct object *object)

@@ -43,6 +43,10 @@ const struct object *record_writer_find(
 void record_writer_put(
     struct record_writer *writer, const char *resource, const char *name, struct bytes payload);
 
+/* As record_writer_put(), for an object of any group. */
+void record_writer_put_key(
+    struct record_writer *writer, const struct object_key *key, struct bytes payload);
+
 /* As record_writer_put(), to delete it. */
 void record_writer_delete(struct record_writer *writer, const struct object *object);
 

@@ -24,6 +24,7 @@
 #include "server/metrics_http.h"
 #include "server/port_guard.h"
 #include "server/purger.h"
+#include "server/quota_alert.h"
 #include "server/reactor_host.h"
 
 enum {
@@ -64,6 +65,7 @@ struct server {
     struct api_host *api;
     struct api_registrar *registrar;
     struct level_keeper *levels;
+    struct quota_alert *quota;
     struct reactor_host *reactors;
     struct env_timer *timer; /* Ends the last phase. */
     struct replica_change transfer;
@@ -107,6 +109,7 @@ static void leave(struct server *server)
     history_hosts_close(&server->record);
     api_registrar_close(server->registrar);
     level_keeper_close(server->levels);
+    quota_alert_close(server->quota);
     if (server->api != NULL) {
         api_host_stop(server->api, on_api_stopped, server);
         return;
@@ -331,6 +334,7 @@ static enum err make_replica(struct server *server, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
+    state_machine_set_quota(server->machine, server->options.state_quota);
     state_machine_on_purge(server->machine, on_purge, server);
     purger_on_removed(server->purger, on_removed, server);
     port_guard_init(&server->guard, server->machine, server->peers);
@@ -377,6 +381,9 @@ static enum err make_service(struct server *server, struct error *error)
 
     doorkeeper.levels = server->levels;
     if (err == ERR_OK) {
+        err = quota_alert_create(server->env, server->replica, server->machine, &server->quota);
+    }
+    if (err == ERR_OK) {
         err = doorkeeper_create(&doorkeeper, &server->doorkeeper);
     }
     for (size_t i = 0; i < server->saved.count; i++) {
@@ -402,7 +409,7 @@ static enum err register_api(struct server *server, struct error *error)
         .replica = server->replica,
         .machine = server->machine,
         .server_id = server->identity.server_id,
-        .address = api_host_address(server->api)};
+        .address = server->api != NULL ? api_host_address(server->api) : NULL};
     enum err err = api_registrar_create(&options, &server->registrar);
 
     return err == ERR_OK ? err : error_set(error, err, "cannot start: %s", err_text(err));
@@ -443,11 +450,17 @@ static enum err make_api(struct server *server, struct error *error)
         .data = server};
     enum err err = api_host_create(&options, &server->api, error);
 
-    if (err == ERR_OK) {
-        err = data_dir_write(server->env, server->options.dir, DATA_FILE_API_ADDRESS,
-            bytes_of_string(api_host_address(server->api)), error);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err == ERR_OK ? register_api(server, error) : err;
+    err = data_dir_update(server->env, server->options.dir, DATA_FILE_API_ADDRESS,
+        bytes_of_string(api_host_address(server->api)), error);
+    if (err == ERR_NO_SPACE) { /* Only `reckon kubeconfig` reads the file. */
+        trace(TRACE_WARNING, "server", "%s", error->text);
+        *error = (struct error){0};
+        return ERR_OK;
+    }
+    return err;
 }
 
 static enum err make_reactors(struct server *server, struct error *error)
@@ -484,6 +497,9 @@ static enum err serve(struct server *server, struct error *error)
     }
     if (err == ERR_OK && server->options.api != NULL) {
         err = make_api(server, error);
+    }
+    if (err == ERR_OK) {
+        err = register_api(server, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -573,27 +589,6 @@ static enum err go_on(struct server *server, struct error *error)
 
 /* -- Joining ----------------------------------------------------------------------------------- */
 
-static enum err save_joined(
-    struct server *server, const struct join_reply *reply, struct bytes key, struct error *error)
-{
-    const struct {
-        enum data_file file;
-        struct bytes content;
-    } files[] = {
-        {DATA_FILE_AUTHORITY_KEY, reply->authority_key},
-        {DATA_FILE_AUTHORITY_CERTIFICATE, reply->authority_certificate},
-        {DATA_FILE_SERVER_KEY, key},
-        {DATA_FILE_SERVER_CERTIFICATE, reply->certificate},
-    };
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
-        err = data_dir_write(
-            server->env, server->options.dir, files[i].file, files[i].content, error);
-    }
-    return err;
-}
-
 static void on_joined(
     void *data, const struct join_reply *reply, struct bytes key, const struct error *refusal)
 {
@@ -602,7 +597,7 @@ static void on_joined(
     enum err err = error.code;
 
     if (err == ERR_OK) {
-        err = save_joined(server, reply, key, &error);
+        err = joining_save(server->env, server->options.dir, reply, key, &error);
     }
     if (err == ERR_OK) {
         server->identity.server_id = reply->server_id;
@@ -691,8 +686,9 @@ static enum err check_return(const struct server *server, struct error *error)
     if (server->saved.count > 0 && !server->options.is_fork &&
         strcmp(server->saved.list[0], server->address) != 0) {
         return error_set(error, ERR_INVALID,
-            "the cluster reaches this server at %s, not at %s: a member cannot change its address",
-            server->saved.list[0], server->address);
+            "the cluster knows this server as %s, not %s; to move a cluster's only server, run "
+            "reckon recover --data %s --advertise %s; otherwise remove the member and join again",
+            server->saved.list[0], server->address, server->options.dir, server->address);
     }
     return server->options.token == NULL
                ? ERR_OK
@@ -773,6 +769,7 @@ void server_destroy(struct server **pointer)
     replica_destroy(&server->replica);
     api_registrar_destroy(&server->registrar);
     level_keeper_destroy(&server->levels);
+    quota_alert_destroy(&server->quota);
     reactor_host_destroy(&server->reactors);
     api_host_destroy(&server->api);
     store_start_deinit(&server->start);

@@ -34,6 +34,7 @@ struct server_options {
     uint64_t witness_entries;    /* As witness_keeper_options.entries. */
     uint64_t certificate_ms;     /* How long what it signs is valid; 0: the authority's default. */
     uint64_t journal_size;       /* Bytes; 0: the store's default. */
+    uint64_t state_quota;        /* Bytes (state/size_quota.h); 0: none. */
     uint64_t retention_ms;
     uint64_t retention_bytes;
     uint32_t heartbeat_ms; /* 0: the replica's default, as the next. */

@@ -10,7 +10,9 @@
 #include "server/ahead.h"
 #include "server/clearance.h"
 #include "server/state_query.h"
+#include "state/command_pack.h"
 #include "state/image.h"
+#include "state/size_quota.h"
 
 enum { ANSWER_SIZE_MAX = 4 << 20 }; /* A list ends when its answer is this long. */
 
@@ -24,6 +26,8 @@ struct state_machine {
     struct list listeners;           /* Of struct state_machine_listener. */
     state_machine_purge_fn on_purge; /* NULL: nobody listens. */
     void *purge_data;
+    struct size_quota quota; /* A limit of 0: none. */
+    uint64_t quota_term;     /* In which it was last asked. */
 };
 
 struct machine_image {
@@ -109,6 +113,47 @@ static enum err hear(struct machine *machine, struct bytes body)
         }
     }
     return err;
+}
+
+/* -- The quota --------------------------------------------------------------------------------- */
+
+/* Below the quota a command is not read: its size stands for its growth. */
+static enum err admit(
+    struct machine *machine, const struct machine_command *command, uint64_t *out_growth)
+{
+    AUTO(command_body_deinit) struct command_body body = {0};
+    struct state_machine *self = of(machine);
+    const struct object_map *map = state_map(self->state);
+    struct command_reader reader;
+
+    *out_growth = 0;
+    if (self->quota.limit == 0 || !command_body_is(command->kind)) {
+        return ERR_OK;
+    }
+    if (command->term != self->quota_term) { /* Another leader may have had a higher limit. */
+        self->quota_term = command->term;
+        self->quota.base = 0;
+    }
+    if (size_quota_has_room(&self->quota, map, command->pending)) {
+        *out_growth =
+            command->kind == COMMAND_PACKED ? command_pack_size(command->body) : command->body.size;
+        *out_growth += (uint64_t)command->operations * SIZE_QUOTA_OBJECT_COST;
+        return ERR_OK;
+    }
+    command_body_open(&body, command->kind, command->body);
+    command_body_read(&body, &reader);
+    return size_quota_admit(&self->quota, map, command->pending, &reader, out_growth);
+}
+
+static struct machine_usage usage(struct machine *machine)
+{
+    return (struct machine_usage){
+        .size = size_quota_usage(state_map(of(machine)->state)), .quota = of(machine)->quota.limit};
+}
+
+void state_machine_set_quota(struct state_machine *machine, uint64_t size)
+{
+    machine->quota = (struct size_quota){.limit = size};
 }
 
 /* -- Questions --------------------------------------------------------------------------------- */
@@ -280,6 +325,8 @@ static void install_abort(struct machine *machine)
 }
 
 static const struct machine_ops ops = {
+    .admit = admit,
+    .usage = usage,
     .apply = apply,
     .is_ready = is_ready,
     .hear = hear,

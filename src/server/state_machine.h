@@ -29,6 +29,9 @@ typedef void (*state_machine_purge_fn)(void *data, const struct purge *purge, ui
 void state_machine_on_purge(
     struct state_machine *machine, state_machine_purge_fn on_purge, void *data);
 
+/* Limit the state to `size` bytes while this server leads (state/size_quota.h); 0: no limit. */
+void state_machine_set_quota(struct state_machine *machine, uint64_t size);
+
 /* What the replica drives; lives as long as the machine. */
 struct machine *state_machine_of(struct state_machine *machine);
 

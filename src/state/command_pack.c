@@ -39,6 +39,20 @@ enum err command_pack_open(struct bytes packed, struct buffer *out)
     return err == ERR_OK && count != said ? ERR_MALFORMED : err;
 }
 
+uint64_t command_pack_size(struct bytes packed)
+{
+    struct pack_reader reader;
+    uint64_t size;
+
+    pack_reader_init(&reader, packed);
+    (void)pack_read_array(&reader, COMMAND_OPERATIONS_MAX);
+    if (pack_reader_result(&reader) != ERR_OK) {
+        return 0;
+    }
+    size = compression_size(bytes_of(packed.base + reader.at, packed.size - reader.at));
+    return size <= COMMAND_WHOLE_MAX ? size : 0;
+}
+
 enum err command_pack_make_stripped(struct bytes operations, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = COMMAND_WHOLE_MAX};

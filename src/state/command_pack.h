@@ -21,7 +21,10 @@ MUST_USE enum err command_pack_make(struct bytes body, struct buffer *out);
  * says outside; ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err command_pack_open(struct bytes packed, struct buffer *out);
 
-/* The same for what command_strip() left of such a body. */
+/* The size of the body that command_pack_open() would append, without unpacking it. */
+uint64_t command_pack_size(struct bytes packed);
+
+/* Pack and open what command_strip() left of such a body. */
 MUST_USE enum err command_pack_make_stripped(struct bytes operations, struct buffer *out);
 MUST_USE enum err command_pack_open_stripped(struct bytes packed, struct buffer *out);
 

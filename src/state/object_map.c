@@ -395,6 +395,11 @@ static bool is_behind_all(const struct object_map_node *node, struct bytes key)
     return bytes_compare(key_at(node, node->count - 1u), key) < 0;
 }
 
+static uint64_t size_of(const struct object *object)
+{
+    return object_key_encoded(object).size + object_body(object).size;
+}
+
 struct object *object_map_put(struct object_map *map, struct object *object)
 {
     struct bytes key = object_key_encoded(object);
@@ -424,9 +429,11 @@ struct object *object_map_put(struct object_map *map, struct object *object)
         node = child;
     }
     at = position_of(node, key, &is_equal);
+    map->size += size_of(object);
     if (is_equal) {
         struct object *old = node->items[at];
 
+        map->size -= size_of(old);
         node->items[at] = object;
         return old;
     }
@@ -532,6 +539,7 @@ struct object *object_map_delete(struct object_map *map, struct bytes key)
     object = node->items[at];
     node_shift(node, at + 1, at);
     map->count--;
+    map->size -= size_of(object);
     shrink(map);
     return object;
 }

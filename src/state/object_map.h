@@ -35,6 +35,7 @@ struct object_map_node;
 struct object_map {
     struct object_map_node *root; /* NULL where the map is empty. */
     uint64_t count;               /* Objects. */
+    uint64_t size;                /* Bytes of their keys and bodies. */
 };
 
 /* A place in a map; valid while the map lives and does not change. */

@@ -181,6 +181,11 @@ struct view *state_view(const struct state *state)
     return view_create(&state->map, &state->indexes, &state->heard, &stat);
 }
 
+const struct object_map *state_map(const struct state *state)
+{
+    return &state->map;
+}
+
 struct object *state_get(const struct state *state, const struct object_key *key)
 {
     struct object_key_bytes encoded;

@@ -62,6 +62,9 @@ struct view *state_view(const struct state *state);
 /* As view_stat() of state_view(). */
 struct view_stat state_stat(const struct state *state);
 
+/* The objects; valid until the state next changes. */
+const struct object_map *state_map(const struct state *state);
+
 /* NULL where there is none; the object is the state's. */
 struct object *state_get(const struct state *state, const struct object_key *key);
 

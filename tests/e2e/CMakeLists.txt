@@ -40,8 +40,12 @@ endforeach()
 e2e_test(fork fork)
 # The page of `reckon browse`, in a browser.
 e2e_test(browse browse)
+# Servers without nodes: full disks, the state quota, and `reckon recover` after a crash under load.
+foreach(name full_disk state_quota recover)
+    e2e_test(${name} ${name})
+endforeach()
 
 # These also run without --full.
-foreach(name kubectl_3 rollout_1 transcript_calm history rollback services)
+foreach(name kubectl_3 rollout_1 transcript_calm history rollback services recover)
     set_property(TEST e2e/${name} APPEND PROPERTY LABELS core)
 endforeach()

@@ -99,7 +99,7 @@ static void exec_server(
     _exit(127);
 }
 
-static int await_end(struct reckon_rig *rig, int number)
+int reckon_rig_await_end(struct reckon_rig *rig, int number)
 {
     int status;
 
@@ -146,7 +146,7 @@ int reckon_rig_start(struct reckon_rig *rig, int number, const char *token, ...)
     }
     close(ends[1]);
     return await_serving(rig, number, ends[0], has_metrics) ? RECKON_RIG_SERVING
-                                                            : await_end(rig, number);
+                                                            : reckon_rig_await_end(rig, number);
 }
 
 void reckon_rig_start_cluster(struct reckon_rig *rig, int count)
@@ -168,7 +168,7 @@ int reckon_rig_stop(struct reckon_rig *rig, int number, int signal)
 {
     assert_int_not_equal(rig->servers[number].pid, 0);
     assert_int_equal(kill(rig->servers[number].pid, signal), 0);
-    return await_end(rig, number);
+    return reckon_rig_await_end(rig, number);
 }
 
 /* -- Subcommands ------------------------------------------------------------------------------- */
@@ -291,4 +291,49 @@ uint64_t reckon_rig_figure(struct reckon_rig *rig, int number, const char *name)
     at = strstr(rig->out, key);
     assert_non_null(at);
     return strtoull(at + strlen(key), NULL, 10);
+}
+
+static uint64_t offline_figure(struct reckon_rig *rig, int number, const char *quoted_name)
+{
+    const char *at;
+
+    assert_int_equal(reckon_rig_run(rig, "log", "stat", "--offline", "--json", "--data",
+                         rig->servers[number].data, NULL),
+        0);
+    at = strstr(rig->out, quoted_name);
+    assert_non_null(at);
+    return strtoull(at + strlen(quoted_name) + 1, NULL, 10);
+}
+
+int reckon_rig_kill_unarchived(struct reckon_rig *rig, int number)
+{
+    int count = 0;
+
+    for (;;) {
+        for (int i = 0; i < 10; i++) {
+            char name[64];
+
+            snprintf(name, sizeof name, "/things//%d", count++);
+            reckon_rig_wait(
+                rig, "", "object", "put", name, "--data", rig->servers[number].data, NULL);
+        }
+        (void)reckon_rig_stop(rig, number, SIGKILL);
+        if (offline_figure(rig, number, "\"lastIndex\"") >
+            offline_figure(rig, number, "\"archivedIndex\"")) {
+            return count;
+        }
+        assert_int_equal(reckon_rig_start(rig, number, NULL, NULL), RECKON_RIG_SERVING);
+    }
+}
+
+void reckon_rig_assert_things(struct reckon_rig *rig, int number, int count)
+{
+    reckon_rig_wait(
+        rig, "", "object", "list", "/things", "--json", "--data", rig->servers[number].data, NULL);
+    for (int i = 0; i < count; i++) {
+        char name[64];
+
+        snprintf(name, sizeof name, "/things//%d\"", i);
+        assert_non_null(strstr(rig->out, name));
+    }
 }

@@ -53,6 +53,16 @@ int reckon_rig_run(struct reckon_rig *rig, ...);
 /* The same until the exit code is 0 and `text` stands in what was printed. */
 void reckon_rig_wait(struct reckon_rig *rig, const char *text, ...);
 
+/* Wait until the server exits by itself; returns its exit code. */
+int reckon_rig_await_end(struct reckon_rig *rig, int number);
+
+/* Kill the server at a moment when its journal holds acknowledged writes that its archive lacks.
+ * Returns how many objects /things//N (N from 0) were written for that. */
+int reckon_rig_kill_unarchived(struct reckon_rig *rig, int number);
+
+/* Assert that the server has the first `count` of those objects. */
+void reckon_rig_assert_things(struct reckon_rig *rig, int number, int count);
+
 /* A token for one server, valid until the next call. */
 const char *reckon_rig_token(struct reckon_rig *rig, int number);
 

@@ -183,6 +183,26 @@ static void retry(struct slot *slot, struct api_request *request, enum err err, 
     list_push_front(&client->waiting, &request->link);
 }
 
+static bool is_stream(const struct slot *slot)
+{
+    return slot->request != NULL && slot->request->on_line != NULL;
+}
+
+/* Leave the server: its streams end, too. */
+static void leave_address(struct api_client *client, size_t address)
+{
+    if (address == client->address) {
+        client->address = (client->address + 1) % client->addresses_count;
+    }
+    for (size_t i = 0; i < SLOTS; i++) {
+        struct slot *slot = &client->slots[i];
+        if (slot->connection != NULL && slot->address == address && client->addresses_count > 1 &&
+            (slot->request == NULL || is_stream(slot))) {
+            slot->is_doomed = true;
+        }
+    }
+}
+
 static void on_ended(void *data, enum err result, const char *text, bool is_sent)
 {
     struct slot *slot = data;
@@ -194,7 +214,11 @@ static void on_ended(void *data, enum err result, const char *text, bool is_sent
     if (request == NULL) {
         return;
     }
-    if (result == ERR_OK) {
+    if (result == ERR_OK && api_connection_reply(slot->connection)->code == 307) {
+        /* Its disk is full: it did nothing, and its watches deliver nothing new. */
+        leave_address(slot->client, slot->address);
+        retry(slot, request, ERR_UNAVAILABLE, "the disk of the server is full");
+    } else if (result == ERR_OK) {
         answer_reply(slot, request);
     } else if (request->on_line != NULL && api_connection_reply(slot->connection)->code != 0) {
         answer_failure(slot->client, request, result, text); /* A stream that had begun. */
@@ -233,11 +257,6 @@ static void on_progress(void *data, struct http_reply *reply, struct buffer *bod
 static const struct api_connection_hooks hooks = {.on_progress = on_progress, .on_ended = on_ended};
 
 /* -- Slots ------------------------------------------------------------------------------------- */
-
-static bool is_stream(const struct slot *slot)
-{
-    return slot->request != NULL && slot->request->on_line != NULL;
-}
 
 /* A connection that is idle, or room for one; NULL where all are in use. */
 static struct slot *find_slot(struct api_client *client, bool for_stream)
@@ -333,21 +352,6 @@ static void dispatch(struct api_client *client)
             slot->is_doomed = true;
             retry(slot, request, err, err_text(err));
             next = client->waiting.next;
-        }
-    }
-}
-
-/* Leave the server: its streams end, too. */
-static void leave_address(struct api_client *client, size_t address)
-{
-    if (address == client->address) {
-        client->address = (client->address + 1) % client->addresses_count;
-    }
-    for (size_t i = 0; i < SLOTS; i++) {
-        struct slot *slot = &client->slots[i];
-        if (slot->connection != NULL && slot->address == address && client->addresses_count > 1 &&
-            (slot->request == NULL || is_stream(slot))) {
-            slot->is_doomed = true;
         }
     }
 }

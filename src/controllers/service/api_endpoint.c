@@ -17,6 +17,7 @@
 #include "controllers/roster.h"
 #include "controllers/service/slice_labels.h"
 #include "schema/builtin.h"
+#include "state/fork.h"
 
 #define NAME "kubernetes"
 #define SKIP_MIRROR "endpointslice.kubernetes.io/skip-mirror"
@@ -33,6 +34,7 @@ struct server {
 struct servers {
     struct server items[SERVERS_MAX];
     uint32_t count;
+    bool has_any; /* Some member serves the API, if only where pods cannot reach it. */
 };
 
 static bool is_ours(const struct object *object)
@@ -81,6 +83,7 @@ static enum err read_record(
     enum err err = doc_msgpack_decode(object_body(object), input->arena, &body, NULL);
 
     if (err == ERR_OK && !tree_is_true(&body, "removed")) {
+        servers->has_any = true;
         add_server(servers, tree_text(&body, "address"));
     }
     return err;
@@ -270,6 +273,29 @@ static enum err put_slice(const struct reactor_input *input, struct tree *tree,
         SLICE_LABELS_SERVICE, NAME, &made, reaction);
 }
 
+/* No member can be reached from pods: what is listed is the address of a former server. */
+static enum err forget_all(
+    const struct reactor_input *input, const struct servers *servers, struct reaction *reaction)
+{
+    static const enum builtin builtins[] = {KIND_ENDPOINT_SLICE, KIND_ENDPOINTS};
+
+    for (size_t i = 0; i < sizeof builtins / sizeof builtins[0]; i++) {
+        const struct schema_kind *kind = builtin_kind(builtins[i]);
+        struct object_key key = object_key_of(kind->stored_group, kind->plural, "default", NAME);
+        const struct object *object;
+        struct doc doc;
+        enum err err = lookup_object(input, &key, &doc, &object);
+
+        if (err == ERR_OK && object != NULL) {
+            err = reaction_decide(reaction, DECISION_DELETE, kind, doc);
+        }
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return forget_others(input, servers, reaction);
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct servers servers = {.count = 0};
@@ -280,8 +306,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     tree_init(&tree, input->arena);
     out_reaction->again_ms = input->now_ms + LOOK_MS;
     out_reaction->is_separate = true;
-    if (err != ERR_OK || servers.count == 0) {
-        return err; /* Somebody must be there: it is only not known yet where. */
+    if (err != ERR_OK || !servers.has_any) {
+        return err; /* Some server is running; its address is not known yet. */
+    }
+    if (servers.count == 0) {
+        return view_is_fork(input->view, NULL) ? ERR_OK : forget_all(input, &servers, out_reaction);
     }
     for (uint32_t i = 0; i < servers.count && err == ERR_OK; i++) {
         struct doc subset = doc_object();
@@ -303,4 +332,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor api_endpoint_reactor = {
-    .name = "kubernetes-service-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "kubernetes-service-controller", .version = 2, .on_change = on_change, .react = react};

@@ -162,14 +162,14 @@ static void one_changed_bit_is_found_and_leaves_nothing(void **cmocka_state)
         flip_bit(file, offsets[i]);
         assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[2].data, NULL),
             EXIT_CODE_DAMAGED);
-        assert_non_null(strstr(rig.err, "it is damaged"));
+        assert_non_null(strstr(rig.err, "is damaged"));
         assert_int_equal(access(rig.servers[2].data, F_OK), -1);
         assert_int_equal(access(half, F_OK), -1);
         flip_bit(file, offsets[i]);
     }
-    /* Earlier versions wrote no seal. */
     assert_int_equal(truncate(file, size_of(file) - 64), 0);
-    assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[2].data, NULL), 0);
+    assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[2].data, NULL),
+        EXIT_CODE_DAMAGED);
     assert_int_equal(truncate(file, size_of(file) - 1), 0);
     assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[3].data, NULL),
         EXIT_CODE_DAMAGED);
@@ -235,6 +235,39 @@ static void without_room_a_backup_is_refused_at_once(void **cmocka_state)
     assert_int_equal(umount(small), 0);
 }
 
+/* The archive alone lacks the acknowledged writes that are still in the journal. */
+static void a_data_directory_and_its_files_are_no_backups(void **cmocka_state)
+{
+    static const char *const names[] = {"", "archive", "journal-00", "lock", "pki/ca.key"};
+
+    (void)cmocka_state;
+    reckon_rig_start_cluster(&rig, 1);
+    (void)reckon_rig_kill_unarchived(&rig, 1);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        char file[128];
+
+        snprintf(file, sizeof file, "%s/%s", rig.servers[1].data, names[i]);
+        assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[2].data, NULL),
+            EXIT_CODE_DAMAGED);
+        assert_non_null(strstr(rig.err, "reckon recover"));
+        assert_int_equal(access(rig.servers[2].data, F_OK), -1);
+    }
+}
+
+/* Written by version 0.1.0, which added no checksum, after `reckon object put /things//0`. */
+static void a_backup_of_the_first_release_is_restored(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_start_cluster(&rig, 1); /* For a free port. */
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    assert_int_equal(reckon_rig_run(&rig, "restore", TESTS_DIR "/golden/backup-1.bin", "--data",
+                         rig.servers[2].data, "--advertise", rig.servers[1].address, NULL),
+        0);
+    strcpy(rig.servers[2].address, rig.servers[1].address);
+    assert_int_equal(reckon_rig_start(&rig, 2, NULL, NULL), RECKON_RIG_SERVING);
+    reckon_rig_assert_things(&rig, 2, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -246,6 +279,9 @@ int main(void)
             one_changed_bit_is_found_and_leaves_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(without_room_a_restore_is_refused_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(without_room_a_backup_is_refused_at_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_data_directory_and_its_files_are_no_backups, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_backup_of_the_first_release_is_restored, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

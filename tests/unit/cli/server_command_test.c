@@ -77,7 +77,7 @@ static void a_member_comes_back_to_its_place_only(void **cmocka_state)
     assert_int_equal(reckon_rig_run(&rig, "server", "--data", rig.servers[1].data, "--listen",
                          "127.0.0.1:0", NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "a member cannot change its address"));
+    assert_non_null(strstr(rig.err, "reckon recover --data"));
     assert_non_null(strstr(rig.err, rig.servers[1].address));
     /* Its own cluster's token does no harm, that of another one was meant for another directory. */
     assert_int_equal(reckon_rig_start(&rig, 1, token, NULL), RECKON_RIG_SERVING);

@@ -78,12 +78,46 @@ static void who_is_away_is_told_to_be(void **cmocka_state)
         NULL);
 }
 
+static void wait_until_unlisted(int number, const char *name)
+{
+    do {
+        reckon_rig_wait(&rig, "", "object", "list", JOIN_RECORD_GROUP "/" JOIN_RECORD_API_SERVERS,
+            "--json", "--data", rig.servers[number].data, NULL);
+    } while (strstr(rig.out, name) != NULL);
+}
+
+static void a_restored_cluster_forgets_its_former_members(void **cmocka_state)
+{
+    char file[96];
+
+    (void)cmocka_state;
+    snprintf(file, sizeof file, "%s/backup", rig.dir);
+    start_and_list("127.0.0.1:0");
+    start_further(2);
+    reckon_rig_wait(&rig, "apiservers//2\"", "object", "list",
+        JOIN_RECORD_GROUP "/" JOIN_RECORD_API_SERVERS, "--json", "--data", rig.servers[1].data,
+        NULL);
+    assert_int_equal(reckon_rig_run(&rig, "backup", file, "--data", rig.servers[1].data, NULL), 0);
+    reckon_rig_stop(&rig, 1, SIGKILL);
+    reckon_rig_stop(&rig, 2, SIGKILL);
+    assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[3].data,
+                         "--advertise", rig.servers[1].address, NULL),
+        0);
+    strcpy(rig.servers[3].address, rig.servers[1].address);
+    /* Started without an API, it also withdraws its own record. */
+    assert_int_equal(reckon_rig_start(&rig, 3, NULL, NULL), RECKON_RIG_SERVING);
+    wait_until_unlisted(3, "apiservers//2\"");
+    wait_until_unlisted(3, "apiservers//1\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_are_told_where_the_api_is, setup, teardown),
         cmocka_unit_test_setup_teardown(nobody_is_told_a_wildcard, setup, teardown),
         cmocka_unit_test_setup_teardown(who_is_away_is_told_to_be, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_restored_cluster_forgets_its_former_members, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -288,6 +288,144 @@ static void another_authority_is_followed_once_it_can_be_written(void **cmocka_s
     }
 }
 
+static void assert_valid_now(enum data_file file)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+
+    assert_int_equal(data_dir_read(env, DIR_NAME, file, &text, NULL), ERR_OK);
+    assert_int_equal(pki_certificate_verify(buffer_bytes(&authority.certificate),
+                         buffer_bytes(&text), env_wall_ms(env), NULL),
+        ERR_OK);
+}
+
+static void jump_days(int64_t days)
+{
+    env_sim_host_jump_wall(machine, days * (int64_t)DAY_MS);
+}
+
+static void start_ahead_then_correctly(void)
+{
+    struct certificates *certificates = begin();
+
+    certificates_destroy(&certificates);
+    jump_days(-400);
+    certificates = begin();
+    assert_valid_now(DATA_FILE_SERVER_CERTIFICATE);
+    assert_valid_now(DATA_FILE_ADMIN_CERTIFICATE);
+    certificates_destroy(&certificates);
+}
+
+static void certificates_from_a_clock_that_was_ahead_are_replaced_at_start(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(certificates_make_admin(env, DIR_NAME, &authority, NULL), ERR_OK);
+    jump_days(400);
+    start_ahead_then_correctly();
+}
+
+static void a_ca_from_a_clock_that_was_ahead_stays_usable(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(certificates_make_admin(env, DIR_NAME, &authority, NULL), ERR_OK);
+    start_ahead_then_correctly();
+}
+
+/* At 100 days the server's own certificate is kept, but the API's was issued for the wrong time. */
+static void a_clock_correction_renews_certificates_while_the_server_runs(void **cmocka_state)
+{
+    static const int64_t errors[] = {400, 100, -400, -20 * 365};
+    struct certificates *certificates = begin();
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
+        certificates_destroy(&certificates);
+        jump_days(errors[i]);
+        certificates = begin();
+        jump_days(-errors[i]);
+        renewals = 0;
+        env_sim_run_until(sim, env_sim_now_ns(sim) + UINT64_C(300000) * ENV_SIM_MS);
+        assert_int_equal(renewals, 1);
+        assert_valid_now(DATA_FILE_SERVER_CERTIFICATE);
+    }
+    certificates_destroy(&certificates);
+}
+
+static void an_expired_certificate_is_replaced_on_a_full_disk(void **cmocka_state)
+{
+    struct certificates *certificates = begin();
+    struct env_sim_disk_options disk = {.capacity = env_sim_host_disk_used(machine)};
+
+    (void)cmocka_state;
+    certificates_destroy(&certificates);
+    jump_days(400);
+    env_sim_host_set_disk(machine, &disk);
+    certificates = begin();
+    assert_true(certificates_end_ms(certificates) > env_wall_ms(env));
+    env_sim_host_set_disk(machine, &(struct env_sim_disk_options){0});
+    run_for_days(1);
+    assert_valid_now(DATA_FILE_SERVER_CERTIFICATE);
+    certificates_destroy(&certificates);
+}
+
+/* Change the character at `at` of the file, and return the original in `out_text`. */
+static void damage(enum data_file file, size_t at, struct buffer *out_text)
+{
+    uint8_t before;
+
+    buffer_clear(out_text);
+    assert_int_equal(data_dir_read(env, DIR_NAME, file, out_text, NULL), ERR_OK);
+    before = out_text->base[at];
+    out_text->base[at] = before == 'A' ? 'g' : 'A';
+    assert_int_equal(data_dir_write(env, DIR_NAME, file, buffer_bytes(out_text), NULL), ERR_OK);
+    out_text->base[at] = before;
+}
+
+enum { PRIVATE_HALF_AT = 85 }; /* In the PEM text of a P-256 key. */
+
+static void a_damaged_server_key_is_replaced(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    struct certificates *certificates = begin();
+    struct pki_identity first, second;
+
+    (void)cmocka_state;
+    read_file(DATA_FILE_SERVER_CERTIFICATE, &first);
+    certificates_destroy(&certificates);
+    damage(DATA_FILE_SERVER_KEY, PRIVATE_HALF_AT, &text);
+    certificates = begin();
+    read_file(DATA_FILE_SERVER_CERTIFICATE, &second);
+    assert_string_not_equal(second.serial, first.serial);
+    assert_shows(certificates, &second);
+    certificates_destroy(&certificates);
+}
+
+static void a_damaged_ca_file_is_refused_by_name(void **cmocka_state)
+{
+    static const struct {
+        enum data_file file;
+        size_t at;
+        const char *text;
+    } cases[] = {{DATA_FILE_AUTHORITY_KEY, 2, "ca.key is damaged"},
+        {DATA_FILE_AUTHORITY_KEY, PRIVATE_HALF_AT, "ca.key is damaged"},
+        {DATA_FILE_AUTHORITY_KEY, 170, "ca.key is damaged"},
+        {DATA_FILE_AUTHORITY_CERTIFICATE, 60, "ca.crt is damaged"},
+        {DATA_FILE_AUTHORITY_CERTIFICATE, 300, "ca.crt is damaged"}};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        AUTO(authority_deinit) struct authority loaded = {0};
+        struct error error = {0};
+
+        authority_init(&loaded, cluster_id);
+        damage(cases[i].file, cases[i].at, &text);
+        assert_int_equal(authority_load(env, DIR_NAME, &loaded, &error), ERR_CORRUPT);
+        assert_non_null(strstr(error.text, cases[i].text));
+        assert_int_equal(
+            data_dir_write(env, DIR_NAME, cases[i].file, buffer_bytes(&text), NULL), ERR_OK);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +441,16 @@ int main(void)
             an_administrators_certificate_without_its_key_is_replaced, setup, teardown),
         cmocka_unit_test_setup_teardown(
             another_authority_is_followed_once_it_can_be_written, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            certificates_from_a_clock_that_was_ahead_are_replaced_at_start, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_ca_from_a_clock_that_was_ahead_stays_usable, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_clock_correction_renews_certificates_while_the_server_runs, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_expired_certificate_is_replaced_on_a_full_disk, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_server_key_is_replaced, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_ca_file_is_refused_by_name, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

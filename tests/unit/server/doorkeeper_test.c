@@ -233,7 +233,7 @@ static void who_was_never_let_in_cannot_enter(void **cmocka_state)
 
     (void)cmocka_state;
     enter("server:9", "new.example:1", &answer);
-    assert_int_equal(answer.result, ERR_GONE);
+    assert_int_equal(answer.result, ERR_CONFLICT);
     assert_non_null(strstr(answer.text, "server 9 is not known to the cluster"));
 }
 

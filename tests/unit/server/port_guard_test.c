@@ -11,6 +11,7 @@
 #include "base/auto.h"
 #include "log/entry.h"
 #include "state/command.h"
+#include "support/packed.h"
 #include "support/posix_world.h"
 
 /* Make or delete an object in the entry `index`. */
@@ -61,10 +62,47 @@ static void the_state_says_whose_certificate_is_taken(void **cmocka_state)
     posix_world_deinit(&world);
 }
 
+/* A server without a leader accepts servers that it does not know, which may have joined since. */
+static void a_removed_server_is_not_accepted_as_a_guest(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer record = {.size_max = 4096};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 4096};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = object_key_of("reckon.dev", "servers", "", "2"),
+        .uid = (const uint8_t *)"0123456789abcdef",
+        .payload = packed(&record, "{'removed': true}")};
+    struct machine_entry entry = {
+        .kind = COMMAND_OBJECTS, .operations = 1, .index = 1, .revision = 1};
+    struct peers_options options = {.id = 1, .address = "192.0.2.1:1"};
+    struct state_machine *machine = NULL;
+    struct port_guard guard = {0};
+    struct peers *peers = NULL;
+    struct posix_world world;
+
+    (void)cmocka_state;
+    posix_world_init(&world);
+    assert_int_equal(state_machine_create(NULL, &machine), ERR_OK);
+    assert_int_equal(peers_create(world.env, &options, &peers), ERR_OK);
+    port_guard_init(&guard, machine, peers);
+    peers_set_open(peers, true);
+    assert_true(peers_is_welcome(peers, 2));
+    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
+    entry.body = buffer_bytes(&body);
+    assert_int_equal(
+        state_machine_of(machine)->ops->apply(state_machine_of(machine), &entry), ERR_OK);
+    assert_false(peers_is_welcome(peers, 2));
+    assert_true(peers_is_welcome(peers, 3));
+    port_guard_deinit(&guard);
+    peers_destroy(&peers);
+    state_machine_destroy(&machine);
+    posix_world_deinit(&world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_state_says_whose_certificate_is_taken),
+        cmocka_unit_test(a_removed_server_is_not_accepted_as_a_guest),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

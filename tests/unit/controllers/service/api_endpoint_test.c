@@ -107,12 +107,28 @@ static void other_ports_have_slices_of_their_own(void **cmocka_state)
     crew_rig_deinit(&rig);
 }
 
+/* As after a restore onto a loopback address. */
+static void former_addresses_go_even_if_no_server_can_replace_them(void **cmocka_state)
+{
+    struct crew_rig rig;
+    (void)cmocka_state;
+
+    begin(&rig);
+    put_record(&rig, "apiservers", "1", "127.0.0.1:0", false);
+    put_record(&rig, "apiservers", "2", "10.0.0.2:6443", true);
+    crew_rig_wait(&rig, 1000);
+    assert_int_equal(crew_rig_count(&rig, "endpointslices"), 0);
+    assert_int_equal(crew_rig_count(&rig, "endpoints"), 0);
+    crew_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_service_leads_to_every_server),
         cmocka_unit_test(nobody_is_led_to_who_is_away),
         cmocka_unit_test(other_ports_have_slices_of_their_own),
+        cmocka_unit_test(former_addresses_go_even_if_no_server_can_replace_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

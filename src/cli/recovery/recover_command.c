@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon recover: turn the data directory of a stopped server into a one-member cluster, in place.
+ *
+ * The CA, the cluster ID and the whole log are kept, journal included. One journal record adds the
+ * new membership and an entry that marks every other server as removed and revokes its
+ * certificates. Running the command again is harmless, so an interrupted run is simply repeated.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "api/revocation.h"
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "cli/arguments.h"
+#include "cli/new_cluster.h"
+#include "cli/recovery/stopped_server.h"
+#include "log/archive_lmdb.h"
+#include "server/address_book.h"
+#include "server/certificates.h"
+#include "server/data_dir.h"
+#include "server/join_record.h"
+#include "state/fork.h"
+
+enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024 };
+
+/* -- The entry that locks out the former members ----------------------------------------------- */
+
+struct lockout {
+    struct env *env;
+    const struct view *view;
+    struct arena arena; /* Owns what the operations point to. */
+    struct operation operations[OPERATIONS_MAX];
+    uint32_t count;
+};
+
+static void lockout_deinit(struct lockout *lockout)
+{
+    arena_deinit(&lockout->arena);
+}
+
+static struct bytes keep(struct lockout *lockout, struct bytes bytes)
+{
+    uint8_t *copy = arena_alloc(&lockout->arena, bytes.size);
+
+    if (copy != NULL) {
+        memcpy(copy, bytes.base, bytes.size);
+    }
+    return bytes_of(copy, copy != NULL ? bytes.size : 0);
+}
+
+/* Put `payload` at `key`; an empty payload deletes the object if it exists. */
+static enum err add_operation(struct lockout *lockout, struct object_key key, struct bytes payload)
+{
+    const struct object *object = view_get(lockout->view, &key);
+    struct operation operation = {.kind = OPERATION_DELETE, .key = key};
+    uint8_t uid[OBJECT_UID_SIZE];
+
+    if (payload.size == 0 && object == NULL) {
+        return ERR_OK;
+    }
+    if (lockout->count == OPERATIONS_MAX) {
+        return ERR_TOO_MANY;
+    }
+    env_random(lockout->env, uid, sizeof uid);
+    operation.key.name = keep(lockout, key.name);
+    operation.uid =
+        object != NULL ? object_uid(object) : keep(lockout, bytes_of(uid, sizeof uid)).base;
+    if (payload.size > 0) {
+        operation.kind = OPERATION_PUT;
+        operation.payload = keep(lockout, payload);
+    }
+    if (operation.key.name.size == 0 || operation.uid == NULL ||
+        operation.payload.size != payload.size) {
+        return ERR_NO_MEMORY;
+    }
+    lockout->operations[lockout->count++] = operation;
+    return ERR_OK;
+}
+
+/* Write what `reckon member remove` writes, or with `is_removed` false undo it. */
+static enum err set_server(
+    struct lockout *lockout, uint64_t id, struct bytes address, bool is_removed)
+{
+    AUTO(buffer_deinit) struct buffer record = {.size_max = BODY_MAX};
+    AUTO(buffer_deinit) struct buffer revocation = {.size_max = BODY_MAX};
+    const struct join_server server = {.address = address, .is_removed = is_removed};
+    char name[JOIN_RECORD_NAME_MAX];
+    char credential[CREDENTIAL_ID_MAX + 1];
+    enum err err = join_record_encode_server(&server, &record);
+
+    if (err == ERR_OK && is_removed) {
+        err = revocation_encode(
+            env_wall_ms(lockout->env), "the server was removed by reckon recover", &revocation);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    join_record_name_server(id, name);
+    credential_name_server(id, credential);
+    err = add_operation(lockout, object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name),
+        buffer_bytes(&record));
+    return err == ERR_OK ? add_operation(lockout, revocation_key(bytes_of_string(credential)),
+                               buffer_bytes(&revocation))
+                         : err;
+}
+
+/* Servers that were given an ID and a certificate but are not members yet. */
+static enum err remove_joining(struct lockout *lockout, const struct stopped_server *server)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *object;
+    enum err err = object_key_range_of(bytes_of_string(JOIN_RECORD_GROUP),
+        bytes_of_string(JOIN_RECORD_SERVERS), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, lockout->view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct join_server record;
+        struct object_key key;
+        uint64_t id;
+
+        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+            text_read_uint(key.name, &id) && id != server->log.identity.server_id &&
+            members_find(&server->members, id) == NULL &&
+            join_record_decode_server(object_body(object), &record) == ERR_OK &&
+            !record.is_removed) {
+            err = set_server(lockout, id, record.address, true);
+        }
+    }
+    return err;
+}
+
+static enum err encode_lockout(const struct stopped_server *server, const char *address,
+    struct buffer *out_header, struct buffer *out_body)
+{
+    AUTO(lockout_deinit) struct lockout lockout = {.env = server->log.env, .view = server->view};
+    uint64_t own_id = server->log.identity.server_id;
+    struct entry_header header = {.kind = COMMAND_OBJECTS,
+        .time_ms = env_wall_ms(lockout.env),
+        .actor = {.user = bytes_of_string("system:reckon"),
+            .method = bytes_of_string("server"),
+            .agent = bytes_of_string("reckon/" RECKON_VERSION),
+            .command = bytes_of_string("reckon recover")}};
+    enum err err;
+
+    arena_init(&lockout.arena, (size_t)OPERATIONS_MAX * BODY_MAX);
+    err = set_server(&lockout, own_id, bytes_of_string(address), false);
+    for (uint32_t i = 0; err == ERR_OK && i < server->members.count; i++) {
+        const struct member *member = &server->members.items[i];
+
+        if (member->id != own_id) {
+            err = set_server(&lockout, member->id, bytes_of_string(member->address), true);
+        }
+    }
+    if (err == ERR_OK) {
+        err = remove_joining(&lockout, server);
+    }
+    if (err == ERR_OK) {
+        err = join_record_encode_body(lockout.env, lockout.operations, lockout.count, out_body);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    header.operations = lockout.count;
+    client_make_id(lockout.env, &header.id);
+    entry_body_hash(buffer_bytes(out_body), header.body_hash);
+    return entry_header_encode(&header, out_header);
+}
+
+/* -- Writing ----------------------------------------------------------------------------------- */
+
+struct recovery {
+    struct env *env;
+    const char *dir;
+    struct stopped_server server;
+    struct authority authority;
+    struct address_book book; /* Only the server's own address. */
+};
+
+static void recovery_deinit(struct recovery *recovery)
+{
+    stopped_server_close(&recovery->server);
+    authority_deinit(&recovery->authority);
+}
+
+/* The log comes last: if a file cannot be written, the membership is unchanged. */
+static enum err write_locked(struct recovery *recovery, struct store *store,
+    const struct store_start *start, const struct entry *lockout, struct error *error)
+{
+    const struct certificates_options certificates = {.env = recovery->env,
+        .dir = recovery->dir,
+        .authority = &recovery->authority,
+        .server_id = start->identity.server_id,
+        .address = recovery->book.list[0]};
+    enum err err;
+
+    if (store_start_last(start) != recovery->server.last_index ||
+        start->term != recovery->server.log.term) {
+        return error_set(error, ERR_BUSY, "a server ran on %s meanwhile; try again", recovery->dir);
+    }
+    err = certificates_make_server(&certificates, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = address_book_save(&recovery->book, recovery->env, recovery->dir, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return new_cluster_write_members(store, start, recovery->book.list[0], lockout, error);
+}
+
+static enum err write_recovery(struct recovery *recovery, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+    AUTO(store_start_deinit) struct store_start start = {0};
+    AUTO(store_close) struct store *store = NULL;
+    const struct store_options options = {.dir = recovery->dir,
+        .archive_ops = &archive_lmdb_ops,
+        .journal_size = STORE_JOURNAL_SIZE_DEFAULT};
+    enum err err = encode_lockout(&recovery->server, recovery->book.list[0], &header, &body);
+
+    if (err != ERR_OK) {
+        return error_set(error, err, "cannot remove the other members: %s", err_text(err));
+    }
+    data_log_close(&recovery->server.log); /* The store takes the lock over. */
+    err = store_open(recovery->env, &options, &store, &start, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return write_locked(recovery, store, &start,
+        &(struct entry){.header = buffer_bytes(&header), .body = buffer_bytes(&body)}, error);
+}
+
+/* -- Checks ------------------------------------------------------------------------------------ */
+
+static enum err choose_address(struct recovery *recovery, const char *wanted, struct error *error)
+{
+    const struct stopped_server *server = &recovery->server;
+    const struct member *self = members_find(&server->members, server->log.identity.server_id);
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    enum err err = address_book_load(&recovery->book, recovery->env, recovery->dir, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (wanted == NULL && recovery->book.count == 0 && self != NULL) {
+        wanted = self->address;
+    }
+    if (wanted != NULL) {
+        snprintf(recovery->book.list[0], ENV_ADDRESS_MAX, "%s", wanted);
+    }
+    recovery->book.count = 1;
+    if (env_address_split(recovery->book.list[0], host, &port, NULL) != ERR_OK || port == 0 ||
+        strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) {
+        return error_set(error, ERR_INVALID,
+            "other servers cannot connect to \"%s\"; use --advertise HOST:PORT",
+            recovery->book.list[0]);
+    }
+    return ERR_OK;
+}
+
+/* Recovering beside running members would leave two clusters with one CA. */
+static enum err check_others_are_down(const struct stopped_server *server, struct error *error)
+{
+    bool has_leader = false;
+    const struct member *running = stopped_server_find_running(server, &has_leader);
+
+    if (running == NULL) {
+        return ERR_OK;
+    }
+    return error_set(error, ERR_BUSY, "server %" PRIu64 " at %s is still running%s", running->id,
+        running->address,
+        has_leader ? " and the cluster has a leader, so it needs no recovery; to replace a member, "
+                     "use reckon member remove and reckon member add"
+                   : "; stop all servers, then recover the one with the newest log (compare them "
+                     "with --dry-run)");
+}
+
+static enum err prepare(
+    struct recovery *recovery, const struct arguments *arguments, struct error *error)
+{
+    enum err err = stopped_server_open(recovery->env, recovery->dir, &recovery->server, error);
+
+    if (err == ERR_BUSY) {
+        return error_set(error, err, "a server is running on %s; stop it first", recovery->dir);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    authority_init(&recovery->authority, recovery->server.log.identity.cluster_id);
+    err = authority_load(recovery->env, recovery->dir, &recovery->authority, error);
+    if (err == ERR_OK) {
+        err = choose_address(recovery, arguments->advertise, error);
+    }
+    if (err == ERR_OK) {
+        err = stopped_server_load(&recovery->server, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (view_is_fork(recovery->server.view, NULL)) {
+        return error_set(
+            error, ERR_INVALID, "%s is a fork, which needs no recovery", recovery->dir);
+    }
+    return arguments->dry_run ? ERR_OK : check_others_are_down(&recovery->server, error);
+}
+
+/* -- The command ------------------------------------------------------------------------------- */
+
+static void report(const struct recovery *recovery, bool is_dry_run)
+{
+    const struct stopped_server *server = &recovery->server;
+    uint64_t own_id = server->log.identity.server_id;
+
+    printf("server %" PRIu64 ": the log ends at term %" PRIu64 ", index %" PRIu64
+           " (revision %" PRIu64 ")\n",
+        own_id, server->last_term, server->last_index, view_stat(server->view)->revision);
+    for (uint32_t i = 0; i < server->members.count; i++) {
+        const struct member *member = &server->members.items[i];
+
+        if (member->id != own_id) {
+            printf("%s server %" PRIu64 " (%s)\n", is_dry_run ? "would remove" : "removed",
+                member->id, member->address);
+        }
+    }
+    if (is_dry_run) {
+        printf("dry run: nothing was changed\n");
+        return;
+    }
+    printf("%s is now a one-member cluster at %s; start the server\n", recovery->dir,
+        recovery->book.list[0]);
+}
+
+enum exit_code run_recover(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(recovery_deinit) struct recovery recovery = {.dir = arguments->data};
+    struct error error = {0};
+    enum err err;
+
+    if (arguments->data == NULL) {
+        fprintf(stderr, "reckon recover: --data is required\n");
+        return EXIT_CODE_USAGE;
+    }
+    err = env_posix_create(&env);
+    recovery.env = env;
+    if (err == ERR_OK) {
+        err = prepare(&recovery, arguments, &error);
+    }
+    if (err == ERR_OK && !arguments->dry_run) {
+        err = write_recovery(&recovery, &error);
+    }
+    if (err != ERR_OK) {
+        fprintf(stderr, "reckon recover: %s\n", error.code != ERR_OK ? error.text : err_text(err));
+        return err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+    }
+    report(&recovery, arguments->dry_run);
+    return EXIT_CODE_OK;
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/stopped_server.h"
+
+#include "base/auto.h"
+#include "cli/console.h"
+#include "history/replay/replay.h"
+
+enum { PROBE_TIMEOUT_S = 2 };
+
+static enum err read_archived_members(struct stopped_server *server)
+{
+    AUTO(buffer_deinit) struct buffer encoded = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    struct archive_mark mark;
+    struct journal_position journal;
+    uint64_t index = 0;
+    enum err err =
+        server->log.ops->get_marks(server->log.archive, &mark, &journal, &index, &encoded);
+
+    if (err != ERR_OK || index == 0) {
+        return err;
+    }
+    return members_decode(buffer_bytes(&encoded), &server->members);
+}
+
+static enum err note_entry(void *data, const struct archive_entry *entry, bool is_committed)
+{
+    struct stopped_server *server = data;
+
+    (void)is_committed;
+    server->last_term = entry->entry.term;
+    return entry->entry.type == ENTRY_CONFIGURATION
+               ? members_decode(entry->entry.body, &server->members)
+               : ERR_OK;
+}
+
+enum err stopped_server_open(
+    struct env *env, const char *dir, struct stopped_server *server, struct error *error)
+{
+    enum err err;
+
+    *server = (struct stopped_server){0};
+    err = data_log_open(env, dir, &server->log, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    server->last_index = data_log_last(&server->log);
+    server->last_term = server->log.mark.term;
+    err = read_archived_members(server);
+    if (err == ERR_OK) {
+        err = data_log_read(
+            &server->log, server->log.mark.index + 1, UINT64_MAX, note_entry, server, error);
+    }
+    if (err != ERR_OK) {
+        return error_set(error, ERR_CORRUPT, "%s: cannot read the log: %s", dir, err_text(err));
+    }
+    if (server->members.count == 0) {
+        return error_set(
+            error, ERR_NOT_FOUND, "%s has no data: the server never finished joining", dir);
+    }
+    return ERR_OK;
+}
+
+void stopped_server_close(struct stopped_server *server)
+{
+    view_release(&server->view);
+    data_log_close(&server->log);
+}
+
+struct loading {
+    struct replay *replay;
+    struct past_log log;
+};
+
+static enum err apply_entry(void *data, const struct archive_entry *entry)
+{
+    AUTO(change_list_deinit) struct change_list changes = {0};
+    struct loading *loading = data;
+    struct replay_step step;
+
+    return replay_apply(loading->replay, &loading->log, entry, &changes, &step);
+}
+
+enum err stopped_server_load(struct stopped_server *server, struct error *error)
+{
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    struct loading loading = {.log = data_log_read_past(&server->log)};
+    enum err err = replay_create(false, &replay);
+
+    if (err == ERR_OK && server->log.image.index != 0) {
+        err = replay_load_image(replay, &loading.log);
+    }
+    if (err == ERR_OK) {
+        loading.replay = replay;
+        err = past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading);
+    }
+    if (err != ERR_OK) {
+        return error_set(
+            error, err, "%s: cannot replay the log: %s", server->log.dir, err_text(err));
+    }
+    server->view = replay_view(replay);
+    return ERR_OK;
+}
+
+static bool answers(const char *dir, const char *address, struct status_record *out_record)
+{
+    AUTO(console_close) struct console console = {0};
+    const struct arguments arguments = {.data = dir, .server = address, .timeout = PROBE_TIMEOUT_S};
+    struct error ignored = {0};
+
+    return console_open(&console, &arguments, &ignored) == ERR_OK &&
+           console_status(&console, out_record, &ignored) == ERR_OK;
+}
+
+const struct member *stopped_server_find_running(
+    const struct stopped_server *server, bool *out_has_leader)
+{
+    for (uint32_t i = 0; i < server->members.count; i++) {
+        const struct member *member = &server->members.items[i];
+        struct status_record record;
+
+        if (member->id != server->log.identity.server_id &&
+            answers(server->log.dir, member->address, &record)) {
+            *out_has_leader = record.replica.leader_id != 0;
+            return member;
+        }
+    }
+    return NULL;
+}

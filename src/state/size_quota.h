@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The quota on the size of the state, which keeps a server within its memory.
+ *
+ * Below the limit every command is admitted. At or above it:
+ *
+ *   always    commands that do not grow the state, marking an object for deletion, and the objects
+ *             that the cluster keeps about itself (members, tokens, keys, revocations)
+ *   reserve   updates that add at most SIZE_QUOTA_UPDATE_MAX bytes to an existing object other than
+ *             a ConfigMap or Secret (status, scaling, finalizers), until they have added an eighth
+ *             of the limit
+ *   refused   everything else
+ *
+ * Owner    the caller's storage; zeroed but for `limit`.
+ * Thread   one.
+ * Promise  it only judges proposals: no outcome of a committed entry depends on it (I-45).
+ */
+#ifndef STATE_SIZE_QUOTA_H
+#define STATE_SIZE_QUOTA_H
+
+#include "state/command.h"
+#include "state/object_map.h"
+
+#define SIZE_QUOTA_OBJECT_COST 256 /* Bytes counted per object beside its key and body. */
+#define SIZE_QUOTA_UPDATE_MAX 4096
+
+/* The Event in the namespace "default" that reports the quota; it is always admitted. */
+#define SIZE_QUOTA_EVENT "kubernetes.state-quota"
+
+struct size_quota {
+    uint64_t limit; /* Bytes. */
+    uint64_t base;  /* Where the reserve begins: the least usage since the limit was reached. Set it
+                       to 0 to start anew. */
+};
+
+/* The size of the state as the quota counts it. */
+uint64_t size_quota_usage(const struct object_map *map);
+
+/* Whether `map` and `pending` bytes of admitted commands are below the limit. Call it for every
+ * command, and size_quota_admit() if it returns false. */
+bool size_quota_has_room(struct size_quota *quota, const struct object_map *map, uint64_t pending);
+
+/* Judge the operations of `reader` at or above the limit, and return how many bytes they add.
+ * ERR_QUOTA. A command that cannot be applied may be admitted: it changes nothing. */
+MUST_USE enum err size_quota_admit(const struct size_quota *quota, const struct object_map *map,
+    uint64_t pending, struct command_reader *reader, uint64_t *out_growth);
+
+#endif

@@ -1,0 +1,121 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Servers on file systems that fill up: the leader hands over, /readyz fails, reads keep working,
+servers start, and no acknowledged write is lost.
+
+    full_disk_test.py RECKON
+"""
+
+import contextlib
+import itertools
+import os
+import subprocess
+import sys
+import tempfile
+
+from server_group import Group, enter, expect, wait_for
+
+NAMES = ("c%d" % number for number in itertools.count())
+CONFIG_MAPS = "/api/v1/namespaces/default/configmaps/"
+
+
+@contextlib.contextmanager
+def cluster(count):
+    """Each server has a small file system of its own."""
+    with tempfile.TemporaryDirectory(prefix="reckon-full-") as folder:
+        disks = ["%s/%d" % (folder, number + 1) for number in range(count)]
+        for disk in disks:
+            os.mkdir(disk)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "none", disk], check=True)
+        try:
+            with Group(sys.argv[1], folder, "--journal-size", "16") as group:
+                group.begin(count)
+                yield group
+        finally:
+            subprocess.run(["umount", *disks], check=True)
+
+
+def fill(group, number):
+    with contextlib.suppress(OSError), open(group.data(number) + ".filler", "ab", 0) as file:
+        while file.write(bytes(4096)):
+            pass
+
+
+def free(group, number):
+    os.remove(group.data(number) + ".filler")
+
+
+def write_until(group, number, what, is_done):
+    """Create ConfigMaps until `is_done` holds for a status code; returns those acknowledged."""
+    names = []
+
+    def step():
+        name = next(NAMES)
+        code = group.create(number, name, 50000)[0]
+        if code == 201:
+            names.append(name)
+        return is_done(code)
+
+    wait_for(what, step)
+    return names
+
+
+def expect_all(group, number, names):
+    listed = wait_for("server %d serves reads" % number,
+                      lambda: group.kubectl(number, "get", "configmaps", "-o", "name")).split()
+    expect({"configmap/" + name for name in names} <= set(listed), "no write is lost")
+
+
+def expect_recovery(group, numbers):
+    for number in numbers:
+        free(group, number)
+    for number in numbers:
+        write_until(group, number, "writes resume", lambda code: code == 201)
+        wait_for("it is ready", lambda one=number: group.ask(one, "GET", "/readyz")[0] == 200)
+
+
+def check_one_of_three():
+    with cluster(3) as group:
+        full = wait_for("there is a leader", lambda: group.status(1)["leader"])
+        other = full % 3 + 1
+        fill(group, full)
+        names = write_until(group, other, "the disk is full",
+                            lambda _: group.status(full)["isFull"])
+        wait_for("the leader hands over", lambda: group.status(other)["leader"] not in (0, full))
+        expect(group.ask(full, "GET", "/readyz")[0] == 500, "/readyz fails")
+        expect(group.ask(full, "GET", "/livez")[0] == 200, "/livez passes")
+        wait_for("another server is ready", lambda: group.ask(other, "GET", "/readyz")[0] == 200)
+        names += write_until(group, other, "the full server falls behind",
+                             lambda _: group.ask(full, "GET", CONFIG_MAPS + "none")[0] == 307)
+        expect_all(group, full, names)
+        wait_for("kubectl writes through it",
+                 lambda: group.kubectl(full, "create", "configmap", next(NAMES)))
+        group.kill(full)
+        group.start(full)
+        expect_all(group, full, names)
+        expect_recovery(group, [full])
+
+
+def check_all(count):
+    numbers = range(1, count + 1)
+    with cluster(count) as group:
+        for number in numbers:
+            fill(group, number)
+        names = write_until(group, 1, "writes are refused", lambda code: code == 507)
+        expect("no space left" in group.ask(1, "GET", "/readyz/log")[1], "/readyz says why")
+        for _ in range(2):
+            for number in numbers:
+                expect_all(group, number, names)
+            group.kill(*numbers)
+            for number in numbers:
+                fill(group, number)
+                group.start(number)
+        expect_recovery(group, numbers)
+        expect_all(group, 1, names)
+
+
+if __name__ == "__main__":
+    enter()
+    check_all(1)
+    check_all(3)
+    check_one_of_three()

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Servers without nodes on the loopback addresses of a private network, and requests to them."""
+
+import http.client
+import json
+import os
+import ssl
+import subprocess
+import sys
+import time
+
+import machine
+
+PATIENCE_S = 180
+
+
+def enter():
+    """Continue in private mount and network namespaces; exit with 77 (skipped) without root."""
+    if os.geteuid() != 0 or not machine.kubectls():
+        print("this test needs root and kubectl")
+        sys.exit(77)
+    if os.environ.get("RECKON_INSIDE") is None:
+        os.environ["RECKON_INSIDE"] = "yes"
+        os.execvp("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv])
+    os.environ["PATH"] = machine.path()
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+def wait_for(what, look):
+    """Call `look` until it returns something true, and return that."""
+    end = time.monotonic() + PATIENCE_S
+    while time.monotonic() < end:
+        try:
+            found = look()
+        except (OSError, http.client.HTTPException, subprocess.CalledProcessError):
+            found = None
+        if found:
+            return found
+    raise SystemExit("timed out waiting until " + what)
+
+
+def expect(is_true, what):
+    if not is_true:
+        raise SystemExit("expected: %s" % (what,))
+
+
+class Group:
+    """Server N has the address 127.0.0.N and the data directory FOLDER/N/data."""
+
+    def __init__(self, reckon, folder, *flags):
+        self.reckon, self.folder, self.flags = os.path.realpath(reckon), folder, flags
+        self.processes = {}
+        self.tls = None
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        self.kill(*self.processes)
+        if failure is not None:
+            subprocess.run("tail -n 25 %s/*.log" % self.folder, shell=True, check=False)
+
+    def data(self, number):
+        return "%s/%d/data" % (self.folder, number)
+
+    def run(self, number, *words, check=True):
+        return subprocess.run([self.reckon, *words, "--data", self.data(number)], check=check,
+                              capture_output=True, text=True, timeout=PATIENCE_S)
+
+    def status(self, number):
+        return json.loads(self.run(number, "status", "--json").stdout)
+
+    def start(self, number, *flags):
+        os.makedirs(os.path.dirname(self.data(number)), exist_ok=True)
+        with open("%s/%d.log" % (self.folder, number), "a", encoding="utf-8") as log:
+            process = subprocess.Popen(
+                [self.reckon, "server", "--data", self.data(number), "--listen",
+                 "127.0.0.%d:7420" % number, *self.flags, *flags],
+                stdout=subprocess.PIPE, stderr=log, text=True)
+        self.processes[number] = process
+        expect(any("API at" in line for line in process.stdout), "server %d starts" % number)
+
+    def begin(self, count):
+        """Start a cluster of `count` voters."""
+        self.start(1)
+        self.tls = ssl.create_default_context(cafile=self.data(1) + "/pki/ca.crt")
+        self.tls.load_cert_chain(self.data(1) + "/pki/admin.crt", self.data(1) + "/pki/admin.key")
+        with open(self.folder + "/kubeconfig", "w", encoding="utf-8") as file:
+            file.write(self.run(1, "kubeconfig").stdout)
+        for number in range(2, count + 1):
+            self.start(number, "--join", self.run(1, "member", "add").stdout.strip())
+            wait_for("server %d votes" % number, lambda voters=number: self.run(
+                1, "member", "list").stdout.count("voter") == voters)
+        wait_for("the cluster is ready",
+                 lambda: self.ask(1, "GET", "/api/v1/namespaces/default")[0] == 200)
+
+    def kill(self, *numbers):
+        for number in numbers:
+            self.processes[number].kill()
+        for number in numbers:
+            self.processes.pop(number).wait()
+
+    def ask(self, number, method, path, body=None):
+        """The status code and the text of the response."""
+        connection = http.client.HTTPSConnection("127.0.0.%d" % number, 6443, context=self.tls,
+                                                 timeout=PATIENCE_S)
+        try:
+            connection.request(method, path, body and json.dumps(body),
+                               {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        finally:
+            connection.close()
+
+    def create(self, number, name, size=1):
+        """Create a ConfigMap with `size` bytes that do not compress well."""
+        return self.ask(number, "POST", "/api/v1/namespaces/default/configmaps", {
+            "metadata": {"name": name}, "data": {"a": os.urandom((size + 1) // 2).hex()}})
+
+    def kubectl(self, number, *words):
+        return subprocess.run(
+            [machine.kubectls()[-1], "--kubeconfig", self.folder + "/kubeconfig", "--cache-dir",
+             self.folder + "/cache", "--server", "https://127.0.0.%d:6443" % number, *words],
+            check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout

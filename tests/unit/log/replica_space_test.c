@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "log/replica.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "sim/replica_rig.h"
+
+enum { WRITES_MAX = 2000, PADDING = 4000 };
+
+static struct replica_rig rig;
+static struct rig_proposal proposals[WRITES_MAX];
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    replica_rig_deinit(&rig);
+    return 0;
+}
+
+static struct rig_server *begin(size_t count, uint64_t journal_size)
+{
+    struct rig_server *leader;
+
+    replica_rig_init(&rig, count, 0);
+    for (size_t i = 0; i < count; i++) {
+        rig.servers[i].journal_size = journal_size;
+    }
+    rig_start_all(&rig, count);
+    leader = rig_leader(&rig);
+    rig_commit(leader, 1);
+    rig_run_ms(&rig, 1000);
+    return leader;
+}
+
+static void fill_disk(struct rig_server *server, bool is_full)
+{
+    struct env_sim_disk_options disk = {.latency_min_us = 100, .latency_max_us = 300};
+
+    disk.capacity = is_full ? env_sim_host_disk_used(server->host) : 0;
+    env_sim_host_set_disk(server->host, &disk);
+    server->faults.write_error = is_full ? ERR_NO_SPACE : ERR_OK;
+}
+
+/* Write until a write fails, `count` times at most; returns how many succeeded. */
+static unsigned write_some(struct rig_server *server, unsigned count, enum err *out_failure)
+{
+    for (unsigned i = 0; i < count; i++) {
+        *out_failure = rig_propose_sized(server, &proposals[i], 10 + i, PADDING);
+        if (*out_failure == ERR_OK) {
+            rig_wait_answer(&rig, &proposals[i]);
+            *out_failure = proposals[i].result;
+        }
+        if (*out_failure != ERR_OK) {
+            return i;
+        }
+        rig_run_ms(&rig, 20);
+    }
+    return count;
+}
+
+static enum err read_at(struct rig_server *server, unsigned length_min)
+{
+    struct rig_read read;
+
+    assert_int_equal(rig_read(server, &read), ERR_OK);
+    rig_wait_read(&rig, &read);
+    assert_true(read.result != ERR_OK || read.length >= length_min);
+    return read.result;
+}
+
+static void a_leader_with_a_full_disk_hands_over(void **cmocka_state)
+{
+    struct rig_server *full = begin(3, 1u << 20);
+    enum err failure;
+
+    (void)cmocka_state;
+    fill_disk(full, true);
+    assert_int_equal(write_some(full, 5, &failure), 5);
+    rig_run_ms(&rig, 2000);
+    assert_true(rig_status(full).is_disk_full);
+    assert_ptr_not_equal(rig_leader(&rig), full);
+    assert_int_equal(read_at(full, 6), ERR_OK);
+
+    /* Far more than its journal holds: the others go on, and it serves nothing stale. */
+    assert_int_equal(write_some(full, 400, &failure), 400);
+    assert_int_equal(read_at(full, 406), ERR_NO_SPACE);
+    assert_int_equal(read_at(rig_leader(&rig), 406), ERR_OK);
+
+    fill_disk(full, false);
+    rig_run_ms(&rig, 10000);
+    assert_false(rig_status(full).is_disk_full);
+    assert_int_equal(read_at(full, 406), ERR_OK);
+}
+
+/* After a burst the leader has entries that the followers dropped for lack of room. */
+static void assert_reads_survive(size_t count, bool is_burst)
+{
+    struct rig_server *leader = begin(count, is_burst ? 14u << 20 : 1u << 20);
+    enum err failure;
+    unsigned written = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        fill_disk(&rig.servers[i], true);
+    }
+    for (unsigned i = 0; is_burst && i < 600; i++) {
+        (void)!rig_propose_sized(leader, &proposals[WRITES_MAX - 1 - i], 5000 + i, PADDING);
+        rig_run_ms(&rig, i % 10 == 9);
+    }
+    rig_run_ms(&rig, is_burst ? 12000 : 0);
+    written = write_some(leader, 1000, &failure);
+    assert_int_equal(failure, ERR_NO_SPACE);
+    for (int round = 0; round < 3; round++) {
+        for (size_t i = 0; i < count; i++) {
+            assert_int_equal(read_at(&rig.servers[i], 1 + written), ERR_OK);
+        }
+        for (size_t i = 0; i < count; i++) {
+            rig_crash(&rig.servers[i], ENV_SIM_POWER_LOST);
+        }
+        rig_start_all(&rig, count);
+        rig_run_ms(&rig, 3000);
+    }
+    for (size_t i = 0; i < count; i++) {
+        fill_disk(&rig.servers[i], false);
+    }
+    rig_run_ms(&rig, 3000);
+    rig_commit(rig_leader(&rig), 2);
+}
+
+static void a_lone_server_starts_and_reads_on_a_full_disk(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_reads_survive(1, false);
+}
+
+static void a_cluster_starts_and_reads_on_full_disks(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_reads_survive(3, false);
+}
+
+static void the_same_after_a_burst_of_writes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_reads_survive(3, true);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_leader_with_a_full_disk_hands_over, NULL, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_lone_server_starts_and_reads_on_a_full_disk, NULL, teardown),
+        cmocka_unit_test_setup_teardown(a_cluster_starts_and_reads_on_full_disks, NULL, teardown),
+        cmocka_unit_test_setup_teardown(the_same_after_a_burst_of_writes, NULL, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "state/size_quota.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "support/operations.h"
+#include "support/packed.h"
+
+static struct object_map map;
+static struct size_quota quota;
+static struct buffer text = {.size_max = 1 << 20};
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    object_map_deinit(&map);
+    map = (struct object_map){0};
+    buffer_deinit(&text);
+    text = (struct buffer){.size_max = 1 << 20};
+    return 0;
+}
+
+/* A put of a body with `size` bytes of data; valid until the next call. */
+static struct operation put_of(const char *resource, const char *name, size_t size, bool is_deleted)
+{
+    static const uint8_t zeros[1 << 16];
+    struct operation operation = operation_put(name, ANY_REVISION, bytes_of(NULL, 0));
+    struct pack_writer writer;
+
+    buffer_clear(&text);
+    pack_writer_init(&writer, &text);
+    pack_write_map(&writer, 2);
+    pack_write_str(&writer, bytes_of_string("metadata"));
+    pack_write_map(&writer, is_deleted);
+    if (is_deleted) {
+        pack_write_str(&writer, bytes_of_string("deletionTimestamp"));
+        pack_write_str(&writer, bytes_of_string("2026-01-01T00:00:00Z"));
+    }
+    pack_write_str(&writer, bytes_of_string("data"));
+    pack_write_bin(&writer, bytes_of(zeros, size));
+    operation.key.resource = bytes_of_string(resource);
+    operation.payload = buffer_bytes(&text);
+    return operation;
+}
+
+static void store(struct operation operation)
+{
+    struct object_key_bytes key;
+
+    assert_int_equal(object_key_encode(&operation.key, &key), ERR_OK);
+    object_unref(
+        object_map_put(&map, object_create(&(struct object_parts){.key = object_key_bytes_of(&key),
+                                 .uid = operations_uid,
+                                 .created_revision = 1,
+                                 .revision = 1,
+                                 .body = operation.payload})));
+}
+
+static enum err admit_all(const struct operation *operations, uint32_t count)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
+    struct command_reader reader;
+    uint64_t growth;
+
+    assert_int_equal(command_encode(operations, count, &body), ERR_OK);
+    command_reader_init(&reader, buffer_bytes(&body));
+    return size_quota_has_room(&quota, &map, 0)
+               ? ERR_OK
+               : size_quota_admit(&quota, &map, 0, &reader, &growth);
+}
+
+static enum err admit(struct operation operation)
+{
+    return admit_all(&operation, 1);
+}
+
+/* Far beyond the limit, as after the limit was lowered. */
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    store(put_of("configmaps", "large", 60000, false));
+    store(put_of("pods", "pod", 1000, false));
+    quota = (struct size_quota){.limit = 16000};
+    return 0;
+}
+
+static void usage_follows_puts_and_deletes(void **cmocka_state)
+{
+    struct object_key key = object_key_of("", "configmaps", "default", "other");
+    uint64_t before = size_quota_usage(&map);
+    struct object_key_bytes encoded;
+
+    (void)cmocka_state;
+    store(put_of("configmaps", "other", 5000, false));
+    store(put_of("configmaps", "other", 3000, false));
+    assert_in_range(size_quota_usage(&map) - before, 3000 + SIZE_QUOTA_OBJECT_COST, 3400);
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    object_unref(object_map_delete(&map, object_key_bytes_of(&encoded)));
+    assert_int_equal(size_quota_usage(&map), before);
+}
+
+static void commands_under_way_count(void **cmocka_state)
+{
+    (void)cmocka_state;
+    quota.limit = size_quota_usage(&map) + 100;
+    assert_true(size_quota_has_room(&quota, &map, 99));
+    assert_false(size_quota_has_room(&quota, &map, 100));
+}
+
+static void growth_is_refused(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer delta = {.size_max = 4096};
+
+    (void)cmocka_state;
+    assert_int_equal(admit(put_of("pods", "new", 1, false)), ERR_QUOTA);
+    assert_int_equal(admit(put_of("pods", "pod", 6000, false)), ERR_QUOTA);
+    assert_int_equal(admit(put_of("pods", "pod", 6000, true)), ERR_QUOTA);
+    assert_int_equal(admit(put_of("configmaps", "large", 60001, false)), ERR_QUOTA);
+    assert_int_equal(
+        admit(operation_delta("large", ANY_REVISION, packed(&delta, "{'more': [1, 'data']}"))),
+        ERR_QUOTA);
+}
+
+static void what_frees_space_is_admitted(void **cmocka_state)
+{
+    struct operation both[] = {
+        operation_delete("large", ANY_REVISION), put_of("pods", "new", 50000, false)};
+
+    (void)cmocka_state;
+    assert_int_equal(admit_all(both, 1), ERR_OK);
+    assert_int_equal(admit_all(both, 2), ERR_OK);
+    assert_int_equal(admit(put_of("configmaps", "large", 60000, false)), ERR_OK);
+    assert_int_equal(admit(put_of("configmaps", "large", 60000, true)), ERR_OK);
+}
+
+static void small_updates_use_up_the_reserve_but_deletion_needs_none(void **cmocka_state)
+{
+    struct operation revocation;
+    size_t size = 1000;
+
+    (void)cmocka_state;
+    while (size < 60000 && admit(put_of("pods", "pod", size + 10, false)) == ERR_OK) {
+        size += 10;
+        store(put_of("pods", "pod", size, false));
+    }
+    assert_int_equal(size, 1000 + quota.limit / 8);
+    assert_int_equal(admit(put_of("pods", "pod", size, true)), ERR_OK);
+    assert_int_equal(admit(put_of("events", SIZE_QUOTA_EVENT, 100, false)), ERR_OK);
+    revocation = put_of("revocations", "new", 100, false);
+    revocation.key = object_key_of("reckon.dev", "revocations", "", "new");
+    assert_int_equal(admit(revocation), ERR_OK);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(usage_follows_puts_and_deletes, setup, teardown),
+        cmocka_unit_test_setup_teardown(commands_under_way_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(growth_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(what_frees_space_is_admitted, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            small_updates_use_up_the_reserve_but_deletion_needs_none, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
