@@ -88,8 +88,8 @@ static void add_worker(struct agent *agent, const struct doc *pod, bool is_adopt
         }
     }
     if (err != ERR_OK) {
-        trace(TRACE_ERROR, "agent", "cannot run pod %.*s: %s",
-            TEXT_OF(tree_text(doc_lookup(pod, "metadata"), "name")), err_text(err));
+        event_recorder_warn(agent->recorder, (struct event_about){.kind = "Pod"}, pod, "Failed",
+            err == ERR_TOO_MANY ? "the node already has 4096 pods" : err_text(err));
         return;
     }
     orphans_hand_over(agent->found_orphans, worker);

@@ -13,7 +13,6 @@ enum {
     SHARES_MIN = 2,
     QUOTA_MIN_US = 1000,
     SHARES_PER_CPU = 1024,
-    GROUPS_MAX = 64,
     HOSTNAME_MAX = 64 /* Of Linux. */
 };
 
@@ -115,13 +114,13 @@ static enum err read_groups(
 {
     const struct doc *list = tree_at(pod, "supplementalGroups");
     const struct doc *own = tree_at(pod, "fsGroup");
-    int64_t *groups = arena_alloc_array(arena, GROUPS_MAX + 1, sizeof *groups);
+    int64_t *groups = arena_alloc_array(arena, tree_count(list) + 1, sizeof *groups);
     size_t count = 0;
 
     if (groups == NULL) {
         return ERR_NO_MEMORY;
     }
-    for (uint32_t i = 0; i < tree_count(list) && count < GROUPS_MAX; i++) {
+    for (uint32_t i = 0; i < tree_count(list); i++) {
         if (list->elements[i].type == DOC_INT) {
             groups[count++] = list->elements[i].integer;
         }

@@ -122,6 +122,11 @@ const char *pod_admission_check(const struct pod_admission *gate, const struct p
     const struct doc *sysctls = tree_at(spec->pod, "spec.securityContext.sysctls");
     struct bytes os = tree_text(tree_at(spec->pod, "spec.os"), "name");
 
+    if (spec->is_cut) {
+        (void)snprintf(out_message, POD_MESSAGE_MAX, "The pod has more than %d containers",
+            POD_SPEC_CONTAINERS_MAX);
+        return "TooManyContainers";
+    }
     if (os.size > 0 && !tree_is_word(os, "linux")) {
         (void)snprintf(out_message, POD_MESSAGE_MAX,
             "Failed to admit pod as the OS field doesn't match node OS");

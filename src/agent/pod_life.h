@@ -32,7 +32,7 @@
 #include "agent/pod_spec.h"
 #include "base/arena.h"
 
-#define POD_ORDERS_MAX 320
+#define POD_ORDERS_MAX (5 * POD_SPEC_CONTAINERS_MAX)
 #define POD_ID_MAX 64
 #define POD_MESSAGE_MAX 512
 #define POD_LAST_WORDS_MAX 4097 /* Of what a container says last. */

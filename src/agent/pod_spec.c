@@ -41,10 +41,7 @@ static void read_container(const struct doc *doc, bool is_init, enum pod_spec_re
 
 static enum err read_containers(const struct doc *list, bool is_init, struct pod_spec *spec)
 {
-    for (uint32_t i = 0; i < tree_count(list); i++) {
-        if (spec->count == POD_SPEC_CONTAINERS_MAX) {
-            return ERR_TOO_MANY;
-        }
+    for (uint32_t i = 0; i < tree_count(list) && spec->count < POD_SPEC_CONTAINERS_MAX; i++) {
         read_container(&list->elements[i], is_init, spec->restart, &spec->containers[spec->count]);
         if (spec->containers[spec->count].name.size == 0 ||
             spec->containers[spec->count].name.size > 63) {
@@ -87,6 +84,7 @@ enum err pod_spec_read(const struct doc *pod, struct pod_spec *out_spec)
         err = read_containers(containers, false, out_spec);
     }
     steady = out_spec->count;
+    out_spec->is_cut = steady < tree_count(tree_at(doc, "initContainers")) + tree_count(containers);
     if (err == ERR_OK) {
         err = read_containers(tree_at(doc, "ephemeralContainers"), false, out_spec);
     }

@@ -14,8 +14,9 @@
 #define AGENT_POD_SPEC_H
 
 #include "base/doc.h"
+#include "schema/pod_limits.h"
 
-#define POD_SPEC_CONTAINERS_MAX 64
+#define POD_SPEC_CONTAINERS_MAX POD_LIMITS_CONTAINERS_MAX
 #define POD_SPEC_GRACE_S 30
 
 enum pod_spec_restart { POD_RESTART_ALWAYS, POD_RESTART_ON_FAILURE, POD_RESTART_NEVER };
@@ -47,11 +48,13 @@ struct pod_spec {
     bool is_finished;       /* Its status says that it has Succeeded or Failed. */
     bool is_deleted;        /* It has a deletionTimestamp ... */
     int64_t delete_grace_s; /* ... and this grace. */
+    bool is_cut;            /* It has more init and regular containers than are read. */
     uint32_t count;
     struct pod_spec_container containers[POD_SPEC_CONTAINERS_MAX];
 };
 
-/* Read `pod`. ERR_INVALID: it has no uid, name or container; ERR_TOO_MANY containers. */
+/* Read `pod`, without the containers beyond the limit. ERR_INVALID: it has no uid, name or
+ * container. */
 MUST_USE enum err pod_spec_read(const struct doc *pod, struct pod_spec *out_spec);
 
 /* Give the ephemeral containers of `spec` the numbers that they have in `before`, an earlier state

@@ -12,7 +12,7 @@
 #include "agent/probes/prober.h"
 #include "agent/storage_limits.h"
 
-#define POD_WORKER_DOC_MAX (32u << 20)
+#define POD_WORKER_DOC_MAX (128u << 20)
 
 /* One state of the Pod; lives as long as somebody works with it. */
 struct pod_copy {

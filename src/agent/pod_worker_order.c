@@ -41,18 +41,25 @@ static void on_network_started(
 }
 
 /* hostPorts of all containers. */
-static size_t list_ports(
-    const struct pod_spec *spec, struct arena *arena, struct network_port ports[NETWORK_PORTS_MAX])
+static size_t list_ports(struct pod_call *call, struct network_port ports[NETWORK_PORTS_MAX])
 {
+    const struct pod_spec *spec = &call->copy->spec;
+    struct arena *arena = &call->arena;
     size_t count = 0;
 
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct doc *list = tree_at(spec->containers[i].doc, "ports");
-        for (uint32_t k = 0; k < tree_count(list) && count < NETWORK_PORTS_MAX; k++) {
+        for (uint32_t k = 0; k < tree_count(list); k++) {
             const struct doc *port = &list->elements[k];
             struct bytes protocol = tree_text(port, "protocol");
             if (tree_int(port, "hostPort") == 0) {
                 continue;
+            }
+            if (count == NETWORK_PORTS_MAX) {
+                event_recorder_warn(call->worker->shared.recorder,
+                    (struct event_about){.kind = "Pod"}, spec->pod, "TooManyHostPorts",
+                    "only the first 128 host ports are forwarded");
+                return count;
             }
             ports[count++] =
                 (struct network_port){.protocol = tree_is_word(protocol, "UDP")    ? NETWORK_UDP
@@ -122,7 +129,7 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
     pod.pod_uid = call->worker->uid;
     pod.namespace = container_config_text(&call->arena, spec->namespace);
     pod.name = container_config_text(&call->arena, spec->name);
-    pod.ports_count = list_ports(spec, &call->arena, ports);
+    pod.ports_count = list_ports(call, ports);
     network->ops->pod_start(network, &pod, on_network_started, call);
 }
 

@@ -87,6 +87,10 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
     }
     trace(TRACE_WARNING, "agent", "cannot update the status of pod %s: %s", worker->uid,
         outcome->text);
+    if (outcome->code == 413 && worker->retry_ms == 0) {
+        event_recorder_warn(worker->shared.recorder, (struct event_about){.kind = "Pod"},
+            &worker->copy->doc, "FailedStatusUpdate", "with its status the pod exceeds 2 MiB");
+    }
     worker->sent = doc_null();
     worker->is_status_due = true;
     worker->retry_ms = worker->retry_ms == 0                 ? RETRY_FIRST_MS

@@ -184,10 +184,10 @@ static void settle(struct task *task, uint64_t now_ms)
         return;
     }
     task->failures = 0;
-    task->refusals = task->is_refused ? task->refusals + 1 : 0;
-    if (task->is_touched && task->refusals <= REFUSALS_FREE) {
+    task->refusals = task->is_refused || task->is_partial ? task->refusals + 1 : 0;
+    if (task->is_touched && (task->refusals <= REFUSALS_FREE || task->is_partial)) {
         crew_set_ready(task);
-    } else if (task->is_refused) {
+    } else if (task->refusals > 0) {
         uint64_t at = now_ms + backoff_ms(task->refusals);
         set_delayed(task, task->again_ms > 0 && task->again_ms < at ? task->again_ms : at);
     } else if (task->again_ms > 0) {
@@ -265,6 +265,14 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
         .causes = task->causes,
         .causes_count = task->causes_count};
 
+    /* The other objects of this key must not wait out the back-off of a failure. */
+    if (result != ERR_OK && place != 0 && crew_is_objects_fault(result, crew->refusal->why)) {
+        task->is_partial = true;
+        release_notes(task, place, false, crew->look.now_ms);
+        crew_warn(task, &crew->reaction->decisions[place - 1], result, crew->refusal->why);
+        crew->ops->on_failed(crew->data, origin.reactor, crew_task_key(task), "deciding", result);
+        return ERR_OK;
+    }
     if (result == ERR_OK && body->size > 0) {
         crew->look.place = place;
         origin.outcome = place == 0 ? NULL : crew->reaction->decisions[place - 1].outcome;
@@ -272,6 +280,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
         origin.has_look = add_look(crew, crew->seen, body);
         result = propose(task->station, task, &origin, buffer_bytes(body), NULL);
         task->flying += result == ERR_OK;
+        task->is_failed = task->is_failed || result != ERR_OK;
     }
     if (result != ERR_OK && place != 0) {
         release_notes(task, place, false, crew->look.now_ms);
@@ -374,13 +383,19 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
     list_remove(&task->link);
     task->phase = TASK_FLYING;
     task->index = 0; /* The view has reached it. */
-    task->is_touched = task->is_failed = task->is_conflict = false;
+    task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
+    crew->refusal = &reconcile.refusal;
     if (crew->ops->on_look != NULL) {
         crew->ops->on_look(crew->data);
     }
     err = measure(crew, reactor, &reconcile.input);
     err = err == ERR_OK ? reconcile_run(&reconcile) : err;
+    crew->refusal = NULL;
     task->is_refused = reconcile.is_refused;
+    /* A proposal that the log had no room for is not the object's fault. */
+    if (err != ERR_OK && !task->is_failed && crew_is_objects_fault(err, reconcile.refusal.why)) {
+        crew_warn(task, NULL, err, reconcile.refusal.why);
+    }
     if (err != ERR_OK) {
         task->is_failed = true;
         task->is_conflict = is_conflict(err);

@@ -63,6 +63,7 @@ struct task {
     bool is_failed;    /* One of the proposals did not take effect. */
     bool is_conflict;  /* One of them found the state changed. */
     bool is_refused;   /* Something cannot be created, and the reactor knows. */
+    bool is_partial;   /* Separate decisions were skipped for a limit or a refusal. */
     uint16_t key_size;
     uint8_t key[];
 };
@@ -114,12 +115,13 @@ struct crew {
     size_t flying_bytes;
     struct arena arena;
     struct reaction *reaction;
-    struct origin_look look;            /* What is being looked at. */
-    struct view *heard;                 /* In a turn: the newest state with what was heard, */
-    const struct view *seen;            /* and without it. */
-    struct buffer measured;             /* Of it, for the reactor that looks. */
-    struct seeded_random seeded_random; /* Of the events that are being recorded. */
-    struct fork_random fork_random;     /* In a fork. */
+    const struct decision_refusal *refusal; /* Of the running reconcile. */
+    struct origin_look look;                /* What is being looked at. */
+    struct view *heard;                     /* In a turn: the newest state with what was heard, */
+    const struct view *seen;                /* and without it. */
+    struct buffer measured;                 /* Of it, for the reactor that looks. */
+    struct seeded_random seeded_random;     /* Of the events that are being recorded. */
+    struct fork_random fork_random;         /* In a fork. */
 };
 
 static inline struct bytes crew_task_key(const struct task *task)
@@ -132,5 +134,12 @@ void crew_set_ready(struct task *task);
 
 /* Touch everything, some at a time: what is there shows as created. */
 void crew_walk(struct crew *crew, const struct view *view);
+
+/* Whether a failure comes from a limit or a refusal. `refusal` is the API's message, or empty. */
+bool crew_is_objects_fault(enum err err, struct bytes refusal);
+
+/* Record such a failure of the running reconcile, or of one of its decisions (else NULL). */
+void crew_warn(
+    struct task *task, const struct decision *decision, enum err err, struct bytes refusal);
 
 #endif

@@ -81,7 +81,7 @@ static enum err remove_finished(const struct reactor_input *input, struct finish
             reaction->again_ms = input->now_ms + 1;
             break;
         }
-        err = object_doc_of(pods[i].pod, kind, 0, input->arena, &doc);
+        err = object_doc_reference(pods[i].pod, input->arena, &doc);
         if (err == ERR_OK) {
             err = reaction_decide(reaction, DECISION_DELETE, kind, doc);
         }
@@ -150,7 +150,7 @@ static enum err react(const struct reactor_input *input, struct reaction *reacti
 }
 
 const struct reactor finished_pods_reactor = {.name = "finished-pod-collector",
-    .version = 1,
+    .version = 2,
     .on_change = on_change,
     .react = react,
     .forget = free};

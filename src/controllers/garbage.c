@@ -370,11 +370,13 @@ static enum err orphan_dependents(struct looking *looking)
 {
     struct index_walk walk;
     const struct object *dependent;
+    size_t size = 0;
     enum err err = ERR_OK;
 
     view_find(&walk, looking->input->view, INDEX_BY_OWNER, lookup_uid(looking->object));
     while (err == ERR_OK && looking->reaction->decisions_count < DEPENDENTS_MAX &&
-           (dependent = index_walk_next(&walk)) != NULL) {
+           size <= REACTION_BATCH_SIZE_MAX && (dependent = index_walk_next(&walk)) != NULL) {
+        size += object_body(dependent).size;
         err = orphan(looking, dependent);
     }
     if (err != ERR_OK || looking->reaction->decisions_count > 0) {
@@ -423,7 +425,10 @@ static enum err judge(struct looking *looking)
     if (err != ERR_OK || count == 0) {
         return err;
     }
-    if (counts[OWNER_SOLID] > 0) {
+    /* Owners beyond the limit are judged once those before them have been removed. */
+    if (counts[OWNER_SOLID] > 0 ||
+        (count == OBJECT_PEEK_OWNERS_MAX &&
+            tree_count(tree_at(&looking->doc, "metadata.ownerReferences")) > count)) {
         return forget_owners(looking, owners, states, count);
     }
     err = reaction_decide(looking->reaction, DECISION_DELETE, looking->kind, looking->doc);
@@ -457,4 +462,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor garbage_reactor = {
-    .name = "generic-garbage-collector", .version = 2, .on_change = on_change, .react = react};
+    .name = "generic-garbage-collector", .version = 3, .on_change = on_change, .react = react};

@@ -19,6 +19,7 @@ enum { DELETED_MAX = 200, KINDS_NAMED_MAX = 16 };
 struct emptying {
     const struct reactor_input *input;
     struct reaction *reaction;
+    size_t size; /* Bytes of the objects that it deletes. */
     struct tree tree;
     struct doc namespace;
     struct bytes name;
@@ -73,10 +74,12 @@ static enum err delete_object(
     emptying->left++;
     emptying->held += object_peek_has(object, "metadata", "finalizers");
     if (emptying->reaction->decisions_count == DELETED_MAX ||
+        emptying->size > REACTION_BATCH_SIZE_MAX ||
         object_peek_has(object, "metadata", "deletionTimestamp")) {
         return ERR_OK;
     }
-    err = object_doc_of(object, kind, 0, emptying->input->arena, &doc);
+    emptying->size += object_body(object).size;
+    err = object_doc_reference(object, emptying->input->arena, &doc);
     return err == ERR_OK ? reaction_decide(emptying->reaction, DECISION_DELETE, kind, doc) : err;
 }
 
@@ -257,4 +260,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor namespace_content_reactor = {
-    .name = "namespace-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "namespace-controller", .version = 3, .on_change = on_change, .react = react};

@@ -6,6 +6,7 @@
  * A key is that of a node. Since when a taint is there its timeAdded says, which node_health sets
  * where nobody else has.
  */
+#include "base/pick.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
@@ -112,6 +113,9 @@ static enum err evict(const struct reactor_input *input, const struct object_key
 static enum err judge(const struct reactor_input *input, const struct doc *taints,
     const struct object *object, struct reaction *reaction)
 {
+    static const struct pick spec[] = {{"tolerations", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"spec", spec}, {NULL, NULL}};
+    struct arena_mark mark = arena_mark(input->arena);
     struct object_key key = lookup_key(object);
     struct doc pod;
     int64_t end;
@@ -120,11 +124,12 @@ static enum err judge(const struct reactor_input *input, const struct doc *taint
     if (object_peek_has(object, "metadata", "deletionTimestamp")) {
         return ERR_OK;
     }
-    err = object_doc_of(object, builtin_kind(KIND_POD), 0, input->arena, &pod);
+    err = pick_read(object_body(object), wanted, input->arena, &pod);
     if (err != ERR_OK) {
         return err;
     }
     end = end_of(taints, &pod);
+    arena_release(input->arena, mark);
     if (end == INT64_MAX) {
         return ERR_OK;
     }
@@ -135,7 +140,8 @@ static enum err judge(const struct reactor_input *input, const struct doc *taint
         }
         return ERR_OK;
     }
-    return evict(input, &key, pod, reaction);
+    err = object_doc_reference(object, input->arena, &pod);
+    return err == ERR_OK ? evict(input, &key, pod, reaction) : err;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -167,4 +173,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_eviction_reactor = {
-    .name = "taint-eviction-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "taint-eviction-controller", .version = 2, .on_change = on_change, .react = react};

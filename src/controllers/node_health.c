@@ -9,6 +9,7 @@
  */
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -306,17 +307,26 @@ static enum err set_pod_unready(struct watching *watching, const struct object *
 
 static enum err set_pods_unready(struct watching *watching)
 {
+    struct reaction *reaction = watching->reaction;
+    struct arena *arena = watching->input->arena;
     struct index_walk walk;
     const struct object *pod;
+    size_t size = 0;
     enum err err = ERR_OK;
 
     view_find(&walk, watching->input->view, INDEX_BY_NODE, watching->key.name);
     while (err == ERR_OK && (pod = index_walk_next(&walk)) != NULL) {
-        if (watching->reaction->decisions_count == PODS_MAX) {
-            watching->reaction->again_ms = watching->input->now_ms + 1;
+        struct pod_facts facts;
+
+        if (reaction->decisions_count == PODS_MAX || size > REACTION_BATCH_SIZE_MAX) {
+            reaction->again_ms = watching->input->now_ms + 1;
             break;
         }
-        err = set_pod_unready(watching, pod);
+        pod_facts_read(pod, &facts);
+        if (facts.is_ready && !reaction_skips_full(reaction, arena, pod)) {
+            size += object_body(pod).size;
+            err = set_pod_unready(watching, pod);
+        }
     }
     return err;
 }
@@ -363,7 +373,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_health_reactor = {.name = "node-controller",
-    .version = 2,
+    .version = 3,
     .on_change = on_change,
     .on_heard = on_heard,
     .react = react};

@@ -63,7 +63,7 @@ static enum err remove_pod(
 {
     const struct schema_kind *kind = builtin_kind(KIND_POD);
     struct doc pod;
-    enum err err = object_doc_of(object, kind, 0, input->arena, &pod);
+    enum err err = object_doc_reference(object, input->arena, &pod);
 
     if (err != ERR_OK) {
         return err;
@@ -128,4 +128,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor pod_garbage_reactor = {
-    .name = "pod-garbage-collector", .version = 3, .on_change = on_change, .react = react};
+    .name = "pod-garbage-collector", .version = 4, .on_change = on_change, .react = react};

@@ -5,6 +5,10 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "controllers/lookup.h"
+#include "state/object_doc.h"
+
+enum { STATUS_SIZE = 128 << 10 };
 
 enum err reaction_decide(struct reaction *reaction, enum decision_kind kind,
     const struct schema_kind *schema, struct doc doc)
@@ -43,4 +47,26 @@ void reaction_note(struct reaction *reaction, struct arena *arena,
         noted->message = bytes_of(text, (size_t)size);
     }
     va_end(again);
+}
+
+void reaction_warn(struct reaction *reaction, struct arena *arena, const struct object *object,
+    const char *reason, const char *message)
+{
+    struct object_key key = lookup_key(object);
+    struct reactor_event event = {.schema = object_doc_kind(&key), .reason = reason};
+
+    if (event.schema != NULL && object_doc_reference(object, arena, &event.about) == ERR_OK) {
+        reaction_note(reaction, arena, &event, true, "%s", message);
+    }
+}
+
+bool reaction_skips_full(
+    struct reaction *reaction, struct arena *arena, const struct object *object)
+{
+    if (object_body(object).size <= OBJECT_BODY_MAX - STATUS_SIZE) {
+        return false;
+    }
+    reaction_warn(reaction, arena, object, "FailedReconcile",
+        "the object is within 128 KiB of the 2 MiB limit, which leaves no room for its status");
+    return true;
 }

@@ -21,4 +21,17 @@ __attribute__((format(printf, 5, 6))) void reaction_note(struct reaction *reacti
     struct arena *arena, const struct reactor_event *event, bool is_warning, const char *format,
     ...);
 
+/* A reconcile that updates many objects stops after this many bytes of them and goes on in the next
+ * one, so that their documents fit into its arena. */
+#define REACTION_BATCH_SIZE_MAX (4u << 20)
+
+/* A Warning event on a stored object of any size. */
+void reaction_warn(struct reaction *reaction, struct arena *arena, const struct object *object,
+    const char *reason, const char *message);
+
+/* Whether the object is so close to OBJECT_BODY_MAX that an update of its status would fail. Then
+ * it gets a Warning event, and a reconcile of many objects skips it. */
+bool reaction_skips_full(
+    struct reaction *reaction, struct arena *arena, const struct object *object);
+
 #endif

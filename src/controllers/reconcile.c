@@ -32,6 +32,7 @@ static enum err command(struct reconcile *reconcile, uint32_t first, uint32_t co
 static enum err command_each(struct reconcile *reconcile)
 {
     const struct reaction *reaction = reconcile->reaction;
+    struct arena_mark mark = arena_mark(reconcile->input.arena);
     enum err first_err = ERR_OK;
 
     for (uint32_t i = 0, first = 0; i < reaction->decisions_count; i++) {
@@ -40,10 +41,13 @@ static enum err command_each(struct reconcile *reconcile)
         if (reaction->decisions[i].is_joined) {
             continue; /* The next one takes it along. */
         }
+        reconcile->refusal = (struct decision_refusal){0};
         err = command(reconcile, first, i + 1 - first, i + 1);
+        arena_release(reconcile->input.arena, mark);
         first_err = first_err == ERR_OK ? err : first_err;
         first = i + 1;
     }
+    reconcile->refusal = (struct decision_refusal){0};
     return first_err;
 }
 

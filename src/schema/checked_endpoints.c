@@ -4,7 +4,7 @@
 #include "base/ip.h"
 #include "schema/places.h"
 
-enum { ENDPOINTS_MAX = 1000, PORTS_MAX = 100, ADDRESSES_MAX = 100 };
+enum { ENDPOINTS_MAX = 1000, PORTS_MAX = 20000, ADDRESSES_MAX = 100 };
 
 static const char *const protocols[] = {"SCTP", "TCP", "UDP", NULL};
 

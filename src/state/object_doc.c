@@ -194,3 +194,25 @@ enum err object_doc_metadata(const struct doc *doc, struct arena *arena, struct 
     *out_doc = partial;
     return tree.err;
 }
+
+enum err object_doc_reference(const struct object *object, struct arena *arena, struct doc *out_doc)
+{
+    struct doc metadata = doc_object();
+    char uid[UUID_TEXT_SIZE + 1];
+    struct object_key key;
+    struct tree tree;
+
+    if (object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    tree_init(&tree, arena);
+    uuid_write(object_uid(object), uid);
+    tree_set(&tree, &metadata, "name", doc_string(key.name));
+    tree_set_some(&tree, &metadata, "namespace", key.namespace);
+    tree_set(&tree, &metadata, "uid", tree_format(&tree, "%s", uid));
+    tree_set(&tree, &metadata, "resourceVersion",
+        tree_format(&tree, "%llu", (unsigned long long)object_revision(object)));
+    *out_doc = doc_object();
+    tree_set(&tree, out_doc, "metadata", metadata);
+    return tree.err;
+}

@@ -46,4 +46,9 @@ MUST_USE enum err object_doc_pack_change(const struct object *before, const stru
 MUST_USE enum err object_doc_metadata(
     const struct doc *doc, struct arena *arena, struct doc *out_doc);
 
+/* A document with only the object's name, namespace, uid and resourceVersion: enough for an event
+ * or a deletion, however large the object is. Errors as object_doc_of(). */
+MUST_USE enum err object_doc_reference(
+    const struct object *object, struct arena *arena, struct doc *out_doc);
+
 #endif

@@ -500,7 +500,7 @@ struct sim_plane *sim_plane_create(const struct sim_plane_options *options)
     struct sim_plane *plane = calloc(1, sizeof *plane);
     struct sim_server_options server_options = {.tenant = &tenant_ops,
         .tenant_data = plane,
-        .journal_size = 4 << 20,
+        .journal_size = options->journal_size != 0 ? options->journal_size : 4 << 20,
         .retention_ms = 3600000,
         .image_entries = 500,
         .trail_entries = 200};

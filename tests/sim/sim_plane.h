@@ -41,6 +41,7 @@ struct sim_plane_options {
     uint32_t servers_count;              /* 0: SIM_PLANE_SERVERS, the most there are. */
     const struct sim_plane_guest *guest; /* NULL: users and agents on paper. */
     void *guest_data;
+    uint64_t journal_size; /* Bytes; 0: too few for the largest objects, so that it wraps often. */
 };
 
 /* What runs on one server. */

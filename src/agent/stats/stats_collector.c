@@ -148,7 +148,7 @@ static uint32_t count_pods(const struct round *round)
     uint32_t count = 0;
 
     for (size_t i = 1; i < round->count; i += count_containers(round, i)) {
-        count++;
+        count += count_containers(round, i) <= MEASUREMENT_CONTAINERS_MAX;
     }
     return count;
 }
@@ -164,6 +164,10 @@ static enum err write_figures(const struct stats_collector *stats_collector, str
         uint32_t containers = count_containers(round, i);
         uint8_t uid[UUID_SIZE] = {0};
 
+        if (containers > MEASUREMENT_CONTAINERS_MAX) {
+            i += containers; /* Servers could not read the node's other pods with it. */
+            continue;
+        }
         (void)uuid_read(bytes_of_string(round->gauges[i].pod_uid), uid);
         measurement_write_pod(&writer, uid, containers);
         for (size_t end = i + containers; i < end; i++) {

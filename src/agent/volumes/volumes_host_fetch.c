@@ -10,7 +10,6 @@
 #include "schema/moment.h"
 
 #define REFRESH_MAX_MS (24u * 3600 * 1000)
-#define TOKENS_MAX 4096
 
 /* -- Tokens ------------------------------------------------------------------------------------ */
 

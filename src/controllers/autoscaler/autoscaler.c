@@ -30,7 +30,6 @@
 
 enum {
     LOOK_MS = 5000,
-    PODS_MAX = 10000,
     NEW_POD_S = 300,      /* So long a pod's processor time may be that of its start. */
     FIRST_READY_S = 30,   /* Who was never ready for so long is not ready yet. */
     TOLERANCE = 100000000 /* 0.1 */
@@ -109,29 +108,38 @@ static bool counts(const struct scaling *scaling, const struct object *pod)
 }
 
 /* By one of the labels that are selected: all kinds with a scale have some. */
-static enum err find_pods(struct scaling *scaling)
+static void walk_pods(struct scaling *scaling)
 {
     const struct doc *labels = tree_at(&scaling->target, "spec.selector.matchLabels");
     uint8_t text[INDEX_LABEL_SIZE];
     struct index_walk walk;
     const struct object *pod;
 
-    scaling->pods = arena_alloc_array(scaling->input->arena, PODS_MAX, sizeof(struct object *));
-    if (scaling->pods == NULL) {
-        return ERR_NO_MEMORY;
-    }
+    scaling->pods_count = 0;
     for (int i = 0; i < 2 && tree_count(labels) > 0; i++) {
         view_find(&walk, scaling->input->view, INDEX_BY_LABEL,
             i == 0 ? index_label(scaling->namespace, doc_key(&labels->members[0]),
                          doc_bytes(&labels->members[0].value), text)
                    : index_labels_all(scaling->namespace, text));
-        while ((pod = index_walk_next(&walk)) != NULL && scaling->pods_count < PODS_MAX) {
-            if (counts(scaling, pod)) {
+        while ((pod = index_walk_next(&walk)) != NULL) {
+            if (scaling->pods == NULL) {
+                scaling->pods_count++;
+            } else if (counts(scaling, pod)) {
                 scaling->pods[scaling->pods_count++] = pod;
             }
         }
     }
-    return ERR_OK;
+}
+
+/* The first walk only counts the candidates. */
+static enum err find_pods(struct scaling *scaling)
+{
+    scaling->pods = NULL;
+    walk_pods(scaling);
+    scaling->pods =
+        arena_alloc_array(scaling->input->arena, scaling->pods_count, sizeof(struct object *));
+    walk_pods(scaling);
+    return scaling->pods == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
 /* Read the autoscaler, what it scales and the pods of that. `scaling->doc` is null where it has
@@ -784,7 +792,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 2,
+    .version = 3,
     .on_change = on_change,
     .measure = measure,
     .react = react};

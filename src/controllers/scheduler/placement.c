@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/scheduler/placement.h"
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/pack.h"
 #include "base/text.h"
 #include "controllers/scheduler/node_cache.h"
 #include "controllers/volume/volume_needs.h"
@@ -160,11 +162,102 @@ bool placement_is_alike(const struct placement_pod *a, const struct placement_po
 
 /* -- Where pods are ---------------------------------------------------------------------------- */
 
+static size_t size_at(struct bytes packed, const char *first, const char *second, const char *third)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, packed);
+    if (!pack_enter(&reader, first) || !pack_enter(&reader, second) ||
+        (third != NULL && !pack_enter(&reader, third))) {
+        return 0;
+    }
+    return pack_read_value(&reader).size;
+}
+
+bool placement_is_oversized(struct bytes packed)
+{
+    return packed.size > PLACEMENT_POD_SIZE_MAX &&
+           size_at(packed, "metadata", "labels", NULL) +
+                   size_at(packed, "spec", "affinity", "podAffinity") +
+                   size_at(packed, "spec", "affinity", "podAntiAffinity") >
+               PLACEMENT_POD_SIZE_MAX;
+}
+
+/* Read only the host ports of a kin. */
+static enum err read_cut_kin(struct bytes packed, struct arena *arena, struct placement_kin *kin)
+{
+    static const struct pick port[] = {
+        {"hostIP", NULL}, {"hostPort", NULL}, {"protocol", NULL}, {NULL, NULL}};
+    static const struct pick container[] = {{"ports", port}, {NULL, NULL}};
+    static const struct pick spec[] = {
+        {"containers", container}, {"initContainers", container}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"spec", spec}, {NULL, NULL}};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = arena->size_max};
+    struct footprint_port *ports;
+    uint32_t count = 0;
+    struct doc doc;
+    enum err err = pick_read(packed, wanted, &scratch, &doc);
+
+    kin->is_cut = true;
+    if (err == ERR_OK) {
+        err = footprint_read_ports(tree_at(&doc, "spec"), &scratch, &ports, &count);
+    }
+    if (err != ERR_OK || count == 0) {
+        return err;
+    }
+    count = count < PLACEMENT_PORTS_MAX ? count : PLACEMENT_PORTS_MAX;
+    kin->ports = arena_alloc_array(arena, count, sizeof *ports);
+    if (kin->ports == NULL) {
+        return arena_refusal(arena, count * sizeof *ports);
+    }
+    memcpy(kin->ports, ports, count * sizeof *ports); /* Their texts point into `packed`. */
+    kin->ports_count = count;
+    return ERR_OK;
+}
+
+static enum err read_whole_kin(struct bytes packed, struct arena *arena, struct placement_kin *kin)
+{
+    struct doc *doc = arena_alloc(arena, sizeof *doc);
+    enum err err =
+        doc == NULL ? arena_refusal(arena, sizeof *doc) : pick_read(packed, pick_pod, arena, doc);
+
+    if (err == ERR_OK) {
+        err = read_kin(doc, arena, kin);
+    }
+    return err == ERR_INVALID ? ERR_OK : err; /* A selector that cannot be read selects nothing. */
+}
+
+/* Bytes read so far in a walk over kins, which come by namespace. */
+struct kin_budget {
+    struct bytes namespace;
+    size_t share_max; /* Of one namespace. */
+    size_t share, total;
+};
+
+static bool take_budget(struct kin_budget *budget, const struct occupancy_kin *kin)
+{
+    size_t size = kin->packed.size;
+
+    if (!bytes_are_equal(budget->namespace, kin->namespace)) {
+        budget->namespace = kin->namespace;
+        budget->share = 0;
+    }
+    if (budget->share + size >
+        (budget->total < PLACEMENT_SIZE_MAX ? budget->share_max : PLACEMENT_POD_SIZE_MAX)) {
+        return false;
+    }
+    budget->share += size;
+    budget->total += size;
+    return true;
+}
+
 static enum err read_kins(struct placement *placement, struct bytes namespace, bool is_picky,
     struct placement_kins *out_kins)
 {
     struct occupancy_walk walk;
     struct occupancy_kin found;
+    struct kin_budget budget = {
+        .share_max = namespace.size > 0 ? PLACEMENT_SIZE_MAX : PLACEMENT_SHARE_MAX};
     uint32_t count = 0;
     enum err err = ERR_OK;
 
@@ -180,17 +273,23 @@ static enum err read_kins(struct placement *placement, struct bytes namespace, b
     occupancy_walk_kins(&walk, view_index(placement->view), namespace, is_picky);
     while (err == ERR_OK && occupancy_next_kin(&walk, &found)) {
         struct placement_kin *kin = &out_kins->items[out_kins->count++];
-        struct doc *doc = arena_alloc(placement->arena, sizeof *doc);
+        bool is_oversized = placement_is_oversized(found.packed);
 
         *kin = (struct placement_kin){.namespace = found.namespace, .id = found.id};
-        err = doc == NULL ? arena_refusal(placement->arena, sizeof *doc)
-                          : pick_read(found.packed, pick_pod, placement->arena, doc);
-        if (err == ERR_OK) {
-            err = read_kin(doc, placement->arena, kin);
+        if (!is_oversized && take_budget(&budget, &found)) {
+            err = read_whole_kin(found.packed, placement->arena, kin);
+        } else {
+            out_kins->is_incomplete = out_kins->is_incomplete || !is_oversized;
+            err = read_cut_kin(found.packed, placement->arena, kin);
         }
-        err = err == ERR_INVALID ? ERR_OK : err; /* Whom it keeps away nobody understands. */
     }
     return err;
+}
+
+/* A pod whose rules depend on the pods of its own namespace is not placed by a part of them. */
+static enum err check_complete(const struct placement_kins *kins)
+{
+    return kins->is_incomplete && kins->namespace.size > 0 ? ERR_TOO_BIG : ERR_OK;
 }
 
 enum err placement_walk_kins(
@@ -203,7 +302,7 @@ enum err placement_walk_kins(
     for (uint32_t i = 0; i < placement->kins_count; i++) {
         if (bytes_are_equal(placement->kins[i].namespace, namespace)) {
             out_walk->kins = &placement->kins[i];
-            return ERR_OK;
+            return check_complete(out_walk->kins);
         }
     }
     kins = placement->kins_count < PLACEMENT_KINS_MAX ? &placement->kins[placement->kins_count]
@@ -214,7 +313,7 @@ enum err placement_walk_kins(
         placement->kins_count += placement->kins_count < PLACEMENT_KINS_MAX;
         out_walk->kins = kins;
     }
-    return err;
+    return err == ERR_OK ? check_complete(kins) : err;
 }
 
 void placement_walk_picky(struct placement *placement, struct placement_walk *out_walk)

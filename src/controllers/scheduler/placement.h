@@ -24,6 +24,14 @@
 #define PLACEMENT_OWNERS_MAX 64 /* Controllers whose pods' nodes are remembered. */
 #define PLACEMENT_NOWHERE UINT32_MAX
 
+/* Bytes of labels, pod affinity and ports of bound pods that a pass reads. Beyond these limits only
+ * a pod's host ports count. */
+#define PLACEMENT_POD_SIZE_MAX (64u << 10) /* Of one pod, without its ports. */
+#define PLACEMENT_SHARE_MAX (4u << 20)     /* Of one namespace, when all are read. */
+#define PLACEMENT_SIZE_MAX                                                                         \
+    (32u << 20)                  /* In all; then each further namespace gets one pod's size. */
+#define PLACEMENT_PORTS_MAX 1024 /* Host ports of such a pod. */
+
 /* Places of the resources that everything has; others follow as they are met. CPU counts in
  * thousandths, all others in units. */
 enum { PLACEMENT_CPU, PLACEMENT_MEMORY, PLACEMENT_STORAGE, PLACEMENT_COMMON };
@@ -83,6 +91,7 @@ struct placement_kin {
     struct placement_place *places; /* Set by placement_find_places(). */
     uint32_t places_count;
     bool has_places;
+    bool is_cut;      /* Its labels and affinity are beyond the limits and were not read. */
     bool is_expected; /* Of a pod that waits for its node: others wait to be with it. */
 };
 
@@ -142,6 +151,7 @@ struct placement_kins {
     struct bytes namespace; /* Empty: all. */
     struct placement_kin *items;
     uint32_t count;
+    bool is_incomplete; /* Some are cut although they are not oversized. */
 };
 
 /* How many pods of one controller each node has. */
@@ -180,6 +190,9 @@ uint32_t placement_resource_place(
 /* Read a pod that waits, into `arena`. Errors as above. */
 MUST_USE enum err placement_read_pod(struct placement *placement, const struct object *object,
     struct arena *arena, struct placement_pod *out_pod);
+
+/* Whether the labels and pod affinity of a stored pod exceed PLACEMENT_POD_SIZE_MAX. */
+bool placement_is_oversized(struct bytes packed);
 
 /* Whether two pods differ in nothing that a rule looks at. */
 bool placement_is_alike(const struct placement_pod *a, const struct placement_pod *b);

@@ -67,17 +67,21 @@ static bool is_namespace_selected(
     static const struct pick labels[] = {{"labels", NULL}, {NULL, NULL}};
     static const struct pick metadata[] = {{"metadata", labels}, {NULL, NULL}};
     struct object_key key = object_key_of("", "namespaces", "", "");
+    struct arena_mark mark = arena_mark(placement->arena);
     struct object *object;
     struct doc doc;
+    bool is_selected;
 
     if (term->of_namespaces.count == 0 && !term->of_namespaces.selects_nothing) {
         return true;
     }
     key.name = name;
     object = view_get(placement->view, &key);
-    return object != NULL &&
-           pick_read(object_body(object), metadata, placement->arena, &doc) == ERR_OK &&
-           label_selector_matches(&term->of_namespaces, tree_at(&doc, "metadata.labels"));
+    is_selected = object != NULL &&
+                  pick_read(object_body(object), metadata, placement->arena, &doc) == ERR_OK &&
+                  label_selector_matches(&term->of_namespaces, tree_at(&doc, "metadata.labels"));
+    arena_release(placement->arena, mark);
+    return is_selected;
 }
 
 bool placement_term_is_wide(const struct placement_term *term)

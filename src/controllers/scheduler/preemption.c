@@ -89,6 +89,9 @@ static enum err read_budgets(struct preemption *preemption)
         return arena_refusal(placement->arena, list.left * sizeof *preemption->budgets);
     }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        if (object_peek_value(object, "spec", "selector").size > PLACEMENT_POD_SIZE_MAX) {
+            continue; /* Preemption respects budgets where it can, and promises no more. */
+        }
         err =
             read_budget(placement->arena, object, &preemption->budgets[preemption->budgets_count]);
         preemption->budgets_count += err == ERR_OK;
@@ -321,6 +324,10 @@ static enum err try_node(struct preemption *preemption, const struct placement_p
     }
     arena_reset(&preemption->arena);
     err = read_pods(preemption, place, pod->priority, &pods, &count);
+    if (err == ERR_TOO_BIG) {
+        node_reasons_add(reasons, bytes_of_string("node(s) had pods too large to preempt"), 1);
+        return ERR_OK;
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -26,7 +26,15 @@ _Static_assert(TOLD_MAX <= REACTOR_DECISIONS_MAX, "a batch is one reaction");
 _Static_assert(SCHEDULER_BATCH_MAX <= PLACEMENT_PODS_MAX / 2, "a batch has room on the nodes");
 _Static_assert(TOLD_MAX <= REACTOR_EVENTS_MAX, "each pod may have an Event");
 
-enum { SEARCH_MAX = 64 << 20, CHANGE_MAX = 8 << 20 };
+enum {
+    SEARCH_MAX = 64 << 20,
+    CHANGE_MAX = 8 << 20,
+    PLACEMENT_MAX = 1 << 30, /* Bytes of memory. A pass ends early after a quarter of it, */
+    DECIDED_MAX = 64 << 20,  /* or when its decisions take this much. */
+    LARGE_SIZE = 128 << 10,  /* Larger pods come after all others. */
+    IGNORED_MAX = 16,        /* Events of one pass about ignored affinity. */
+    RETRY_MS = 10000         /* For a pod that needed too much memory. */
+};
 
 static const char *const scheduler_name = "default-scheduler";
 const char scheduler_placed[] = "placed", scheduler_refused[] = "refused";
@@ -126,6 +134,10 @@ struct pass {
      * kept from being looked at. */
     struct refusal refusals[SCHEDULER_BATCH_MAX];
     uint32_t refusals_count;
+    struct arena placement_arena;
+    size_t size;      /* Bytes of the pods that it updates. */
+    bool is_short;    /* Other pods wait for the next pass. */
+    bool has_failure; /* A pod needed too much memory. */
 };
 
 /* -- What is decided --------------------------------------------------------------------------- */
@@ -248,21 +260,78 @@ static void refuse(struct pass *pass, struct refusal refusal)
 {
     if (!is_told(pass, &refusal)) {
         pass->refusals[pass->refusals_count++] = refusal;
+        pass->size += object_body(refusal.pod).size;
     }
+}
+
+/* What the reaction has no room for is left to the next pass. */
+static bool has_room(struct pass *pass, size_t size)
+{
+    bool is_full =
+        pass->reaction->decisions_count == REACTOR_DECISIONS_MAX || size > REACTION_BATCH_SIZE_MAX;
+
+    pass->is_short = pass->is_short || is_full;
+    return !is_full;
 }
 
 static enum err tell_refused(struct pass *pass)
 {
     const struct preemption *preemption = &pass->preemption;
+    size_t size = 0; /* Of the victims. */
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < pass->refusals_count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < pass->refusals_count && err == ERR_OK && has_room(pass, 0); i++) {
         err = decide(pass, &pass->refusals[i], bytes_of(NULL, 0));
     }
-    for (uint32_t i = 0; i < preemption->victims_count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < preemption->victims_count && err == ERR_OK && has_room(pass, size);
+         i++) {
+        size += object_body(preemption->victims[i].pod).size;
         err = send_away(pass, &preemption->victims[i]);
     }
     return err;
+}
+
+/* A pod of the kin's namespace and first node that has pod affinity; NULL: there is none. */
+static const struct object *find_pod_of(struct placement *placement, struct placement_kin *kin)
+{
+    const struct object *pod, *found = NULL;
+    struct index_walk walk;
+
+    if (placement_find_places(placement, kin) != ERR_OK || kin->places_count == 0) {
+        return NULL;
+    }
+    view_find(&walk, placement->view, INDEX_BY_NODE, placement->nodes[kin->places->node].name);
+    while ((pod = index_walk_next(&walk)) != NULL) {
+        if (bytes_are_equal(lookup_key(pod).namespace, kin->namespace) &&
+            object_peek_has(pod, "spec", "affinity") &&
+            (found == NULL || object_body(pod).size > object_body(found).size)) {
+            found = pod;
+        }
+    }
+    return found;
+}
+
+/* Tell each namespace, at its largest such pod on one node, that affinity is beyond the limits. */
+static void tell_ignored(struct pass *pass)
+{
+    const struct placement_kins *kins = &pass->placement.picky;
+    struct bytes told = bytes_of(NULL, 0);
+
+    for (uint32_t i = 0, count = 0; i < kins->count && count < IGNORED_MAX; i++) {
+        const struct object *pod;
+
+        if (!kins->items[i].is_cut || bytes_are_equal(kins->items[i].namespace, told)) {
+            continue;
+        }
+        told = kins->items[i].namespace;
+        count++;
+        pod = find_pod_of(&pass->placement, &kins->items[i]);
+        if (pod != NULL) {
+            reaction_warn(pass->reaction, pass->input->arena, pod, "AffinityIgnored",
+                "pod affinity is ignored for pods of this namespace: labels and pod affinity may "
+                "take 64 KiB per pod and 4 MiB per namespace");
+        }
+    }
 }
 
 /* -- One pod after the other ------------------------------------------------------------------- */
@@ -372,6 +441,7 @@ static enum err settle(struct pass *pass, const struct object *object, uint32_t 
     }
     placement_assign(placement, &pod, node);
     node_search_placed(&pass->search, node);
+    pass->size += object_body(object).size;
     return decide(pass, &told, placement->nodes[node].name);
 }
 
@@ -433,6 +503,47 @@ static enum err schedule(struct pass *pass, struct object *object)
     return node != PLACEMENT_NOWHERE ? settle(pass, object, node) : take_place(pass, object, &pod);
 }
 
+/* A pod that is beyond a limit is told so, and keeps no other pod waiting. */
+static enum err schedule_or_skip(struct pass *pass, struct object *pod)
+{
+    struct reaction *reaction = pass->reaction;
+    uint32_t decisions = reaction->decisions_count, events = reaction->events_count;
+    uint32_t refusals = pass->refusals_count;
+    uint64_t work = pass->search.work;
+    struct refusal refusal = {.pod = pod};
+    enum err err;
+
+    if (reaction_skips_full(reaction, pass->input->arena, pod)) {
+        return ERR_OK;
+    }
+    if (placement_is_oversized(object_body(pod))) {
+        arena_reset(&pass->reconcile);
+        refusal.message = bytes_of_string("the pod's labels and pod affinity exceed 64 KiB");
+        refuse(pass, refusal);
+        return ERR_OK;
+    }
+    err = schedule(pass, pod);
+    if (err == ERR_TOO_BIG || err == ERR_TOO_MANY || err == ERR_NO_MEMORY) {
+        reaction->decisions_count = decisions;
+        reaction->events_count = events;
+        pass->refusals_count = refusals;
+        pass->has_failure = true;
+        node_search_forget(&pass->search);
+        arena_reset(&pass->reconcile);
+        refusal.message = bytes_of_string("the pod, its claims or the pods that it refers to "
+                                          "exceed the scheduler's 64 MiB of memory for one pod");
+        refuse(pass, refusal);
+        err = ERR_OK;
+    }
+    /* Every pass looks at such a pod again. Were that counted, enough of them would end each pass
+     * before the pods that come after them. */
+    if (reaction->decisions_count == decisions && pass->refusals_count == refusals &&
+        !unschedulable_pods_has(&pass->memory->unschedulable_pods, pod, pass->memory->cache)) {
+        pass->search.work = work;
+    }
+    return err;
+}
+
 /* The next pod that waits for this scheduler; NULL where none does. */
 static struct object *next_waiting(struct index_walk *walk)
 {
@@ -445,50 +556,80 @@ static struct object *next_waiting(struct index_walk *walk)
     return pod;
 }
 
-static enum err schedule_all(struct pass *pass, struct index_walk *walk, struct object *pod)
+static bool is_full(const struct pass *pass)
 {
-    struct reaction *reaction = pass->reaction;
-    bool is_short = false; /* Others wait for the next pass. */
+    uint32_t count = pass->reaction->decisions_count + pass->refusals_count;
+
+    return count >= SCHEDULER_BATCH_MAX ||
+           pass->preemption.victims_count >= PREEMPTION_VICTIMS_MAX ||
+           pass->search.work > SCHEDULER_WORK_MAX || pass->size > REACTION_BATCH_SIZE_MAX ||
+           (count > 0 && (pass->placement_arena.size > PLACEMENT_MAX / 4 ||
+                             pass->input->arena->size > DECIDED_MAX));
+}
+
+/* The small pods or the large ones, by priority and age. `out_has_others`: there are others. */
+static enum err schedule_some(struct pass *pass, bool is_large, bool *out_has_others)
+{
+    struct index_walk walk;
+    struct object *pod;
     enum err err = ERR_OK;
 
-    unschedulable_pods_begin(&pass->memory->unschedulable_pods);
-    while (pod != NULL && err == ERR_OK && !is_short) {
-        is_short = reaction->decisions_count + pass->refusals_count >= SCHEDULER_BATCH_MAX ||
-                   pass->preemption.victims_count >= PREEMPTION_VICTIMS_MAX ||
-                   pass->search.work > SCHEDULER_WORK_MAX;
-        if (!is_short) {
-            err = schedule(pass, pod);
-            pod = next_waiting(walk);
+    view_find(&walk, pass->input->view, INDEX_WAITING, bytes_of(NULL, 0));
+    while (err == ERR_OK && !pass->is_short && (pod = next_waiting(&walk)) != NULL) {
+        if ((object_body(pod).size > LARGE_SIZE) != is_large) {
+            *out_has_others = true;
+        } else if (is_full(pass)) {
+            pass->is_short = true;
+        } else {
+            err = schedule_or_skip(pass, pod);
         }
     }
-    if (err == ERR_OK && !is_short) {
-        is_short = unschedulable_pods_end(&pass->memory->unschedulable_pods);
+    return err;
+}
+
+/* A few large pods fill a pass, so they come last. */
+static enum err schedule_all(struct pass *pass)
+{
+    bool has_large = false;
+    enum err err;
+
+    unschedulable_pods_begin(&pass->memory->unschedulable_pods);
+    err = schedule_some(pass, false, &has_large);
+    if (err == ERR_OK && has_large) {
+        err = schedule_some(pass, true, &has_large);
     }
-    reaction->again_ms = is_short ? pass->input->now_ms + 1 : 0;
-    return err == ERR_OK ? tell_refused(pass) : err;
+    if (err == ERR_OK && !pass->is_short) {
+        pass->is_short = unschedulable_pods_end(&pass->memory->unschedulable_pods);
+    }
+    if (err == ERR_OK) {
+        err = tell_refused(pass);
+        tell_ignored(pass);
+    }
+    if (pass->is_short || pass->has_failure) {
+        pass->reaction->again_ms = pass->input->now_ms + (pass->is_short ? 1 : RETRY_MS);
+    }
+    return err;
 }
 
 static enum err run(struct pass *pass)
 {
     struct placement *placement = &pass->placement;
     struct index_walk walk;
-    struct object *pod;
     enum err err;
 
     view_find(&walk, pass->input->view, INDEX_WAITING, bytes_of(NULL, 0));
-    pod = next_waiting(&walk);
-    if (pod == NULL) {
+    if (next_waiting(&walk) == NULL) {
         unschedulable_pods_begin(&pass->memory->unschedulable_pods);
         (void)unschedulable_pods_end(&pass->memory->unschedulable_pods);
         return ERR_OK;
     }
-    err = placement_init(placement, pass->memory->cache, pass->input->view, pass->input->arena);
+    err = placement_init(placement, pass->memory->cache, pass->input->view, &pass->placement_arena);
     if (err == ERR_OK) {
         err = node_search_init(&pass->search, placement, pass->input->chance);
     }
     preemption_init(&pass->preemption, &pass->search);
     if (err == ERR_OK) {
-        err = schedule_all(pass, &walk, pod);
+        err = schedule_all(pass);
     }
     preemption_deinit(&pass->preemption);
     node_search_deinit(&pass->search);
@@ -542,10 +683,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (pass->memory == NULL) {
         return ERR_NO_MEMORY;
     }
+    arena_init(&pass->placement_arena, PLACEMENT_MAX);
     arena_init(&pass->reconcile, SEARCH_MAX);
     arena_init(&pass->misfit_arena, SEARCH_MAX);
     out_reaction->is_separate = true;
     err = run(pass);
+    arena_deinit(&pass->placement_arena);
     arena_deinit(&pass->reconcile);
     arena_deinit(&pass->misfit_arena);
     return err;
@@ -553,7 +696,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = "default-scheduler",
-    .version = 4,
+    .version = 5,
     .on_change = on_change,
     .react = react,
     .forget = forget,

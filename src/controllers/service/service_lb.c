@@ -19,6 +19,7 @@
 #include "controllers/roster.h"
 #include "controllers/service/slice_labels.h"
 #include "schema/builtin.h"
+#include "schema/system_ports.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -27,19 +28,11 @@
 #define LEFT_OUT "node.kubernetes.io/exclude-from-external-load-balancers"
 #define SLICE_MAX (64u << 20) /* Of a slice's document. */
 
-enum { ADDRESSES_MAX = 1000, PORTS_MAX = 10000 };
+enum { ADDRESSES_MAX = 1000, PROTOCOLS = 3 };
 
 /* Of addresses, as Services name them; a set of them is a number below SETS. */
 enum { FAMILIES = 2, SETS = 1 << FAMILIES };
 static const char *const families[FAMILIES] = {"IPv4", "IPv6"};
-
-/* Of nodes, of servers among themselves, and of ssh: who lost one would not get back in. */
-static const uint16_t own_ports[] = {10250, 7420, 22};
-
-struct taken {
-    struct bytes protocol;
-    int64_t port;
-};
 
 struct node {
     struct bytes name;
@@ -60,8 +53,8 @@ struct pass {
     struct doc everywhere[SETS]; /* All their addresses of these families. */
     struct slice *slices;        /* By Service; none where no Service asks for them. */
     uint32_t slices_count;
-    struct taken *taken;
-    uint32_t taken_count;
+    uint8_t taken[PROTOCOLS][(UINT16_MAX + 1) / 8]; /* A bit for each port. */
+    size_t size;                                    /* Bytes of the Services that it updates. */
 };
 
 static bool is_balanced(const struct object *service)
@@ -323,12 +316,23 @@ static unsigned read_set(const struct doc *service)
 
 /* -- Services ---------------------------------------------------------------------------------- */
 
-static void keep_port(struct pass *pass, int64_t port)
+static bool is_taken(const struct pass *pass, int protocol, uint16_t port)
 {
-    if (pass->taken_count < PORTS_MAX) {
-        pass->taken[pass->taken_count++] =
-            (struct taken){.protocol = bytes_of_string("TCP"), .port = port};
-    }
+    return (pass->taken[protocol][port / 8] >> port % 8 & 1) != 0 ||
+           (protocol == 0 && system_ports_is_reserved(port));
+}
+
+static void take(struct pass *pass, int protocol, uint16_t port)
+{
+    pass->taken[protocol][port / 8] |= (uint8_t)(1 << port % 8);
+}
+
+/* TCP is 0. */
+static int protocol_of(const struct doc *port)
+{
+    struct bytes name = tree_text(port, "protocol");
+
+    return text_is(name, "UDP") ? 1 : text_is(name, "SCTP") ? 2 : 0;
 }
 
 /* Take those that no Service gets. */
@@ -340,15 +344,12 @@ static enum err keep_own_ports(struct pass *pass)
     struct doc endpoints;
     enum err err = lookup_object(pass->input, &key, &endpoints, &object);
 
-    for (size_t i = 0; i < sizeof own_ports / sizeof own_ports[0]; i++) {
-        keep_port(pass, own_ports[i]);
-    }
     subsets = err != ERR_OK || object == NULL ? NULL : tree_at(&endpoints, "subsets");
     for (uint32_t i = 0; i < tree_count(subsets); i++) {
         const struct doc *ports = tree_at(&subsets->elements[i], "ports");
 
         for (uint32_t k = 0; k < tree_count(ports); k++) {
-            keep_port(pass, tree_int(&ports->elements[k], "port"));
+            take(pass, 0, (uint16_t)tree_int(&ports->elements[k], "port"));
         }
     }
     return err;
@@ -358,22 +359,15 @@ static enum err keep_own_ports(struct pass *pass)
 static bool take_ports(struct pass *pass, const struct doc *ports)
 {
     for (uint32_t i = 0; i < tree_count(ports); i++) {
-        int64_t port = tree_int(&ports->elements[i], "port");
-        struct bytes protocol = tree_text(&ports->elements[i], "protocol");
-        bool is_free = pass->taken_count + tree_count(ports) < PORTS_MAX;
+        const struct doc *port = &ports->elements[i];
 
-        for (uint32_t k = 0; k < pass->taken_count && is_free; k++) {
-            is_free =
-                pass->taken[k].port != port || !bytes_are_equal(pass->taken[k].protocol, protocol);
-        }
-        if (!is_free) {
+        if (is_taken(pass, protocol_of(port), (uint16_t)tree_int(port, "port"))) {
             return false;
         }
     }
     for (uint32_t i = 0; i < tree_count(ports); i++) {
-        pass->taken[pass->taken_count++] =
-            (struct taken){.protocol = tree_text(&ports->elements[i], "protocol"),
-                .port = tree_int(&ports->elements[i], "port")};
+        take(pass, protocol_of(&ports->elements[i]),
+            (uint16_t)tree_int(&ports->elements[i], "port"));
     }
     return true;
 }
@@ -425,16 +419,19 @@ static enum err find_services(struct pass *pass, struct candidates *found)
     const struct object *object;
     enum err err = list_init(pass->input, "", "services", &list);
 
-    found->items = arena_alloc_array(pass->input->arena, PORTS_MAX, sizeof *found->items);
+    if (err != ERR_OK) {
+        return err;
+    }
+    found->items = arena_alloc_array(pass->input->arena, list.left, sizeof *found->items);
     if (found->items == NULL) {
         return ERR_NO_MEMORY;
     }
-    while (err == ERR_OK && found->count < PORTS_MAX && (object = view_list_next(&list)) != NULL) {
+    while ((object = view_list_next(&list)) != NULL) {
         if (is_balanced(object) && !object_peek_has(object, "spec", "loadBalancerClass")) {
             found->items[found->count++] = object;
         }
     }
-    if (err == ERR_OK && found->count > 0) {
+    if (found->count > 0) {
         qsort(found->items, found->count, sizeof *found->items, compare_ages);
     }
     return err;
@@ -448,10 +445,11 @@ static bool has_ingress(const struct doc *service, const struct doc *ingress)
            (ingress->count == 0 || doc_is_equal(list, ingress));
 }
 
-static enum err look(struct pass *pass, const struct object *object, struct reaction *reaction)
+/* `out_is_refused`: one of its ports is taken. */
+static enum err look(
+    struct pass *pass, const struct object *object, struct reaction *reaction, bool *out_is_refused)
 {
     const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
-    struct reactor_event event = {.schema = kind, .reason = "PortNotAvailable"};
     struct doc service, ingress;
     unsigned set;
     bool was_ours, is_ours;
@@ -467,11 +465,7 @@ static enum err look(struct pass *pass, const struct object *object, struct reac
         return ERR_OK; /* Another program's. */
     }
     is_ours = take_ports(pass, tree_at(&service, "spec.ports"));
-    if (!is_ours) {
-        event.about = service;
-        reaction_note(reaction, pass->input->arena, &event, true,
-            "a port of the nodes that it asks for belongs to another Service, or to the node");
-    }
+    *out_is_refused = !is_ours;
     if (!is_ours && !was_ours) {
         return ERR_OK;
     }
@@ -488,6 +482,31 @@ static enum err look(struct pass *pass, const struct object *object, struct reac
     return err == ERR_OK ? reaction_decide(reaction, DECISION_UPDATE, kind, service) : err;
 }
 
+/* Only the documents of the Services that are updated stay in the arena. */
+static enum err serve(struct pass *pass, const struct object *object, struct reaction *reaction)
+{
+    struct arena *arena = pass->input->arena;
+    struct arena_mark mark = arena_mark(arena);
+    uint32_t before = reaction->decisions_count;
+    bool is_refused = false;
+    enum err err;
+
+    if (reaction_skips_full(reaction, arena, object)) {
+        return ERR_OK;
+    }
+    err = look(pass, object, reaction, &is_refused);
+    if (reaction->decisions_count == before) {
+        arena_release(arena, mark);
+    } else {
+        pass->size += object_body(object).size;
+    }
+    if (is_refused) {
+        reaction_warn(reaction, arena, object, "PortNotAvailable",
+            "a port of the nodes that it asks for belongs to another Service, or to the node");
+    }
+    return err;
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct pass pass = {.input = input};
@@ -497,8 +516,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
     tree_init(&pass.tree, input->arena);
     out_reaction->is_separate = true;
-    pass.taken = arena_alloc_array(input->arena, PORTS_MAX, sizeof *pass.taken);
-    err = pass.taken == NULL ? ERR_NO_MEMORY : find_services(&pass, &found);
+    err = find_services(&pass, &found);
     if (err != ERR_OK || found.count == 0) {
         return err;
     }
@@ -516,13 +534,14 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         err = find_slices(&pass);
     }
     /* What is decided brings the next look, for those that are left. */
-    for (uint32_t i = 0;
-         i < found.count && err == ERR_OK && out_reaction->decisions_count < REACTOR_DECISIONS_MAX;
+    for (uint32_t i = 0; i < found.count && err == ERR_OK &&
+                         out_reaction->decisions_count < REACTOR_DECISIONS_MAX &&
+                         pass.size <= REACTION_BATCH_SIZE_MAX;
          i++) {
-        err = look(&pass, found.items[i], out_reaction);
+        err = serve(&pass, found.items[i], out_reaction);
     }
     return err;
 }
 
 const struct reactor service_lb_reactor = {
-    .name = "service-lb-controller", .version = 4, .on_change = on_change, .react = react};
+    .name = "service-lb-controller", .version = 5, .on_change = on_change, .react = react};

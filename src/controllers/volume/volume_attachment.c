@@ -346,7 +346,7 @@ static enum err read_pods(struct look *look)
 static enum err tell_pod(struct look *look, const struct use *use, struct reactor_event *out_event)
 {
     *out_event = (struct reactor_event){.schema = builtin_kind(KIND_POD)};
-    return object_doc_of(use->pod, out_event->schema, 0, look->input->arena, &out_event->about);
+    return object_doc_reference(use->pod, look->input->arena, &out_event->about);
 }
 
 /* Whether another node has it, and then say so. */
@@ -624,4 +624,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_attachment_reactor = {
-    .name = "attachdetach-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "attachdetach-controller", .version = 2, .on_change = on_change, .react = react};

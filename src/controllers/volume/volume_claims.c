@@ -19,7 +19,7 @@
 #include "state/occupancy.h"
 #include "writer/admission/admission_volume.h"
 
-enum { PICK_MAX = 4 << 20 };
+enum { PICK_MAX = 64 << 20 };
 
 /* One look at a claim. */
 struct look {

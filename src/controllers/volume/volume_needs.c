@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
@@ -12,6 +13,8 @@
 #include "state/object_peek.h"
 
 #define NO_VOLUME "node(s) didn't find available persistent volumes to bind"
+
+enum { NAMES_MEMORY_MAX = 64 << 20 };
 
 bool volume_needs_any(const struct doc *spec)
 {
@@ -248,31 +251,36 @@ static bool is_named(const struct volume_needs_names *names, struct bytes name)
 enum err volume_needs_names(
     const struct object *pod, struct arena *arena, struct volume_needs_names *out_names)
 {
+    AUTO(arena_deinit) struct arena scratch = {.size_max = NAMES_MEMORY_MAX};
+    static const struct pick nothing[] = {{NULL, NULL}};
+    static const struct pick claim[] = {{"claimName", NULL}, {NULL, NULL}};
     static const struct pick volume[] = {
-        {"name", NULL}, {"persistentVolumeClaim", NULL}, {"ephemeral", NULL}, {NULL, NULL}};
+        {"name", NULL}, {"persistentVolumeClaim", claim}, {"ephemeral", nothing}, {NULL, NULL}};
     static const struct pick spec[] = {{"volumes", volume}, {NULL, NULL}};
     static const struct pick wanted[] = {{"spec", spec}, {NULL, NULL}};
     const struct doc *volumes;
     struct doc doc;
-    enum err err = pick_read(object_body(pod), wanted, arena, &doc);
+    uint32_t room;
+    enum err err = pick_read(object_body(pod), wanted, &scratch, &doc);
 
     *out_names = (struct volume_needs_names){0};
     if (err != ERR_OK || !volume_needs_any(tree_at(&doc, "spec"))) {
         return err;
     }
     volumes = tree_at(&doc, "spec.volumes");
-    out_names->items = arena_alloc_array(arena, volumes->count, sizeof *out_names->items);
+    room = volumes->count <= VOLUME_NEEDS_MAX ? volumes->count : VOLUME_NEEDS_MAX + 1;
+    out_names->items = arena_alloc_array(arena, room, sizeof *out_names->items);
     if (out_names->items == NULL) {
-        return arena_refusal(arena, volumes->count * sizeof *out_names->items);
+        return arena_refusal(arena, room * sizeof *out_names->items);
     }
-    for (uint32_t i = 0; i < volumes->count; i++) {
+    for (uint32_t i = 0; i < volumes->count && out_names->count < room; i++) {
         struct bytes name = claim_of(&volumes->elements[i], lookup_key(pod).name, arena);
 
         if (name.size > 0 && !is_named(out_names, name)) {
             out_names->items[out_names->count++] = name;
         }
     }
-    return out_names->count > VOLUME_NEEDS_MAX ? ERR_TOO_MANY : ERR_OK;
+    return ERR_OK;
 }
 
 enum err volume_needs_find_user(const struct view *view, struct bytes namespace, struct bytes claim,
@@ -314,6 +322,10 @@ enum err volume_needs_read(const struct view *view, const struct object *pod, st
     *out_needs = (struct volume_needs){0};
     if (err != ERR_OK) {
         return err;
+    }
+    if (names.count > VOLUME_NEEDS_MAX) {
+        return refuse(out_needs,
+            text_format(arena, "pod has more than %d PersistentVolumeClaims", VOLUME_NEEDS_MAX));
     }
     out_needs->items = arena_alloc_array(arena, names.count, sizeof *out_needs->items);
     if (out_needs->items == NULL) {

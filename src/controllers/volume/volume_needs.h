@@ -49,7 +49,8 @@ struct volume_needs_names {
     uint32_t count;
 };
 
-/* ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT, ERR_TOO_MANY. */
+/* At most VOLUME_NEEDS_MAX + 1 are read; a pod with that many never runs. ERR_NO_MEMORY,
+ * ERR_TOO_BIG, ERR_CORRUPT. */
 MUST_USE enum err volume_needs_names(
     const struct object *pod, struct arena *arena, struct volume_needs_names *out_names);
 

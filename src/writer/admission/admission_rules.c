@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/job_identity.h"
+#include "schema/pod_limits.h"
 #include "writer/admission/admission_external_ips.h"
 #include "writer/admission/admission_limits.h"
 #include "writer/admission/admission_pod.h"
@@ -19,6 +20,29 @@ static bool is_same(const struct admission *admission, const char *path)
     return old == NULL || now == NULL ? tree_count(old) == tree_count(now) : doc_is_equal(old, now);
 }
 
+static uint32_t count_containers(const struct doc *pod)
+{
+    return tree_count(tree_at(pod, "spec.initContainers")) +
+           tree_count(tree_at(pod, "spec.containers")) +
+           tree_count(tree_at(pod, "spec.ephemeralContainers"));
+}
+
+/* A stored pod that is beyond the limit may keep its containers. */
+static enum err check_containers(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    uint32_t count = count_containers(admission->object);
+
+    if (count <= POD_LIMITS_CONTAINERS_MAX || count <= count_containers(admission->old)) {
+        return ERR_OK;
+    }
+    writing->failure = failure_forbidden(writing->source.arena, admission->kind,
+        metadata_told_name(admission->object),
+        text_format(writing->source.arena, "%u containers; %d is the limit", count,
+            POD_LIMITS_CONTAINERS_MAX));
+    return ERR_FORBIDDEN;
+}
+
 static enum err admit_pod(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
@@ -26,7 +50,11 @@ static enum err admit_pod(const struct admission *admission)
         .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace"),
         .suffix = writing_name(writing, bytes_of(NULL, 0)),
         .now = writing->now};
+    enum err err = check_containers(admission);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     return admission_pod_fill(&writing->tree, &pod, admission->object, &writing->failure);
 }
 
@@ -36,7 +64,11 @@ static enum err judge_pod(const struct admission *admission)
     struct writing *writing = admission->writing;
     struct admission_pod pod = {.view = writing->source.view,
         .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace")};
+    enum err err = check_containers(admission);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     return is_same(admission, "spec.containers") && is_same(admission, "spec.initContainers") &&
                    is_same(admission, "spec.ephemeralContainers")
                ? ERR_OK

@@ -8,6 +8,9 @@ target_link_libraries(realm PUBLIC sim agent api controllers)
 add_executable(realm_run realm_run.c)
 target_link_libraries(realm_run PRIVATE realm)
 
+add_executable(sim_limits limit_cases_test.c)
+target_link_libraries(sim_limits PRIVATE realm)
+
 # ./check runs 200 seeds, in the build that is fast; elsewhere some show that all of it is sound.
 if(NOT RECKON_FUZZ)
     if(RECKON_CHECK)
@@ -26,7 +29,13 @@ if(NOT RECKON_FUZZ)
                 COMMAND ${realm_program} --rollback --nodes 2 --seed ${first} --count 100)
             set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
+        add_test(NAME sim/cluster-limits
+            COMMAND ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/sim_limits)
+        set_tests_properties(sim/cluster-limits PROPERTIES LABELS sim ${computes})
     endif()
+    add_test(NAME sim/cluster-limits-claims COMMAND sim_limits claims)
+    set_tests_properties(sim/cluster-limits-claims
+        PROPERTIES LABELS sim ${computes} ENVIRONMENT "${sanitizer_environment}")
     add_test(NAME sim/cluster-twice COMMAND realm_run --seed 901 --count 3 --twice)
     add_test(NAME sim/rollback-twice
         COMMAND realm_run --rollback --nodes 2 --seed 901 --count 2 --twice)

@@ -82,6 +82,7 @@ struct realm *realm_create(const struct realm_options *options)
     struct sim_plane_options plane = {.seed = options->seed,
         .is_verbose = options->is_verbose,
         .servers_count = options->servers_count,
+        .journal_size = options->journal_size,
         .guest = &guest,
         .guest_data = realm};
 

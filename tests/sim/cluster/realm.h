@@ -33,8 +33,9 @@ struct realm_options {
     uint64_t seed;
     uint32_t servers_count;
     uint32_t nodes_count;
-    bool is_back;     /* Users want little but a state back, and leaders die meanwhile. */
-    bool is_rollback; /* Check the rollback property instead (realm_rollback.h). */
+    bool is_back;          /* Users want little but a state back, and leaders die meanwhile. */
+    bool is_rollback;      /* Check the rollback property instead (realm_rollback.h). */
+    uint64_t journal_size; /* As of sim_plane_options. */
     bool is_verbose;
 };
 

@@ -11,11 +11,17 @@
 
 #include <cmocka.h>
 
+#include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/schema_default.h"
 #include "support/api_rig.h"
 #include "support/network_paper.h"
+#include "support/repeated.h"
 #include "support/runtime_paper.h"
 #include "support/volumes_paper.h"
+#include "writer/writing.h"
 
 /* An agent on paper over a real API. */
 struct rig {
@@ -489,6 +495,46 @@ static void init_containers_run_one_after_the_other(void **cmocka_state)
     await_text(POD, "status.phase", "Running");
 }
 
+static void fill_chance(void *data, void *base, size_t size)
+{
+    (void)data;
+    memset(base, 7, size);
+}
+
+/* As an earlier release stored it: the API refuses such a pod now. */
+static void store_pod(const char *pattern)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 16 << 20};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
+    AUTO(view_release) struct view *view = state_view(rig.api.state);
+    const struct schema_kind *kind = builtin_kind(KIND_POD);
+    struct writing writing;
+    struct doc pod;
+
+    assert_int_equal(
+        doc_json_decode(bytes_of_string(repeated_text(&arena, pattern)), &arena, &pod, NULL),
+        ERR_OK);
+    assert_int_equal(schema_default(kind->object, &pod, &arena), ERR_OK);
+    writing_init(&writing,
+        &(struct writing_source){.view = view, .on_chance_wanted = fill_chance, .arena = &arena});
+    assert_int_equal(writing_put(&writing, kind, NULL, uid, &pod), ERR_OK);
+    assert_int_equal(writing_encode(&writing, &body), ERR_OK);
+    api_rig_apply(&rig.api, buffer_bytes(&body));
+}
+
+static void a_stored_pod_with_too_many_containers_fails_and_can_be_deleted(void **cmocka_state)
+{
+    (void)cmocka_state;
+    store_pod("{'metadata':{'namespace':'one','name':'p'},'spec':{'nodeName':'n1','containers':"
+              "[<257:{'name':'c#','image':'web'}>]},'status':{'phase':'Pending'}}");
+    await_text(POD, "status.reason", "TooManyContainers");
+    await_text(POD, "status.phase", "Failed");
+    request("DELETE", POD, "", 200);
+    api_answer_deinit(&rig.answer);
+    await_gone(POD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -515,6 +561,8 @@ int main(void)
             files_that_grow_old_while_a_pod_begins_are_made_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pod_is_ready_soon_after_its_program_is, setup, teardown),
         cmocka_unit_test_setup_teardown(init_containers_run_one_after_the_other, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_stored_pod_with_too_many_containers_fails_and_can_be_deleted, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,9 @@
 
 #include <cmocka.h>
 
+#include "base/auto.h"
 #include "base/text.h"
+#include "support/repeated.h"
 #include "support/stats_rig.h"
 
 #define METRICS "/apis/metrics.k8s.io/v1beta1"
@@ -99,10 +101,29 @@ static void what_a_silent_node_said_is_left_out(void **cmocka_state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void a_pod_with_many_containers_does_not_hide_the_others(void **cmocka_state)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    const char *pod = repeated_text(&arena, "{'metadata':{'name':'a'},'spec':{'nodeName':'n1',"
+                                            "'containers':[<65:{'name':'c#','image':'web'}>]}}");
+    struct api_answer answer;
+
+    (void)cmocka_state;
+    api_rig_request(
+        &rig.api, "POST", "/api/v1/namespaces/one/pods", "", bytes_of_string(pod), &answer);
+    assert_int_equal(answer.code, 201);
+    api_answer_deinit(&answer);
+    stats_rig_make_pod(&rig, "p");
+    api_rig_run_for(&rig.api, 3 * STATS_COLLECTOR_MS);
+    assert_answer("/api/v1/namespaces/one/pods/a", "status.phase", "Running");
+    assert_answer(METRICS "/namespaces/one/pods/p", "containers.1.name", "side");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(pods_and_nodes_are_measured_and_shown),
-        TEST(measuring_writes_nothing_to_the_log), TEST(what_a_silent_node_said_is_left_out)};
+        TEST(measuring_writes_nothing_to_the_log), TEST(what_a_silent_node_said_is_left_out),
+        TEST(a_pod_with_many_containers_does_not_hide_the_others)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

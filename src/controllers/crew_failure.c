@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A reconcile that fails because of an object, and would fail again, records a Warning event on it.
+ */
+#include "controllers/crew_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "state/object_doc.h"
+
+enum { EVENT_MEMORY_MAX = 1 << 20 };
+
+/* An arena at its bound is often reported as ERR_NO_MEMORY. */
+bool crew_is_objects_fault(enum err err, struct bytes refusal)
+{
+    return refusal.size > 0 || err == ERR_TOO_BIG || err == ERR_TOO_MANY || err == ERR_TOO_DEEP ||
+           err == ERR_NO_MEMORY;
+}
+
+/* The object that the decision changes, or else the one that the task's key names. */
+static bool find_subject(const struct task *task, const struct decision *decision,
+    struct arena *arena, struct reactor_event *event)
+{
+    const struct object *object;
+    struct object_key key;
+
+    if (decision != NULL && decision->kind != DECISION_CREATE) {
+        event->schema = decision->schema;
+        event->about = decision->doc;
+        return true;
+    }
+    if (object_key_decode(crew_task_key(task), &key) != ERR_OK) {
+        return false;
+    }
+    object = view_get(task->station->crew->seen, &key);
+    event->schema = object_doc_kind(&key);
+    return object != NULL && event->schema != NULL &&
+           object_doc_reference(object, arena, &event->about) == ERR_OK;
+}
+
+void crew_warn(
+    struct task *task, const struct decision *decision, enum err err, struct bytes refusal)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_MEMORY_MAX};
+    struct reactor_event event = {
+        .is_warning = true, .reason = "FailedReconcile", .message = refusal};
+    struct note *note;
+
+    if (!find_subject(task, decision, &arena, &event)) {
+        return;
+    }
+    if (refusal.size == 0) {
+        event.message = text_format(&arena,
+            "%s: one reconcile may write objects of 2 MiB, %d of them, in 4 MiB log entries, and "
+            "use 256 MiB of memory",
+            err_text(err), REACTOR_DECISIONS_MAX);
+    }
+    note = note_create(&event);
+    if (note != NULL) {
+        recorder_put(task->station->recorder, note,
+            task->causes_count == 0 ? 0 : task->causes[task->causes_count - 1],
+            task->station->crew->look.now_ms);
+    }
+}

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "support/crew_rig.h"
+
+#define CONFIG_MAP(name)                                                                           \
+    "{apiVersion: v1, kind: ConfigMap, metadata: {namespace: default, name: " name "}}"
+
+static void touch_own(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    (void)view;
+    if (kind->builtin == KIND_CONFIG_MAP) {
+        reactor_touch(touch, change_key(change));
+    }
+}
+
+static enum err hit_a_limit(const struct reactor_input *input, struct reaction *reaction)
+{
+    (void)input;
+    (void)reaction;
+    return ERR_TOO_MANY;
+}
+
+static void assert_warning(struct crew_rig *rig, const char *name, const char *part)
+{
+    struct doc event = crew_rig_nth(rig, "events", 0);
+
+    assert_int_equal(crew_rig_count(rig, "events"), 1);
+    assert_string_equal(crew_rig_text(rig, &event, "type"), "Warning");
+    assert_string_equal(crew_rig_text(rig, &event, "reason"), "FailedReconcile");
+    assert_string_equal(crew_rig_text(rig, &event, "involvedObject.name"), name);
+    assert_non_null(strstr(crew_rig_text(rig, &event, "message"), part));
+}
+
+static void a_reconcile_that_hits_a_limit_warns_its_object(void **cmocka_state)
+{
+    static const struct reactor reactor = {
+        .name = "test", .version = 1, .on_change = touch_own, .react = hit_a_limit};
+    struct crew_rig rig;
+
+    (void)cmocka_state;
+    crew_rig_lead(&rig, (const struct reactor *[]){&reactor}, 1);
+    crew_rig_put(&rig, CONFIG_MAP("a"));
+    crew_rig_settle(&rig);
+    assert_warning(&rig, "a", "2 MiB");
+    crew_rig_deinit(&rig);
+}
+
+static void touch_shared(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    (void)change;
+    (void)view;
+    if (kind->builtin == KIND_CONFIG_MAP) {
+        reactor_touch(touch, bytes_of_string("all"));
+    }
+}
+
+/* The update of "bad" is refused for its key. */
+static enum err fill_all(const struct reactor_input *input, struct reaction *reaction)
+{
+    static const char *const names[] = {"bad", "good"};
+    struct tree tree;
+
+    tree_init(&tree, input->arena);
+    reaction->is_separate = true;
+    for (int i = 0; i < 2; i++) {
+        struct object_key key = object_key_of("", "configmaps", "default", names[i]);
+        const struct object *object;
+        struct doc doc;
+
+        assert_int_equal(lookup_object(input, &key, &doc, &object), ERR_OK);
+        if (object != NULL) {
+            tree_set(&tree, tree_object_in(&tree, &doc, "data"), i == 0 ? "no key" : "key",
+                doc_text("value"));
+            assert_int_equal(
+                reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_CONFIG_MAP), doc),
+                ERR_OK);
+        }
+    }
+    return tree.err;
+}
+
+static void one_refused_decision_does_not_delay_the_others(void **cmocka_state)
+{
+    static const struct reactor reactor = {
+        .name = "test", .version = 1, .on_change = touch_shared, .react = fill_all};
+    struct crew_rig rig;
+    struct doc good;
+
+    (void)cmocka_state;
+    crew_rig_lead(&rig, (const struct reactor *[]){&reactor}, 1);
+    crew_rig_put(&rig, CONFIG_MAP("bad"));
+    for (int i = 0; i < 20; i++) {
+        crew_rig_wait(&rig, 10000);
+    }
+    assert_warning(&rig, "bad", "no key");
+    crew_rig_put(&rig, CONFIG_MAP("good"));
+    crew_rig_settle(&rig);
+    good = crew_rig_get(&rig, "configmaps", "good");
+    assert_string_equal(crew_rig_text(&rig, &good, "data.key"), "value");
+    crew_rig_deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_reconcile_that_hits_a_limit_warns_its_object),
+        cmocka_unit_test(one_refused_decision_does_not_delay_the_others),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
