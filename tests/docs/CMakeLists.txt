@@ -11,5 +11,6 @@ if(RECKON_CHECK)
     add_test(NAME docs/getting-started COMMAND ${Python3_EXECUTABLE} -B
         ${CMAKE_CURRENT_SOURCE_DIR}/getting_started_test.py
         ${PROJECT_SOURCE_DIR}/build/release/reckon)
-    set_tests_properties(docs/getting-started PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77)
+    set_tests_properties(docs/getting-started PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+        WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 endif()

@@ -23,8 +23,8 @@ import machine  # noqa: E402
 
 TIMEOUT_S = 840
 SET_UP = """
-mkdir "$1/release"
-mount --bind build/release "$1/release"
+mkdir "$1/release" "$1/upper" "$1/work"
+mount -t overlay -o "lowerdir=build/release,upperdir=$1/upper,workdir=$1/work" overlay "$1/release"
 mount --rbind "$1" build
 trap './up --down' EXIT
 set -x
