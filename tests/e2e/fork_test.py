@@ -278,6 +278,7 @@ def what_was_tried_is_done_here(cluster, real, forks):
     there.run("label secret db -n shop owner=me")
     there.run("set image deployment/web *=example.org/web:3 -n shop")
     there.run("create configmap new --from-literal=a=b -n shop")
+    there.run("create service clusterip front --tcp=80 -n shop")
     there.run("create namespace fresh")
     there.run("create configmap inside --from-literal=a=b -n fresh")
     there.run("delete configmap old -n shop")
@@ -292,6 +293,9 @@ def what_was_tried_is_done_here(cluster, real, forks):
         subprocess.run([*reckon, then + "..", "--show-secrets"], stdout=file, check=True,
                        timeout=here.TIMEOUT_S)
     fork.stop()
+    with open(plan, encoding="utf-8") as file:
+        if "ipaddresses" in file.read():
+            raise SystemExit("the plan has an address that the fork's server allocated")
 
     def carry_out(*flags, code=0):
         done = subprocess.run([cluster.reckon, "rollback", "--kubeconfig", real.config, "--plan",

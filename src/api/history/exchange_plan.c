@@ -69,14 +69,13 @@ static bool fail_item(
 }
 
 /* Drop the addresses that the fork allocated: this cluster allocates its own. */
-static void drop_allocated(
-    struct tree *tree, const struct rollback_scope *scope, struct doc *document)
+static void drop_allocated(struct tree *tree, const struct schema_kind *kind, struct doc *document)
 {
     static const char *const given[] = {
         "spec clusterIP", "spec clusterIPs", "spec healthCheckNodePort"};
     const struct doc *address = doc_path_get(document, given[0]);
 
-    if (scope->kind->builtin == KIND_SERVICE &&
+    if (kind->builtin == KIND_SERVICE &&
         (address == NULL || !text_is(doc_bytes(address), "None"))) {
         for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
             doc_path_set(tree, document, given[i], NULL);
@@ -123,7 +122,7 @@ static bool make_document(struct exchange *exchange, const struct rollback_scope
         doc_path_set(&tree, out_document, "status", NULL);
     }
     if (err == ERR_OK && base == NULL) {
-        drop_allocated(&tree, scope, out_document);
+        drop_allocated(&tree, scope->kind, out_document);
     }
     if (tree.err != ERR_OK) {
         exchange_fail_err(exchange, tree.err);
@@ -369,6 +368,9 @@ static enum err is_in_conflict(struct exchange *exchange, const struct rollback 
         return err;
     }
     if (wanted.type != DOC_NULL && now.type != DOC_NULL) {
+        if (base.type == DOC_NULL) { /* An earlier run of the same plan may have created it. */
+            drop_allocated(&tree, kind, &now);
+        }
         wanted = rollback_merge(&tree, &wanted, &base, &now, &is_partial);
     }
     *out_is = is_partial || (!has_step(rollback, key) && !doc_is_equal(&wanted, &now));

@@ -58,7 +58,7 @@ static enum err drop_all(struct making *making, const char *resource)
     return err;
 }
 
-/* What names the other cluster's servers, and what only its authority's keys open or sign. */
+/* Drop objects that name the original cluster's servers or depend on its CA and encryption keys. */
 static enum err drop_foreign(struct making *making, bool has_secrets)
 {
     static const char *const resources[] = {"apiservers", "authorities", "jointokens", "levels",
@@ -118,7 +118,7 @@ static enum err blank_secrets(struct making *making)
 
 /* -- What only forks have ---------------------------------------------------------------------- */
 
-/* There is no chance here: the uid follows from the body. */
+/* This code is pure, so the uid is derived from the body. */
 static enum err put_own(
     struct making *making, const char *resource, const char *name, struct bytes body)
 {
@@ -138,8 +138,8 @@ static enum err put_own(
     return err;
 }
 
-/* Programs that know nothing of forks would start containers, and call others: the level keeps them
- * out. */
+/* A release that does not know forks would start containers and open connections. The cluster level
+ * keeps it from opening this state. */
 static enum err put_marks(struct making *making, const struct fork_origin *origin)
 {
     AUTO(buffer_deinit) struct buffer mark = {.size_max = BODY_MAX};

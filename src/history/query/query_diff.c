@@ -66,6 +66,15 @@ static bool is_owned(const struct object *object)
     return object != NULL && object_peek_controller(object, &owner);
 }
 
+/* The server writes a Service's IPAddress in the entry of the user who creates the Service. */
+static bool is_allocated(const struct object *object)
+{
+    struct bytes manager;
+
+    return object_peek_label(
+        object, bytes_of_string("ipaddress.kubernetes.io/managed-by"), &manager);
+}
+
 static enum err compare(struct differing *differing, struct bytes key)
 {
     struct item *item = &differing->items[differing->count];
@@ -76,7 +85,8 @@ static enum err compare(struct differing *differing, struct bytes key)
     enum err err;
 
     if ((then == NULL && now == NULL) || (!is_all && (is_owned(then) || is_owned(now))) ||
-        (differing->diff->is_plan && object_map_get(&differing->asked, key) == NULL)) {
+        (differing->diff->is_plan && (object_map_get(&differing->asked, key) == NULL ||
+                                         is_allocated(now != NULL ? now : then)))) {
         return ERR_OK;
     }
     *item = (struct item){.key = key};

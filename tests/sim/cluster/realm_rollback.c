@@ -253,7 +253,8 @@ static void run_round(struct realm_rollback *run, bool has_faults)
     struct doc plan;
 
     make_history(run, CHANGES, false);
-    test.then = then = sim_plane_view(run->realm->plane);
+    then = sim_plane_view(run->realm->plane);
+    test.then = then;
     make_history(run, 1 + realm_chance(run->realm, CHANGES), has_faults);
     if (!test.was_busy) {
         settle(run);
@@ -271,7 +272,8 @@ static void run_round(struct realm_rollback *run, bool has_faults)
     run->destructive += tree_int(&plan, "dataLoss") > 0;
     settle(run);
     if (!is_faulty(run)) {
-        test.after = after = sim_plane_view(run->realm->plane);
+        after = sim_plane_view(run->realm->plane);
+        test.after = after;
         realm_rollback_check(run, &test);
     }
 }
