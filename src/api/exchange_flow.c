@@ -25,8 +25,8 @@
 #include "state/object_message.h"
 
 enum {
-    SCRATCH_MAX = 32 << 20, /* For one object at a time. */
-    CHOSEN_MAX = 64 << 20,  /* Bytes of pointers to chosen objects. */
+    SCRATCH_MAX = 128 << 20, /* For one object at a time. */
+    CHOSEN_MAX = 64 << 20,   /* Bytes of pointers to chosen objects. */
 };
 
 static const char *type_of(const struct exchange *exchange)

@@ -12,7 +12,7 @@
 #include "state/object_doc.h"
 
 enum {
-    SCRATCH_MAX = 32 << 20,
+    SCRATCH_MAX = 128 << 20,
     EVENT_MAX = 32 << 20,
     TICK_MS = 1000, /* How often it is looked at the time. */
     BOOKMARK_MS = 60000,

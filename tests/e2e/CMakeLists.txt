@@ -32,6 +32,7 @@ e2e_test(reactors reactor)
 # StatefulSets; images that a registry gives only to some; Secrets that nobody finds on the disk;
 # certificates that end; the way back; a node as a service; who changed what; quotas; an autoscaler.
 foreach(name past up volumes csi mounts pods streams debug mistakes lost_node cut_off slow_clients
+        node_limits
         services expose names workloads pull_secrets sealed renewal rollback node history quotas
         autoscaling)
     e2e_test(${name} ${name})

@@ -38,7 +38,7 @@ static enum err check_containers(const struct admission *admission)
     }
     writing->failure = failure_forbidden(writing->source.arena, admission->kind,
         metadata_told_name(admission->object),
-        text_format(writing->source.arena, "%u containers; %d is the limit", count,
+        text_format(writing->source.arena, "too many containers: %u, the limit is %d", count,
             POD_LIMITS_CONTAINERS_MAX));
     return ERR_FORBIDDEN;
 }

@@ -60,10 +60,10 @@ struct limit_case {
 static const struct limit_case cases[] = {
     {"65 containers", "pods", "", CONTAINERS("65"), 1, RUNS},
     {"256 containers", "pods", "", CONTAINERS("256"), 1, RUNS},
-    {"257 containers", "pods", "", CONTAINERS("257"), 1, REFUSED, "256 is the limit"},
+    {"257 containers", "pods", "", CONTAINERS("257"), 1, REFUSED, "the limit is 256"},
     {"a template with 257 containers", "replicationcontrollers", "",
         "'spec':{'template':{'metadata':{'labels':{'a':'b'}}," CONTAINERS("257") "}}", 1, WARNED,
-        "256 is the limit"},
+        "the limit is 256"},
     {"256 claims", "pods", "", POD(CLAIMS("256")), 1, WARNED, "\"c1\" not found"},
     {"257 claims", "pods", "", POD(CLAIMS("257")), 1, WARNED, "more than 256"},
     {"257 claims on a node", "pods", "", POD(CLAIMS("257") "'nodeName':'n0',"), 1, STAYS},

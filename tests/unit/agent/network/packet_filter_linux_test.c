@@ -316,6 +316,15 @@ static int set_up_ipv6(void **cmocka_state)
     return bridge_rig_set_up(cmocka_state);
 }
 
+/* One address that nft(8) could not read would fail the transaction of all Services. */
+static void unusual_external_ips_are_programmed(void **cmocka_state)
+{
+    reach(cmocka_state, "0",
+        ",\"externalIPs\":[\"255.255.255.255\",\"0.0.0.1\",\"::2\",\"1::\",\"::102:304\","
+        "\"::ffff:102:304\",\"1:2:3:4:5:6:7:0\",\"0:2:3:4:5:6:7:8\",\"a:b:c:d:e:f:a:b\","
+        "\"ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff\"]");
+}
+
 int main(void)
 {
 #define TEST(name)                                                                                 \
@@ -327,6 +336,7 @@ int main(void)
         TEST(a_service_is_reached_from_pods_itself_and_the_node),
         TEST(the_same_where_the_kernel_filters_on_bridges),
         TEST(the_same_with_affinity_and_a_local_policy),
+        TEST(unusual_external_ips_are_programmed),
         TEST(a_client_keeps_its_endpoint_until_that_one_is_gone),
     };
 

@@ -230,6 +230,26 @@ static void a_block_may_have_thousands_of_exceptions(void **cmocka_state)
     close_node(&node);
 }
 
+static void blocks_at_the_ends_of_the_address_space_are_programmed(void **cmocka_state)
+{
+    struct node node;
+
+    open_node(&node, cmocka_state);
+    take_policy(&node, "one/a",
+        INGRESS("{'from':[{'ipBlock':{'cidr':'0.0.0.0/32'}},{'ipBlock':{'cidr':'::/128'}},"
+                "{'ipBlock':{'cidr':'255.255.255.255/32'}},{'ipBlock':{'cidr':'::ffff:0:0/96'}},"
+                "{'ipBlock':{'cidr':'ffff::/16'}},{'ipBlock':{'cidr':'1:2:3:4:5:6:7:8/128'}}]},"
+                "{'from':[{'ipBlock':{'cidr':'0.0.0.0/0'}},{'ipBlock':{'cidr':'::/0'}}],'ports':"
+                "[{'port':1},{'port':65535},{'protocol':'UDP'},{'protocol':'SCTP','port':1,"
+                "'endPort':65535}]}"));
+    assert_open(&node, false);
+    take_policy(&node, "one/a",
+        INGRESS("{'from':[{'ipBlock':{'cidr':'0.0.0.0/0'}},{'ipBlock':{'cidr':'::/0'}}],'ports':"
+                "[{'port':1},{'port':1024,'endPort':65535}]}"));
+    assert_open(&node, true);
+    close_node(&node);
+}
+
 static void give_web_a_named_port(struct node *node, const char *name)
 {
     char json[512];
@@ -314,6 +334,7 @@ int main(void)
         TEST(an_isolated_pod_is_reached_by_whom_policies_allow),
         TEST(a_pod_may_be_kept_from_leaving),
         TEST(a_block_may_have_thousands_of_exceptions),
+        TEST(blocks_at_the_ends_of_the_address_space_are_programmed),
         TEST(many_selectors_and_named_ports_make_two_sets),
         TEST(a_policy_beyond_a_limit_isolates_its_pods),
         TEST(policies_at_the_limits_are_programmed),

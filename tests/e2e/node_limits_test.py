@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Real nodes keep running pods and enforcing NetworkPolicies beside objects that are very large or
+beyond a limit, and those objects get Warning events.
+
+    node_limits_test.py RECKON
+
+Exits 77 (ctest: skipped) if kubectl is missing.
+"""
+
+import json
+import os
+import sys
+import tempfile
+
+import machine
+import services_test
+
+
+def create(here, *objects):
+    """Without the annotation of `kubectl apply`, which would double each object."""
+    path = os.path.join(here.folder, "objects.json")
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump({"apiVersion": "v1", "kind": "List", "items": objects}, file)
+    here.k("create", "--validate=false", "-f", path, tells=False)
+
+
+def pod(name, args=(), **spec):
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name},
+            "spec": {"terminationGracePeriodSeconds": 1, **spec,
+                     "containers": [{"name": "a", "image": "127.0.0.1:1/none", "args": args}]}}
+
+
+def policy(name, ingress):
+    return {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+            "metadata": {"name": name},
+            "spec": {"podSelector": {"matchLabels": {"app": "httpd"}}, "ingress": ingress}}
+
+
+def expect_warning(here, name, text):
+    here.until(lambda: any(event["type"] == "Warning" and text in event["message"] for event in
+                           here.get("events", "--field-selector", "involvedObject.name=" + name)),
+               "%s has a warning about %r" % (name, text))
+
+
+def expect_reachable(here, is_open):
+    client, server = here.pods()[:2]
+    url = services_test.url_of(server["status"]["podIP"], 80)
+
+    def is_as_expected():
+        done = services_test.ask_pages(url, services_test.pod_space(here, client))
+        return done.returncode == 0 if is_open else "timed out" in done.stderr
+
+    here.until(is_as_expected, "%s is %s" % (url, "open" if is_open else "closed"))
+
+
+def too_many_volumes_are_reported(here):
+    volumes = [{"name": "v%d" % number, "emptyDir": {}} for number in range(257)]
+    create(here, pod("many-volumes", nodeName="node1", volumes=volumes))
+    expect_warning(here, "many-volumes", "the limit is 256")
+    here.k("delete", "pod/many-volumes", expect="deleted")
+
+
+def policies_work_beside_large_pods(here):
+    """Control characters take six bytes each in JSON: all pods together exceed 64 MiB."""
+    for number in range(26):
+        create(here, pod("large-%d" % number, ["\x01" * 450000], schedulerName="none"))
+    selectors = [{"from": [{"podSelector": {"matchLabels": {"app": "a%d" % number}}}]}
+                 for number in range(1001)]
+    create(here, policy("too-many", [{}, *selectors]))
+    expect_warning(here, "too-many", "isolates its pods")
+    expect_reachable(here, False)
+    block = {"cidr": "10.0.0.0/8", "except": ["10.1.%d.0/25" % number for number in range(63)]}
+    create(here, policy("exceptions", [{"from": [{"ipBlock": block}]}]))
+    expect_reachable(here, True)
+
+
+def main():
+    machine.enter()
+    kubectls = machine.kubectls()
+    if not kubectls:
+        print("no kubectl is installed")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="reckon-limits-") as folder, \
+            machine.Machine(sys.argv[1], folder, servers=1,
+                            registry=int(machine.image()[1])) as here:
+        here.kubectl = kubectls[-1]
+        here.expect_nodes()
+        here.k("apply", "-f", machine.MANIFEST, expect="created")
+        here.k("rollout", "status", services_test.NAME, expect="successfully rolled out")
+        expect_reachable(here, True)
+        too_many_volumes_are_reported(here)
+        policies_work_beside_large_pods(here)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
