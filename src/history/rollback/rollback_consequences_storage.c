@@ -130,6 +130,63 @@ static enum err add_deleted(const struct search *search, const struct object *cl
     return rollback_consequences_add(search->plan, claim, consequence);
 }
 
+/* Whether the StatefulSet with this spec has scaled below the pod. */
+static bool is_surplus(const struct doc *spec, const struct object *pod)
+{
+    int64_t first = tree_int(tree_at(spec, "ordinals"), "start");
+    struct bytes label;
+    uint64_t ordinal;
+
+    return object_peek_label(pod, bytes_of_string("apps.kubernetes.io/pod-index"), &label) &&
+           text_read_uint(label, &ordinal) &&
+           ((int64_t)ordinal < first || (int64_t)ordinal >= first + tree_int(spec, "replicas"));
+}
+
+static enum err add_claims_of_pod(
+    const struct search *search, const struct doc *templates, const struct object *pod)
+{
+    const struct object_key of_pod = lookup_key(pod);
+    struct object_key key = {.resource = bytes_of_string(CLAIMS), .namespace = of_pod.namespace};
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(templates); i++) {
+        const struct object *claim;
+
+        key.name = text_format(search->tree->arena, "%.*s-%.*s",
+            TEXT_OF(tree_text(tree_at(&templates->elements[i], "metadata"), "name")),
+            TEXT_OF(of_pod.name));
+        claim = view_get(search->outcome->before, &key);
+        if (claim != NULL && !rollback_is_deleted_in(search->outcome->settled, claim)) {
+            err = add_deleted(search, claim);
+        }
+    }
+    return err;
+}
+
+/* An ordered StatefulSet does not scale down while admission or a quota refuses one of its pods.
+ * The simulation ends there, but the claims are deleted as soon as the pod is admitted. */
+static enum err add_postponed(const struct search *search, const struct object *object)
+{
+    const struct view *settled = search->outcome->settled;
+    const struct object *set = rollback_version_in(settled, object), *pod;
+    struct doc doc = decode(search->tree, set, KIND_STATEFUL_SET);
+    const struct doc *spec = tree_at(&doc, "spec");
+    struct index_walk pods;
+    enum err err = ERR_OK;
+
+    if (!text_is(tree_text(tree_at(spec, "persistentVolumeClaimRetentionPolicy"), "whenScaled"),
+            "Delete")) {
+        return ERR_OK;
+    }
+    view_find(&pods, settled, INDEX_BY_OWNER, lookup_uid(set));
+    while (err == ERR_OK && (pod = index_walk_next(&pods)) != NULL) {
+        if (text_is(lookup_key(pod).resource, "pods") && is_surplus(spec, pod)) {
+            err = add_claims_of_pod(search, tree_at(spec, "volumeClaimTemplates"), pod);
+        }
+    }
+    return err;
+}
+
 /* -- Claims that look for a volume ------------------------------------------------------------- */
 
 static bool was_used(const struct search *search, const struct object *volume)
@@ -290,6 +347,9 @@ enum err rollback_consequences_of_claims(
     while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
         const struct object *claim;
 
+        if (outcome->is_complete && text_is(lookup_key(object).resource, "statefulsets")) {
+            err = add_postponed(&search, object);
+        }
         if (!is_claim(object)) {
             continue;
         }

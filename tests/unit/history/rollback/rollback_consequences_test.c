@@ -83,6 +83,19 @@ static void a_scale_down_by_an_existing_autoscaler_counts_too(void **cmocka_stat
     assert_true(rollback_rig_says("persistentvolumeclaim/d-db-1"));
 }
 
+static void a_scale_down_that_waits_for_a_refused_pod_counts_too(void **cmocka_state)
+{
+    (void)cmocka_state;
+    grow_set();
+    rollback_rig_patch("namespaces/shop",
+        "{\"metadata\":{\"labels\":{\"pod-security.kubernetes.io/enforce\":\"restricted\"}}}");
+    rollback_rig_delete("pods/db-0");
+    rollback_rig_settle();
+    assert_string_equal(rollback_rig_field("pods/db-0", "status.phase"), "absent");
+    rollback_rig_ask(DB, 409);
+    assert_true(rollback_rig_says("persistentvolumeclaim/d-db-1"));
+}
+
 static void a_new_namespace_takes_its_claims_along(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -285,6 +298,7 @@ int main(void)
         TEST(a_scale_down_that_deletes_a_claim_needs_confirmation),
         TEST(a_scale_down_that_waits_for_a_broken_pod_counts_too),
         TEST(a_scale_down_by_an_existing_autoscaler_counts_too),
+        TEST(a_scale_down_that_waits_for_a_refused_pod_counts_too),
         TEST(a_new_namespace_takes_its_claims_along),
         TEST(a_new_set_takes_the_claims_that_it_owns_along),
         TEST(a_restart_that_releases_a_terminating_claim_loses_its_data),
