@@ -132,7 +132,7 @@ static void report(const char *path, uint64_t size, const struct seal_query_key 
     printf("%s: %" PRIu64 " bytes\n", path, size);
     if (key != NULL) {
         seal_keys_name(key->id, key_name);
-        printf("its Secrets need the key (reckon seal key) %s\n", key_name);
+        printf("its Secrets need the key (reckon encryption key) %s\n", key_name);
     }
 }
 

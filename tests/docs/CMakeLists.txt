@@ -14,3 +14,10 @@ if(RECKON_CHECK)
     set_tests_properties(docs/getting-started PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 endif()
+
+foreach(procedure restore stolen-ca quorum-loss new-address damaged-server)
+    add_test(NAME docs/${procedure} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/recovery_test.py $<TARGET_FILE:reckon> ${procedure})
+    set_tests_properties(docs/${procedure} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+        ENVIRONMENT "${sanitizer_environment}")
+endforeach()

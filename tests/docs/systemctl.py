@@ -1,0 +1,67 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Stands in for systemctl on the test's machines: start, stop, restart and enable --now.
+
+It runs the ExecStart line of the package's unit in $UNITS, and like Type=notify it returns when the
+service reports that it is ready. Failed services are not restarted.
+"""
+
+import os
+import re
+import select
+import signal
+import socket
+import subprocess
+import sys
+
+
+def running(unit):
+    """A pidfd of the unit's process, or None."""
+    try:
+        with open("/run/%s.pid" % unit, encoding="ascii") as file:
+            process = os.pidfd_open(int(file.read()))
+    except (FileNotFoundError, ProcessLookupError):
+        return None
+    return None if select.select([process], [], [], 0)[0] else process
+
+
+def stop(unit, number=signal.SIGTERM):
+    process = running(unit)
+    if process is not None:
+        signal.pidfd_send_signal(process, number)
+        select.select([process], [], [])
+
+
+def start(unit):
+    if running(unit) is not None:
+        return
+    with open("%s/%s.service.in" % (os.environ["UNITS"], unit), encoding="utf-8") as file:
+        command = re.search(r"^ExecStart=(.*)", file.read(), re.MULTILINE).group(1)
+    command = command.replace("@CMAKE_INSTALL_FULL_BINDIR@/", "")
+    command = command.replace("@CMAKE_INSTALL_FULL_SYSCONFDIR@", "/etc")
+    path = "/run/%s.%d.notify" % (unit, os.getpid())
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify, \
+            open("/var/log/%s.log" % unit, "a", encoding="utf-8") as log:
+        notify.bind(path)
+        service = subprocess.Popen(
+            command.split(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/",
+            env={**os.environ, "NOTIFY_SOCKET": path}, start_new_session=True)
+        with open("/run/%s.pid" % unit, "w", encoding="ascii") as file:
+            file.write(str(service.pid))
+        if notify not in select.select([notify, os.pidfd_open(service.pid)], [], [])[0]:
+            sys.exit("%s failed with exit code %d" % (unit, service.wait()))
+
+
+def main():
+    *verb, unit = sys.argv[1:]
+    if verb not in (["start"], ["stop"], ["restart"], ["enable", "--now"],
+                    ["kill", "--signal=KILL"]):
+        sys.exit("systemctl %s is not supported here" % " ".join(verb))
+    if verb[0] in ("stop", "restart", "kill"):
+        stop(unit, signal.SIGKILL if verb[0] == "kill" else signal.SIGTERM)
+    if verb[0] in ("start", "restart", "enable"):
+        start(unit)
+
+
+if __name__ == "__main__":
+    main()
