@@ -643,6 +643,12 @@ static enum err bind_address(struct server *server, struct error *error)
                                            : LISTEN_DEFAULT;
     }
     err = porter_create(server->env, wanted, &server->porter, error);
+    if (err != ERR_OK && server->saved.count > 0 && strcmp(wanted, server->saved.list[0]) == 0) {
+        struct error cause = *error;
+
+        return error_set(error, err,
+            "%s (if this machine's address has changed, see reckon recover --help)", cause.text);
+    }
     if (err != ERR_OK) {
         return err;
     }
