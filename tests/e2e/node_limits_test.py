@@ -28,7 +28,8 @@ def create(here, *objects):
 def pod(name, args=(), **spec):
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name},
             "spec": {"terminationGracePeriodSeconds": 1, **spec,
-                     "containers": [{"name": "a", "image": "127.0.0.1:1/none", "args": args}]}}
+                     "containers": [{"name": "a", "image": "none", "imagePullPolicy": "Never",
+                                     "args": args}]}}
 
 
 def policy(name, ingress):
