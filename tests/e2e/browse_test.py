@@ -94,7 +94,7 @@ def find_by_keys(view):
 def take_back(here, view):
     """Nothing happens before the dry run was seen and confirmed."""
     view.press("Enter")
-    view.click(".side button", "Take it back")
+    view.click(".side button", "Roll back")
     view.wait("return document.querySelector('dialog .plan li')")
     expect(view.run("return document.querySelector('dialog').innerText"), "settings", "blue")
     if colour(here) != "red":

@@ -6,25 +6,9 @@
 #include "api/history/exchange_rollback_impl.h"
 
 #include "api/exchange_access.h"
+#include "api/history/past_access.h"
 #include "base/text.h"
 #include "schema/builtin.h"
-
-static const struct object *namespace_in(const struct view *view, struct bytes name)
-{
-    return view_get(
-        view, &(struct object_key){.resource = bytes_of_string("namespaces"), .name = name});
-}
-
-/* Whether the namespace of that name in `past` has been deleted since. Its contents may have
- * belonged to another tenant, so only cluster-wide permissions count for them. */
-static bool is_former(const struct exchange *exchange, const struct view *past, struct bytes name)
-{
-    const struct object *before = past == NULL ? NULL : namespace_in(past, name);
-    const struct object *today = namespace_in(exchange->shared->window.view, name);
-
-    return before != NULL &&
-           (today == NULL || memcmp(object_uid(before), object_uid(today), OBJECT_UID_SIZE) != 0);
-}
 
 /* `past` is the state that the object is read from, or NULL. */
 static struct rbac_action action_on(const struct exchange *exchange, const struct schema_kind *kind,
@@ -36,7 +20,7 @@ static struct rbac_action action_on(const struct exchange *exchange, const struc
         .namespace = kind->builtin == KIND_NAMESPACE ? key->name : key->namespace,
         .name = key->name};
 
-    if (is_former(exchange, past, action.namespace)) {
+    if (past != NULL && past_access_is_former_namespace(exchange, past, action.namespace)) {
         action.namespace = bytes_of(NULL, 0);
     }
     return action;

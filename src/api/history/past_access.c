@@ -27,18 +27,21 @@ static const struct object *find_namespace(const struct view *view, struct bytes
     return view_get(view, &key);
 }
 
+bool past_access_is_former_namespace(
+    const struct exchange *exchange, const struct view *then, struct bytes name)
+{
+    const struct object *former = find_namespace(then, name);
+    const struct object *current = find_namespace(exchange->shared->window.view, name);
+
+    return former != NULL && (current == NULL || memcmp(object_uid(former), object_uid(current),
+                                                     OBJECT_UID_SIZE) != 0);
+}
+
 /* The oldest revision that belongs to the namespace's current tenant. */
-static uint64_t tenant_floor(const struct view *now, struct bytes name, const struct view *then)
+static uint64_t tenant_floor(const struct view *now, struct bytes name)
 {
     const struct object *current = find_namespace(now, name);
 
-    if (then != NULL) {
-        const struct object *former = find_namespace(then, name);
-        if (former == NULL || (current != NULL && memcmp(object_uid(former), object_uid(current),
-                                                      OBJECT_UID_SIZE) == 0)) {
-            return 0;
-        }
-    }
     return current != NULL ? object_created_revision(current) : view_stat(now)->revision;
 }
 
@@ -58,8 +61,10 @@ uint64_t past_access_floor(struct exchange *exchange, const struct schema_kind *
     const struct feed_window *window = &exchange->shared->window;
     uint64_t floor = 0;
 
-    if (namespace.size > 0 && !may_everywhere(exchange, kind, verb)) {
-        floor = tenant_floor(window->view, namespace, then);
+    if (namespace.size > 0 &&
+        (then == NULL || past_access_is_former_namespace(exchange, then, namespace)) &&
+        !may_everywhere(exchange, kind, verb)) {
+        floor = tenant_floor(window->view, namespace);
     }
     if (kind->builtin == KIND_SECRET && floor < feed_window_recent(window) &&
         !has_history_permission(exchange)) {

@@ -23,6 +23,11 @@
 uint64_t past_access_floor(struct exchange *exchange, const struct schema_kind *kind,
     const char *verb, struct bytes namespace, const struct view *then);
 
+/* Whether the namespace `name` of the state `then` has been deleted since, so that only permissions
+ * in all namespaces count for its objects. Rollback asks this for each step of a plan. */
+bool past_access_is_former_namespace(
+    const struct exchange *exchange, const struct view *then, struct bytes name);
+
 /* Whether the request's own route may be read as of `revision`. */
 bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then);
 

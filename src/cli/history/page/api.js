@@ -24,7 +24,7 @@ function roleAdvice(path, message) {
   const user = /^.*?[Uu]ser "([^"]+)"/.exec(message)?.[1] ?? "YOU";
 
   return {
-    text: `An administrator gives you the role ${role}:`,
+    text: `Ask an administrator for the role ${role}:`,
     command: `kubectl create clusterrolebinding past-${user.replace(/[^a-z0-9.-]/g, "-")}` +
       ` --clusterrole=${role} --user='${user.replaceAll("'", "'\\''")}'`,
   };
@@ -35,13 +35,13 @@ function adviceOn(code, path, status) {
     return roleAdvice(path, status.message);
   }
   if (code === 403 && status.reason === "Forbidden") {
-    return { text: "You may see only what kubectl get shows you: ask for one of your namespaces." };
+    return { text: "You can see only objects that you may read: choose one of your namespaces." };
   }
   if (code === 410) {
     return { text: "The log is kept for 30 days unless reckon server --retention-days says otherwise." };
   }
   return code === 502 || code === 503 || code === 504
-    ? { text: "Does the cluster answer?", command: "kubectl get --raw /readyz" } : undefined;
+    ? { text: "Is the cluster reachable?", command: "kubectl get --raw /readyz" } : undefined;
 }
 
 async function failureOf(answer, path) {
@@ -71,8 +71,8 @@ export async function ask(path, { signal, accept = "application/json", body } = 
     if (error.name === "AbortError") {
       throw error;
     }
-    throw new Failure(0, "reckon browse has ended.",
-      { text: "Start it again, and open the address that it prints:", command: "reckon browse" });
+    throw new Failure(0, "reckon ui has exited.",
+      { text: "Start it again, and open the address that it prints:", command: "reckon ui" });
   }
   if (!answer.ok) {
     throw await failureOf(answer, path);

@@ -54,7 +54,7 @@ class Back {
     Object.assign(this, { request, findMoment });
     this.canceller = new AbortController();
     this.plan = h("div", { class: "plan", "aria-live": "polite" });
-    this.go = h("button", { type: "button", class: "main", disabled: true, onclick: () => this.carryOut() }, "Do this");
+    this.go = h("button", { type: "button", class: "main", disabled: true, onclick: () => this.carryOut() }, "Apply");
     this.leave = h("button", { type: "button", onclick: () => this.dialog.close() }, "Cancel");
     this.moment = h("input", {
       name: "to", value: request.to, placeholder: "-15m, 4703, 2026-12-21T02:06:05Z", autocomplete: "off",
@@ -143,7 +143,7 @@ class Back {
         this.isDone = this.go.hidden = true;
         put(this.leave, "Close").focus();
         return h("p", {}, `Done, in one entry: ${count(changes.length, "change")}, revision ${revision}. `,
-          h("a", { href: address("changes", {}), onclick: () => this.dialog.close() }, "See it among the changes"));
+          h("a", { href: address("changes", {}), onclick: () => this.dialog.close() }, "Show in the list of changes"));
       }, () => this.look());
   }
 

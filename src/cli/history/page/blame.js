@@ -31,7 +31,7 @@ export function blame(place, { type, name, namespace }, signal) {
   fill(pane, ask(record("blame", { type, name, namespace }), { signal }), (answer) => {
     list.set(answer.items);
     return [
-      answer.deleted && h("p", { class: "status" }, `It is gone since revision ${answer.deleted.revision}.`),
+      answer.deleted && h("p", { class: "status" }, `It was deleted at revision ${answer.deleted.revision}.`),
       list.element,
     ];
   }).then(() => list.element.focus());

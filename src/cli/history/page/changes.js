@@ -60,7 +60,7 @@ class Changes {
     this.canceller = new AbortController();
     this.past = pastOf(way);
     this.list = new List({
-      label: "Changes, the newest first",
+      label: "Changes, newest first",
       draw,
       onopen: (item) => this.open(item),
       onmove: (item) => !this.side.hidden && this.open(item),
@@ -101,7 +101,7 @@ class Changes {
       h("label", {}, h("input", {
         type: "checkbox", checked: this.way.all === "true",
         onchange: (event) => change({ all: event.target.checked ? "true" : "" }),
-      }), "Machines too"));
+      }), "Include automatic changes"));
   }
 
   // What was seen is offered.
@@ -120,7 +120,7 @@ class Changes {
       return;
     }
     this.isReading = true;
-    this.status.textContent = `${this.list.items.length} changes so far. Reading on${this.past.to ? ` from revision ${this.past.to}` : ""}…`;
+    this.status.textContent = `${this.list.items.length} changes so far. Loading more${this.past.to ? ` from revision ${this.past.to}` : ""}…`;
     try {
       await this.past.more(this.canceller.signal);
       this.isReading = false;
@@ -147,7 +147,7 @@ class Changes {
       if (count === Infinity) {
         clearInterval(this.clock);
         put(this.status, h("button", { type: "button", onclick: () => dispatchEvent(new Event("recorded")) },
-          "Much has happened: show the newest"));
+          "Many new changes: show the newest"));
       } else if (count > 0) {
         this.learn();
         this.show(true);
@@ -165,10 +165,10 @@ class Changes {
     });
 
     if (isOver && found.length === 0) {
-      put(this.status, empty("No such change is kept in the log.",
-        this.way.all === "true" ? "Take a filter away." : "Take a filter away, or look at what machines did, too."));
+      put(this.status, empty("The log has no matching change.",
+        this.way.all === "true" ? "Remove a filter." : "Remove a filter, or include automatic changes."));
     } else {
-      this.status.textContent = isOver ? `${found.length} changes: that is all the log has.`
+      this.status.textContent = isOver ? `${found.length} changes in the log.`
         : `${found.length} changes so far.`;
     }
     this.list.set(found, isNewer ? found.length - this.list.items.length : 0);

@@ -13,7 +13,7 @@ const AGO = [["5 min", "-5m"], ["1 hour", "-1h"], ["1 day", "-1d"]];
 const KINDS = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";
 const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
 const PAGE = 500; // Rows of a table.
-const SINCE = { created: "made since", changed: "changed since", deleted: "gone since", replaced: "made anew since" };
+const SINCE = { created: "created since", changed: "changed since", deleted: "deleted since", replaced: "recreated since" };
 
 let kinds; // {group, resource, kind, isNamespaced}: all that can be listed.
 
@@ -60,13 +60,13 @@ class Cluster {
       AGO.map(([label, at]) => h("button", { type: "button", "aria-pressed": String(this.at === at), onclick: () => change({ at }) }, `${label} ago`)),
       field("namespace", this.way.namespace, { "aria-label": "Namespace", placeholder: "All namespaces" }),
       this.select,
-      h("button", { type: "button", onclick: () => this.openBack() }, "Bring back…"));
+      h("button", { type: "button", onclick: () => this.openBack() }, "Restore…"));
   }
 
   openBack() {
     const { namespace } = this.way;
 
-    openBack(namespace ? `Bring back all of ${namespace}` : "Bring back everything", {
+    openBack(namespace ? `Roll back namespace ${namespace}` : "Roll back everything", {
       to: this.at, ...(namespace && { objects: [{ resource: "namespaces", name: namespace }] }),
     });
   }
@@ -118,7 +118,7 @@ class Cluster {
 
   drawDifferences(items) {
     if (items.length === 0) {
-      return empty("Nothing differs from now.", "Go further back, or choose a kind to see all that was there.");
+      return empty("Nothing differs from now.", "Choose an earlier time, or a kind to list all its objects.");
     }
     const list = new List({
       label: "What differs from now",
@@ -177,7 +177,7 @@ class Cluster {
       items.filter(({ object }) => idOf(object) === idOf(kind)).forEach((item) => differing.set(keyOf(item.object), item));
       list.set([...list.items]);
     }, tell);
-    return rows.length === 0 ? empty(`There was no ${kind.kind}.`, "Choose another kind, moment or namespace.")
+    return rows.length === 0 ? empty(`There was no ${kind.kind}.`, "Choose another kind, time or namespace.")
       : h("div", { class: "pane table" }, head, list.element, status);
   }
 
@@ -192,8 +192,8 @@ class Cluster {
         h("button", { type: "button", class: "close", "aria-label": "Close", onclick: () => this.close() }, "×")),
       h("p", { class: item.change }, SINCE[item.change]),
       h("p", { class: "links" }, h("a", { href: address("object", { type, name, namespace }) }, "Versions"),
-        h("button", { type: "button", onclick: () => openBack(`Bring back ${nameOf(item.object)}`, {
-          to: this.at, objects: [{ group, resource, namespace, name }] }) }, "Bring back…")),
+        h("button", { type: "button", onclick: () => openBack(`Restore ${nameOf(item.object)}`, {
+          to: this.at, objects: [{ group, resource, namespace, name }] }) }, "Restore…")),
       item.fields && fieldTable(item.fields));
   }
 

@@ -33,7 +33,7 @@ function undo(item) {
   if (item.change === "deleted") {
     openBack(`Make ${nameOf(item.object)} again`, { ...request, onlyGone: true });
   } else {
-    openBack(`Bring back ${nameOf(item.object)}`, request, () => momentBefore(item));
+    openBack(`Restore ${nameOf(item.object)}`, request, () => momentBefore(item));
   }
 }
 
@@ -48,10 +48,10 @@ export function details(item, close) {
       h("button", { type: "button", class: "close", "aria-label": "Close", onclick: close }, "×")),
     h("p", { class: "links" },
       h("a", { href: view("versions") }, "Versions"), h("a", { href: view("why") }, "Why"),
-      h("a", { href: address("cluster", { at: who.revision }) }, "Cluster as of then"),
-      h("button", { type: "button", onclick: () => undo(item) }, change === "deleted" ? "Make it again…" : "Take it back…")),
+      h("a", { href: address("cluster", { at: who.revision }) }, "Cluster at this revision"),
+      h("button", { type: "button", onclick: () => undo(item) }, change === "deleted" ? "Undelete…" : "Roll back…")),
     facts(who),
-    who.session && h("p", {}, h("a", { href: address("changes", { session: who.session }) }, "All that this command did")),
+    who.session && h("p", {}, h("a", { href: address("changes", { session: who.session }) }, "All changes of this command")),
     h("h3", {}, fields ? "Fields" : `It was ${change}.`),
     fields && fieldTable(fields),
   ];

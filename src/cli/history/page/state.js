@@ -5,7 +5,7 @@ import { h, put } from "./dom.js";
 
 const PATIENCE_MS = 150; // Answers that come sooner need no word of waiting.
 
-// "Nothing changed here", and what to do next.
+// "No changes", and what to do next.
 export function empty(words, advice) {
   return h("div", { class: "state" }, h("p", {}, words), advice && h("p", { class: "quiet" }, advice));
 }

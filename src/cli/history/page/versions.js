@@ -71,14 +71,14 @@ class Versions {
     this.past = new Past({ type: way.type, name: way.name, namespace: way.namespace });
     this.pair = h("section", { class: "pane pair", "aria-live": "polite" });
     this.list = new List({
-      label: "Versions, the newest first", draw,
+      label: "Versions, newest first", draw,
       onmove: (item) => this.open(item), onend: () => this.read(),
     });
     const box = () => h("input", { type: "checkbox", onchange: () => this.open(this.list.items[this.list.at]) });
     this.withNow = box();
     this.withStatus = box();
     put(place, h("div", { class: "side versions" }, this.list.element, h("div", { class: "status" },
-      h("label", {}, this.withNow, "With the newest"), h("label", {}, this.withStatus, "Status too"))), this.pair);
+      h("label", {}, this.withNow, "Compare with the newest"), h("label", {}, this.withStatus, "Include status"))), this.pair);
     this.read();
   }
 
@@ -110,8 +110,8 @@ class Versions {
       this.list.element.focus();
       this.list.move(at);
     } else if (isOver) {
-      put(this.pair, empty("Nothing that is kept says anything of this object.",
-        "Is the name right? Older changes than the log keeps are gone."));
+      put(this.pair, empty("The log has no record of this object.",
+        "Check the name. Changes older than the log's retention are gone."));
     }
   }
 

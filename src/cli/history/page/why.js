@@ -12,11 +12,11 @@ const GAP = 28;
 const LANE = 24; // Where the lines go, left of the boxes.
 
 const ENDS = {
-  request: "Somebody asked for this: the chain begins here.",
-  report: "A node reported it by itself.",
-  time: "Its time had come.",
-  kept: "What led to it is no longer kept.",
-  hidden: "What led to it is not yours to see.",
+  request: "A client's request started the chain.",
+  report: "A node reported this change.",
+  time: "A timer triggered this change.",
+  kept: "Its cause is older than the log's retention.",
+  hidden: "You have no permission to see its cause.",
 };
 
 function drawStep(step, at) {
@@ -54,7 +54,7 @@ function draw(steps) {
   });
 
   return s("svg", {
-    class: "causes", role: "group", "aria-label": "Causes, the first on top",
+    class: "causes", role: "group", "aria-label": "Causes, oldest first",
     width: "100%", height: order.length * (HEIGHT + GAP) - GAP,
   },
   s("defs", {}, s("marker", { id: "arrow", viewBox: "0 0 6 6", refX: 5, refY: 3, markerWidth: 6, markerHeight: 6, orient: "auto" },
@@ -71,6 +71,6 @@ export function why(place, { type, name, namespace, revision }, signal) {
     const question = { type, name, namespace, to: revision, all: all.checked ? "true" : undefined };
     return fill(picture, ask(record("why", question), { signal }), ({ steps }) => draw(steps), read);
   }
-  put(place, h("div", { class: "pane scroll" }, h("label", { class: "padded" }, all, "Status and all causes, too"), picture));
+  put(place, h("div", { class: "pane scroll" }, h("label", { class: "padded" }, all, "Include status and all causes"), picture));
   read();
 }
