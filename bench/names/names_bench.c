@@ -26,7 +26,7 @@
 #include "schema/tree.h"
 #include "support/report.h"
 
-#define DOMAIN ".default.svc." NAME_DOMAIN
+#define DOMAIN ".default.svc." DNS_DOMAIN
 
 enum { NAMES = 10000, WINDOW = 64, MESSAGE_MAX = 1500, PATH_SIZE = 256, READY_S = 20 };
 
@@ -125,7 +125,7 @@ static void run_unbound(uint16_t port)
     fprintf(file,
         "server:\n num-threads: 1\n interface: 127.0.0.1@%u\n do-daemonize: no\n chroot: \"\"\n"
         " username: \"\"\n pidfile: \"\"\n use-syslog: no\n logfile: /dev/null\n"
-        " module-config: \"iterator\"\n local-zone: \"" NAME_DOMAIN ".\" static\n",
+        " module-config: \"iterator\"\n local-zone: \"" DNS_DOMAIN ".\" static\n",
         port);
     for (unsigned i = 0; i < NAMES; i++) {
         name_of(i, name);
@@ -192,7 +192,7 @@ static bool take(struct client *client)
     if (size <= 0) {
         return false;
     }
-    CHECK(size > 12 && (message[3] & 15) == NAME_FOUND && message[7] == 1); /* One answer. */
+    CHECK(size > 12 && (message[3] & 15) == DNS_FOUND && message[7] == 1); /* One answer. */
     return true;
 }
 
@@ -292,7 +292,7 @@ int main(int argc, char **argv)
     for (unsigned i = 0; i < NAMES; i++) {
         name_of(i, name);
         buffer_init(&client.questions[i], MESSAGE_MAX);
-        CHECK(dns_message_ask(&(struct name_ask){.id = (uint16_t)i, .question = {name, NAME_A}},
+        CHECK(dns_message_ask(&(struct dns_ask){.id = (uint16_t)i, .question = {name, DNS_A}},
                   &client.questions[i]) == ERR_OK);
     }
     for (int round = 0; round < (options.is_quick ? 1 : 5); round++) {

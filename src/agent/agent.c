@@ -488,7 +488,7 @@ static void on_pressure_changed(void *data)
     node_hurry(((struct agent *)data)->node);
 }
 
-static enum err create_warden(struct agent *agent)
+static enum err create_eviction_manager(struct agent *agent)
 {
     const struct eviction_manager_options options = {.env = agent->options.env,
         .runtime = agent->options.runtime,
@@ -610,7 +610,7 @@ static enum err create_parts(struct agent *agent)
     if (err == ERR_OK) {
         err = reclaim_create(options->env, options->client, options->data_dir, &agent->reclaim);
     }
-    err = err == ERR_OK ? create_warden(agent) : err;
+    err = err == ERR_OK ? create_eviction_manager(agent) : err;
     err = err == ERR_OK ? create_stats(agent) : err;
     err = err == ERR_OK ? create_attachments(agent) : err;
     err = err == ERR_OK ? create_csi_node(agent) : err;

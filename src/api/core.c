@@ -297,21 +297,21 @@ void core_read(struct core *core, struct env *home, struct core_read *read)
 
 /* -- The past ---------------------------------------------------------------------------------- */
 
-static void on_recall_done(struct env_job *job)
+static void on_past_read_done(struct env_job *job)
 {
     struct core_read_past *past_read = LIST_ITEM(job, struct core_read_past, job);
 
     past_read->on_done(past_read);
 }
 
-void core_recalled(struct core_read_past *past_read, enum err result)
+void core_past_read_done(struct core_read_past *past_read, enum err result)
 {
     past_read->result = result;
-    past_read->job.on_done = on_recall_done;
+    past_read->job.on_done = on_past_read_done;
     env_post(past_read->home, &past_read->job);
 }
 
-static void on_recall_due(struct env_job *job)
+static void on_past_read_due(struct env_job *job)
 {
     struct core_read_past *past_read = LIST_ITEM(job, struct core_read_past, job);
     struct core *core = past_read->core;
@@ -320,7 +320,7 @@ static void on_recall_due(struct env_job *job)
                                                   : core->ops->past_read(core->data, past_read);
 
     if (err != ERR_OK) {
-        core_recalled(past_read, err);
+        core_past_read_done(past_read, err);
     }
 }
 
@@ -329,25 +329,25 @@ void core_read_past(struct core *core, struct env *home, struct core_read_past *
     past_read->core = core;
     past_read->home = home;
     past_read->view = NULL;
-    past_read->job.on_done = on_recall_due;
+    past_read->job.on_done = on_past_read_due;
     env_post(core->env, &past_read->job);
 }
 
-static void on_recount_done(struct env_job *job)
+static void on_catchup_done(struct env_job *job)
 {
     struct core_catchup *catchup = LIST_ITEM(job, struct core_catchup, job);
 
     catchup->on_done(catchup);
 }
 
-void core_recounted(struct core_catchup *catchup, enum err result)
+void core_catchup_done(struct core_catchup *catchup, enum err result)
 {
     catchup->result = result;
-    catchup->job.on_done = on_recount_done;
+    catchup->job.on_done = on_catchup_done;
     env_post(catchup->home, &catchup->job);
 }
 
-static void on_recount_due(struct env_job *job)
+static void on_catchup_due(struct env_job *job)
 {
     struct core_catchup *catchup = LIST_ITEM(job, struct core_catchup, job);
     struct core *core = catchup->core;
@@ -356,7 +356,7 @@ static void on_recount_due(struct env_job *job)
                                                 : core->ops->catchup(core->data, catchup);
 
     if (err != ERR_OK) {
-        core_recounted(catchup, err);
+        core_catchup_done(catchup, err);
     }
 }
 
@@ -364,7 +364,7 @@ void core_catchup(struct core *core, struct env *home, struct core_catchup *catc
 {
     catchup->core = core;
     catchup->home = home;
-    catchup->job.on_done = on_recount_due;
+    catchup->job.on_done = on_catchup_due;
     env_post(core->env, &catchup->job);
 }
 

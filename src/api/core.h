@@ -8,8 +8,8 @@
  *   on_done      ◀──── env_post() ────── core_written()
  *   core_read()  ───── env_post() ─────▶ ops->read()
  *   on_done      ◀──── env_post() ────── core_answered(), with a view
- *   core_read_past() ──── env_post() ─────▶ ops->recall()
- *   on_done      ◀──── env_post() ────── core_recalled(), with a view of the past
+ *   core_read_past() ──── env_post() ─────▶ ops->past_read()
+ *   on_done      ◀──── env_post() ────── core_past_read_done(), with a view of the past
  *   core_inquire() ─── env_post() ─────▶ ops->inquire()
  *   on_done      ◀──── env_post() ────── core_inquired(), with what the log says
  *   core_tell_figures() ─ env_post() ──▶ ops->figures()
@@ -65,7 +65,7 @@ struct core_actor {
 typedef void (*core_write_fn)(struct core_write *write);
 typedef void (*core_read_fn)(struct core_read *read);
 typedef void (*core_read_past_fn)(struct core_read_past *past_read);
-typedef void (*core_recount_fn)(struct core_catchup *catchup);
+typedef void (*core_catchup_fn)(struct core_catchup *catchup);
 typedef void (*core_inquiry_fn)(struct core_inquiry *inquiry);
 typedef void (*core_figures_fn)(struct core_figures *figures);
 
@@ -133,7 +133,7 @@ struct core_catchup {
     struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
     uint64_t after;     /* Those behind this revision, */
     struct object_key_range range; /* of these objects, the oldest first. */
-    core_recount_fn on_done;
+    core_catchup_fn on_done;
     enum err result;            /* ERR_GONE: some of them are no longer kept. */
     struct change_list changes; /* The caller's. A bounded number: */
     uint64_t revision;          /* all up to this one stand in it. */
@@ -173,8 +173,8 @@ struct core_figures {
 };
 
 /* What the core thread does for us; called there. Whoever accepts answers exactly once, later than
- * the call returns, by core_written(), core_answered(), core_recalled(), core_recounted() or
- * core_inquired(); any error refuses. */
+ * the call returns, by core_written(), core_answered(), core_past_read_done(), core_catchup_done()
+ * or core_inquired(); any error refuses. */
 struct core_ops {
     enum err (*propose)(void *data, struct core_write *write);
     enum err (*read)(void *data, struct core_read *read);
@@ -219,8 +219,8 @@ void core_written(struct core_write *write, enum err result, bool is_committed, 
     uint64_t revision);
 void core_answered(struct core_read *read, enum err result);
 /* The other results stand in `past_read` already. */
-void core_recalled(struct core_read_past *past_read, enum err result);
-void core_recounted(struct core_catchup *catchup, enum err result);
+void core_past_read_done(struct core_read_past *past_read, enum err result);
+void core_catchup_done(struct core_catchup *catchup, enum err result);
 void core_inquired(struct core_inquiry *inquiry, enum err result);
 
 /* Any thread: whether a state as of `revision` has all that was acknowledged anywhere before this

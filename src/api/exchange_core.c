@@ -133,14 +133,14 @@ static bool has_heartbeats(const struct exchange *exchange)
            object_heartbeat_has(exchange->route.kind, exchange->route.namespace);
 }
 
-static void on_recalled(struct core_read_past *past_read)
+static void on_past_read(struct core_read_past *past_read)
 {
     struct exchange *exchange = LIST_ITEM(past_read, struct exchange, past.past_read);
 
     view_release(&exchange->view);
     exchange->view = past_read->view;
     if (exchange_stop_waiting(exchange)) {
-        exchange_past_recalled(exchange);
+        exchange_past_read_done(exchange);
     }
 }
 
@@ -153,7 +153,7 @@ void exchange_read_past(struct exchange *exchange, exchange_step_fn on_step)
         return;
     }
     if (begin_waiting(exchange, on_step)) {
-        exchange->past.past_read.on_done = on_recalled;
+        exchange->past.past_read.on_done = on_past_read;
         core_read_past(exchange->shared->core, exchange->shared->env, &exchange->past.past_read);
     }
 }

@@ -207,7 +207,7 @@ static enum err append_item(struct exchange *exchange, struct object *object, st
     return err;
 }
 
-static void drop_portrait(struct exchange_flow *flow)
+static void drop_list_item(struct exchange_flow *flow)
 {
     buffer_deinit(&flow->list_item);
     flow->has_list_item = false;
@@ -215,7 +215,7 @@ static void drop_portrait(struct exchange_flow *flow)
 }
 
 /* Append the one that was written aside. */
-static enum err append_portrait(struct exchange *exchange, struct buffer *out)
+static enum err append_list_item(struct exchange *exchange, struct buffer *out)
 {
     struct exchange_flow *flow = &exchange->flow;
     enum err err = flow->list_item_err;
@@ -223,7 +223,7 @@ static enum err append_portrait(struct exchange *exchange, struct buffer *out)
     if (err == ERR_OK) {
         err = append_item(exchange, flow->large, out);
     }
-    drop_portrait(flow);
+    drop_list_item(flow);
     return err;
 }
 
@@ -243,7 +243,7 @@ static enum err append_end(const struct exchange *exchange, struct buffer *out)
 static enum err write_portion(struct exchange *exchange, struct buffer *out)
 {
     struct exchange_flow *flow = &exchange->flow;
-    enum err err = flow->has_list_item ? append_portrait(exchange, out) : ERR_OK;
+    enum err err = flow->has_list_item ? append_list_item(exchange, out) : ERR_OK;
 
     while (err == ERR_OK && out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
         struct object *object = take_next(exchange);
@@ -329,7 +329,7 @@ static void choose(struct exchange *exchange)
     flow->work = 0;
     if (large != NULL) {
         err = flow->list_item_err == ERR_OK ? add_chosen(exchange, large) : flow->list_item_err;
-        drop_portrait(flow);
+        drop_list_item(flow);
     }
     while (err == ERR_OK && !flow->has_chosen && flow->large == NULL) {
         if (flow->work >= EXCHANGE_TURN) {

@@ -298,7 +298,7 @@ static enum err add_change(
 }
 
 /* Go on with changes that only the log has. */
-static enum err add_recounted(struct exchange *exchange, struct buffer *out)
+static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
 {
     struct exchange_watch *watch = &exchange->watch;
     const struct change *change;
@@ -378,7 +378,7 @@ void exchange_watch_advance(struct exchange *exchange)
         buffer_clear(&events);
         err = add_state(exchange, &events);
         if (err == ERR_OK && !watch->is_telling) {
-            err = add_recounted(exchange, &events);
+            err = add_caught_up(exchange, &events);
         }
         if (err == ERR_OK && !watch->is_telling && watch->catchup.phase == CATCHUP_OVER) {
             err = add_changes(exchange, &events);

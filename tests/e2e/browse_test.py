@@ -140,7 +140,7 @@ def confirm_data_loss(here, view):
 def look_around(view):
     place = "#/object?type=configmap&name=settings&namespace=shop"
     looks = [(place, ["colour: red", "colour: blue"]), (place + "&tab=blame", ["data.colour"]),
-             ("#/object?type=deployment&name=web&namespace=shop&tab=why", ["Somebody asked"]),
+             ("#/object?type=deployment&name=web&namespace=shop&tab=why", ["started the chain"]),
              ("#/cluster?at=-1s&namespace=shop&kind=configmaps.", ["settings"]),
              ("#/changes", ["deployment/web"])]
     for address, texts in looks:

@@ -20,9 +20,9 @@ static struct dns_rig *rig(void)
     return &only;
 }
 
-static void answer(struct name_query *query, struct bytes input)
+static void answer(struct dns_query *query, struct bytes input)
 {
-    const struct name_upstream upstream = {.message = input, .age_s = 1};
+    const struct dns_upstream upstream = {.message = input, .age_s = 1};
     struct dns_answer answer;
     struct buffer reply;
     struct arena arena;
@@ -30,7 +30,7 @@ static void answer(struct name_query *query, struct bytes input)
 
     arena_init(&arena, 1 << 20);
     buffer_init(&reply, DNS_MESSAGE_MAX);
-    is_ours = query->refusal == NAME_FOUND &&
+    is_ours = query->refusal == DNS_FOUND &&
               dns_answer_find(rig()->table, &query->question, 0, 40, &arena, &answer);
     CHECK(
         dns_message_write(query, is_ours ? &answer : NULL, NULL, 0, query->room, &reply) == ERR_OK);
@@ -44,27 +44,27 @@ static void answer(struct name_query *query, struct bytes input)
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 {
-    struct name_query query;
-    struct name_facts facts;
+    struct dns_query query;
+    struct dns_facts facts;
 
     if (size == 0 || size > DNS_MESSAGE_MAX) {
         return 0;
     }
     if (dns_message_decode(bytes_of(base, size), &query) == ERR_OK) {
-        const struct name_ask ask = {.question = query.question};
+        const struct dns_ask ask = {.question = query.question};
         struct buffer buffer;
 
         answer(&query, bytes_of(base, size));
         buffer_init(&buffer, DNS_MESSAGE_MAX);
-        if (query.refusal == NAME_FOUND) {
+        if (query.refusal == DNS_FOUND) {
             CHECK(dns_message_ask(&ask, &buffer) == ERR_OK);
             buffer.base[2] |= 0x80; /* It answers itself. */
             CHECK(dns_message_check(buffer_bytes(&buffer), &ask, &facts) == ERR_OK);
         }
         buffer_deinit(&buffer);
-        name_query_deinit(&query);
+        dns_query_deinit(&query);
     }
     (void)!dns_message_check(
-        bytes_of(base, size), &(struct name_ask){.question = {.name = "", .type = NAME_A}}, &facts);
+        bytes_of(base, size), &(struct dns_ask){.question = {.name = "", .type = DNS_A}}, &facts);
     return 0;
 }

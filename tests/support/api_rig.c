@@ -182,7 +182,7 @@ static enum err past_read(void *data, struct core_read_past *asked)
     asked->revision = revision;
     asked->time_ms = rig->past_ms;
     if (is_older || asked->when.revision > revision) {
-        core_recalled(asked, is_older ? ERR_GONE : ERR_NOT_FOUND);
+        core_past_read_done(asked, is_older ? ERR_GONE : ERR_NOT_FOUND);
         return ERR_OK;
     }
     if (asked->fork != NULL) {
@@ -192,7 +192,7 @@ static enum err past_read(void *data, struct core_read_past *asked)
     } else {
         asked->view = view_ref(rig->past);
     }
-    core_recalled(asked, ERR_OK);
+    core_past_read_done(asked, ERR_OK);
     return ERR_OK;
 }
 
@@ -219,7 +219,7 @@ static enum err catchup(void *data, struct core_catchup *asked)
             }
         }
     }
-    core_recounted(asked, ERR_OK);
+    core_catchup_done(asked, ERR_OK);
     return ERR_OK;
 }
 

@@ -51,32 +51,32 @@ void dns_rig_drop_slice(struct dns_rig *rig, const char *key)
     CHECK(dns_table_set_slice(rig->table, bytes_of_string(key), NULL) == ERR_OK);
 }
 
-static int write_value(const struct name_value *value, char *to, size_t size)
+static int write_value(const struct dns_value *value, char *to, size_t size)
 {
-    static const char rest[] = ".svc." NAME_DOMAIN;
+    static const char rest[] = ".svc." DNS_DOMAIN;
     char address[INET6_ADDRSTRLEN];
     size_t target_size = value->target == NULL ? 0 : strlen(value->target);
 
-    if (value->type == NAME_A || value->type == NAME_AAAA) {
+    if (value->type == DNS_A || value->type == DNS_AAAA) {
         return snprintf(to, size, "%s",
-            inet_ntop(value->type == NAME_A ? AF_INET : AF_INET6, value->address, address,
+            inet_ntop(value->type == DNS_A ? AF_INET : AF_INET6, value->address, address,
                 sizeof address));
     }
     if (target_size >= sizeof rest &&
         strcmp(value->target + target_size - (sizeof rest - 1), rest) == 0) {
         target_size -= sizeof rest - 1;
     }
-    if (value->type == NAME_SRV) {
+    if (value->type == DNS_SRV) {
         return snprintf(to, size, "%u:%.*s", value->number, (int)target_size, value->target);
     }
     return snprintf(
-        to, size, "%s%.*s", value->type == NAME_CNAME ? "=" : "", (int)target_size, value->target);
+        to, size, "%s%.*s", value->type == DNS_CNAME ? "=" : "", (int)target_size, value->target);
 }
 
-const char *dns_rig_ask(struct dns_rig *rig, const char *name, enum name_type type)
+const char *dns_rig_ask(struct dns_rig *rig, const char *name, enum dns_type type)
 {
     static char text[TEXT_MAX];
-    struct name_question question = {.name = name, .type = (uint16_t)type};
+    struct dns_question question = {.name = name, .type = (uint16_t)type};
     struct dns_answer answer;
     int size = 0;
 
@@ -84,14 +84,14 @@ const char *dns_rig_ask(struct dns_rig *rig, const char *name, enum name_type ty
         return "elsewhere";
     }
     text[0] = '\0';
-    for (uint32_t i = 0; i < answer.count && size < TEXT_MAX - NAME_TEXT_MAX; i++) {
+    for (uint32_t i = 0; i < answer.count && size < TEXT_MAX - DNS_TEXT_MAX; i++) {
         size += snprintf(text + size, 2, "%s", i == 0 ? "" : " ");
-        size += write_value(answer.lines[i].value, text + size, NAME_TEXT_MAX);
+        size += write_value(answer.lines[i].value, text + size, DNS_TEXT_MAX);
     }
-    CHECK(answer.has_authority || (answer.count > 0 && answer.code != NAME_UNKNOWN));
-    if (answer.code == NAME_UNKNOWN || answer.count == 0) {
+    CHECK(answer.has_authority || (answer.count > 0 && answer.code != DNS_UNKNOWN));
+    if (answer.code == DNS_UNKNOWN || answer.count == 0) {
         snprintf(text + size, 16, "%s%s", size > 0 ? " " : "",
-            answer.code == NAME_UNKNOWN ? "NXDOMAIN" : "NODATA");
+            answer.code == DNS_UNKNOWN ? "NXDOMAIN" : "NODATA");
     }
     return text;
 }

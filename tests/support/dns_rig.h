@@ -27,6 +27,6 @@ void dns_rig_drop_slice(struct dns_rig *rig, const char *key);
 /* The answer as a text: "NXDOMAIN", "NODATA", "elsewhere", or the values with blanks between, in
  * their order: "10.96.0.10 10.96.0.11", "8080:web.default", "=db.example.com". A last
  * ".svc.cluster.local" is left out. Valid until the next one. */
-const char *dns_rig_ask(struct dns_rig *rig, const char *name, enum name_type type);
+const char *dns_rig_ask(struct dns_rig *rig, const char *name, enum dns_type type);
 
 #endif

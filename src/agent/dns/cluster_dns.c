@@ -21,9 +21,9 @@ struct cluster_dns {
     struct env_timer *timer; /* Looks after the server. */
     struct service_follower follower;
     struct resolver_facts facts;
-    char listening[NAME_ADDRESS_MAX]; /* Where the server is. */
-    bool was_told;                    /* Of on_known. */
-    bool has_failed;                  /* The last try to listen. */
+    char listening[DNS_ADDRESS_MAX]; /* Where the server is. */
+    bool was_told;                   /* Of on_known. */
+    bool has_failed;                 /* The last try to listen. */
 };
 
 /* -- The server -------------------------------------------------------------------------------- */
@@ -89,13 +89,13 @@ static void on_due(void *data)
 /* All but our own server, which would ask itself. */
 static void set_resolvers(struct cluster_dns *names)
 {
-    char addresses[NAME_RESOLVERS_MAX][ENV_ADDRESS_MAX];
-    const char *list[NAME_RESOLVERS_MAX];
+    char addresses[DNS_RESOLVERS_MAX][ENV_ADDRESS_MAX];
+    const char *list[DNS_RESOLVERS_MAX];
     struct resolver_file file;
     size_t count = 0;
 
     resolver_file_read(names->facts.of_node, &file);
-    for (size_t i = 0; i < file.servers.count && count < NAME_RESOLVERS_MAX; i++) {
+    for (size_t i = 0; i < file.servers.count && count < DNS_RESOLVERS_MAX; i++) {
         struct bytes server = file.servers.items[i];
         if (!text_is(server, names->facts.server)) {
             snprintf(addresses[count], ENV_ADDRESS_MAX,
@@ -140,7 +140,7 @@ static void on_service_changed(
     (void)before;
     tell_failure(names, (struct event_about){.kind = "Service"}, now,
         dns_table_set_service(names->table, key, now));
-    if (text_is(key, NAME_SERVICE_KEY)) {
+    if (text_is(key, DNS_SERVICE_KEY)) {
         env_timer_start(names->timer, 0, 0);
     }
 }

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 
-#define PODS "pod." NAME_DOMAIN
+#define PODS "pod." DNS_DOMAIN
 
 enum { HOPS_MAX = 8 };
 
@@ -24,7 +24,7 @@ static bool is_below(const char *name, const char *domain)
            (size == domain_size || name[size - domain_size - 1] == '.');
 }
 
-static bool add(struct finding *finding, const char *owner, const struct name_value *value)
+static bool add(struct finding *finding, const char *owner, const struct dns_value *value)
 {
     struct dns_answer *answer = finding->answer;
     uint32_t used = answer->count + answer->extra_count;
@@ -32,21 +32,21 @@ static bool add(struct finding *finding, const char *owner, const struct name_va
     if (used == finding->lines_max) {
         return false;
     }
-    answer->lines[used] = (struct name_line){owner, value};
+    answer->lines[used] = (struct dns_line){owner, value};
     return true;
 }
 
-static bool is_asked(uint16_t type, const struct name_value *value)
+static bool is_asked(uint16_t type, const struct dns_value *value)
 {
-    return type == value->type || type == NAME_ANY;
+    return type == value->type || type == DNS_ANY;
 }
 
 /* Add the records of that type, the one at `turn` first. */
 static void add_records(
-    struct finding *finding, const struct name_entry *entry, uint16_t type, uint32_t turn)
+    struct finding *finding, const struct dns_entry *entry, uint16_t type, uint32_t turn)
 {
-    const struct name_record *first = dns_zone_next(entry, NULL);
-    const struct name_record *record;
+    const struct dns_record *first = dns_zone_next(entry, NULL);
+    const struct dns_record *record;
 
     for (uint32_t skipped = entry->count == 0 ? 0 : turn % entry->count; skipped > 0; skipped--) {
         first = dns_zone_next(entry, first);
@@ -68,16 +68,16 @@ static void add_extra(struct finding *finding)
     const char *before = NULL;
 
     for (uint32_t i = 0; i < answer->count; i++) {
-        const struct name_value *value = answer->lines[i].value;
-        const struct name_entry *entry;
-        if (value->type != NAME_SRV || (before != NULL && strcmp(before, value->target) == 0)) {
+        const struct dns_value *value = answer->lines[i].value;
+        const struct dns_entry *entry;
+        if (value->type != DNS_SRV || (before != NULL && strcmp(before, value->target) == 0)) {
             continue;
         }
         before = value->target;
         entry = dns_zone_find(finding->zone, value->target);
-        for (const struct name_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
+        for (const struct dns_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
              record != NULL; record = dns_zone_next(entry, record)) {
-            if (record->value.type == NAME_A || record->value.type == NAME_AAAA) {
+            if (record->value.type == DNS_A || record->value.type == DNS_AAAA) {
                 answer->extra_count += add(finding, entry->name, &record->value);
             }
         }
@@ -85,13 +85,13 @@ static void add_extra(struct finding *finding)
 }
 
 /* The address in "10-244-1-7.NAMESPACE.pod.cluster.local"; NULL where there is none. */
-static const struct name_value *read_pod(struct finding *finding, const char *name)
+static const struct dns_value *read_pod(struct finding *finding, const char *name)
 {
-    struct name_value value = {0};
+    struct dns_value value = {0};
     const char *dot = strchr(name, '.');
     char text[INET6_ADDRSTRLEN] = "";
     bool is_v4 = false;
-    struct name_value *copy;
+    struct dns_value *copy;
 
     if (dot == NULL || strchr(dot + 1, '.') == NULL ||
         strcmp(strchr(dot + 1, '.') + 1, PODS) != 0 || dot - name >= (long)sizeof text) {
@@ -101,7 +101,7 @@ static const struct name_value *read_pod(struct finding *finding, const char *na
         for (long i = 0; i < dot - name; i++) {
             text[i] = name[i] == '-' ? (is_v6 ? ':' : '.') : name[i];
         }
-        value.type = is_v6 ? NAME_AAAA : NAME_A;
+        value.type = is_v6 ? DNS_AAAA : DNS_A;
         is_v4 = inet_pton(is_v6 ? AF_INET6 : AF_INET, text, value.address) == 1;
     }
     copy = is_v4 ? arena_alloc(finding->arena, sizeof *copy) : NULL;
@@ -112,43 +112,42 @@ static const struct name_value *read_pod(struct finding *finding, const char *na
 }
 
 /* A pod, whose name is its address; or what stands above pods, which has no records. */
-static void find_pod(struct finding *finding, const struct name_question *question)
+static void find_pod(struct finding *finding, const struct dns_question *question)
 {
-    const struct name_value *value = read_pod(finding, question->name);
+    const struct dns_value *value = read_pod(finding, question->name);
     size_t above = strlen(question->name) - strlen(PODS);
 
     if (value != NULL && is_asked(question->type, value)) {
         finding->answer->count += add(finding, question->name, value);
     } else if (value == NULL && above > 0 && memchr(question->name, '.', above - 1) != NULL) {
-        finding->answer->code = NAME_UNKNOWN;
+        finding->answer->code = DNS_UNKNOWN;
     }
 }
 
 /* The target of a CNAME record, which stands alone; NULL: there is none. */
-static const struct name_record *find_alias(const struct name_entry *entry, uint16_t type)
+static const struct dns_record *find_alias(const struct dns_entry *entry, uint16_t type)
 {
-    const struct name_record *record = dns_zone_next(entry, NULL);
+    const struct dns_record *record = dns_zone_next(entry, NULL);
 
-    return type != NAME_CNAME && type != NAME_ANY && record != NULL &&
-                   record->value.type == NAME_CNAME
+    return type != DNS_CNAME && type != DNS_ANY && record != NULL && record->value.type == DNS_CNAME
                ? record
                : NULL;
 }
 
-static void find(struct finding *finding, const struct name_question *question, uint32_t turn)
+static void find(struct finding *finding, const struct dns_question *question, uint32_t turn)
 {
     struct dns_answer *answer = finding->answer;
-    const struct name_record *alias;
+    const struct dns_record *alias;
     const char *name = question->name;
 
     for (int i = 0; i < HOPS_MAX; i++) {
-        const struct name_entry *entry = dns_zone_find(finding->zone, name);
+        const struct dns_entry *entry = dns_zone_find(finding->zone, name);
         if (entry == NULL && is_below(name, PODS)) {
-            find_pod(finding, &(struct name_question){name, question->type});
+            find_pod(finding, &(struct dns_question){name, question->type});
             return;
         }
         if (entry == NULL) {
-            answer->code = NAME_UNKNOWN;
+            answer->code = DNS_UNKNOWN;
             return;
         }
         alias = find_alias(entry, question->type);
@@ -158,19 +157,19 @@ static void find(struct finding *finding, const struct name_question *question, 
         }
         answer->count += add(finding, entry->name, &alias->value);
         name = alias->value.target;
-        if (!is_below(name, NAME_DOMAIN)) {
+        if (!is_below(name, DNS_DOMAIN)) {
             answer->left = name;
             return;
         }
     }
-    answer->code = NAME_FAILED; /* A circle. */
+    answer->code = DNS_FAILED; /* A circle. */
 }
 
 static bool is_ours(const struct dns_zone *zone, const char *name)
 {
-    const struct name_entry *entry;
+    const struct dns_entry *entry;
 
-    if (is_below(name, NAME_DOMAIN)) {
+    if (is_below(name, DNS_DOMAIN)) {
         return true;
     }
     if (!is_below(name, "in-addr.arpa") && !is_below(name, "ip6.arpa")) {
@@ -180,7 +179,7 @@ static bool is_ours(const struct dns_zone *zone, const char *name)
     return entry != NULL && entry->count > 0;
 }
 
-bool dns_answer_find(const struct dns_table *table, const struct name_question *question,
+bool dns_answer_find(const struct dns_table *table, const struct dns_question *question,
     uint32_t turn, uint32_t lines_max, struct arena *arena, struct dns_answer *out_answer)
 {
     struct finding finding = {.zone = dns_table_zone(table),
@@ -194,15 +193,15 @@ bool dns_answer_find(const struct dns_table *table, const struct name_question *
     *out_answer = (struct dns_answer){0};
     out_answer->lines = arena_alloc_array(arena, finding.lines_max, sizeof *out_answer->lines);
     if (out_answer->lines == NULL) {
-        out_answer->code = NAME_FAILED;
+        out_answer->code = DNS_FAILED;
         return true;
     }
     find(&finding, question, turn);
     add_extra(&finding);
     out_answer->has_authority =
-        out_answer->left == NULL && out_answer->code != NAME_FAILED &&
-        (out_answer->code == NAME_UNKNOWN || out_answer->count == 0 ||
-            (out_answer->lines[out_answer->count - 1].value->type == NAME_CNAME &&
-                question->type != NAME_CNAME && question->type != NAME_ANY));
+        out_answer->left == NULL && out_answer->code != DNS_FAILED &&
+        (out_answer->code == DNS_UNKNOWN || out_answer->count == 0 ||
+            (out_answer->lines[out_answer->count - 1].value->type == DNS_CNAME &&
+                question->type != DNS_CNAME && question->type != DNS_ANY));
     return true;
 }

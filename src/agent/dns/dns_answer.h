@@ -6,9 +6,9 @@
  *               │yes
  *               └──▶ code, answers, additional records, and what remains to be resolved upstream
  *
- * The server is authoritative for everything below NAME_DOMAIN, and for reverse look-ups (PTR) of
+ * The server is authoritative for everything below DNS_DOMAIN, and for reverse look-ups (PTR) of
  * Service and endpoint addresses. A name that exists without a record of the requested type gets no
- * answers (NODATA). A name that does not exist gets NAME_UNKNOWN (NXDOMAIN). Both replies include
+ * answers (NODATA). A name that does not exist gets DNS_UNKNOWN (NXDOMAIN). Both replies include
  * the zone's SOA record (RFC 2308).
  *
  * Owner    the arena and the table, which must not change while the answer is in use.
@@ -22,32 +22,32 @@
 #include "base/arena.h"
 
 #define DNS_ANSWER_LINES_MAX 4096
-#define NAME_TTL_S 5
+#define DNS_TTL_S 5
 
 /* RFC 1035 4.1.1 */
-enum name_code {
-    NAME_FOUND = 0,
-    NAME_MALFORMED = 1,
-    NAME_FAILED = 2,
-    NAME_UNKNOWN = 3, /* NXDOMAIN */
-    NAME_UNSUPPORTED = 4,
-    NAME_REFUSED = 5
+enum dns_code {
+    DNS_FOUND = 0,
+    DNS_MALFORMED = 1,
+    DNS_FAILED = 2,
+    DNS_UNKNOWN = 3, /* NXDOMAIN */
+    DNS_UNSUPPORTED = 4,
+    DNS_REFUSED = 5
 };
 
-struct name_question {
+struct dns_question {
     const char *name; /* As in dns_zone.h. */
-    uint16_t type;    /* Usually one of enum name_type. */
+    uint16_t type;    /* Usually one of enum dns_type. */
 };
 
-struct name_line {
+struct dns_line {
     const char *owner;
-    const struct name_value *value;
+    const struct dns_value *value;
 };
 
 struct dns_answer {
-    enum name_code code;
-    struct name_line *lines; /* Answers, then additional records. */
-    uint32_t count;          /* Of answers. */
+    enum dns_code code;
+    struct dns_line *lines; /* Answers, then additional records. */
+    uint32_t count;         /* Of answers. */
     uint32_t extra_count;
     bool has_authority; /* The SOA record goes into the authority section. */
     const char *left;   /* The external target if the last answer is such a CNAME; or NULL. */
@@ -55,9 +55,9 @@ struct dns_answer {
 
 /*
  * False: the name is not in the cluster's zones. `turn` rotates the order of multiple addresses;
- * `lines_max` is the number of records that fit into the message. Out of memory gives NAME_FAILED.
+ * `lines_max` is the number of records that fit into the message. Out of memory gives DNS_FAILED.
  */
-bool dns_answer_find(const struct dns_table *table, const struct name_question *question,
+bool dns_answer_find(const struct dns_table *table, const struct dns_question *question,
     uint32_t turn, uint32_t lines_max, struct arena *arena, struct dns_answer *out_answer);
 
 #endif

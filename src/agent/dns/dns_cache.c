@@ -16,9 +16,9 @@ struct dns_cache {
     size_t size;
 };
 
-size_t dns_cache_key(const struct name_ask *ask, uint8_t out_key[DNS_CACHE_KEY_MAX])
+size_t dns_cache_key(const struct dns_ask *ask, uint8_t out_key[DNS_CACHE_KEY_MAX])
 {
-    size_t size = strnlen(ask->question.name, NAME_TEXT_MAX);
+    size_t size = strnlen(ask->question.name, DNS_TEXT_MAX);
 
     bytes_put_u16(out_key, ask->question.type);
     bytes_put_u16(out_key + 2, ask->flags);
@@ -34,8 +34,8 @@ static void forget(struct dns_cache *cache, struct kept *kept)
     free(kept);
 }
 
-bool dns_cache_get(struct dns_cache *cache, const struct name_ask *ask, uint64_t now_ms,
-    struct name_upstream *out_upstream)
+bool dns_cache_get(struct dns_cache *cache, const struct dns_ask *ask, uint64_t now_ms,
+    struct dns_upstream *out_upstream)
 {
     uint8_t key[DNS_CACHE_KEY_MAX];
     struct kept *kept = map_get(&cache->answers, bytes_of(key, dns_cache_key(ask, key)));
@@ -50,12 +50,12 @@ bool dns_cache_get(struct dns_cache *cache, const struct name_ask *ask, uint64_t
     list_remove(&kept->link);
     list_push_back(&cache->used, &kept->link);
     *out_upstream =
-        (struct name_upstream){.message = bytes_of(kept->bytes + kept->key_size, kept->size),
+        (struct dns_upstream){.message = bytes_of(kept->bytes + kept->key_size, kept->size),
             .age_s = (uint32_t)((now_ms - kept->since_ms) / 1000)};
     return true;
 }
 
-void dns_cache_put(struct dns_cache *cache, const struct name_ask *ask, struct bytes message,
+void dns_cache_put(struct dns_cache *cache, const struct dns_ask *ask, struct bytes message,
     uint32_t ttl_s, uint64_t now_ms)
 {
     uint8_t key[DNS_CACHE_KEY_MAX];

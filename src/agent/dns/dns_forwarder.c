@@ -11,24 +11,24 @@ enum { LENGTH_SIZE = 2 /* Stands before each message over TCP. */ };
 /* A question that is being asked. */
 struct errand {
     struct dns_forwarder *forwarder;
-    struct list waiters; /* struct name_waiter. */
+    struct list waiters; /* struct dns_waiter. */
     struct env_timer *timer;
     struct env_udp *udp;
     struct env_stream *stream; /* Where the answer over UDP was truncated. */
     struct buffer reply;       /* Over TCP, its length before it. */
-    struct name_ask ask;
+    struct dns_ask ask;
     unsigned tries;
     size_t resolver; /* The one that is asked. */
     size_t key_size;
     uint8_t key[DNS_CACHE_KEY_MAX];
-    char name[NAME_TEXT_MAX];
+    char name[DNS_TEXT_MAX];
 };
 
 struct dns_forwarder {
     struct env *env;
     struct dns_cache *cache;
     struct map errands; /* By dns_cache_key(). */
-    char resolvers[NAME_RESOLVERS_MAX][ENV_ADDRESS_MAX];
+    char resolvers[DNS_RESOLVERS_MAX][ENV_ADDRESS_MAX];
     size_t count;
     size_t first; /* The resolver to begin with. */
 };
@@ -53,12 +53,12 @@ static void free_errand(struct errand *errand)
 /* Tell all who wait; they may ask again in there. */
 static void finish(struct errand *errand, struct bytes message)
 {
-    const struct name_upstream upstream = {.message = message};
+    const struct dns_upstream upstream = {.message = message};
     struct list *link;
 
     (void)map_remove(&errand->forwarder->errands, bytes_of(errand->key, errand->key_size));
     while ((link = list_pop_front(&errand->waiters)) != NULL) {
-        struct name_waiter *waiter = LIST_ITEM(link, struct name_waiter, link);
+        struct dns_waiter *waiter = LIST_ITEM(link, struct dns_waiter, link);
         waiter->on_answered(waiter, &upstream);
     }
     free_errand(errand);
@@ -70,7 +70,7 @@ static void fail_try(struct errand *errand, struct bytes message)
 {
     struct dns_forwarder *forwarder = errand->forwarder;
 
-    if (errand->tries >= NAME_TRIES_MAX || forwarder->count == 0) {
+    if (errand->tries >= DNS_TRIES_MAX || forwarder->count == 0) {
         finish(errand, message);
         return;
     }
@@ -84,7 +84,7 @@ static void on_stream_read(void *data, enum err result, struct bytes chunk)
 {
     struct errand *errand = data;
     const uint8_t *base;
-    struct name_facts facts;
+    struct dns_facts facts;
     size_t size;
 
     if (result != ERR_OK || buffer_append(&errand->reply, chunk.base, chunk.size) != ERR_OK) {
@@ -145,7 +145,7 @@ static void ask_by_stream(struct errand *errand)
     struct dns_forwarder *forwarder = errand->forwarder;
 
     hang_up(errand);
-    env_timer_start(errand->timer, NAME_TRY_MS, 0);
+    env_timer_start(errand->timer, DNS_TRY_MS, 0);
     /* Where it cannot even begin the timer goes on. */
     (void)!env_connect(forwarder->env, forwarder->resolvers[errand->resolver], on_connected, errand,
         &errand->stream, NULL);
@@ -155,13 +155,13 @@ static void on_received(void *data, const struct env_peer *from, struct bytes me
 {
     struct errand *errand = data;
     struct dns_forwarder *forwarder = errand->forwarder;
-    struct name_facts facts;
+    struct dns_facts facts;
 
     (void)from;
     if (dns_message_check(message, &errand->ask, &facts) != ERR_OK) {
         return; /* Not ours, or somebody guesses. */
     }
-    if (facts.code != NAME_FOUND && facts.code != NAME_UNKNOWN) {
+    if (facts.code != DNS_FOUND && facts.code != DNS_UNKNOWN) {
         /* Each is asked once before a failure is believed. */
         if (errand->tries >= forwarder->count) {
             finish(errand, message);
@@ -198,7 +198,7 @@ static void begin_try(struct errand *errand)
         env_udp_send(errand->udp, NULL, buffer_bytes(&message));
     }
     buffer_deinit(&message);
-    env_timer_start(errand->timer, is_sent ? NAME_TRY_MS : 0, 0);
+    env_timer_start(errand->timer, is_sent ? DNS_TRY_MS : 0, 0);
 }
 
 static void on_silence(void *data)
@@ -206,7 +206,7 @@ static void on_silence(void *data)
     fail_try(data, bytes_of(NULL, 0));
 }
 
-static enum err create_errand(struct dns_forwarder *forwarder, const struct name_ask *ask,
+static enum err create_errand(struct dns_forwarder *forwarder, const struct dns_ask *ask,
     struct bytes key, struct errand **out_errand)
 {
     struct errand *errand = calloc(1, sizeof *errand);
@@ -238,7 +238,7 @@ static enum err create_errand(struct dns_forwarder *forwarder, const struct name
 }
 
 enum err dns_forwarder_ask(
-    struct dns_forwarder *forwarder, const struct name_ask *ask, struct name_waiter *waiter)
+    struct dns_forwarder *forwarder, const struct dns_ask *ask, struct dns_waiter *waiter)
 {
     uint8_t key[DNS_CACHE_KEY_MAX];
     size_t key_size = dns_cache_key(ask, key);
@@ -254,13 +254,13 @@ enum err dns_forwarder_ask(
     return err;
 }
 
-void name_waiter_leave(struct name_waiter *waiter)
+void dns_waiter_leave(struct dns_waiter *waiter)
 {
     list_remove(&waiter->link);
 }
 
 bool dns_forwarder_cached(
-    struct dns_forwarder *forwarder, const struct name_ask *ask, struct name_upstream *out_upstream)
+    struct dns_forwarder *forwarder, const struct dns_ask *ask, struct dns_upstream *out_upstream)
 {
     return dns_cache_get(forwarder->cache, ask, env_now_ms(forwarder->env), out_upstream);
 }
@@ -270,7 +270,7 @@ bool dns_forwarder_cached(
 void dns_forwarder_set_resolvers(
     struct dns_forwarder *forwarder, const char *const *addresses, size_t count)
 {
-    forwarder->count = count < NAME_RESOLVERS_MAX ? count : NAME_RESOLVERS_MAX;
+    forwarder->count = count < DNS_RESOLVERS_MAX ? count : DNS_RESOLVERS_MAX;
     forwarder->first = 0;
     for (size_t i = 0; i < forwarder->count; i++) {
         snprintf(forwarder->resolvers[i], ENV_ADDRESS_MAX, "%s", addresses[i]);
@@ -289,7 +289,7 @@ enum err dns_forwarder_create(struct env *env, struct dns_forwarder **out_forwar
     }
     forwarder->env = env;
     env_random(env, seed, sizeof seed);
-    map_init(&forwarder->errands, seed, NAME_ERRANDS_MAX);
+    map_init(&forwarder->errands, seed, DNS_LOOKUPS_MAX);
     err = dns_cache_create(seed, &forwarder->cache);
     if (err != ERR_OK) {
         dns_forwarder_destroy(&forwarder);

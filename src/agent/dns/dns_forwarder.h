@@ -4,15 +4,15 @@
  * and caches the replies.
  *
  *   query ──▶ cache ──▶ UDP ──truncated──▶ TCP ──▶ reply ──▶ cache, all waiting clients
- *                        │  no reply in NAME_TRY_MS, or a failure: the next resolver
- *                        └──▶ after NAME_TRIES_MAX: no reply
+ *                        │  no reply in DNS_TRY_MS, or a failure: the next resolver
+ *                        └──▶ after DNS_TRIES_MAX: no reply
  *
  * The resolver that replied last is tried first. Identical queries are sent once. Each query uses
  * its own source port and a random ID, and only the resolver's matching reply is accepted.
  *
  * Owner    create/destroy; queries still pending at destroy are not answered.
  * Thread   loop thread.
- * Limit    NAME_ERRANDS_MAX queries at a time, NAME_RESOLVERS_MAX resolvers.
+ * Limit    DNS_LOOKUPS_MAX queries at a time, DNS_RESOLVERS_MAX resolvers.
  * Promise  unless it is cancelled, an accepted query is answered exactly once, and never before
  *          dns_forwarder_ask() has returned.
  */
@@ -22,20 +22,20 @@
 #include "agent/dns/dns_message.h"
 #include "base/env_udp.h"
 
-#define NAME_TRY_MS 1000
-#define NAME_TRIES_MAX 4 /* Clients mostly wait 5 s. */
-#define NAME_ERRANDS_MAX 1024
-#define NAME_RESOLVERS_MAX 8
+#define DNS_TRY_MS 1000
+#define DNS_TRIES_MAX 4 /* Clients mostly wait 5 s. */
+#define DNS_LOOKUPS_MAX 1024
+#define DNS_RESOLVERS_MAX 8
 
 struct dns_forwarder;
 
 /* A client that waits for a reply; embed it. */
-struct name_waiter {
+struct dns_waiter {
     /*
      * `upstream` is valid until the callback returns. An empty message means that no resolver
      * replied.
      */
-    void (*on_answered)(struct name_waiter *waiter, const struct name_upstream *upstream);
+    void (*on_answered)(struct dns_waiter *waiter, const struct dns_upstream *upstream);
     struct list link; /* Private. */
 };
 
@@ -46,7 +46,7 @@ MUST_USE enum err dns_forwarder_create(struct env *env, struct dns_forwarder **o
 void dns_forwarder_destroy(struct dns_forwarder **forwarder);
 
 /*
- * Use these resolvers from now on, each as "address:port"; copied. Those beyond NAME_RESOLVERS_MAX
+ * Use these resolvers from now on, each as "address:port"; copied. Those beyond DNS_RESOLVERS_MAX
  * are ignored. The cache is cleared.
  */
 void dns_forwarder_set_resolvers(
@@ -55,17 +55,17 @@ void dns_forwarder_set_resolvers(
 /*
  * Look in the cache; the result is valid until the next call. False: the query must be forwarded.
  */
-bool dns_forwarder_cached(struct dns_forwarder *forwarder, const struct name_ask *ask,
-    struct name_upstream *out_upstream);
+bool dns_forwarder_cached(
+    struct dns_forwarder *forwarder, const struct dns_ask *ask, struct dns_upstream *out_upstream);
 
 /*
  * Forward a query; the ID in `ask` is not used. ERR_UNAVAILABLE: there is no resolver;
  * ERR_TOO_MANY, ERR_INVALID, ERR_NO_MEMORY: `waiter` is not called.
  */
 MUST_USE enum err dns_forwarder_ask(
-    struct dns_forwarder *forwarder, const struct name_ask *ask, struct name_waiter *waiter);
+    struct dns_forwarder *forwarder, const struct dns_ask *ask, struct dns_waiter *waiter);
 
 /* Cancel the wait. */
-void name_waiter_leave(struct name_waiter *waiter);
+void dns_waiter_leave(struct dns_waiter *waiter);
 
 #endif

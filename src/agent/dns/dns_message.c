@@ -33,7 +33,7 @@ static void free_output(ldns_buffer **output)
 /* -- Names ------------------------------------------------------------------------------------- */
 
 /* The text of a name (RFC 1035 5.1), in lower case, without the last dot. */
-static void write_name(const ldns_rdf *name, char out[NAME_TEXT_MAX])
+static void write_name(const ldns_rdf *name, char out[DNS_TEXT_MAX])
 {
     const uint8_t *at = ldns_rdf_data(name);
     const uint8_t *end = at + ldns_rdf_size(name);
@@ -64,38 +64,38 @@ static ldns_rdf *make_name(const char *name)
 
 /* -- What a client asks ------------------------------------------------------------------------ */
 
-static enum name_code judge(const ldns_pkt *packet)
+static enum dns_code judge(const ldns_pkt *packet)
 {
     const ldns_rr *question;
     uint16_t type;
 
     if (ldns_pkt_get_opcode(packet) != LDNS_PACKET_QUERY) {
-        return NAME_UNSUPPORTED;
+        return DNS_UNSUPPORTED;
     }
     if (ldns_pkt_qdcount(packet) != 1) {
-        return NAME_MALFORMED;
+        return DNS_MALFORMED;
     }
     question = ldns_rr_list_rr(ldns_pkt_question(packet), 0);
     type = (uint16_t)ldns_rr_get_type(question);
     return ldns_rr_get_class(question) != LDNS_RR_CLASS_IN ||
                    (type >= TYPE_TRANSFERS && type <= TYPE_TRANSFERS_END)
-               ? NAME_REFUSED
-               : NAME_FOUND;
+               ? DNS_REFUSED
+               : DNS_FOUND;
 }
 
-static void read_query(const ldns_pkt *packet, struct name_query *query)
+static void read_query(const ldns_pkt *packet, struct dns_query *query)
 {
     uint16_t room = ldns_pkt_edns_udp_size(packet);
 
     query->refusal = judge(packet);
-    query->room = room < NAME_DATAGRAM_MIN   ? NAME_DATAGRAM_MIN
-                  : room > NAME_DATAGRAM_MAX ? NAME_DATAGRAM_MAX
-                                             : room;
-    query->flags = (uint16_t)((ldns_pkt_edns_do(packet) ? NAME_WANTS_DNSSEC : 0) |
-                              (ldns_pkt_cd(packet) ? NAME_CHECKS_ITSELF : 0));
+    query->room = room < DNS_DATAGRAM_MIN   ? DNS_DATAGRAM_MIN
+                  : room > DNS_DATAGRAM_MAX ? DNS_DATAGRAM_MAX
+                                            : room;
+    query->flags = (uint16_t)((ldns_pkt_edns_do(packet) ? DNS_WANTS_DNSSEC : 0) |
+                              (ldns_pkt_cd(packet) ? DNS_CHECKING_DISABLED : 0));
     if (ldns_pkt_edns(packet) && ldns_pkt_edns_version(packet) > 0) {
         query->has_bad_version = true;
-        query->refusal = NAME_REFUSED;
+        query->refusal = DNS_REFUSED;
     }
     if (ldns_pkt_qdcount(packet) == 1) {
         const ldns_rr *question = ldns_rr_list_rr(ldns_pkt_question(packet), 0);
@@ -104,7 +104,7 @@ static void read_query(const ldns_pkt *packet, struct name_query *query)
     }
 }
 
-enum err dns_message_decode(struct bytes message, struct name_query *out_query)
+enum err dns_message_decode(struct bytes message, struct dns_query *out_query)
 {
     ldns_pkt *packet = NULL;
     ldns_status status;
@@ -112,11 +112,11 @@ enum err dns_message_decode(struct bytes message, struct name_query *out_query)
     if (message.size < HEADER_SIZE || (message.base[2] & REPLY_BIT) != 0) {
         return ERR_MALFORMED;
     }
-    memset(out_query, 0, offsetof(struct name_query, name) + 1);
-    out_query->question = (struct name_question){.name = out_query->name};
+    memset(out_query, 0, offsetof(struct dns_query, name) + 1);
+    out_query->question = (struct dns_question){.name = out_query->name};
     out_query->flags = 0;
-    out_query->room = NAME_DATAGRAM_MIN;
-    out_query->refusal = NAME_MALFORMED;
+    out_query->room = DNS_DATAGRAM_MIN;
+    out_query->refusal = DNS_MALFORMED;
     out_query->has_bad_version = false;
     status = ldns_wire2pkt(&packet, message.base, message.size);
     if (status == LDNS_STATUS_OK) {
@@ -131,7 +131,7 @@ enum err dns_message_decode(struct bytes message, struct name_query *out_query)
     return packet == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
-void name_query_deinit(struct name_query *query)
+void dns_query_deinit(struct dns_query *query)
 {
     ldns_pkt_free(query->packet);
     query->packet = NULL;
@@ -182,16 +182,16 @@ static void push_text(struct making *making, const char *text)
 static void push_authority(struct making *making, const char *server, uint32_t serial)
 {
     push_name(making, server);
-    push_name(making, "hostmaster." NAME_DOMAIN);
+    push_name(making, "hostmaster." DNS_DOMAIN);
     push_number(making, serial);
     push_number(making, REFRESH_S);
     push_number(making, RETRY_S);
     push_number(making, EXPIRE_S);
-    push_number(making, NAME_TTL_S);
+    push_number(making, DNS_TTL_S);
 }
 
 /* NULL without memory. */
-static ldns_rr *make_record(ldns_rdf *owner, const struct name_value *value, uint32_t serial)
+static ldns_rr *make_record(ldns_rdf *owner, const struct dns_value *value, uint32_t serial)
 {
     struct making making = {.rr = ldns_rr_new()};
 
@@ -203,17 +203,17 @@ static ldns_rr *make_record(ldns_rdf *owner, const struct name_value *value, uin
     ldns_rr_set_owner(making.rr, owner);
     ldns_rr_set_type(making.rr, (ldns_rr_type)value->type);
     ldns_rr_set_class(making.rr, LDNS_RR_CLASS_IN);
-    ldns_rr_set_ttl(making.rr, NAME_TTL_S);
-    if (value->type == NAME_A) {
+    ldns_rr_set_ttl(making.rr, DNS_TTL_S);
+    if (value->type == DNS_A) {
         push(&making, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_A, 4, value->address));
-    } else if (value->type == NAME_AAAA) {
+    } else if (value->type == DNS_AAAA) {
         push(&making, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_AAAA, 16, value->address));
-    } else if (value->type == NAME_SOA) {
+    } else if (value->type == DNS_SOA) {
         push_authority(&making, value->target, serial);
-    } else if (value->type == NAME_TXT) {
+    } else if (value->type == DNS_TXT) {
         push_text(&making, value->target);
     } else {
-        if (value->type == NAME_SRV) {
+        if (value->type == DNS_SRV) {
             push_short(&making, 0);
             push_short(&making, SRV_WEIGHT);
             push_short(&making, (uint16_t)value->number);
@@ -240,17 +240,17 @@ static bool put(ldns_pkt *reply, ldns_pkt_section section, ldns_rr *record)
 }
 
 /* The name as the client has written it, where it is the one that it asks for. */
-static ldns_rdf *make_owner(const struct name_query *query, const char *name)
+static ldns_rdf *make_owner(const struct dns_query *query, const char *name)
 {
     return strcmp(name, query->name) == 0
                ? ldns_rdf_clone(ldns_rr_owner(ldns_rr_list_rr(ldns_pkt_question(query->packet), 0)))
                : make_name(name);
 }
 
-static bool put_answer(ldns_pkt *reply, const struct name_query *query,
+static bool put_answer(ldns_pkt *reply, const struct dns_query *query,
     const struct dns_answer *answer, uint32_t serial)
 {
-    const struct name_value authority = {.type = NAME_SOA, .target = "ns.dns." NAME_DOMAIN};
+    const struct dns_value authority = {.type = DNS_SOA, .target = "ns.dns." DNS_DOMAIN};
     bool is_done = true;
 
     for (uint32_t i = 0; i < answer->count + answer->extra_count && is_done; i++) {
@@ -259,7 +259,7 @@ static bool put_answer(ldns_pkt *reply, const struct name_query *query,
     }
     if (is_done && answer->has_authority) {
         is_done = put(
-            reply, LDNS_SECTION_AUTHORITY, make_record(make_name(NAME_DOMAIN), &authority, serial));
+            reply, LDNS_SECTION_AUTHORITY, make_record(make_name(DNS_DOMAIN), &authority, serial));
     }
     ldns_pkt_set_rcode(reply, (uint8_t)answer->code);
     ldns_pkt_set_aa(reply, answer->left == NULL);
@@ -283,7 +283,7 @@ static bool move(ldns_pkt *reply, ldns_pkt_section section, ldns_rr_list *from, 
     return moved == count;
 }
 
-static bool put_upstream(ldns_pkt *reply, const struct name_upstream *upstream)
+static bool put_upstream(ldns_pkt *reply, const struct dns_upstream *upstream)
 {
     AUTO(free_packet) ldns_pkt *packet = NULL;
 
@@ -335,7 +335,7 @@ static ldns_status encode(ldns_pkt *reply, size_t size_max, ldns_buffer *output)
     return status;
 }
 
-static ldns_pkt *begin_reply(const struct name_query *query)
+static ldns_pkt *begin_reply(const struct dns_query *query)
 {
     const ldns_pkt *asked = query->packet;
     ldns_pkt *reply = ldns_pkt_new();
@@ -349,11 +349,11 @@ static ldns_pkt *begin_reply(const struct name_query *query)
     ldns_pkt_set_rd(reply, ldns_pkt_rd(asked));
     ldns_pkt_set_cd(reply, ldns_pkt_cd(asked));
     ldns_pkt_set_ra(reply, true);
-    ldns_pkt_set_rcode(reply, (uint8_t)(query->has_bad_version         ? NAME_FOUND
-                                        : query->refusal == NAME_FOUND ? NAME_FAILED
-                                                                       : query->refusal));
+    ldns_pkt_set_rcode(reply, (uint8_t)(query->has_bad_version        ? DNS_FOUND
+                                        : query->refusal == DNS_FOUND ? DNS_FAILED
+                                                                      : query->refusal));
     if (ldns_pkt_edns(asked)) {
-        ldns_pkt_set_edns_udp_size(reply, NAME_DATAGRAM_MAX);
+        ldns_pkt_set_edns_udp_size(reply, DNS_DATAGRAM_MAX);
         ldns_pkt_set_edns_do(reply, ldns_pkt_edns_do(asked));
         ldns_pkt_set_edns_extended_rcode(reply, query->has_bad_version ? 1 : 0); /* BADVERS */
     }
@@ -369,7 +369,7 @@ static ldns_pkt *begin_reply(const struct name_query *query)
 
 static enum err write_packet(ldns_pkt *packet, size_t size_max, struct buffer *buffer)
 {
-    AUTO(free_output) ldns_buffer *output = ldns_buffer_new(NAME_DATAGRAM_MIN);
+    AUTO(free_output) ldns_buffer *output = ldns_buffer_new(DNS_DATAGRAM_MIN);
 
     if (output == NULL || encode(packet, size_max, output) != LDNS_STATUS_OK) {
         return ERR_NO_MEMORY;
@@ -378,8 +378,8 @@ static enum err write_packet(ldns_pkt *packet, size_t size_max, struct buffer *b
     return buffer_append(buffer, ldns_buffer_begin(output), ldns_buffer_position(output));
 }
 
-enum err dns_message_write(const struct name_query *query, const struct dns_answer *answer,
-    const struct name_upstream *upstream, uint32_t serial, size_t size_max, struct buffer *buffer)
+enum err dns_message_write(const struct dns_query *query, const struct dns_answer *answer,
+    const struct dns_upstream *upstream, uint32_t serial, size_t size_max, struct buffer *buffer)
 {
     AUTO(free_packet) ldns_pkt *reply = begin_reply(query);
     bool is_done = reply != NULL;
@@ -395,7 +395,7 @@ enum err dns_message_write(const struct name_query *query, const struct dns_answ
 
 /* -- Upstreams --------------------------------------------------------------------------------- */
 
-enum err dns_message_ask(const struct name_ask *ask, struct buffer *buffer)
+enum err dns_message_ask(const struct dns_ask *ask, struct buffer *buffer)
 {
     AUTO(free_packet) ldns_pkt *packet = ldns_pkt_new();
     ldns_rdf *name = make_name(ask->question.name);
@@ -412,9 +412,9 @@ enum err dns_message_ask(const struct name_ask *ask, struct buffer *buffer)
     ldns_rr_set_class(question, LDNS_RR_CLASS_IN);
     ldns_pkt_set_id(packet, ask->id);
     ldns_pkt_set_rd(packet, true);
-    ldns_pkt_set_cd(packet, (ask->flags & NAME_CHECKS_ITSELF) != 0);
-    ldns_pkt_set_edns_udp_size(packet, NAME_DATAGRAM_MAX);
-    ldns_pkt_set_edns_do(packet, (ask->flags & NAME_WANTS_DNSSEC) != 0);
+    ldns_pkt_set_cd(packet, (ask->flags & DNS_CHECKING_DISABLED) != 0);
+    ldns_pkt_set_edns_udp_size(packet, DNS_DATAGRAM_MAX);
+    ldns_pkt_set_edns_do(packet, (ask->flags & DNS_WANTS_DNSSEC) != 0);
     return put(packet, LDNS_SECTION_QUESTION, question)
                ? write_packet(packet, DNS_MESSAGE_MAX, buffer)
                : ERR_NO_MEMORY;
@@ -446,10 +446,10 @@ static uint32_t negative_ttl(const ldns_pkt *packet)
 }
 
 enum err dns_message_check(
-    struct bytes message, const struct name_ask *ask, struct name_facts *out_facts)
+    struct bytes message, const struct dns_ask *ask, struct dns_facts *out_facts)
 {
     AUTO(free_packet) ldns_pkt *packet = NULL;
-    char name[NAME_TEXT_MAX];
+    char name[DNS_TEXT_MAX];
     const ldns_rr *question;
 
     if (ldns_wire2pkt(&packet, message.base, message.size) != LDNS_STATUS_OK) {
@@ -465,11 +465,11 @@ enum err dns_message_check(
         ldns_rr_get_type(question) != (ldns_rr_type)ask->question.type) {
         return ERR_MALFORMED;
     }
-    *out_facts = (struct name_facts){
-        .code = (enum name_code)ldns_pkt_get_rcode(packet), .is_truncated = ldns_pkt_tc(packet)};
-    if (out_facts->code == NAME_FOUND && ldns_pkt_ancount(packet) > 0) {
+    *out_facts = (struct dns_facts){
+        .code = (enum dns_code)ldns_pkt_get_rcode(packet), .is_truncated = ldns_pkt_tc(packet)};
+    if (out_facts->code == DNS_FOUND && ldns_pkt_ancount(packet) > 0) {
         out_facts->ttl_s = least_ttl(ldns_pkt_answer(packet), UINT32_MAX);
-    } else if (out_facts->code == NAME_FOUND || out_facts->code == NAME_UNKNOWN) {
+    } else if (out_facts->code == DNS_FOUND || out_facts->code == DNS_UNKNOWN) {
         out_facts->ttl_s = negative_ttl(packet);
     }
     return ERR_OK;

@@ -5,7 +5,7 @@
  *   client ──▶ dns_message_decode() ──▶ query ──▶ ... ──▶ dns_message_write() ──▶ client
  *   dns_message_ask() ──▶ upstream ──▶ dns_message_check()    (kept as received)
  *
- * Owner    a query belongs to its caller until name_query_deinit().
+ * Owner    a query belongs to its caller until dns_query_deinit().
  * Thread   any: pure functions.
  * Limit    one question per message, of class IN; DNS_MESSAGE_MAX bytes.
  */
@@ -16,33 +16,33 @@
 #include "base/buffer.h"
 
 #define DNS_MESSAGE_MAX 65535
-#define NAME_DATAGRAM_MIN 512  /* The size that every client accepts. */
-#define NAME_DATAGRAM_MAX 1232 /* Largest size advertised or sent; passes any network. */
+#define DNS_DATAGRAM_MIN 512  /* The size that every client accepts. */
+#define DNS_DATAGRAM_MAX 1232 /* Largest size advertised or sent; passes any network. */
 
 /* Must not be moved: `question` points into it. */
-struct name_query {
+struct dns_query {
     void *packet; /* Owned by libldns. */
-    char name[NAME_TEXT_MAX];
-    struct name_question question; /* Of that name. */
-    uint16_t room;                 /* Largest datagram that the client accepts. */
-    uint16_t flags;                /* enum name_flag: flags that affect upstream replies. */
-    enum name_code refusal;        /* NAME_FOUND: it can be answered. */
-    bool has_bad_version;          /* Of EDNS; with a refusal. */
+    char name[DNS_TEXT_MAX];
+    struct dns_question question; /* Of that name. */
+    uint16_t room;                /* Largest datagram that the client accepts. */
+    uint16_t flags;               /* enum dns_flag: flags that affect upstream replies. */
+    enum dns_code refusal;        /* DNS_FOUND: it can be answered. */
+    bool has_bad_version;         /* Of EDNS; with a refusal. */
 };
 
-enum name_flag { NAME_WANTS_DNSSEC = 1, NAME_CHECKS_ITSELF = 2 };
+enum dns_flag { DNS_WANTS_DNSSEC = 1, DNS_CHECKING_DISABLED = 2 };
 
 /*
  * Parse a client's message. A query that must be refused also succeeds, and dns_message_write()
  * sends the refusal. ERR_MALFORMED: it must not be answered; ERR_NO_MEMORY.
  */
-MUST_USE enum err dns_message_decode(struct bytes message, struct name_query *out_query);
+MUST_USE enum err dns_message_decode(struct bytes message, struct dns_query *out_query);
 
 /* Accepts a zeroed query. */
-void name_query_deinit(struct name_query *query);
+void dns_query_deinit(struct dns_query *query);
 
 /* An upstream resolver's reply, as received. */
-struct name_upstream {
+struct dns_upstream {
     struct bytes message; /* Empty: no reply. */
     uint32_t age_s;       /* To be subtracted from each TTL. */
 };
@@ -51,33 +51,33 @@ struct name_upstream {
  * Replace the content of `buffer` with a reply of at most `size_max` bytes: the answer from the
  * cluster's records (NULL: none), then the upstream's. Records that do not fit are omitted, and the
  * reply is marked as truncated. With neither answer, the code is the query's refusal, or else
- * NAME_FAILED. ERR_NO_MEMORY.
+ * DNS_FAILED. ERR_NO_MEMORY.
  */
-MUST_USE enum err dns_message_write(const struct name_query *query, const struct dns_answer *answer,
-    const struct name_upstream *upstream, uint32_t serial, size_t size_max, struct buffer *buffer);
+MUST_USE enum err dns_message_write(const struct dns_query *query, const struct dns_answer *answer,
+    const struct dns_upstream *upstream, uint32_t serial, size_t size_max, struct buffer *buffer);
 
 /* -- Upstreams --------------------------------------------------------------------------------- */
 
-struct name_ask {
+struct dns_ask {
     uint16_t id;
-    uint16_t flags; /* As in name_query. */
-    struct name_question question;
+    uint16_t flags; /* As in dns_query. */
+    struct dns_question question;
 };
 
 /*
  * Replace the content of `buffer` with the query for an upstream. ERR_INVALID: invalid name;
  * ERR_NO_MEMORY.
  */
-MUST_USE enum err dns_message_ask(const struct name_ask *ask, struct buffer *buffer);
+MUST_USE enum err dns_message_ask(const struct dns_ask *ask, struct buffer *buffer);
 
-struct name_facts {
-    enum name_code code;
+struct dns_facts {
+    enum dns_code code;
     bool is_truncated;
     uint32_t ttl_s; /* How long the whole reply is valid; 0: do not cache it. */
 };
 
 /* Check that `message` is a reply to `ask`, and read its properties. ERR_MALFORMED if it is not. */
 MUST_USE enum err dns_message_check(
-    struct bytes message, const struct name_ask *ask, struct name_facts *out_facts);
+    struct bytes message, const struct dns_ask *ask, struct dns_facts *out_facts);
 
 #endif

@@ -11,7 +11,7 @@ enum { ARENA_MAX = 1 << 20, RECORD_SIZE_MIN = 16 };
 /* -- Replies ----------------------------------------------------------------------------------- */
 
 static void reply(
-    struct name_case *one, const struct dns_answer *answer, const struct name_upstream *upstream)
+    struct dns_case *one, const struct dns_answer *answer, const struct dns_upstream *upstream)
 {
     struct dns_server *server = one->server;
     size_t room = one->stream == NULL ? one->query.room : DNS_MESSAGE_MAX;
@@ -21,14 +21,14 @@ static void reply(
         return; /* The client asks again. */
     }
     if (one->stream != NULL) {
-        name_stream_reply(one->stream, buffer_bytes(&server->reply));
+        dns_stream_reply(one->stream, buffer_bytes(&server->reply));
     } else {
         env_udp_send(server->udp, &one->peer, buffer_bytes(&server->reply));
     }
 }
 
 /* What the cluster's names say. NULL: nothing. */
-static const struct dns_answer *find(struct name_case *one, struct dns_answer *answer)
+static const struct dns_answer *find(struct dns_case *one, struct dns_answer *answer)
 {
     struct dns_server *server = one->server;
     size_t room = one->stream == NULL ? one->query.room : DNS_MESSAGE_MAX;
@@ -42,25 +42,25 @@ static const struct dns_answer *find(struct name_case *one, struct dns_answer *a
 
 /* -- Questions for others ---------------------------------------------------------------------- */
 
-static struct name_ask ask_of(struct name_case *one, const struct dns_answer *answer)
+static struct dns_ask ask_of(struct dns_case *one, const struct dns_answer *answer)
 {
     snprintf(one->left, sizeof one->left, "%s", answer != NULL ? answer->left : one->query.name);
-    return (struct name_ask){
+    return (struct dns_ask){
         .flags = one->query.flags, .question = {one->left, one->query.question.type}};
 }
 
-void name_case_drop(struct name_case *one)
+void dns_case_drop(struct dns_case *one)
 {
-    name_waiter_leave(&one->waiter);
+    dns_waiter_leave(&one->waiter);
     list_remove(&one->link);
     one->server->waiting_count--;
-    name_query_deinit(&one->query);
+    dns_query_deinit(&one->query);
     free(one);
 }
 
-static void on_answered(struct name_waiter *waiter, const struct name_upstream *upstream)
+static void on_answered(struct dns_waiter *waiter, const struct dns_upstream *upstream)
 {
-    struct name_case *one = LIST_ITEM(waiter, struct name_case, waiter);
+    struct dns_case *one = LIST_ITEM(waiter, struct dns_case, waiter);
     struct dns_answer found;
     const struct dns_answer *answer = find(one, &found);
     const char *left = answer == NULL ? one->query.name : answer->left;
@@ -71,11 +71,11 @@ static void on_answered(struct name_waiter *waiter, const struct name_upstream *
     } else {
         reply(one, NULL, NULL);
     }
-    name_case_drop(one);
+    dns_case_drop(one);
 }
 
 /* Have the case wait for the resolvers; false where it cannot. */
-static bool ask_others(struct name_case *one, const struct name_ask *ask)
+static bool ask_others(struct dns_case *one, const struct dns_ask *ask)
 {
     struct dns_server *server = one->server;
 
@@ -91,14 +91,14 @@ static bool ask_others(struct name_case *one, const struct name_ask *ask)
 }
 
 /* False: it waits for others. */
-static bool answer_now(struct name_case *one)
+static bool answer_now(struct dns_case *one)
 {
-    struct name_upstream upstream;
+    struct dns_upstream upstream;
     struct dns_answer found;
     const struct dns_answer *answer;
-    struct name_ask ask;
+    struct dns_ask ask;
 
-    if (one->query.refusal != NAME_FOUND) {
+    if (one->query.refusal != DNS_FOUND) {
         reply(one, NULL, NULL);
         return true;
     }
@@ -120,9 +120,9 @@ static bool answer_now(struct name_case *one)
 }
 
 void dns_server_take(struct dns_server *server, struct bytes message, const struct env_peer *peer,
-    struct name_stream *stream)
+    struct dns_stream *stream)
 {
-    struct name_case *one = server->spare;
+    struct dns_case *one = server->spare;
 
     if (one == NULL) {
         one = server->spare = calloc(1, sizeof *one);
@@ -137,7 +137,7 @@ void dns_server_take(struct dns_server *server, struct bytes message, const stru
     }
     list_init(&one->link);
     if (answer_now(one)) {
-        name_query_deinit(&one->query);
+        dns_query_deinit(&one->query);
     }
 }
 
@@ -201,7 +201,7 @@ void dns_server_destroy(struct dns_server **pointer)
     dns_server_close_streams(server);
     for (struct list *link = server->waiting.next; link != &server->waiting; link = next) {
         next = link->next;
-        name_case_drop(LIST_ITEM(link, struct name_case, link));
+        dns_case_drop(LIST_ITEM(link, struct dns_case, link));
     }
     free(server->spare);
     arena_deinit(&server->arena);

@@ -10,17 +10,17 @@
 
 #include "agent/dns/dns_server.h"
 
-struct name_stream;
+struct dns_stream;
 
 /* A query, and where its reply goes. */
-struct name_case {
+struct dns_case {
     struct list link; /* In dns_server.waiting, while it waits. */
     struct dns_server *server;
-    struct name_stream *stream; /* NULL: a datagram, of `peer`. */
+    struct dns_stream *stream; /* NULL: a datagram, of `peer`. */
     struct env_peer peer;
-    struct name_waiter waiter;
-    struct name_query query;
-    char left[NAME_TEXT_MAX]; /* The name that is resolved upstream. */
+    struct dns_waiter waiter;
+    struct dns_query query;
+    char left[DNS_TEXT_MAX]; /* The name that is resolved upstream. */
 };
 
 struct dns_server {
@@ -28,27 +28,27 @@ struct dns_server {
     struct env_udp *udp;
     struct env_listener *listener;
     struct env_timer *timer; /* Checks for idle connections while any are open. */
-    struct list streams;     /* struct name_stream; the most recently active comes last. */
+    struct list streams;     /* struct dns_stream; the most recently active comes last. */
     size_t streams_count;
-    struct list waiting; /* struct name_case. */
+    struct list waiting; /* struct dns_case. */
     size_t waiting_count;
-    struct name_case *spare; /* For the next query. */
-    struct arena arena;      /* Of one answer. */
+    struct dns_case *spare; /* For the next query. */
+    struct arena arena;     /* Of one answer. */
     struct buffer reply;
     uint32_t turn;
 };
 
 /* Answer `message`, now or later. */
 void dns_server_take(struct dns_server *server, struct bytes message, const struct env_peer *peer,
-    struct name_stream *stream);
+    struct dns_stream *stream);
 
 /* Drop a waiting query. */
-void name_case_drop(struct name_case *one);
+void dns_case_drop(struct dns_case *one);
 
 /* dns_server_stream.c */
 void dns_server_accepted(void *data, struct env_stream *stream);
 void dns_server_look(void *data);
-void name_stream_reply(struct name_stream *stream, struct bytes reply);
+void dns_stream_reply(struct dns_stream *stream, struct bytes reply);
 void dns_server_close_streams(struct dns_server *server);
 
 #endif

@@ -14,7 +14,7 @@ enum {
     LOOK_MS = 1000
 };
 
-struct name_stream {
+struct dns_stream {
     struct list link; /* First: in dns_server.streams. */
     struct dns_server *server;
     struct env_stream *stream;
@@ -27,16 +27,16 @@ struct sent {
     uint8_t bytes[];
 };
 
-static void close_stream(struct name_stream *stream)
+static void close_stream(struct dns_stream *stream)
 {
     struct dns_server *server = stream->server;
     struct list *next;
 
     for (struct list *link = server->waiting.next; link != &server->waiting; link = next) {
-        struct name_case *one = LIST_ITEM(link, struct name_case, link);
+        struct dns_case *one = LIST_ITEM(link, struct dns_case, link);
         next = link->next;
         if (one->stream == stream) {
-            name_case_drop(one);
+            dns_case_drop(one);
         }
     }
     list_remove(&stream->link);
@@ -52,7 +52,7 @@ static void on_written(void *data, enum err result)
     free(data);
 }
 
-void name_stream_reply(struct name_stream *stream, struct bytes reply)
+void dns_stream_reply(struct dns_stream *stream, struct bytes reply)
 {
     struct sent *sent = malloc(sizeof *sent + LENGTH_SIZE + reply.size);
     struct bytes part;
@@ -71,7 +71,7 @@ void name_stream_reply(struct name_stream *stream, struct bytes reply)
 
 static void on_read(void *data, enum err result, struct bytes chunk)
 {
-    struct name_stream *stream = data;
+    struct dns_stream *stream = data;
     struct dns_server *server = stream->server;
     size_t at = 0;
 
@@ -99,14 +99,14 @@ static void on_read(void *data, enum err result, struct bytes chunk)
 void dns_server_accepted(void *data, struct env_stream *accepted)
 {
     struct dns_server *server = data;
-    struct name_stream *stream = calloc(1, sizeof *stream);
+    struct dns_stream *stream = calloc(1, sizeof *stream);
 
     if (stream == NULL) {
         env_stream_destroy(&accepted);
         return;
     }
     if (server->streams_count == DNS_SERVER_STREAMS_MAX) {
-        close_stream(LIST_ITEM(server->streams.next, struct name_stream, link));
+        close_stream(LIST_ITEM(server->streams.next, struct dns_stream, link));
     }
     stream->server = server;
     stream->stream = accepted;
@@ -127,7 +127,7 @@ void dns_server_look(void *data)
     struct list *next;
 
     for (struct list *link = server->streams.next; link != &server->streams; link = next) {
-        struct name_stream *stream = LIST_ITEM(link, struct name_stream, link);
+        struct dns_stream *stream = LIST_ITEM(link, struct dns_stream, link);
         next = link->next;
         if (now_ms - stream->heard_ms < DNS_SERVER_SILENCE_MS) {
             return;
@@ -143,6 +143,6 @@ void dns_server_close_streams(struct dns_server *server)
 
     for (struct list *link = server->streams.next; link != &server->streams; link = next) {
         next = link->next;
-        close_stream(LIST_ITEM(link, struct name_stream, link));
+        close_stream(LIST_ITEM(link, struct dns_stream, link));
     }
 }

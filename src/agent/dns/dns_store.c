@@ -44,9 +44,9 @@ static uint64_t sum(struct bytes bytes)
     return siphash(key, bytes);
 }
 
-static enum err write_change(struct buffer *buffer, const struct name_record *record, bool is_there)
+static enum err write_change(struct buffer *buffer, const struct dns_record *record, bool is_there)
 {
-    const struct name_value *value = &record->value;
+    const struct dns_value *value = &record->value;
     struct pack_writer writer;
 
     pack_writer_init(&writer, buffer);
@@ -80,9 +80,9 @@ static void end_block(struct buffer *buffer, size_t at)
     bytes_put_u64(buffer->base + at + 4, sum(content));
 }
 
-static bool copy_text(struct bytes text, char out[NAME_TEXT_MAX])
+static bool copy_text(struct bytes text, char out[DNS_TEXT_MAX])
 {
-    if (text.size >= NAME_TEXT_MAX || memchr(text.base, '\0', text.size) != NULL) {
+    if (text.size >= DNS_TEXT_MAX || memchr(text.base, '\0', text.size) != NULL) {
         return false;
     }
     memcpy(out, text.base, text.size);
@@ -93,21 +93,21 @@ static bool copy_text(struct bytes text, char out[NAME_TEXT_MAX])
 /* One change; false where it is none. */
 static bool read_change(struct pack_reader *reader, struct dns_zone *zone)
 {
-    char name[NAME_TEXT_MAX], target[NAME_TEXT_MAX];
-    struct name_value value = {0};
+    char name[DNS_TEXT_MAX], target[DNS_TEXT_MAX];
+    struct dns_value value = {0};
     struct bytes name_text, target_text = {0};
-    struct name_record *record;
+    struct dns_record *record;
     bool is_there, has_target;
 
     pack_read_array_of(reader, 6);
     is_there = pack_read_bool(reader);
-    name_text = pack_read_str(reader, NAME_TEXT_MAX - 1);
-    value.type = (enum name_type)pack_read_uint(reader, UINT16_MAX);
+    name_text = pack_read_str(reader, DNS_TEXT_MAX - 1);
+    value.type = (enum dns_type)pack_read_uint(reader, UINT16_MAX);
     value.number = (uint32_t)pack_read_uint(reader, UINT32_MAX);
     pack_read_bin_into(reader, value.address, sizeof value.address);
     has_target = pack_reader_next(reader) != PACK_NIL;
     if (has_target) {
-        target_text = pack_read_str(reader, NAME_TEXT_MAX - 1);
+        target_text = pack_read_str(reader, DNS_TEXT_MAX - 1);
     } else {
         pack_read_nil(reader);
     }
@@ -246,7 +246,7 @@ static void on_written(struct env_job *job)
     }
 }
 
-static void on_changed(void *data, const struct name_record *record, bool is_there)
+static void on_changed(void *data, const struct dns_record *record, bool is_there)
 {
     struct dns_store *store = data;
     enum err err = ERR_OK;
@@ -299,7 +299,7 @@ static enum err restore(struct dns_store *store)
     }
     store->full_size = store->size;
     while (err == ERR_OK && map_next(&zone.records, &cursor, &key, &value)) {
-        const struct name_record *record = value;
+        const struct dns_record *record = value;
         err = dns_table_restore(store->table, record->entry->name, &record->value);
     }
     return err;

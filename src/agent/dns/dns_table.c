@@ -12,13 +12,13 @@
 #include "schema/tree.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
-#define SERVER_NAME "ns.dns." NAME_DOMAIN
+#define SERVER_NAME "ns.dns." DNS_DOMAIN
 
 enum { KEY_MAX = 512, ADDRESS_MAX = INET6_ADDRSTRLEN, STATIC_RECORDS = 3 };
 
 /* The records that an object has put into the zone. */
 struct share {
-    struct name_record **records;
+    struct dns_record **records;
     uint32_t count;
 };
 
@@ -58,7 +58,7 @@ struct writing {
     enum err err;
 };
 
-static void put(struct writing *writing, const char *name, const struct name_value *value)
+static void put(struct writing *writing, const char *name, const struct dns_value *value)
 {
     struct share *share = &writing->share;
     enum err err;
@@ -69,8 +69,8 @@ static void put(struct writing *writing, const char *name, const struct name_val
     }
     if (share->count == writing->capacity) {
         uint32_t capacity = writing->capacity == 0 ? 4 : writing->capacity * 2;
-        struct name_record **records =
-            realloc(share->records, capacity * sizeof(struct name_record *));
+        struct dns_record **records =
+            realloc(share->records, capacity * sizeof(struct dns_record *));
         if (records == NULL) {
             writing->err = ERR_NO_MEMORY;
             return;
@@ -119,39 +119,39 @@ static enum err settle(
 /* -- Values ------------------------------------------------------------------------------------ */
 
 /* `text` in lower case, without a last dot; false where it has no room. */
-static bool lower(struct bytes text, char out[NAME_TEXT_MAX])
+static bool lower(struct bytes text, char out[DNS_TEXT_MAX])
 {
     size_t size = text.size > 0 && text.base[text.size - 1] == '.' ? text.size - 1 : text.size;
 
-    for (size_t i = 0; i < size && size < NAME_TEXT_MAX; i++) {
+    for (size_t i = 0; i < size && size < DNS_TEXT_MAX; i++) {
         out[i] = (char)tolower(text.base[i]);
     }
-    out[size < NAME_TEXT_MAX ? size : 0] = '\0';
-    return size > 0 && size < NAME_TEXT_MAX;
+    out[size < DNS_TEXT_MAX ? size : 0] = '\0';
+    return size > 0 && size < DNS_TEXT_MAX;
 }
 
-static bool read_address(struct bytes text, struct name_value *out_value)
+static bool read_address(struct bytes text, struct dns_value *out_value)
 {
     char address[ADDRESS_MAX];
 
-    *out_value = (struct name_value){0};
+    *out_value = (struct dns_value){0};
     if (text.size == 0 || text.size >= sizeof address) {
         return false;
     }
     snprintf(address, sizeof address, "%.*s", TEXT_OF(text));
-    out_value->type = strchr(address, ':') != NULL ? NAME_AAAA : NAME_A;
-    return inet_pton(out_value->type == NAME_A ? AF_INET : AF_INET6, address, out_value->address) ==
+    out_value->type = strchr(address, ':') != NULL ? DNS_AAAA : DNS_A;
+    return inet_pton(out_value->type == DNS_A ? AF_INET : AF_INET6, address, out_value->address) ==
            1;
 }
 
 /* The name that leads back from an address (RFC 1035 3.5, RFC 3596 2.5). */
-static void name_back(const struct name_value *address, char out[NAME_TEXT_MAX])
+static void name_back(const struct dns_value *address, char out[DNS_TEXT_MAX])
 {
     const uint8_t *at = address->address;
     char *end = out;
 
-    if (address->type == NAME_A) {
-        snprintf(out, NAME_TEXT_MAX, "%u.%u.%u.%u.in-addr.arpa", at[3], at[2], at[1], at[0]);
+    if (address->type == DNS_A) {
+        snprintf(out, DNS_TEXT_MAX, "%u.%u.%u.%u.in-addr.arpa", at[3], at[2], at[1], at[0]);
         return;
     }
     for (int i = 15; i >= 0; i--) {
@@ -160,10 +160,10 @@ static void name_back(const struct name_value *address, char out[NAME_TEXT_MAX])
     snprintf(end, 16, "ip6.arpa");
 }
 
-static void put_back(struct writing *writing, const struct name_value *address, const char *name)
+static void put_back(struct writing *writing, const struct dns_value *address, const char *name)
 {
-    const struct name_value value = {.type = NAME_PTR, .target = name};
-    char back[NAME_TEXT_MAX];
+    const struct dns_value value = {.type = DNS_PTR, .target = name};
+    char back[DNS_TEXT_MAX];
 
     name_back(address, back);
     put(writing, back, &value);
@@ -174,9 +174,9 @@ static void put_port(
     struct writing *writing, const struct doc *port, const char *service, const char *target)
 {
     struct bytes protocol = tree_text(port, "protocol");
-    const struct name_value value = {
-        .type = NAME_SRV, .number = (uint32_t)tree_int(port, "port"), .target = target};
-    char name[NAME_TEXT_MAX], lowered[NAME_TEXT_MAX];
+    const struct dns_value value = {
+        .type = DNS_SRV, .number = (uint32_t)tree_int(port, "port"), .target = target};
+    char name[DNS_TEXT_MAX], lowered[DNS_TEXT_MAX];
     int size;
 
     if (tree_text(port, "name").size == 0) {
@@ -184,7 +184,7 @@ static void put_port(
     }
     size = snprintf(name, sizeof name, "_%.*s._%.*s.%s", TEXT_OF(tree_text(port, "name")),
         TEXT_OF(protocol.size > 0 ? protocol : bytes_of_string("tcp")), service);
-    if (size > 0 && size < NAME_TEXT_MAX && lower(bytes_of_string(name), lowered)) {
+    if (size > 0 && size < DNS_TEXT_MAX && lower(bytes_of_string(name), lowered)) {
         put(writing, lowered, &value);
     }
 }
@@ -192,14 +192,14 @@ static void put_port(
 /* -- Services ---------------------------------------------------------------------------------- */
 
 /* "name.namespace.svc.cluster.local" of "namespace/name". */
-static bool name_service(const char *key, char out[NAME_TEXT_MAX])
+static bool name_service(const char *key, char out[DNS_TEXT_MAX])
 {
     const char *slash = strchr(key, '/');
     int size = slash == NULL ? -1
-                             : snprintf(out, NAME_TEXT_MAX, "%s.%.*s.svc." NAME_DOMAIN, slash + 1,
+                             : snprintf(out, DNS_TEXT_MAX, "%s.%.*s.svc." DNS_DOMAIN, slash + 1,
                                    (int)(slash - key), key);
 
-    return size > 0 && size < NAME_TEXT_MAX;
+    return size > 0 && size < DNS_TEXT_MAX;
 }
 
 static bool is_headless(const struct doc *service)
@@ -210,14 +210,14 @@ static bool is_headless(const struct doc *service)
 static void put_cluster_address(
     struct writing *writing, const char *key, const char *name, struct bytes text)
 {
-    struct name_value address;
+    struct dns_value address;
 
     if (!read_address(text, &address)) {
         return;
     }
     put(writing, name, &address);
     put_back(writing, &address, name);
-    if (strcmp(key, NAME_SERVICE_KEY) == 0) {
+    if (strcmp(key, DNS_SERVICE_KEY) == 0) {
         put(writing, SERVER_NAME, &address);
     }
 }
@@ -227,14 +227,14 @@ static void write_service(struct writing *writing, const struct service *service
     const struct doc *spec = tree_at(service->doc, "spec");
     const struct doc *addresses = tree_at(spec, "clusterIPs");
     const struct doc *ports = tree_at(spec, "ports");
-    char name[NAME_TEXT_MAX], target[NAME_TEXT_MAX];
+    char name[DNS_TEXT_MAX], target[DNS_TEXT_MAX];
 
     if (!name_service(service->key, name)) {
         return;
     }
     if (tree_is_word(tree_text(spec, "type"), "ExternalName")) {
         if (lower(tree_text(spec, "externalName"), target)) {
-            put(writing, name, &(struct name_value){.type = NAME_CNAME, .target = target});
+            put(writing, name, &(struct dns_value){.type = DNS_CNAME, .target = target});
         }
         return;
     }
@@ -266,16 +266,16 @@ static bool is_ready(const struct doc *endpoint, const struct doc *service)
 
 /* "HOSTNAME.SERVICE", or "10-244-1-7.SERVICE". */
 static bool name_endpoint(
-    struct bytes hostname, struct bytes address, const char *service, char out[NAME_TEXT_MAX])
+    struct bytes hostname, struct bytes address, const char *service, char out[DNS_TEXT_MAX])
 {
     struct bytes label = hostname.size > 0 ? hostname : address;
-    char name[NAME_TEXT_MAX];
+    char name[DNS_TEXT_MAX];
     int size = snprintf(name, sizeof name, "%.*s.%s", TEXT_OF(label), service);
 
     for (size_t i = 0; hostname.size == 0 && i < address.size && i < sizeof name; i++) {
         name[i] = name[i] == '.' || name[i] == ':' ? '-' : name[i];
     }
-    return size > 0 && size < NAME_TEXT_MAX && lower(bytes_of_string(name), out);
+    return size > 0 && size < DNS_TEXT_MAX && lower(bytes_of_string(name), out);
 }
 
 /* The Service's own name leads to its endpoints only where it is headless; a hostname leads to its
@@ -286,8 +286,8 @@ static void put_endpoint(struct writing *writing, const struct slice *slice, con
     const struct doc *addresses = tree_at(endpoint, "addresses");
     struct bytes hostname = tree_text(endpoint, "hostname");
     bool is_alone = !is_headless(slice->service->doc);
-    char name[NAME_TEXT_MAX];
-    struct name_value address;
+    char name[DNS_TEXT_MAX];
+    struct dns_value address;
 
     for (uint32_t i = 0; i < tree_count(addresses); i++) {
         struct bytes text = addresses->elements[i].type == DOC_STRING
@@ -328,7 +328,7 @@ static enum err write_slice(struct dns_table *table, struct slice *slice)
     struct writing writing = begin_writing(table, slice->key, &slice->share);
     const struct doc *service = slice->service->doc;
     const struct doc *ports = tree_at(slice->doc, "ports");
-    char name[NAME_TEXT_MAX];
+    char name[DNS_TEXT_MAX];
 
     if (service != NULL && name_service(slice->service->key, name) &&
         !tree_is_word(tree_text(tree_at(service, "spec"), "type"), "ExternalName")) {
@@ -501,13 +501,13 @@ static enum err add_static(struct dns_table *table)
 {
     static const struct {
         const char *name;
-        struct name_value value;
+        struct dns_value value;
     } list[STATIC_RECORDS] = {
-        {NAME_DOMAIN, {.type = NAME_SOA, .target = SERVER_NAME}},
-        {NAME_DOMAIN, {.type = NAME_NS, .target = SERVER_NAME}},
-        {"dns-version." NAME_DOMAIN, {.type = NAME_TXT, .target = "1.1.0"}},
+        {DNS_DOMAIN, {.type = DNS_SOA, .target = SERVER_NAME}},
+        {DNS_DOMAIN, {.type = DNS_NS, .target = SERVER_NAME}},
+        {"dns-version." DNS_DOMAIN, {.type = DNS_TXT, .target = "1.1.0"}},
     };
-    struct name_record *record;
+    struct dns_record *record;
     enum err err = ERR_OK;
 
     for (size_t i = 0; i < STATIC_RECORDS && err == ERR_OK; i++) {
@@ -567,14 +567,13 @@ void dns_table_destroy(struct dns_table **pointer)
 }
 
 void dns_table_tell(struct dns_table *table,
-    void (*on_changed)(void *data, const struct name_record *record, bool is_there), void *data)
+    void (*on_changed)(void *data, const struct dns_record *record, bool is_there), void *data)
 {
     table->zone.on_changed = on_changed;
     table->zone.data = data;
 }
 
-enum err dns_table_restore(
-    struct dns_table *table, const char *name, const struct name_value *value)
+enum err dns_table_restore(struct dns_table *table, const char *name, const struct dns_value *value)
 {
     struct writing writing = {.zone = &table->zone,
         .share = table->restored,
@@ -595,17 +594,17 @@ void dns_table_settle(struct dns_table *table)
     table->serial++;
 }
 
-void dns_table_server(const struct dns_table *table, char out_address[NAME_ADDRESS_MAX])
+void dns_table_server(const struct dns_table *table, char out_address[DNS_ADDRESS_MAX])
 {
-    const struct name_entry *entry = dns_zone_find(&table->zone, SERVER_NAME);
-    const struct name_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
+    const struct dns_entry *entry = dns_zone_find(&table->zone, SERVER_NAME);
+    const struct dns_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
 
     out_address[0] = '\0';
-    while (record != NULL && record->value.type != NAME_A) {
+    while (record != NULL && record->value.type != DNS_A) {
         record = dns_zone_next(entry, record);
     }
     if (record != NULL) {
-        (void)inet_ntop(AF_INET, record->value.address, out_address, NAME_ADDRESS_MAX);
+        (void)inet_ntop(AF_INET, record->value.address, out_address, DNS_ADDRESS_MAX);
     }
 }
 

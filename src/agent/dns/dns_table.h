@@ -24,8 +24,8 @@
 
 #define DNS_TABLE_SRV_MAX 50000        /* SRV records of one EndpointSlice. */
 #define DNS_TABLE_NAMESPACE_MAX 500000 /* Records of one namespace (namespace_budget.h). */
-#define NAME_DOMAIN "cluster.local"
-#define NAME_SERVICE_KEY "kube-system/kube-dns" /* The Service with the cluster DNS address. */
+#define DNS_DOMAIN "cluster.local"
+#define DNS_SERVICE_KEY "kube-system/kube-dns" /* The Service with the cluster DNS address. */
 
 struct dns_table;
 
@@ -49,21 +49,21 @@ const struct dns_zone *dns_table_zone(const struct dns_table *table);
 
 /* Call `on_changed` for each record that is added or removed from now on, as in dns_zone. */
 void dns_table_tell(struct dns_table *table,
-    void (*on_changed)(void *data, const struct name_record *record, bool is_there), void *data);
+    void (*on_changed)(void *data, const struct dns_record *record, bool is_there), void *data);
 
 /*
  * Add a saved record, which is kept until it is known whether it is still valid. Errors as
  * dns_zone_add().
  */
 MUST_USE enum err dns_table_restore(
-    struct dns_table *table, const char *name, const struct name_value *value);
+    struct dns_table *table, const char *name, const struct dns_value *value);
 
 /* Remove the restored records that no Service or EndpointSlice has confirmed since. */
 void dns_table_settle(struct dns_table *table);
 
 /* The IPv4 address of the cluster DNS server, as text; "" while there is none. */
-#define NAME_ADDRESS_MAX 46
-void dns_table_server(const struct dns_table *table, char out_address[NAME_ADDRESS_MAX]);
+#define DNS_ADDRESS_MAX 46
+void dns_table_server(const struct dns_table *table, char out_address[DNS_ADDRESS_MAX]);
 
 /* The number of changes so far. */
 uint32_t dns_table_serial(const struct dns_table *table);

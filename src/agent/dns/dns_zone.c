@@ -6,7 +6,7 @@
 #include "base/check.h"
 
 /* Name, NUL, type, number, address, target, NUL. */
-enum { VALUE_SIZE = 2 + 4 + 16, KEY_MAX = NAME_TEXT_MAX * 2 + VALUE_SIZE };
+enum { VALUE_SIZE = 2 + 4 + 16, KEY_MAX = DNS_TEXT_MAX * 2 + VALUE_SIZE };
 
 void dns_zone_init(struct dns_zone *zone, const uint8_t seed[SIPHASH_KEY_SIZE])
 {
@@ -35,10 +35,10 @@ void dns_zone_deinit(struct dns_zone *zone)
 /* -- Names ------------------------------------------------------------------------------------- */
 
 /* Take an entry out that nothing needs, and those above that nothing needs then. */
-static void tidy_up(struct dns_zone *zone, struct name_entry *entry)
+static void tidy_up(struct dns_zone *zone, struct dns_entry *entry)
 {
     while (entry != NULL && entry->count == 0 && entry->below == 0) {
-        struct name_entry *parent = entry->parent;
+        struct dns_entry *parent = entry->parent;
 
         (void)map_remove(&zone->entries, bytes_of_string(entry->name));
         free(entry);
@@ -50,10 +50,10 @@ static void tidy_up(struct dns_zone *zone, struct name_entry *entry)
 }
 
 /* The entry of `name`, made with those above where it is missing; NULL after a failure. */
-static struct name_entry *enter(struct dns_zone *zone, const char *name, enum err *out_err)
+static struct dns_entry *enter(struct dns_zone *zone, const char *name, enum err *out_err)
 {
-    struct name_entry *entry = map_get(&zone->entries, bytes_of_string(name));
-    struct name_entry *first = entry, *below = NULL;
+    struct dns_entry *entry = map_get(&zone->entries, bytes_of_string(name));
+    struct dns_entry *first = entry, *below = NULL;
 
     /* From the name up to the first one that is there. */
     for (*out_err = ERR_OK; name != NULL && entry == NULL && *out_err == ERR_OK;) {
@@ -94,12 +94,12 @@ static struct name_entry *enter(struct dns_zone *zone, const char *name, enum er
 
 /* -- Records ----------------------------------------------------------------------------------- */
 
-static size_t make_key(const char *name, const struct name_value *value, uint8_t key[KEY_MAX])
+static size_t make_key(const char *name, const struct dns_value *value, uint8_t key[KEY_MAX])
 {
     size_t name_size = strlen(name) + 1;
     size_t target_size = value->target == NULL ? 1 : strlen(value->target) + 1;
 
-    if (name_size > NAME_TEXT_MAX || target_size > NAME_TEXT_MAX) {
+    if (name_size > DNS_TEXT_MAX || target_size > DNS_TEXT_MAX) {
         return 0;
     }
     memcpy(key, name, name_size);
@@ -110,17 +110,17 @@ static size_t make_key(const char *name, const struct name_value *value, uint8_t
     return name_size + VALUE_SIZE + target_size;
 }
 
-static void tell(const struct dns_zone *zone, const struct name_record *record, bool is_there)
+static void tell(const struct dns_zone *zone, const struct dns_record *record, bool is_there)
 {
     if (zone->on_changed != NULL) {
         zone->on_changed(zone->data, record, is_there);
     }
 }
 
-static enum err add_new(struct dns_zone *zone, const char *name, const struct name_value *value,
-    struct bytes key, struct name_record **out_record)
+static enum err add_new(struct dns_zone *zone, const char *name, const struct dns_value *value,
+    struct bytes key, struct dns_record **out_record)
 {
-    struct name_record *record = calloc(1, sizeof *record + key.size);
+    struct dns_record *record = calloc(1, sizeof *record + key.size);
     enum err err = ERR_NO_MEMORY;
 
     if (record == NULL) {
@@ -148,12 +148,12 @@ static enum err add_new(struct dns_zone *zone, const char *name, const struct na
     return err;
 }
 
-enum err dns_zone_add(struct dns_zone *zone, const char *name, const struct name_value *value,
-    struct name_record **out_record)
+enum err dns_zone_add(struct dns_zone *zone, const char *name, const struct dns_value *value,
+    struct dns_record **out_record)
 {
     uint8_t key[KEY_MAX];
     size_t size = make_key(name, value, key);
-    struct name_record *record = size == 0 ? NULL : map_get(&zone->records, bytes_of(key, size));
+    struct dns_record *record = size == 0 ? NULL : map_get(&zone->records, bytes_of(key, size));
 
     if (size == 0) {
         return ERR_TOO_BIG;
@@ -166,7 +166,7 @@ enum err dns_zone_add(struct dns_zone *zone, const char *name, const struct name
     return ERR_OK;
 }
 
-void dns_zone_drop(struct dns_zone *zone, struct name_record *record)
+void dns_zone_drop(struct dns_zone *zone, struct dns_record *record)
 {
     CHECK(record->reasons > 0);
     if (--record->reasons > 0) {
@@ -182,8 +182,8 @@ void dns_zone_drop(struct dns_zone *zone, struct name_record *record)
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-struct name_record *dns_zone_match(
-    const struct dns_zone *zone, const char *name, const struct name_value *value)
+struct dns_record *dns_zone_match(
+    const struct dns_zone *zone, const char *name, const struct dns_value *value)
 {
     uint8_t key[KEY_MAX];
     size_t size = make_key(name, value, key);
@@ -191,15 +191,15 @@ struct name_record *dns_zone_match(
     return size == 0 ? NULL : map_get(&zone->records, bytes_of(key, size));
 }
 
-const struct name_entry *dns_zone_find(const struct dns_zone *zone, const char *name)
+const struct dns_entry *dns_zone_find(const struct dns_zone *zone, const char *name)
 {
     return map_get(&zone->entries, bytes_of_string(name));
 }
 
-const struct name_record *dns_zone_next(
-    const struct name_entry *entry, const struct name_record *record)
+const struct dns_record *dns_zone_next(
+    const struct dns_entry *entry, const struct dns_record *record)
 {
     struct list *link = record == NULL ? entry->records.next : record->link.next;
 
-    return link == &entry->records ? NULL : LIST_ITEM(link, struct name_record, link);
+    return link == &entry->records ? NULL : LIST_ITEM(link, struct dns_record, link);
 }

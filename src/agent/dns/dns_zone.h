@@ -19,42 +19,42 @@
 #include "base/map.h"
 
 #define DNS_ZONE_RECORDS_MAX 4000000
-#define NAME_TEXT_MAX 1024 /* Bytes of a name as text, with NUL; an escaped byte takes 4. */
+#define DNS_TEXT_MAX 1024 /* Bytes of a name as text, with NUL; an escaped byte takes 4. */
 
 /* RFC 1035, 3596, 2782. */
-enum name_type {
-    NAME_A = 1,
-    NAME_NS = 2,
-    NAME_CNAME = 5,
-    NAME_SOA = 6,
-    NAME_PTR = 12,
-    NAME_TXT = 16,
-    NAME_AAAA = 28,
-    NAME_SRV = 33,
-    NAME_ANY = 255
+enum dns_type {
+    DNS_A = 1,
+    DNS_NS = 2,
+    DNS_CNAME = 5,
+    DNS_SOA = 6,
+    DNS_PTR = 12,
+    DNS_TXT = 16,
+    DNS_AAAA = 28,
+    DNS_SRV = 33,
+    DNS_ANY = 255
 };
 
 /* A name that exists in the zone. */
-struct name_entry {
-    struct list records;       /* struct name_record, in insertion order. */
-    struct name_entry *parent; /* NULL: the name has one label. */
-    uint32_t count;            /* Of records. */
-    uint32_t below;            /* Names right below it. */
+struct dns_entry {
+    struct list records;      /* struct dns_record, in insertion order. */
+    struct dns_entry *parent; /* NULL: the name has one label. */
+    uint32_t count;           /* Of records. */
+    uint32_t below;           /* Names right below it. */
     char name[];
 };
 
 /* The data of a record, without its name. */
-struct name_value {
-    enum name_type type;
-    uint8_t address[16]; /* NAME_A: the first four. */
-    uint32_t number;     /* NAME_SRV: the port; NAME_SOA: the serial number. */
-    const char *target;  /* A name, or the text of NAME_TXT; NULL where there is none. */
+struct dns_value {
+    enum dns_type type;
+    uint8_t address[16]; /* DNS_A: the first four. */
+    uint32_t number;     /* DNS_SRV: the port; DNS_SOA: the serial number. */
+    const char *target;  /* A name, or the text of DNS_TXT; NULL where there is none. */
 };
 
-struct name_record {
-    struct list link; /* In name_entry.records. */
-    struct name_entry *entry;
-    struct name_value value;
+struct dns_record {
+    struct list link; /* In dns_entry.records. */
+    struct dns_entry *entry;
+    struct dns_value value;
     uint32_t reasons;
     uint32_t key_size;
     uint8_t key[]; /* All of the above; `target` points into it. */
@@ -62,9 +62,9 @@ struct name_record {
 
 struct dns_zone {
     struct map entries; /* By name. */
-    struct map records; /* By name_record.key. */
+    struct map records; /* By dns_record.key. */
     /* Called after a record is added and before one is removed; may be NULL. */
-    void (*on_changed)(void *data, const struct name_record *record, bool is_there);
+    void (*on_changed)(void *data, const struct dns_record *record, bool is_there);
     void *data;
 };
 
@@ -75,20 +75,20 @@ void dns_zone_deinit(struct dns_zone *zone);
 
 /* The arguments are copied. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY: the zone is unchanged. */
 MUST_USE enum err dns_zone_add(struct dns_zone *zone, const char *name,
-    const struct name_value *value, struct name_record **out_record);
+    const struct dns_value *value, struct dns_record **out_record);
 
 /* Undo one dns_zone_add() that returned `record`. */
-void dns_zone_drop(struct dns_zone *zone, struct name_record *record);
+void dns_zone_drop(struct dns_zone *zone, struct dns_record *record);
 
 /* The record with exactly this name and value; NULL: it does not exist. */
-struct name_record *dns_zone_match(
-    const struct dns_zone *zone, const char *name, const struct name_value *value);
+struct dns_record *dns_zone_match(
+    const struct dns_zone *zone, const char *name, const struct dns_value *value);
 
 /* NULL: the name does not exist. */
-const struct name_entry *dns_zone_find(const struct dns_zone *zone, const char *name);
+const struct dns_entry *dns_zone_find(const struct dns_zone *zone, const char *name);
 
 /* The record after `record`, or the first if `record` is NULL. Returns NULL after the last. */
-const struct name_record *dns_zone_next(
-    const struct name_entry *entry, const struct name_record *record);
+const struct dns_record *dns_zone_next(
+    const struct dns_entry *entry, const struct dns_record *record);
 
 #endif

@@ -107,10 +107,9 @@ static void begin_cluster(struct resolver_file *file, const struct pod_spec *spe
     const char *server, const struct resolver_file *of_node, struct arena *arena)
 {
     add_word(&file->servers, bytes_of_string(server));
-    add_word(
-        &file->searches, text_format(arena, "%.*s.svc." NAME_DOMAIN, TEXT_OF(spec->namespace)));
-    add_word(&file->searches, bytes_of_string("svc." NAME_DOMAIN));
-    add_word(&file->searches, bytes_of_string(NAME_DOMAIN));
+    add_word(&file->searches, text_format(arena, "%.*s.svc." DNS_DOMAIN, TEXT_OF(spec->namespace)));
+    add_word(&file->searches, bytes_of_string("svc." DNS_DOMAIN));
+    add_word(&file->searches, bytes_of_string(DNS_DOMAIN));
     for (size_t i = 0; i < of_node->searches.count; i++) {
         add_word(&file->searches, of_node->searches.items[i]);
     }

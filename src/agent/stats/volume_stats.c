@@ -94,10 +94,10 @@ static void add_pod(struct round *round, const struct pod_worker *worker)
 
 static void on_read(void *data, const struct error *error)
 {
-    struct volume_stats *stats_collector = data;
-    struct round *round = stats_collector->now;
+    struct volume_stats *stats = data;
+    struct round *round = stats->now;
 
-    stats_collector->is_reading = false;
+    stats->is_reading = false;
     if (error->code != ERR_OK) {
         return;
     }
@@ -106,85 +106,83 @@ static void on_read(void *data, const struct error *error)
             (void)!map_set(&round->by_name, key_of(&round->gauges[i]), &round->gauges[i]);
         }
     }
-    stats_collector->now = stats_collector->before;
-    stats_collector->before = round;
+    stats->now = stats->before;
+    stats->before = round;
 }
 
 static void on_due(void *data)
 {
-    struct volume_stats *stats_collector = data;
-    struct volumes *volumes = stats_collector->options.volumes;
+    struct volume_stats *stats = data;
+    struct volumes *volumes = stats->options.volumes;
     const struct pod_worker *worker;
     uint32_t cursor = 0;
 
-    if (stats_collector->is_reading) {
+    if (stats->is_reading) {
         return;
     }
-    clear(stats_collector->now);
-    stats_collector->now->wall_ms = env_wall_ms(stats_collector->options.env);
-    add(stats_collector->now, bytes_of(NULL, 0), bytes_of(NULL, 0));
-    while ((worker = stats_collector->options.on_pod_wanted(
-                stats_collector->options.data, &cursor)) != NULL) {
+    clear(stats->now);
+    stats->now->wall_ms = env_wall_ms(stats->options.env);
+    add(stats->now, bytes_of(NULL, 0), bytes_of(NULL, 0));
+    while ((worker = stats->options.on_pod_wanted(stats->options.data, &cursor)) != NULL) {
         if (pod_worker_life(worker)->stage == POD_RUNNING) {
-            add_pod(stats_collector->now, worker);
+            add_pod(stats->now, worker);
         }
     }
-    stats_collector->is_reading = true;
-    volumes->ops->gauge(volumes, stats_collector->now->gauges, stats_collector->now->count, on_read,
-        stats_collector);
+    stats->is_reading = true;
+    volumes->ops->gauge(volumes, stats->now->gauges, stats->now->count, on_read, stats);
 }
 
 const struct volumes_gauge *volume_stats_gauge(
-    const struct volume_stats *stats_collector, struct bytes pod_uid, struct bytes name)
+    const struct volume_stats *stats, struct bytes pod_uid, struct bytes name)
 {
     struct volumes_gauge wanted = gauge_for(pod_uid, name);
 
-    return map_get(&stats_collector->before->by_name, key_of(&wanted));
+    return map_get(&stats->before->by_name, key_of(&wanted));
 }
 
-uint64_t volume_stats_taken_ms(const struct volume_stats *stats_collector)
+uint64_t volume_stats_taken_ms(const struct volume_stats *stats)
 {
-    return stats_collector->before->wall_ms;
+    return stats->before->wall_ms;
 }
 
 enum err volume_stats_create(
     const struct volume_stats_options *options, struct volume_stats **out_stats_collector)
 {
-    struct volume_stats *stats_collector = calloc(1, sizeof *stats_collector);
+    struct volume_stats *stats = calloc(1, sizeof *stats);
     uint8_t seed[SIPHASH_KEY_SIZE];
     enum err err;
 
-    if (stats_collector == NULL) {
+    if (stats == NULL) {
         return ERR_NO_MEMORY;
     }
-    stats_collector->options = *options;
+    stats->options = *options;
     env_random(options->env, seed, sizeof seed);
-    map_init(&stats_collector->rounds[0].by_name, seed, VOLUME_STATS_MAX);
-    map_init(&stats_collector->rounds[1].by_name, seed, VOLUME_STATS_MAX);
-    stats_collector->now = &stats_collector->rounds[0];
-    stats_collector->before = &stats_collector->rounds[1];
-    err = env_timer_create(options->env, on_due, stats_collector, &stats_collector->timer);
+    map_init(&stats->rounds[0].by_name, seed, VOLUME_STATS_MAX);
+    map_init(&stats->rounds[1].by_name, seed, VOLUME_STATS_MAX);
+    stats->now = &stats->rounds[0];
+    stats->before = &stats->rounds[1];
+    err = env_timer_create(options->env, on_due, stats, &stats->timer);
     if (err != ERR_OK) {
-        volume_stats_destroy(&stats_collector);
+        volume_stats_destroy(&stats);
         return err;
     }
-    env_timer_start(stats_collector->timer, SOON_MS, VOLUME_STATS_MS);
-    *out_stats_collector = stats_collector;
+    env_timer_start(stats->timer, SOON_MS, VOLUME_STATS_MS);
+    *out_stats_collector = stats;
     return ERR_OK;
 }
 
 void volume_stats_destroy(struct volume_stats **pointer)
 {
-    struct volume_stats *stats_collector = *pointer;
+    struct volume_stats *stats = *pointer;
 
     *pointer = NULL;
-    if (stats_collector == NULL) {
+    if (stats == NULL) {
         return;
     }
-    env_timer_destroy(&stats_collector->timer);
-    for (size_t i = 0; i < sizeof stats_collector->rounds / sizeof *stats_collector->rounds; i++) {
-        map_deinit(&stats_collector->rounds[i].by_name);
-        free(stats_collector->rounds[i].gauges);
+    env_timer_destroy(&stats->timer);
+    for (size_t i = 0; i < sizeof stats->rounds / sizeof *stats->rounds; i++) {
+        map_deinit(&stats->rounds[i].by_name);
+        free(stats->rounds[i].gauges);
     }
-    free(stats_collector);
+    free(stats);
 }

@@ -30,16 +30,16 @@ MUST_USE enum err volume_stats_create(
     const struct volume_stats_options *options, struct volume_stats **out_stats_collector);
 
 /* Leaves NULL; accepts NULL inside. */
-void volume_stats_destroy(struct volume_stats **stats_collector);
+void volume_stats_destroy(struct volume_stats **stats);
 
 /*
  * The latest reading of a pod's volume `name`, or with "" and "" of the node's disk. NULL: there is
  * none.
  */
 const struct volumes_gauge *volume_stats_gauge(
-    const struct volume_stats *stats_collector, struct bytes pod_uid, struct bytes name);
+    const struct volume_stats *stats, struct bytes pod_uid, struct bytes name);
 
 /* The wall-clock time of that reading; 0: never. */
-uint64_t volume_stats_taken_ms(const struct volume_stats *stats_collector);
+uint64_t volume_stats_taken_ms(const struct volume_stats *stats);
 
 #endif

@@ -146,7 +146,7 @@ static void fail_past(struct exchange *exchange)
     }
 }
 
-void exchange_past_recalled(struct exchange *exchange)
+void exchange_past_read_done(struct exchange *exchange)
 {
     const struct core_read_past *past_read = &exchange->past.past_read;
 

@@ -36,7 +36,7 @@ void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchan
 
 /* Fill in the point-in-time read; then take the next step, with that state as exchange->view. */
 MUST_USE enum err exchange_past_ask(struct exchange *exchange);
-void exchange_past_recalled(struct exchange *exchange);
+void exchange_past_read_done(struct exchange *exchange);
 
 /*
  * Run a history query. The result in exchange->past.inquiry is valid only during the next step. The

@@ -21,7 +21,7 @@ void exchange_watch_catchup_deinit(struct exchange *exchange)
     exchange->watch.catchup.phase = CATCHUP_OVER;
 }
 
-static void on_recounted(struct core_catchup *asked)
+static void on_caught_up(struct core_catchup *asked)
 {
     struct exchange_watch_catchup *catchup = LIST_ITEM(asked, struct exchange_watch_catchup, asked);
     struct exchange_watch *watch = LIST_ITEM(catchup, struct exchange_watch, catchup);
@@ -52,7 +52,7 @@ void exchange_watch_catchup_ask(struct exchange *exchange)
     struct core_catchup *asked = &watch->catchup.asked;
 
     *asked = (struct core_catchup){
-        .after = watch->revision, .queue = past_access_queue(exchange), .on_done = on_recounted};
+        .after = watch->revision, .queue = past_access_queue(exchange), .on_done = on_caught_up};
     /* The namespace may have been recreated since the last batch. */
     if (!past_access_allows(exchange, watch->revision, NULL) ||
         object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),

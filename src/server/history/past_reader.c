@@ -102,7 +102,7 @@ static void on_read(struct past_job *job, enum err result)
         reading->asked->view = reading->made;
     }
     past_views_deinit(&reading->views);
-    core_recalled(reading->asked, result);
+    core_past_read_done(reading->asked, result);
     free(reading);
 }
 
@@ -130,7 +130,7 @@ enum err past_reader_ask(struct past_host *host, struct core_read_past *asked)
 
 /* -- Changes ----------------------------------------------------------------------------------- */
 
-struct recounting {
+struct catching_up {
     struct past_job job;
     struct core_catchup *asked;
     uint64_t index; /* Entry of the last change. */
@@ -145,31 +145,31 @@ static size_t size_of(const struct object *object)
 /* An entry's changes stay together: who goes on behind one goes on behind all of them. */
 static enum err keep_change(void *data, const struct past_change *change)
 {
-    struct recounting *recounting = data;
-    struct change_list *changes = &recounting->asked->changes;
+    struct catching_up *catching_up = data;
+    struct change_list *changes = &catching_up->asked->changes;
 
-    if (change->index != recounting->index &&
-        (changes->count >= CHANGES_MAX || recounting->size >= CHANGES_SIZE_MAX)) {
+    if (change->index != catching_up->index &&
+        (changes->count >= CHANGES_MAX || catching_up->size >= CHANGES_SIZE_MAX)) {
         return ERR_CANCELED;
     }
     change_list_append(
         changes, (struct change){.revision = change->revision,
                      .before = change->before == NULL ? NULL : object_ref(change->before),
                      .after = change->after == NULL ? NULL : object_ref(change->after)});
-    recounting->index = change->index;
-    recounting->size += size_of(change->before) + size_of(change->after);
+    catching_up->index = change->index;
+    catching_up->size += size_of(change->before) + size_of(change->after);
     return ERR_OK;
 }
 
 static enum err catchup(struct past_job *job, const struct past_log *log)
 {
-    struct recounting *recounting = LIST_ITEM(job, struct recounting, job);
-    struct core_catchup *asked = recounting->asked;
+    struct catching_up *catching_up = LIST_ITEM(job, struct catching_up, job);
+    struct core_catchup *asked = catching_up->asked;
     struct past_walk walk = {.scope.range = &asked->range,
         .after = asked->after,
         .to = asked->revision,
         .on_change = keep_change,
-        .data = recounting};
+        .data = catching_up};
     enum err err = past_changes(log, &walk);
 
     if (err == ERR_CANCELED) {
@@ -179,31 +179,31 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
     return err;
 }
 
-static void on_recounted(struct past_job *job, enum err result)
+static void on_caught_up(struct past_job *job, enum err result)
 {
-    struct recounting *recounting = LIST_ITEM(job, struct recounting, job);
+    struct catching_up *catching_up = LIST_ITEM(job, struct catching_up, job);
 
     if (result != ERR_OK) {
-        change_list_deinit(&recounting->asked->changes);
+        change_list_deinit(&catching_up->asked->changes);
     }
-    core_recounted(recounting->asked, result);
-    free(recounting);
+    core_catchup_done(catching_up->asked, result);
+    free(catching_up);
 }
 
 enum err past_reader_catchup(struct past_host *host, uint64_t revision, struct core_catchup *asked)
 {
-    struct recounting *recounting = malloc(sizeof *recounting);
+    struct catching_up *catching_up = malloc(sizeof *catching_up);
     enum err err;
 
-    if (recounting == NULL) {
+    if (catching_up == NULL) {
         return ERR_NO_MEMORY;
     }
     asked->revision = revision;
-    *recounting = (struct recounting){
-        .job = {.run = catchup, .on_done = on_recounted, .queue = asked->queue}, .asked = asked};
-    err = past_host_submit(host, &recounting->job);
+    *catching_up = (struct catching_up){
+        .job = {.run = catchup, .on_done = on_caught_up, .queue = asked->queue}, .asked = asked};
+    err = past_host_submit(host, &catching_up->job);
     if (err != ERR_OK) {
-        free(recounting);
+        free(catching_up);
     }
     return err;
 }

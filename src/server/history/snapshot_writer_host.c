@@ -23,8 +23,8 @@ struct snapshot_writer_host {
     struct snapshot_writer_draft draft;
     enum errand errand;
     struct view *view;  /* Of the present, for the draft. */
-    uint64_t censored;  /* Entry up to which no snapshot has redacted data, */
-    bool is_censored;   /* and none behind it has. */
+    uint64_t redacted;  /* Entry up to which no snapshot has redacted data, */
+    bool is_redacted;   /* and none behind it has. */
     unsigned rest;      /* Ticks until a failed snapshot redaction is retried. */
     unsigned rushed;    /* Ticks of high write load since the last draft. */
     uint64_t filled;    /* Entry up to which there are no gaps. */
@@ -74,7 +74,7 @@ static void on_shelved(struct store_job *job, enum err result)
         host->options.on_shelved(host->options.data, &host->draft);
     }
     if (result != ERR_OK && host->errand == ERRAND_SNAPSHOT_REDACTOR) {
-        host->censored = 0;
+        host->redacted = 0;
     }
     if (host->is_done && host->errand == ERRAND_GIVEN) {
         host->is_spoiled = true; /* All is looked at again, from it on. */
@@ -93,7 +93,7 @@ static enum err draft(struct past_job *job, const struct past_log *log)
     return host->errand == ERRAND_PRESENT ? snapshot_writer_draft(&host->draft, log, host->view)
            : host->errand == ERRAND_GAP
                ? snapshot_writer_fill(&host->draft, log, &host->filling)
-               : snapshot_redactor_draft(&host->draft, log, &host->censored);
+               : snapshot_redactor_draft(&host->draft, log, &host->redacted);
 }
 
 static void begin_shelving(struct snapshot_writer_host *host)
@@ -108,8 +108,8 @@ static void on_drafted(struct past_job *job, enum err result)
     struct snapshot_writer_host *host = LIST_ITEM(job, struct snapshot_writer_host, drafting);
 
     if (host->errand == ERRAND_SNAPSHOT_REDACTOR) {
-        host->is_censored = result == ERR_OK && host->draft.head.index == 0;
-        host->censored = result == ERR_OK ? host->censored : 0;
+        host->is_redacted = result == ERR_OK && host->draft.head.index == 0;
+        host->redacted = result == ERR_OK ? host->redacted : 0;
         host->rest = result == ERR_OK ? 0 : REST_TICKS;
     } else if (host->errand == ERRAND_GAP) {
         host->is_filled = host->filling == host->filled;
@@ -177,8 +177,8 @@ static void on_timer(void *data)
     store_stat(host->options.store, &stat);
     if (host->is_spoiled && !host->is_busy) {
         /* The purge has deleted snapshots. */
-        host->censored = host->filled = host->filling = host->revision = host->looked_at = 0;
-        host->is_censored = host->is_filled = host->is_spoiled = false;
+        host->redacted = host->filled = host->filling = host->revision = host->looked_at = 0;
+        host->is_redacted = host->is_filled = host->is_spoiled = false;
     }
     is_due = revision - host->looked_at >= SNAPSHOT_WRITER_CHANGES ||
              stat.write_bytes - host->written >= SNAPSHOT_WRITER_BYTES;
@@ -186,7 +186,7 @@ static void on_timer(void *data)
     if (host->is_closed || host->is_busy) {
         return;
     }
-    host->errand = !host->is_censored && host->rest == 0 ? ERRAND_SNAPSHOT_REDACTOR
+    host->errand = !host->is_redacted && host->rest == 0 ? ERRAND_SNAPSHOT_REDACTOR
                    : is_due                              ? ERRAND_PRESENT
                                                          : ERRAND_GAP;
     if ((host->errand == ERRAND_GAP && host->is_filled) ||

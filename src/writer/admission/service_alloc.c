@@ -9,27 +9,27 @@
 
 /* -- Objects that say what is given out -------------------------------------------------------- */
 
-uint64_t service_alloc_chance(struct granting *granting)
+uint64_t service_alloc_chance(struct allocation *allocation)
 {
-    struct service_alloc *grant = granting->grant;
+    struct service_alloc *grant = allocation->grant;
     uint8_t hash[SHA256_SIZE];
     uint64_t number;
 
-    granting->chance++;
+    allocation->chance++;
     sha256_of_parts((struct bytes[]){bytes_of(grant->seed, sizeof grant->seed),
-                        bytes_of((const uint8_t *)&granting->chance, sizeof granting->chance)},
+                        bytes_of((const uint8_t *)&allocation->chance, sizeof allocation->chance)},
         2, hash);
     memcpy(&number, hash, sizeof number);
     return number;
 }
 
 /* The uid of a new object: another one for each key, and for each call. */
-static uint8_t *make_uid(struct granting *granting, const struct object_key *key)
+static uint8_t *make_uid(struct allocation *allocation, const struct object_key *key)
 {
-    uint8_t *uid = arena_alloc(granting->tree->arena, SHA256_SIZE);
+    uint8_t *uid = arena_alloc(allocation->tree->arena, SHA256_SIZE);
 
     if (uid != NULL) {
-        sha256_of_parts((struct bytes[]){bytes_of(granting->grant->seed, SERVICE_ALLOC_SEED_SIZE),
+        sha256_of_parts((struct bytes[]){bytes_of(allocation->grant->seed, SERVICE_ALLOC_SEED_SIZE),
                             key->resource, key->name},
             3, uid);
         uuid_stamp(uid);
@@ -37,20 +37,20 @@ static uint8_t *make_uid(struct granting *granting, const struct object_key *key
     return uid;
 }
 
-static struct operation *add_operation(struct granting *granting)
+static struct operation *add_operation(struct allocation *allocation)
 {
-    if (granting->err != ERR_OK || granting->grant->count == granting->room) {
-        granting->err = granting->err == ERR_OK ? ERR_TOO_BIG : granting->err;
+    if (allocation->err != ERR_OK || allocation->grant->count == allocation->room) {
+        allocation->err = allocation->err == ERR_OK ? ERR_TOO_BIG : allocation->err;
         return NULL;
     }
-    return &granting->grant->operations[granting->grant->count++];
+    return &allocation->grant->operations[allocation->grant->count++];
 }
 
-void service_alloc_put(struct granting *granting, const struct object_key *key,
+void service_alloc_put(struct allocation *allocation, const struct object_key *key,
     const struct object *object, const struct doc *doc)
 {
-    struct arena *arena = granting->tree->arena;
-    struct operation *operation = add_operation(granting);
+    struct arena *arena = allocation->tree->arena;
+    struct operation *operation = add_operation(allocation);
     struct buffer body;
     uint8_t *copy;
 
@@ -58,24 +58,24 @@ void service_alloc_put(struct granting *granting, const struct object_key *key,
         return;
     }
     buffer_init(&body, OBJECT_BODY_MAX);
-    granting->err = object_doc_pack(doc, arena, &body);
-    copy = granting->err == ERR_OK ? arena_copy(arena, buffer_bytes(&body)) : NULL;
+    allocation->err = object_doc_pack(doc, arena, &body);
+    copy = allocation->err == ERR_OK ? arena_copy(arena, buffer_bytes(&body)) : NULL;
     *operation = (struct operation){.kind = OPERATION_PUT,
         .key = *key,
-        .uid = object != NULL ? object_uid(object) : make_uid(granting, key),
+        .uid = object != NULL ? object_uid(object) : make_uid(allocation, key),
         .is_expecting = true,
         .expected_revision = object != NULL ? object_revision(object) : 0,
         .payload = bytes_of(copy, body.size)};
-    if (granting->err == ERR_OK && (copy == NULL || operation->uid == NULL)) {
-        granting->err = ERR_NO_MEMORY;
+    if (allocation->err == ERR_OK && (copy == NULL || operation->uid == NULL)) {
+        allocation->err = ERR_NO_MEMORY;
     }
     buffer_deinit(&body);
 }
 
-void service_alloc_delete(struct granting *granting, const struct object_key *key)
+void service_alloc_delete(struct allocation *allocation, const struct object_key *key)
 {
-    const struct object *object = view_get(granting->grant->view, key);
-    struct operation *operation = object == NULL ? NULL : add_operation(granting);
+    const struct object *object = view_get(allocation->grant->view, key);
+    struct operation *operation = object == NULL ? NULL : add_operation(allocation);
 
     if (operation != NULL) {
         *operation = (struct operation){.kind = OPERATION_DELETE,
@@ -133,12 +133,12 @@ static bool is_same(const struct doc *a, const struct doc *b, const char *name)
 }
 
 static void copy_member(
-    struct granting *granting, struct doc *to, const struct doc *from, const char *name)
+    struct allocation *allocation, struct doc *to, const struct doc *from, const char *name)
 {
     const struct doc *value = tree_at(from, name);
 
     if (value != NULL) {
-        tree_set(granting->tree, to, name, *value);
+        tree_set(allocation->tree, to, name, *value);
     }
 }
 
@@ -164,10 +164,10 @@ static bool has_node_port(const struct doc *ports, int64_t number)
 
 /* A port that was there before, by its name, has the port of the nodes that it had, unless another
  * one took that. */
-static void keep_node_ports(struct granting *granting)
+static void keep_node_ports(struct allocation *allocation)
 {
-    const struct doc *before = tree_at(granting->before, "ports");
-    struct doc *ports = tree_member(granting->spec, "ports");
+    const struct doc *before = tree_at(allocation->before, "ports");
+    struct doc *ports = tree_member(allocation->spec, "ports");
 
     for (uint32_t i = 0; i < tree_count(ports); i++) {
         struct doc *port = &ports->elements[i];
@@ -176,66 +176,66 @@ static void keep_node_ports(struct granting *granting)
         int64_t number = tree_int(old, "nodePort");
 
         if (number != 0 && !has_node_port(ports, number)) {
-            tree_set(granting->tree, port, "nodePort", doc_int(number));
+            tree_set(allocation->tree, port, "nodePort", doc_int(number));
         }
     }
 }
 
 /* Clients that change a Service leave out what they did not choose. */
-static void keep_given(struct granting *granting)
+static void keep_given(struct allocation *allocation)
 {
-    struct doc *spec = granting->spec;
+    struct doc *spec = allocation->spec;
 
-    if (granting->needs.has_address && granting->needed.has_address) {
+    if (allocation->needs.has_address && allocation->needed.has_address) {
         if (tree_text(spec, "clusterIP").size == 0) {
-            copy_member(granting, spec, granting->before, "clusterIP");
+            copy_member(allocation, spec, allocation->before, "clusterIP");
         }
         if (tree_count(tree_at(spec, "clusterIPs")) == 0 &&
-            is_same(spec, granting->before, "clusterIP")) {
-            copy_member(granting, spec, granting->before, "clusterIPs");
+            is_same(spec, allocation->before, "clusterIP")) {
+            copy_member(allocation, spec, allocation->before, "clusterIPs");
         }
     }
-    if (granting->needs.has_node_ports && granting->needed.has_node_ports) {
-        keep_node_ports(granting);
+    if (allocation->needs.has_node_ports && allocation->needed.has_node_ports) {
+        keep_node_ports(allocation);
     }
-    if (granting->needs.has_health_port && granting->needed.has_health_port &&
+    if (allocation->needs.has_health_port && allocation->needed.has_health_port &&
         tree_int(spec, "healthCheckNodePort") == 0) {
-        copy_member(granting, spec, granting->before, "healthCheckNodePort");
+        copy_member(allocation, spec, allocation->before, "healthCheckNodePort");
     }
 }
 
 /* Old clients know clusterIP alone, whose list follows it. */
-static void follow_first_address(struct granting *granting)
+static void follow_first_address(struct allocation *allocation)
 {
-    struct bytes first = tree_text(granting->spec, "clusterIP");
-    bool has_list = tree_count(tree_at(granting->spec, "clusterIPs")) > 0;
-    bool is_changed = granting->before != NULL &&
-                      !is_same(granting->spec, granting->before, "clusterIP") &&
-                      is_same(granting->spec, granting->before, "clusterIPs");
+    struct bytes first = tree_text(allocation->spec, "clusterIP");
+    bool has_list = tree_count(tree_at(allocation->spec, "clusterIPs")) > 0;
+    bool is_changed = allocation->before != NULL &&
+                      !is_same(allocation->spec, allocation->before, "clusterIP") &&
+                      is_same(allocation->spec, allocation->before, "clusterIPs");
     struct doc list = doc_array();
 
     if (first.size > 0 && (!has_list || is_changed)) {
-        tree_append(granting->tree, &list, doc_string(first));
-        tree_set(granting->tree, granting->spec, "clusterIPs", list);
+        tree_append(allocation->tree, &list, doc_string(first));
+        tree_set(allocation->tree, allocation->spec, "clusterIPs", list);
     } else if (first.size == 0 && is_changed) {
-        (void)doc_object_remove(granting->spec, bytes_of_string("clusterIPs"));
+        (void)doc_object_remove(allocation->spec, bytes_of_string("clusterIPs"));
     }
 }
 
 /* -- What a change of the type takes away ------------------------------------------------------ */
 
 /* Unless the client changed it as well: that is for the validation. */
-static void drop(struct granting *granting, const char *name)
+static void drop(struct allocation *allocation, const char *name)
 {
-    if (is_same(granting->spec, granting->before, name)) {
-        (void)doc_object_remove(granting->spec, bytes_of_string(name));
+    if (is_same(allocation->spec, allocation->before, name)) {
+        (void)doc_object_remove(allocation->spec, bytes_of_string(name));
     }
 }
 
-static void drop_node_ports(struct granting *granting)
+static void drop_node_ports(struct allocation *allocation)
 {
-    const struct doc *before = tree_at(granting->before, "ports");
-    struct doc *ports = tree_member(granting->spec, "ports");
+    const struct doc *before = tree_at(allocation->before, "ports");
+    struct doc *ports = tree_member(allocation->spec, "ports");
 
     for (uint32_t i = 0; i < tree_count(ports); i++) {
         int64_t number = tree_int(&ports->elements[i], "nodePort");
@@ -249,29 +249,29 @@ static void drop_node_ports(struct granting *granting)
     }
 }
 
-static void drop_others(struct granting *granting)
+static void drop_others(struct allocation *allocation)
 {
     static const char *const of_address[] = {
         "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"};
-    const struct service_needs *now = &granting->needs, *before = &granting->needed;
+    const struct service_needs *now = &allocation->needs, *before = &allocation->needed;
 
     for (size_t i = 0;
          before->has_address && !now->has_address && i < sizeof of_address / sizeof *of_address;
          i++) {
-        drop(granting, of_address[i]);
+        drop(allocation, of_address[i]);
     }
     if (before->has_node_ports && !now->has_node_ports) {
-        drop_node_ports(granting);
+        drop_node_ports(allocation);
     }
     if (before->has_health_port && !now->has_health_port) {
-        drop(granting, "healthCheckNodePort");
+        drop(allocation, "healthCheckNodePort");
     }
     if (before->is_balanced && !now->is_balanced) {
-        drop(granting, "allocateLoadBalancerNodePorts");
-        drop(granting, "loadBalancerClass");
+        drop(allocation, "allocateLoadBalancerNodePorts");
+        drop(allocation, "loadBalancerClass");
     }
     if (before->is_outside && !now->is_outside) {
-        drop(granting, "externalTrafficPolicy");
+        drop(allocation, "externalTrafficPolicy");
     }
 }
 
@@ -294,22 +294,22 @@ static struct doc copy_spec(struct tree *tree, const struct doc *service)
     return spec;
 }
 
-static void change(struct granting *granting)
+static void change(struct allocation *allocation)
 {
-    if (granting->before != NULL) {
-        keep_given(granting);
+    if (allocation->before != NULL) {
+        keep_given(allocation);
     }
-    follow_first_address(granting);
-    granting->needs = service_needs_of(granting->spec);
-    service_alloc_addresses(granting);
-    if (granting->err == ERR_OK && granting->issues->count == 0) {
-        service_alloc_ports(granting);
+    follow_first_address(allocation);
+    allocation->needs = service_needs_of(allocation->spec);
+    service_alloc_addresses(allocation);
+    if (allocation->err == ERR_OK && allocation->issues->count == 0) {
+        service_alloc_ports(allocation);
     }
-    if (granting->before != NULL) {
-        drop_others(granting);
+    if (allocation->before != NULL) {
+        drop_others(allocation);
     }
-    if (granting->err == ERR_OK && granting->issues->count == 0) {
-        service_alloc_release_ports(granting);
+    if (allocation->err == ERR_OK && allocation->issues->count == 0) {
+        service_alloc_release_ports(allocation);
     }
 }
 
@@ -318,7 +318,7 @@ enum err service_alloc_make(struct service_alloc *grant, struct tree *tree,
 {
     struct doc made = tree_shallow(tree, service), spec = copy_spec(tree, service);
     const struct doc *before = tree_at(grant->old, "spec");
-    struct granting granting = {.grant = grant,
+    struct allocation allocation = {.grant = grant,
         .tree = tree,
         .issues = issues,
         .spec = &spec,
@@ -330,22 +330,22 @@ enum err service_alloc_make(struct service_alloc *grant, struct tree *tree,
 
     grant->count = 0;
     grant->exhausted = NULL;
-    grant->operations = arena_alloc_array(tree->arena, granting.room, sizeof(struct operation));
+    grant->operations = arena_alloc_array(tree->arena, allocation.room, sizeof(struct operation));
     if (grant->operations == NULL || tree->err != ERR_OK) {
         return ERR_NO_MEMORY;
     }
-    change(&granting);
+    change(&allocation);
     tree_set(tree, &made, "spec", spec);
-    if (status != NULL && before != NULL && !granting.needs.is_balanced) {
+    if (status != NULL && before != NULL && !allocation.needs.is_balanced) {
         struct doc copy = tree_shallow(tree, status);
 
         tree_set(tree, &copy, "loadBalancer", doc_object());
         tree_set(tree, &made, "status", copy);
     }
-    if (granting.err != ERR_OK || tree->err != ERR_OK || issues->err != ERR_OK) {
-        return granting.err != ERR_OK ? granting.err
-               : tree->err != ERR_OK  ? tree->err
-                                      : issues->err;
+    if (allocation.err != ERR_OK || tree->err != ERR_OK || issues->err != ERR_OK) {
+        return allocation.err != ERR_OK ? allocation.err
+               : tree->err != ERR_OK    ? tree->err
+                                        : issues->err;
     }
     *out_service = made;
     return issues->count > 0 ? ERR_INVALID : ERR_OK;

@@ -64,9 +64,9 @@ static void add_networks(struct ranges *ranges, const struct doc *cidrs, bool is
 }
 
 /* Those that come with the same command. */
-static enum err add_made(const struct granting *granting, struct ranges *ranges)
+static enum err add_made(const struct allocation *allocation, struct ranges *ranges)
 {
-    const struct service_alloc *grant = granting->grant;
+    const struct service_alloc *grant = allocation->grant;
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < grant->made_count && err == ERR_OK; i++) {
@@ -77,7 +77,7 @@ static enum err add_made(const struct granting *granting, struct ranges *ranges)
             !tree_is_word(made->key.resource, "servicecidrs")) {
             continue;
         }
-        err = doc_msgpack_decode(made->payload, granting->tree->arena, &doc, NULL);
+        err = doc_msgpack_decode(made->payload, allocation->tree->arena, &doc, NULL);
         if (err == ERR_OK && tree_count(tree_at(&doc, "spec.cidrs")) <= 2) {
             add_networks(
                 ranges, tree_at(&doc, "spec.cidrs"), tree_is_word(made->key.name, "kubernetes"));
@@ -87,9 +87,9 @@ static enum err add_made(const struct granting *granting, struct ranges *ranges)
 }
 
 /* All of them but those of ServiceCIDRs that go. */
-static enum err read_ranges(const struct granting *granting, struct ranges *out_ranges)
+static enum err read_ranges(const struct allocation *allocation, struct ranges *out_ranges)
 {
-    struct arena *arena = granting->tree->arena;
+    struct arena *arena = allocation->tree->arena;
     struct object_key_range range;
     struct view_list list;
     const struct object *object;
@@ -97,14 +97,14 @@ static enum err read_ranges(const struct granting *granting, struct ranges *out_
         bytes_of_string(GROUP), bytes_of_string("servicecidrs"), bytes_of(NULL, 0), &range);
 
     if (err == ERR_OK) {
-        err = view_list_init(&list, granting->grant->view, &range, bytes_of(NULL, 0), 0);
+        err = view_list_init(&list, allocation->grant->view, &range, bytes_of(NULL, 0), 0);
     }
     if (err != ERR_OK) {
         return err;
     }
     *out_ranges = (struct ranges){
         .items = arena_alloc_array(
-            arena, 2 * (list.left + granting->grant->made_count) + 1, sizeof(struct ip_network))};
+            arena, 2 * (list.left + allocation->grant->made_count) + 1, sizeof(struct ip_network))};
     err = out_ranges->items == NULL ? ERR_NO_MEMORY : ERR_OK;
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc doc;
@@ -116,7 +116,7 @@ static enum err read_ranges(const struct granting *granting, struct ranges *out_
                 tree_is_word(tree_text(tree_at(&doc, "metadata"), "name"), "kubernetes"));
         }
     }
-    return err == ERR_OK ? add_made(granting, out_ranges) : err;
+    return err == ERR_OK ? add_made(allocation, out_ranges) : err;
 }
 
 /* -- One address ------------------------------------------------------------------------------- */
@@ -180,36 +180,36 @@ enum err service_alloc_is_stale(
 }
 
 /* Take the address, unless somebody has it. */
-static bool take(struct granting *granting, struct bytes address)
+static bool take(struct allocation *allocation, struct bytes address)
 {
-    const struct service_alloc *grant = granting->grant;
+    const struct service_alloc *grant = allocation->grant;
     struct object_key key = key_of(address);
     struct object_key service = {.namespace = grant->namespace, .name = grant->name};
     const struct object *object = view_get(grant->view, &key);
     bool is_stale = true;
     struct doc doc;
 
-    if (object != NULL && granting->err == ERR_OK) {
-        granting->err =
-            service_alloc_is_stale(grant->view, object, granting->tree->arena, &is_stale);
+    if (object != NULL && allocation->err == ERR_OK) {
+        allocation->err =
+            service_alloc_is_stale(grant->view, object, allocation->tree->arena, &is_stale);
     }
-    if (granting->err != ERR_OK || !is_stale || service_alloc_is_given(grant, &key)) {
+    if (allocation->err != ERR_OK || !is_stale || service_alloc_is_given(grant, &key)) {
         return false;
     }
-    doc = service_alloc_address(granting->tree, &service, address, grant->now);
-    service_alloc_put(granting, &key, object, &doc);
-    return granting->err == ERR_OK;
+    doc = service_alloc_address(allocation->tree, &service, address, grant->now);
+    service_alloc_put(allocation, &key, object, &doc);
+    return allocation->err == ERR_OK;
 }
 
-static bool take_at(struct granting *granting, const struct ip_network *network, uint64_t place,
+static bool take_at(struct allocation *allocation, const struct ip_network *network, uint64_t place,
     struct doc *out_address)
 {
     struct ip ip = ip_network_at(network, place);
     char text[IP_TEXT_MAX];
 
     ip_write(&ip, text);
-    *out_address = tree_copy_text(granting->tree, bytes_of_string(text));
-    return granting->tree->err == ERR_OK && take(granting, doc_bytes(out_address));
+    *out_address = tree_copy_text(allocation->tree, bytes_of_string(text));
+    return allocation->tree->err == ERR_OK && take(allocation, doc_bytes(out_address));
 }
 
 /* Places that may be given out: neither the network's own address nor, of IPv4, the last one. */
@@ -222,7 +222,7 @@ static uint64_t last_place(const struct ip_network *network)
 
 /* Some free address of the network. */
 static bool pick_in(
-    struct granting *granting, const struct ip_network *network, struct doc *out_address)
+    struct allocation *allocation, const struct ip_network *network, struct doc *out_address)
 {
     uint64_t last = last_place(network), asked = last / ASKED_PART, start;
 
@@ -231,32 +231,33 @@ static bool pick_in(
     if (last == 0) {
         return false;
     }
-    for (int i = 0; i < TRIES_MAX && granting->err == ERR_OK; i++) {
-        start = asked + 1 + service_alloc_chance(granting) % (last - asked);
-        if (take_at(granting, network, start, out_address)) {
+    for (int i = 0; i < TRIES_MAX && allocation->err == ERR_OK; i++) {
+        start = asked + 1 + service_alloc_chance(allocation) % (last - asked);
+        if (take_at(allocation, network, start, out_address)) {
             return true;
         }
     }
-    for (uint64_t i = last; i > 0 && granting->err == ERR_OK; i--) {
-        if (take_at(granting, network, i, out_address)) {
+    for (uint64_t i = last; i > 0 && allocation->err == ERR_OK; i--) {
+        if (take_at(allocation, network, i, out_address)) {
             return true;
         }
     }
     return false;
 }
 
-static void refuse(struct granting *granting, struct bytes address, const char *why)
+static void refuse(struct allocation *allocation, struct bytes address, const char *why)
 {
     struct location spec = location_field(NULL, "spec"), at = location_field(&spec, "clusterIPs");
     char detail[200];
 
     (void)snprintf(detail, sizeof detail, "failed to allocate IP %.*s: %s", (int)address.size,
         address.base, why);
-    issues_invalid(granting->issues, &at, tree_at(granting->spec, "clusterIPs"), detail);
+    issues_invalid(allocation->issues, &at, tree_at(allocation->spec, "clusterIPs"), detail);
 }
 
 /* The address that was asked for, which can be read. */
-static void take_asked(struct granting *granting, const struct ranges *ranges, struct bytes address)
+static void take_asked(
+    struct allocation *allocation, const struct ranges *ranges, struct bytes address)
 {
     bool is_inside = false;
     struct ip ip;
@@ -268,57 +269,57 @@ static void take_asked(struct granting *granting, const struct ranges *ranges, s
         is_inside = is_inside || ip_network_contains(&ranges->items[i], &ip);
     }
     if (!is_inside) {
-        refuse(granting, address, "the provided network does not match the current range");
-    } else if (!take(granting, address) && granting->err == ERR_OK) {
-        refuse(granting, address, "provided IP is already allocated");
+        refuse(allocation, address, "the provided network does not match the current range");
+    } else if (!take(allocation, address) && allocation->err == ERR_OK) {
+        refuse(allocation, address, "provided IP is already allocated");
     }
 }
 
-static struct doc pick(struct granting *granting, const struct ranges *ranges, uint8_t family)
+static struct doc pick(struct allocation *allocation, const struct ranges *ranges, uint8_t family)
 {
     struct doc address = doc_null();
 
     for (uint32_t i = 0; i < ranges->count; i++) {
         if (family_of(&ranges->items[i].base) == family &&
-            pick_in(granting, &ranges->items[i], &address)) {
+            pick_in(allocation, &ranges->items[i], &address)) {
             return address;
         }
     }
-    if (granting->err == ERR_OK && granting->tree->err == ERR_OK) {
-        granting->err = ERR_TOO_MANY;
-        granting->grant->exhausted = "serviceIP";
+    if (allocation->err == ERR_OK && allocation->tree->err == ERR_OK) {
+        allocation->err = ERR_TOO_MANY;
+        allocation->grant->exhausted = "serviceIP";
     }
     return doc_null();
 }
 
 /* -- Families ---------------------------------------------------------------------------------- */
 
-static struct bytes policy_of(const struct granting *granting)
+static struct bytes policy_of(const struct allocation *allocation)
 {
-    return tree_text(granting->spec, "ipFamilyPolicy");
+    return tree_text(allocation->spec, "ipFamilyPolicy");
 }
 
-static void refuse_policy(struct granting *granting, const char *why)
+static void refuse_policy(struct allocation *allocation, const char *why)
 {
     struct location spec = location_field(NULL, "spec");
     struct location at = location_field(&spec, "ipFamilyPolicy");
 
-    issues_invalid(granting->issues, &at, tree_at(granting->spec, "ipFamilyPolicy"), why);
+    issues_invalid(allocation->issues, &at, tree_at(allocation->spec, "ipFamilyPolicy"), why);
 }
 
 /* Whether it may be looked at closer: what is wrong here is told by the validation. */
-static bool is_sound(const struct granting *granting)
+static bool is_sound(const struct allocation *allocation)
 {
-    const struct doc *addresses = tree_at(granting->spec, "clusterIPs");
-    const struct doc *given = tree_at(granting->spec, "ipFamilies");
-    struct bytes policy = policy_of(granting);
+    const struct doc *addresses = tree_at(allocation->spec, "clusterIPs");
+    const struct doc *given = tree_at(allocation->spec, "ipFamilies");
+    struct bytes policy = policy_of(allocation);
     bool is_right =
         tree_count(addresses) <= 2 && tree_count(given) <= 2 &&
         (policy.size == 0 || tree_is_word(policy, "SingleStack") ||
             tree_is_word(policy, "PreferDualStack") || tree_is_word(policy, "RequireDualStack"));
     struct ip ip;
 
-    for (uint32_t i = 0; is_right && !granting->needs.is_headless && i < tree_count(addresses);
+    for (uint32_t i = 0; is_right && !allocation->needs.is_headless && i < tree_count(addresses);
          i++) {
         is_right = ip_read(doc_bytes(&addresses->elements[i]), &ip) &&
                    (i >= tree_count(given) ||
@@ -331,75 +332,78 @@ static bool is_sound(const struct granting *granting)
     return is_right;
 }
 
-static void set_policy(struct granting *granting)
+static void set_policy(struct allocation *allocation)
 {
-    const struct doc *before = tree_at(granting->before, "ipFamilyPolicy");
+    const struct doc *before = tree_at(allocation->before, "ipFamilyPolicy");
     bool is_free =
-        granting->needs.is_headless && tree_count(tree_at(granting->spec, "selector")) == 0;
+        allocation->needs.is_headless && tree_count(tree_at(allocation->spec, "selector")) == 0;
 
-    if (policy_of(granting).size == 0) {
-        tree_set(granting->tree, granting->spec, "ipFamilyPolicy",
+    if (policy_of(allocation).size == 0) {
+        tree_set(allocation->tree, allocation->spec, "ipFamilyPolicy",
             before != NULL ? *before : doc_text(is_free ? "RequireDualStack" : "SingleStack"));
     }
 }
 
 /* Leave one of two in a list that the client did not touch. */
-static void keep_first(struct granting *granting, const char *name)
+static void keep_first(struct allocation *allocation, const char *name)
 {
-    const struct doc *now = tree_at(granting->spec, name);
-    const struct doc *before = tree_at(granting->before, name);
+    const struct doc *now = tree_at(allocation->spec, name);
+    const struct doc *before = tree_at(allocation->before, name);
     struct doc list = doc_array();
 
     if (tree_count(now) > 1 && before != NULL && doc_is_equal(now, before)) {
-        tree_append(granting->tree, &list, now->elements[0]);
-        tree_set(granting->tree, granting->spec, name, list);
+        tree_append(allocation->tree, &list, now->elements[0]);
+        tree_set(allocation->tree, allocation->spec, name, list);
     }
 }
 
-static bool is_reduced(const struct granting *granting, const char *name)
+static bool is_reduced(const struct allocation *allocation, const char *name)
 {
-    uint32_t now = tree_count(tree_at(granting->spec, name));
+    uint32_t now = tree_count(tree_at(allocation->spec, name));
 
-    return now > 0 && now < tree_count(tree_at(granting->before, name));
+    return now > 0 && now < tree_count(tree_at(allocation->before, name));
 }
 
 /* The policy fits the number of addresses and families. */
-static void check_policy(struct granting *granting)
+static void check_policy(struct allocation *allocation)
 {
-    if (!tree_is_word(policy_of(granting), "SingleStack")) {
-        if (is_reduced(granting, "clusterIPs")) {
-            refuse_policy(granting, "must be 'SingleStack' to release the secondary cluster IP");
+    if (!tree_is_word(policy_of(allocation), "SingleStack")) {
+        if (is_reduced(allocation, "clusterIPs")) {
+            refuse_policy(allocation, "must be 'SingleStack' to release the secondary cluster IP");
         }
-        if (is_reduced(granting, "ipFamilies")) {
-            refuse_policy(granting, "must be 'SingleStack' to release the secondary IP family");
+        if (is_reduced(allocation, "ipFamilies")) {
+            refuse_policy(allocation, "must be 'SingleStack' to release the secondary IP family");
         }
         return;
     }
-    keep_first(granting, "clusterIPs");
-    keep_first(granting, "ipFamilies");
-    if (tree_count(tree_at(granting->spec, "clusterIPs")) == 2) {
-        refuse_policy(granting, "must be 'RequireDualStack' or 'PreferDualStack' when multiple "
-                                "cluster IPs are specified");
+    keep_first(allocation, "clusterIPs");
+    keep_first(allocation, "ipFamilies");
+    if (tree_count(tree_at(allocation->spec, "clusterIPs")) == 2) {
+        refuse_policy(allocation, "must be 'RequireDualStack' or 'PreferDualStack' when multiple "
+                                  "cluster IPs are specified");
     }
-    if (tree_count(tree_at(granting->spec, "ipFamilies")) == 2) {
-        refuse_policy(granting, "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP "
-                                "families are specified");
+    if (tree_count(tree_at(allocation->spec, "ipFamilies")) == 2) {
+        refuse_policy(allocation,
+            "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP "
+            "families are specified");
     }
 }
 
-static void add_family(struct granting *granting, struct doc *list, uint8_t family)
+static void add_family(struct allocation *allocation, struct doc *list, uint8_t family)
 {
-    tree_append(granting->tree, list, doc_text(families[family]));
+    tree_append(allocation->tree, list, doc_text(families[family]));
 }
 
 /* Addresses that are asked for say which families are meant. */
-static void infer_families(struct granting *granting, const struct ranges *ranges, struct doc *list)
+static void infer_families(
+    struct allocation *allocation, const struct ranges *ranges, struct doc *list)
 {
-    const struct doc *addresses = tree_at(granting->spec, "clusterIPs");
+    const struct doc *addresses = tree_at(allocation->spec, "clusterIPs");
     struct location spec = location_field(NULL, "spec");
     struct location at_list = location_field(&spec, "clusterIPs");
 
-    for (uint32_t i = list->count; !granting->needs.is_headless && i < tree_count(addresses); i++) {
+    for (uint32_t i = list->count; !allocation->needs.is_headless && i < tree_count(addresses);
+         i++) {
         struct location at = location_index(&at_list, i);
         char detail[48];
         struct ip ip;
@@ -408,127 +412,127 @@ static void infer_families(struct granting *granting, const struct ranges *range
             return;
         }
         if (ranges->has[family_of(&ip)]) {
-            add_family(granting, list, family_of(&ip));
+            add_family(allocation, list, family_of(&ip));
             continue;
         }
         (void)snprintf(detail, sizeof detail, "%s is not configured on this cluster",
             families[family_of(&ip)]);
-        issues_invalid(granting->issues, &at, addresses, detail);
+        issues_invalid(allocation->issues, &at, addresses, detail);
     }
 }
 
 static void check_families(
-    struct granting *granting, const struct ranges *ranges, const struct doc *list)
+    struct allocation *allocation, const struct ranges *ranges, const struct doc *list)
 {
     struct location spec = location_field(NULL, "spec");
     struct location at_list = location_field(&spec, "ipFamilies");
 
-    if (tree_is_word(policy_of(granting), "RequireDualStack") &&
+    if (tree_is_word(policy_of(allocation), "RequireDualStack") &&
         !(ranges->has[0] && ranges->has[1])) {
-        refuse_policy(granting, "this cluster is not configured for dual-stack services");
+        refuse_policy(allocation, "this cluster is not configured for dual-stack services");
     }
     for (uint32_t i = 0; i < list->count; i++) {
         struct location at = location_index(&at_list, i);
 
         if (!ranges->has[family_named(doc_bytes(&list->elements[i]))]) {
             issues_invalid(
-                granting->issues, &at, &list->elements[i], "not configured on this cluster");
+                allocation->issues, &at, &list->elements[i], "not configured on this cluster");
         }
     }
 }
 
 /* The families that the Service has from now on. */
-static void choose_families(struct granting *granting, const struct ranges *ranges)
+static void choose_families(struct allocation *allocation, const struct ranges *ranges)
 {
-    const struct doc *given = tree_at(granting->spec, "ipFamilies");
+    const struct doc *given = tree_at(allocation->spec, "ipFamilies");
     bool is_free =
-        granting->needs.is_headless && tree_count(tree_at(granting->spec, "selector")) == 0;
-    struct doc list = given == NULL ? doc_array() : tree_shallow(granting->tree, given);
+        allocation->needs.is_headless && tree_count(tree_at(allocation->spec, "selector")) == 0;
+    struct doc list = given == NULL ? doc_array() : tree_shallow(allocation->tree, given);
 
-    infer_families(granting, ranges, &list);
-    if (granting->issues->count == 0 && !is_free) {
-        check_families(granting, ranges, &list);
+    infer_families(allocation, ranges, &list);
+    if (allocation->issues->count == 0 && !is_free) {
+        check_families(allocation, ranges, &list);
     }
-    if (granting->issues->count > 0 || granting->tree->err != ERR_OK) {
+    if (allocation->issues->count > 0 || allocation->tree->err != ERR_OK) {
         return;
     }
     if (list.count == 0) {
-        add_family(granting, &list, ranges->first);
+        add_family(allocation, &list, ranges->first);
     }
     /* Who names its endpoints itself may have both, whatever the cluster has. */
-    if (list.count == 1 && !tree_is_word(policy_of(granting), "SingleStack") &&
+    if (list.count == 1 && !tree_is_word(policy_of(allocation), "SingleStack") &&
         (is_free || (ranges->has[0] && ranges->has[1]))) {
-        add_family(granting, &list, family_named(doc_bytes(&list.elements[0])) == 0 ? 1 : 0);
+        add_family(allocation, &list, family_named(doc_bytes(&list.elements[0])) == 0 ? 1 : 0);
     }
-    tree_set(granting->tree, granting->spec, "ipFamilies", list);
+    tree_set(allocation->tree, allocation->spec, "ipFamilies", list);
 }
 
 /* -- All of it --------------------------------------------------------------------------------- */
 
 /* One address for each family; those that it had stay. */
-static void take_addresses(struct granting *granting, const struct ranges *ranges)
+static void take_addresses(struct allocation *allocation, const struct ranges *ranges)
 {
-    const struct doc *given = tree_at(granting->spec, "clusterIPs");
-    const struct doc *list = tree_at(granting->spec, "ipFamilies");
+    const struct doc *given = tree_at(allocation->spec, "clusterIPs");
+    const struct doc *list = tree_at(allocation->spec, "ipFamilies");
     uint32_t had =
-        granting->needed.has_address ? tree_count(tree_at(granting->before, "clusterIPs")) : 0;
+        allocation->needed.has_address ? tree_count(tree_at(allocation->before, "clusterIPs")) : 0;
     struct doc addresses = doc_array();
 
-    for (uint32_t i = 0; i < tree_count(list) && granting->err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < tree_count(list) && allocation->err == ERR_OK; i++) {
         struct doc address = i < tree_count(given) ? given->elements[i] : doc_null();
 
         if (address.type == DOC_NULL) {
-            address = pick(granting, ranges, family_named(doc_bytes(&list->elements[i])));
+            address = pick(allocation, ranges, family_named(doc_bytes(&list->elements[i])));
         } else if (i >= had) {
-            take_asked(granting, ranges, doc_bytes(&address));
+            take_asked(allocation, ranges, doc_bytes(&address));
         }
         if (address.type == DOC_STRING) {
-            tree_append(granting->tree, &addresses, address);
+            tree_append(allocation->tree, &addresses, address);
         }
     }
     if (addresses.count > 0) {
         struct doc first = addresses.elements[0];
 
-        tree_set(granting->tree, granting->spec, "clusterIP", first);
-        tree_set(granting->tree, granting->spec, "clusterIPs", addresses);
+        tree_set(allocation->tree, allocation->spec, "clusterIP", first);
+        tree_set(allocation->tree, allocation->spec, "clusterIPs", addresses);
     }
 }
 
 /* Give back what it had and has no more. */
-static void release(struct granting *granting)
+static void release(struct allocation *allocation)
 {
-    const struct doc *before = tree_at(granting->before, "clusterIPs");
+    const struct doc *before = tree_at(allocation->before, "clusterIPs");
     const struct doc *now =
-        granting->needs.has_address ? tree_at(granting->spec, "clusterIPs") : NULL;
+        allocation->needs.has_address ? tree_at(allocation->spec, "clusterIPs") : NULL;
 
     for (uint32_t i = 0; i < tree_count(before); i++) {
         struct object_key key = key_of(doc_bytes(&before->elements[i]));
 
         if (!tree_has(now, &before->elements[i]) && !tree_is_word(key.name, "None")) {
-            service_alloc_delete(granting, &key);
+            service_alloc_delete(allocation, &key);
         }
     }
 }
 
-void service_alloc_addresses(struct granting *granting)
+void service_alloc_addresses(struct allocation *allocation)
 {
     struct ranges ranges;
 
-    if (granting->needs.has_address && is_sound(granting)) {
-        granting->err = read_ranges(granting, &ranges);
-        if (granting->err == ERR_OK) {
-            set_policy(granting);
-            check_policy(granting);
+    if (allocation->needs.has_address && is_sound(allocation)) {
+        allocation->err = read_ranges(allocation, &ranges);
+        if (allocation->err == ERR_OK) {
+            set_policy(allocation);
+            check_policy(allocation);
         }
-        if (granting->err == ERR_OK && granting->issues->count == 0) {
-            choose_families(granting, &ranges);
+        if (allocation->err == ERR_OK && allocation->issues->count == 0) {
+            choose_families(allocation, &ranges);
         }
-        if (granting->err == ERR_OK && granting->issues->count == 0 &&
-            !granting->needs.is_headless) {
-            take_addresses(granting, &ranges);
+        if (allocation->err == ERR_OK && allocation->issues->count == 0 &&
+            !allocation->needs.is_headless) {
+            take_addresses(allocation, &ranges);
         }
     }
-    if (granting->err == ERR_OK && granting->issues->count == 0) {
-        release(granting);
+    if (allocation->err == ERR_OK && allocation->issues->count == 0) {
+        release(allocation);
     }
 }

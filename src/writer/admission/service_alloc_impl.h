@@ -10,7 +10,7 @@
 #include "schema/service_needs.h"
 #include "writer/admission/service_alloc.h"
 
-struct granting {
+struct allocation {
     struct service_alloc *grant;
     struct tree *tree;
     struct issues *issues;
@@ -23,7 +23,7 @@ struct granting {
 };
 
 /* The next random number. */
-uint64_t service_alloc_chance(struct granting *granting);
+uint64_t service_alloc_chance(struct allocation *allocation);
 
 /*
  * The state of the allocation with this key: free, left by a Service that no longer uses it, or
@@ -32,11 +32,11 @@ uint64_t service_alloc_chance(struct granting *granting);
 enum service_alloc_state { GRANT_FREE, GRANT_STALE, GRANT_HELD };
 
 /* Write `doc` under `key`, replacing the stale `object`; NULL: there is none. */
-void service_alloc_put(struct granting *granting, const struct object_key *key,
+void service_alloc_put(struct allocation *allocation, const struct object_key *key,
     const struct object *object, const struct doc *doc);
 
 /* Delete the object with this key if it exists and belongs to this Service. */
-void service_alloc_delete(struct granting *granting, const struct object_key *key);
+void service_alloc_delete(struct allocation *allocation, const struct object_key *key);
 
 /* The spec of the Service with this `namespace` and `name`; null if it does not exist. */
 MUST_USE enum err service_alloc_holder(const struct view *view, struct bytes namespace,
@@ -45,15 +45,15 @@ MUST_USE enum err service_alloc_holder(const struct view *view, struct bytes nam
 /* -- service_alloc_address.c ------------------------------------------------------------------- */
 
 /* Assign the IP families and ClusterIPs of the new Service. */
-void service_alloc_addresses(struct granting *granting);
+void service_alloc_addresses(struct allocation *allocation);
 
 /* -- service_alloc_port.c ---------------------------------------------------------------------- */
 
 /* Assign its NodePorts. */
-void service_alloc_ports(struct granting *granting);
+void service_alloc_ports(struct allocation *allocation);
 
 /* Release the NodePorts that it no longer uses. */
-void service_alloc_release_ports(struct granting *granting);
+void service_alloc_release_ports(struct allocation *allocation);
 
 /* Whether the same command already allocates this address or port to another Service. */
 bool service_alloc_is_given(const struct service_alloc *grant, const struct object_key *key);

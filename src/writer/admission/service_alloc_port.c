@@ -32,11 +32,11 @@ static bool is_in_range(int64_t number)
     return number >= SYSTEM_PORTS_NODE_FIRST && number <= SYSTEM_PORTS_NODE_LAST;
 }
 
-static struct object_key key_of(struct granting *granting, int64_t number)
+static struct object_key key_of(struct allocation *allocation, int64_t number)
 {
     return (struct object_key){.group = bytes_of_string(GROUP),
         .resource = bytes_of_string(RESOURCE),
-        .name = text_format(granting->tree->arena, "%lld", (long long)number)};
+        .name = text_format(allocation->tree->arena, "%lld", (long long)number)};
 }
 
 /* -- One port ---------------------------------------------------------------------------------- */
@@ -55,10 +55,10 @@ static bool has_port(const struct doc *spec, int64_t number)
 }
 
 /* Take the port, unless somebody has it. */
-static bool take(struct granting *granting, struct claims *claims, int64_t number)
+static bool take(struct allocation *allocation, struct claims *claims, int64_t number)
 {
-    const struct service_alloc *grant = granting->grant;
-    struct object_key key = key_of(granting, number);
+    const struct service_alloc *grant = allocation->grant;
+    struct object_key key = key_of(allocation, number);
     const struct object *object = key.name.size == 0 ? NULL : view_get(grant->view, &key);
     struct doc doc = doc_object(), said = doc_object(), spec = doc_null();
 
@@ -66,49 +66,49 @@ static bool take(struct granting *granting, struct claims *claims, int64_t numbe
         claims->has[number - SYSTEM_PORTS_NODE_FIRST] = true;
         return true;
     }
-    if (claims->has[number - SYSTEM_PORTS_NODE_FIRST] || granting->err != ERR_OK ||
+    if (claims->has[number - SYSTEM_PORTS_NODE_FIRST] || allocation->err != ERR_OK ||
         service_alloc_is_given(grant, &key)) {
         return false;
     }
     if (object != NULL) {
-        granting->err =
+        allocation->err =
             service_alloc_holder(grant->view, object_peek_text(object, "spec", "namespace"),
-                object_peek_text(object, "spec", "name"), granting->tree->arena, &spec);
+                object_peek_text(object, "spec", "name"), allocation->tree->arena, &spec);
     }
-    if (granting->err != ERR_OK || has_port(&spec, number)) {
+    if (allocation->err != ERR_OK || has_port(&spec, number)) {
         return false;
     }
-    tree_set(granting->tree, &said, "namespace", doc_string(grant->namespace));
-    tree_set(granting->tree, &said, "name", doc_string(grant->name));
-    tree_set(granting->tree, &doc, "spec", said);
-    service_alloc_put(granting, &key, object, &doc);
-    claims->has[number - SYSTEM_PORTS_NODE_FIRST] = granting->err == ERR_OK;
-    return granting->err == ERR_OK;
+    tree_set(allocation->tree, &said, "namespace", doc_string(grant->namespace));
+    tree_set(allocation->tree, &said, "name", doc_string(grant->name));
+    tree_set(allocation->tree, &doc, "spec", said);
+    service_alloc_put(allocation, &key, object, &doc);
+    claims->has[number - SYSTEM_PORTS_NODE_FIRST] = allocation->err == ERR_OK;
+    return allocation->err == ERR_OK;
 }
 
 /* Some free port; 0 where there is none. */
-static int64_t pick(struct granting *granting, struct claims *claims)
+static int64_t pick(struct allocation *allocation, struct claims *claims)
 {
-    uint64_t start = service_alloc_chance(granting) % (PORT_COUNT - ASKED);
+    uint64_t start = service_alloc_chance(allocation) % (PORT_COUNT - ASKED);
 
-    for (uint64_t i = 0; i < PORT_COUNT && granting->err == ERR_OK; i++) {
+    for (uint64_t i = 0; i < PORT_COUNT && allocation->err == ERR_OK; i++) {
         int64_t place = i < PORT_COUNT - ASKED
                             ? ASKED + (int64_t)((start + i) % (PORT_COUNT - ASKED))
                             : (int64_t)(PORT_COUNT - 1 - i);
 
-        if (!claims->had[place] && take(granting, claims, SYSTEM_PORTS_NODE_FIRST + place)) {
+        if (!claims->had[place] && take(allocation, claims, SYSTEM_PORTS_NODE_FIRST + place)) {
             return SYSTEM_PORTS_NODE_FIRST + place;
         }
     }
-    if (granting->err == ERR_OK) {
-        granting->err = ERR_TOO_MANY;
-        granting->grant->exhausted = "nodePort";
+    if (allocation->err == ERR_OK) {
+        allocation->err = ERR_TOO_MANY;
+        allocation->grant->exhausted = "nodePort";
     }
     return 0;
 }
 
 static void take_asked(
-    struct granting *granting, struct claims *claims, int64_t number, const struct location *at)
+    struct allocation *allocation, struct claims *claims, int64_t number, const struct location *at)
 {
     struct doc value = doc_int(number);
     char detail[120];
@@ -117,18 +117,18 @@ static void take_asked(
         (void)snprintf(detail, sizeof detail,
             "provided port is not in the valid range. The range of valid ports is %d-%d",
             SYSTEM_PORTS_NODE_FIRST, SYSTEM_PORTS_NODE_LAST);
-        issues_invalid(granting->issues, at, &value, detail);
-    } else if (!take(granting, claims, number) && granting->err == ERR_OK) {
-        issues_invalid(granting->issues, at, &value, "provided port is already allocated");
+        issues_invalid(allocation->issues, at, &value, detail);
+    } else if (!take(allocation, claims, number) && allocation->err == ERR_OK) {
+        issues_invalid(allocation->issues, at, &value, "provided port is already allocated");
     }
 }
 
 /* -- Those of a Service ------------------------------------------------------------------------ */
 
-static void note_had(struct granting *granting, struct claims *claims)
+static void note_had(struct allocation *allocation, struct claims *claims)
 {
-    const struct doc *ports = tree_at(granting->before, "ports");
-    int64_t health = tree_int(granting->before, "healthCheckNodePort");
+    const struct doc *ports = tree_at(allocation->before, "ports");
+    int64_t health = tree_int(allocation->before, "healthCheckNodePort");
 
     for (uint32_t i = 0; i < tree_count(ports); i++) {
         int64_t number = tree_int(&ports->elements[i], "nodePort");
@@ -143,30 +143,30 @@ static void note_had(struct granting *granting, struct claims *claims)
 }
 
 /* Ports with the same number, for several protocols, share one of the nodes. */
-static void give_port(
-    struct granting *granting, struct claims *claims, struct doc *port, const struct location *at)
+static void give_port(struct allocation *allocation, struct claims *claims, struct doc *port,
+    const struct location *at)
 {
     uint16_t inside = (uint16_t)tree_int(port, "port");
     int64_t number = tree_int(port, "nodePort");
     struct location below = location_field(at, "nodePort");
 
-    if (number == 0 && !granting->needs.gets_node_ports) {
+    if (number == 0 && !allocation->needs.gets_node_ports) {
         return;
     }
     number = number != 0 ? number : claims->given[inside];
     number = number != 0 ? number : claims->asked[inside];
     if (number == 0) {
-        number = pick(granting, claims);
+        number = pick(allocation, claims);
     } else if (number != claims->given[inside]) {
-        take_asked(granting, claims, number, &below);
+        take_asked(allocation, claims, number, &below);
     }
     claims->given[inside] = (uint16_t)number;
-    tree_set(granting->tree, port, "nodePort", doc_int(number));
+    tree_set(allocation->tree, port, "nodePort", doc_int(number));
 }
 
-static void give_ports(struct granting *granting, struct claims *claims)
+static void give_ports(struct allocation *allocation, struct claims *claims)
 {
-    struct doc *ports = tree_member(granting->spec, "ports");
+    struct doc *ports = tree_member(allocation->spec, "ports");
     struct location spec = location_field(NULL, "spec"), list = location_field(&spec, "ports");
 
     for (uint32_t i = tree_count(ports); i > 0; i--) {
@@ -177,68 +177,69 @@ static void give_ports(struct granting *granting, struct claims *claims)
             claims->asked[(uint16_t)tree_int(port, "port")] = (uint16_t)number;
         }
     }
-    for (uint32_t i = 0; i < tree_count(ports) && granting->err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < tree_count(ports) && allocation->err == ERR_OK; i++) {
         struct location at = location_index(&list, i);
 
-        give_port(granting, claims, &ports->elements[i], &at);
+        give_port(allocation, claims, &ports->elements[i], &at);
     }
 }
 
 /* The port on which nodes say whether they have pods of the Service: any may be asked for. */
-static void give_health_port(struct granting *granting, struct claims *claims)
+static void give_health_port(struct allocation *allocation, struct claims *claims)
 {
     struct location spec = location_field(NULL, "spec");
     struct location at = location_field(&spec, "healthCheckNodePort");
-    int64_t number = tree_int(granting->spec, "healthCheckNodePort");
+    int64_t number = tree_int(allocation->spec, "healthCheckNodePort");
 
     if (number == 0) {
-        number = pick(granting, claims);
-        tree_set(granting->tree, granting->spec, "healthCheckNodePort", doc_int(number));
-    } else if (!granting->needed.has_health_port ||
-               number != tree_int(granting->before, "healthCheckNodePort")) {
-        take_asked(granting, claims, number, &at);
+        number = pick(allocation, claims);
+        tree_set(allocation->tree, allocation->spec, "healthCheckNodePort", doc_int(number));
+    } else if (!allocation->needed.has_health_port ||
+               number != tree_int(allocation->before, "healthCheckNodePort")) {
+        take_asked(allocation, claims, number, &at);
     }
 }
 
-void service_alloc_ports(struct granting *granting)
+void service_alloc_ports(struct allocation *allocation)
 {
     struct claims claims = {
-        .asked = arena_alloc_array(granting->tree->arena, NUMBER_COUNT, sizeof(uint16_t)),
-        .given = arena_alloc_array(granting->tree->arena, NUMBER_COUNT, sizeof(uint16_t))};
+        .asked = arena_alloc_array(allocation->tree->arena, NUMBER_COUNT, sizeof(uint16_t)),
+        .given = arena_alloc_array(allocation->tree->arena, NUMBER_COUNT, sizeof(uint16_t))};
 
-    if (!granting->needs.has_node_ports) {
+    if (!allocation->needs.has_node_ports) {
         return;
     }
     if (claims.asked == NULL || claims.given == NULL) {
-        granting->err = ERR_NO_MEMORY;
+        allocation->err = ERR_NO_MEMORY;
         return;
     }
     memset(claims.asked, 0, NUMBER_COUNT * sizeof(uint16_t));
     memset(claims.given, 0, NUMBER_COUNT * sizeof(uint16_t));
-    note_had(granting, &claims);
-    give_ports(granting, &claims);
-    if (granting->needs.has_health_port && granting->err == ERR_OK) {
-        give_health_port(granting, &claims);
+    note_had(allocation, &claims);
+    give_ports(allocation, &claims);
+    if (allocation->needs.has_health_port && allocation->err == ERR_OK) {
+        give_health_port(allocation, &claims);
     }
 }
 
-void service_alloc_release_ports(struct granting *granting)
+void service_alloc_release_ports(struct allocation *allocation)
 {
-    const struct doc *ports = tree_at(granting->before, "ports");
+    const struct doc *ports = tree_at(allocation->before, "ports");
     bool is_seen[PORT_COUNT] = {false};
 
-    for (uint32_t i = 0; i <= tree_count(ports) && granting->err == ERR_OK; i++) {
-        int64_t number = i < tree_count(ports) ? tree_int(&ports->elements[i], "nodePort")
-                                               : tree_int(granting->before, "healthCheckNodePort");
+    for (uint32_t i = 0; i <= tree_count(ports) && allocation->err == ERR_OK; i++) {
+        int64_t number = i < tree_count(ports)
+                             ? tree_int(&ports->elements[i], "nodePort")
+                             : tree_int(allocation->before, "healthCheckNodePort");
         struct object_key key;
 
         if (!is_in_range(number) || is_seen[number - SYSTEM_PORTS_NODE_FIRST] ||
-            has_port(granting->spec, number)) {
+            has_port(allocation->spec, number)) {
             continue;
         }
         is_seen[number - SYSTEM_PORTS_NODE_FIRST] = true;
-        key = key_of(granting, number);
-        service_alloc_delete(granting, &key);
+        key = key_of(allocation, number);
+        service_alloc_delete(allocation, &key);
     }
 }
 

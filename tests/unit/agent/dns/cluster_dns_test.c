@@ -139,7 +139,7 @@ static void on_answered(void *data, const struct env_peer *from, struct bytes me
 
 static const char *ask(const char *name)
 {
-    const struct name_ask question = {.id = 1, .question = {name, NAME_A}};
+    const struct dns_ask question = {.id = 1, .question = {name, DNS_A}};
     struct buffer message;
 
     buffer_init(&message, DNS_MESSAGE_MAX);

@@ -30,15 +30,15 @@ static void what_is_not_there_differs_from_what_has_no_such_record(void **cmocka
 
     (void)cmocka_state;
     init(&rig);
-    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", NAME_AAAA), "NODATA");
-    assert_string_equal(dns_rig_ask(&rig, "default.svc.cluster.local", NAME_A), "NODATA");
-    assert_string_equal(dns_rig_ask(&rig, "wen.default.svc.cluster.local", NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "web.other.svc.cluster.local", NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "example.com.cluster.local", NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "example.com", NAME_A), "elsewhere");
-    assert_string_equal(dns_rig_ask(&rig, "notcluster.local", NAME_A), "elsewhere");
-    assert_string_equal(dns_rig_ask(&rig, "8.0.96.10.in-addr.arpa", NAME_PTR), "elsewhere");
-    assert_string_equal(dns_rig_ask(&rig, "", NAME_NS), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", DNS_AAAA), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "default.svc.cluster.local", DNS_A), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "wen.default.svc.cluster.local", DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "web.other.svc.cluster.local", DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "example.com.cluster.local", DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "example.com", DNS_A), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "notcluster.local", DNS_A), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "8.0.96.10.in-addr.arpa", DNS_PTR), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "", DNS_NS), "elsewhere");
     dns_rig_deinit(&rig);
 }
 
@@ -48,14 +48,14 @@ static void the_zone_tells_of_itself(void **cmocka_state)
 
     (void)cmocka_state;
     init(&rig);
-    assert_string_equal(dns_rig_ask(&rig, "dns-version.cluster.local", NAME_TXT), "1.1.0");
-    assert_string_equal(dns_rig_ask(&rig, "cluster.local", NAME_SOA), "ns.dns.cluster.local");
+    assert_string_equal(dns_rig_ask(&rig, "dns-version.cluster.local", DNS_TXT), "1.1.0");
+    assert_string_equal(dns_rig_ask(&rig, "cluster.local", DNS_SOA), "ns.dns.cluster.local");
     dns_rig_deinit(&rig);
 }
 
 static void an_external_name_is_followed_inside_and_left_to_others_outside(void **cmocka_state)
 {
-    struct name_question question = {"store.default.svc.cluster.local", NAME_A};
+    struct dns_question question = {"store.default.svc.cluster.local", DNS_A};
     struct dns_answer answer;
     struct dns_rig rig;
 
@@ -66,14 +66,14 @@ static void an_external_name_is_followed_inside_and_left_to_others_outside(void 
     assert_string_equal(answer.left, "db.example.com");
     assert_false(answer.has_authority);
     assert_string_equal(
-        dns_rig_ask(&rig, "alias.default.svc.cluster.local", NAME_A), "=web.default 10.96.0.7");
+        dns_rig_ask(&rig, "alias.default.svc.cluster.local", DNS_A), "=web.default 10.96.0.7");
     assert_string_equal(
-        dns_rig_ask(&rig, "alias.default.svc.cluster.local", NAME_CNAME), "=web.default");
+        dns_rig_ask(&rig, "alias.default.svc.cluster.local", DNS_CNAME), "=web.default");
     assert_string_equal(
-        dns_rig_ask(&rig, "lost.default.svc.cluster.local", NAME_A), "=gone.default NXDOMAIN");
+        dns_rig_ask(&rig, "lost.default.svc.cluster.local", DNS_A), "=gone.default NXDOMAIN");
     question.name = "circle.default.svc.cluster.local";
     assert_true(dns_answer_find(rig.table, &question, 0, 10, &rig.arena, &answer));
-    assert_int_equal(answer.code, NAME_FAILED);
+    assert_int_equal(answer.code, DNS_FAILED);
     dns_rig_deinit(&rig);
 }
 
@@ -84,19 +84,19 @@ static void a_pod_is_called_by_its_address(void **cmocka_state)
 
     (void)cmocka_state;
     init(&rig);
-    assert_string_equal(dns_rig_ask(&rig, "10-244-1-7." PODS, NAME_A), "10.244.1.7");
-    assert_string_equal(dns_rig_ask(&rig, "10-244-1-7." PODS, NAME_AAAA), "NODATA");
-    assert_string_equal(dns_rig_ask(&rig, "fd00--7." PODS, NAME_AAAA), "fd00::7");
-    assert_string_equal(dns_rig_ask(&rig, "10-244-1-777." PODS, NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "a.10-244-1-7." PODS, NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, PODS, NAME_A), "NODATA");
-    assert_string_equal(dns_rig_ask(&rig, "pod.cluster.local", NAME_A), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-7." PODS, DNS_A), "10.244.1.7");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-7." PODS, DNS_AAAA), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "fd00--7." PODS, DNS_AAAA), "fd00::7");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-777." PODS, DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "a.10-244-1-7." PODS, DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, PODS, DNS_A), "NODATA");
+    assert_string_equal(dns_rig_ask(&rig, "pod.cluster.local", DNS_A), "NODATA");
     dns_rig_deinit(&rig);
 }
 
 static void a_port_comes_with_the_address_behind_it(void **cmocka_state)
 {
-    const struct name_question question = {"_http._tcp.web.default.svc.cluster.local", NAME_SRV};
+    const struct dns_question question = {"_http._tcp.web.default.svc.cluster.local", DNS_SRV};
     struct dns_answer answer;
     struct dns_rig rig;
 
@@ -106,13 +106,13 @@ static void a_port_comes_with_the_address_behind_it(void **cmocka_state)
     assert_int_equal(answer.count, 1);
     assert_int_equal(answer.extra_count, 1);
     assert_string_equal(answer.lines[1].owner, "web.default.svc.cluster.local");
-    assert_int_equal(answer.lines[1].value->type, NAME_A);
+    assert_int_equal(answer.lines[1].value->type, DNS_A);
     dns_rig_deinit(&rig);
 }
 
 static void each_turn_another_address_stands_first_and_none_is_left_out(void **cmocka_state)
 {
-    const struct name_question question = {"db.default.svc.cluster.local", NAME_A};
+    const struct dns_question question = {"db.default.svc.cluster.local", DNS_A};
     struct dns_answer answer;
     struct dns_rig rig;
 

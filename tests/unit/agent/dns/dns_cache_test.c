@@ -11,15 +11,15 @@
 
 static const uint8_t seed[SIPHASH_KEY_SIZE];
 
-static struct name_ask ask(const char *name)
+static struct dns_ask ask(const char *name)
 {
-    return (struct name_ask){.question = {name, NAME_A}};
+    return (struct dns_ask){.question = {name, DNS_A}};
 }
 
 static void an_answer_is_given_until_its_time_is_over(void **cmocka_state)
 {
-    struct name_ask question = ask("example.com");
-    struct name_upstream upstream;
+    struct dns_ask question = ask("example.com");
+    struct dns_upstream upstream;
     struct dns_cache *cache;
 
     (void)cmocka_state;
@@ -29,7 +29,7 @@ static void an_answer_is_given_until_its_time_is_over(void **cmocka_state)
     assert_true(dns_cache_get(cache, &question, 10999, &upstream));
     assert_int_equal(upstream.age_s, 9);
     assert_true(bytes_are_equal(upstream.message, bytes_of_string("yes")));
-    question.flags = NAME_WANTS_DNSSEC;
+    question.flags = DNS_WANTS_DNSSEC;
     assert_false(dns_cache_get(cache, &question, 10999, &upstream));
     question.flags = 0;
     assert_false(dns_cache_get(cache, &question, 11000, &upstream));
@@ -40,9 +40,9 @@ static void an_answer_is_given_until_its_time_is_over(void **cmocka_state)
 
 static void what_was_not_asked_for_the_longest_makes_room(void **cmocka_state)
 {
-    struct name_upstream upstream;
+    struct dns_upstream upstream;
     struct dns_cache *cache;
-    struct name_ask question;
+    struct dns_ask question;
     char name[32];
 
     (void)cmocka_state;
@@ -64,9 +64,9 @@ static void what_was_not_asked_for_the_longest_makes_room(void **cmocka_state)
 static void large_answers_share_the_room_there_is(void **cmocka_state)
 {
     static const uint8_t large[DNS_MESSAGE_MAX];
-    struct name_upstream upstream;
+    struct dns_upstream upstream;
     struct dns_cache *cache;
-    struct name_ask question;
+    struct dns_ask question;
     char name[32];
     int count = 0;
 

@@ -15,7 +15,7 @@
 enum { UPSTREAMS = 2, WAITERS = 3 };
 
 struct wait {
-    struct name_waiter waiter;
+    struct dns_waiter waiter;
     int answered;
     int code;  /* -1: nobody has answered. */
     int count; /* Of records. */
@@ -28,7 +28,7 @@ struct rig {
     struct wait waits[WAITERS];
 };
 
-static void on_answered(struct name_waiter *waiter, const struct name_upstream *upstream)
+static void on_answered(struct dns_waiter *waiter, const struct dns_upstream *upstream)
 {
     struct wait *wait = LIST_ITEM(waiter, struct wait, waiter);
     ldns_pkt *packet = NULL;
@@ -79,9 +79,9 @@ static void run(struct rig *rig, uint64_t time_ms)
     env_sim_run_until(rig->sim, env_sim_now_ns(rig->sim) + time_ms * ENV_SIM_MS);
 }
 
-static struct name_ask ask(struct rig *rig, int wait, const char *name)
+static struct dns_ask ask(struct rig *rig, int wait, const char *name)
 {
-    struct name_ask question = {.question = {name, NAME_A}};
+    struct dns_ask question = {.question = {name, DNS_A}};
 
     assert_int_equal(
         dns_forwarder_ask(rig->forwarder, &question, &rig->waits[wait].waiter), ERR_OK);
@@ -90,8 +90,8 @@ static struct name_ask ask(struct rig *rig, int wait, const char *name)
 
 static void questions_that_are_alike_go_out_once_and_are_remembered(void **cmocka_state)
 {
-    struct name_upstream upstream;
-    struct name_ask question;
+    struct dns_upstream upstream;
+    struct dns_ask question;
     struct rig rig;
 
     (void)cmocka_state;
@@ -99,7 +99,7 @@ static void questions_that_are_alike_go_out_once_and_are_remembered(void **cmock
     (void)ask(&rig, 0, "7.example.com");
     question = ask(&rig, 1, "7.example.com");
     (void)ask(&rig, 2, "8.example.com");
-    name_waiter_leave(&rig.waits[2].waiter);
+    dns_waiter_leave(&rig.waits[2].waiter);
     run(&rig, 10);
     assert_int_equal(rig.waits[0].count + rig.waits[1].count, 2);
     assert_int_equal(rig.waits[2].answered, 0);
@@ -112,8 +112,8 @@ static void questions_that_are_alike_go_out_once_and_are_remembered(void **cmock
 
 static void that_there_is_no_such_name_is_remembered_too(void **cmocka_state)
 {
-    struct name_upstream upstream;
-    struct name_ask question;
+    struct dns_upstream upstream;
+    struct dns_ask question;
     struct rig rig;
 
     (void)cmocka_state;
@@ -135,7 +135,7 @@ static void the_next_one_is_asked_where_one_is_silent_and_first_from_then_on(voi
     init(&rig, 2);
     rig.upstreams[0].mood = UPSTREAM_SILENT;
     (void)ask(&rig, 0, "7.example.com");
-    run(&rig, NAME_TRY_MS - 10);
+    run(&rig, DNS_TRY_MS - 10);
     assert_int_equal(rig.waits[0].answered, 0);
     run(&rig, 20);
     assert_int_equal(rig.waits[0].answered, 1);
@@ -172,13 +172,13 @@ static void where_nobody_answers_the_question_ends(void **cmocka_state)
     init(&rig, 1);
     rig.upstreams[0].mood = UPSTREAM_SILENT;
     (void)ask(&rig, 0, "7.example.com");
-    run(&rig, NAME_TRIES_MAX * NAME_TRY_MS + 10);
+    run(&rig, DNS_TRIES_MAX * DNS_TRY_MS + 10);
     assert_int_equal(rig.waits[0].answered, 1);
     assert_int_equal(rig.waits[0].code, -1);
-    assert_int_equal(rig.upstreams[0].asked, NAME_TRIES_MAX);
+    assert_int_equal(rig.upstreams[0].asked, DNS_TRIES_MAX);
     dns_forwarder_set_resolvers(rig.forwarder, NULL, 0);
     assert_int_equal(
-        dns_forwarder_ask(rig.forwarder, &(struct name_ask){.question = {"7.example.com", NAME_A}},
+        dns_forwarder_ask(rig.forwarder, &(struct dns_ask){.question = {"7.example.com", DNS_A}},
             &rig.waits[0].waiter),
         ERR_UNAVAILABLE);
     deinit(&rig);
@@ -199,17 +199,17 @@ static void what_has_no_room_in_a_datagram_comes_over_a_stream(void **cmocka_sta
 
 static void only_so_many_questions_are_open_at_a_time(void **cmocka_state)
 {
-    static struct name_waiter waiters[NAME_ERRANDS_MAX + 1];
+    static struct dns_waiter waiters[DNS_LOOKUPS_MAX + 1];
     struct rig rig;
 
     (void)cmocka_state;
     init(&rig, 1);
-    for (int i = 0; i <= NAME_ERRANDS_MAX; i++) {
+    for (int i = 0; i <= DNS_LOOKUPS_MAX; i++) {
         char name[32];
         snprintf(name, sizeof name, "%d.example.com", i);
         assert_int_equal(dns_forwarder_ask(rig.forwarder,
-                             &(struct name_ask){.question = {name, NAME_A}}, &waiters[i]),
-            i < NAME_ERRANDS_MAX ? ERR_OK : ERR_TOO_MANY);
+                             &(struct dns_ask){.question = {name, DNS_A}}, &waiters[i]),
+            i < DNS_LOOKUPS_MAX ? ERR_OK : ERR_TOO_MANY);
     }
     deinit(&rig);
 }

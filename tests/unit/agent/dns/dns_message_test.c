@@ -17,7 +17,7 @@ enum { PODS = 200 };
 
 struct talk {
     struct dns_rig rig;
-    struct name_query query;
+    struct dns_query query;
     struct buffer message, reply;
 };
 
@@ -33,18 +33,18 @@ static void talk_init(struct talk *talk)
 
 static void talk_deinit(struct talk *talk)
 {
-    name_query_deinit(&talk->query);
+    dns_query_deinit(&talk->query);
     buffer_deinit(&talk->message);
     buffer_deinit(&talk->reply);
     dns_rig_deinit(&talk->rig);
 }
 
 /* A query as `dns_message_ask()` writes them. */
-static void ask(struct talk *talk, const char *name, enum name_type type)
+static void ask(struct talk *talk, const char *name, enum dns_type type)
 {
-    const struct name_ask question = {.id = 4711, .question = {name, (uint16_t)type}};
+    const struct dns_ask question = {.id = 4711, .question = {name, (uint16_t)type}};
 
-    name_query_deinit(&talk->query);
+    dns_query_deinit(&talk->query);
     assert_int_equal(dns_message_ask(&question, &talk->message), ERR_OK);
 }
 
@@ -59,8 +59,8 @@ static ldns_pkt *answer(struct talk *talk, size_t size_max)
     struct dns_answer found;
     ldns_pkt *packet = NULL;
     bool is_ours =
-        talk->query.refusal == NAME_FOUND && dns_answer_find(talk->rig.table, &talk->query.question,
-                                                 0, DNS_ANSWER_LINES_MAX, &talk->rig.arena, &found);
+        talk->query.refusal == DNS_FOUND && dns_answer_find(talk->rig.table, &talk->query.question,
+                                                0, DNS_ANSWER_LINES_MAX, &talk->rig.arena, &found);
 
     assert_int_equal(
         dns_message_write(&talk->query, is_ours ? &found : NULL, NULL, 42, size_max, &talk->reply),
@@ -87,11 +87,11 @@ static void an_answer_keeps_the_letters_of_the_question(void **cmocka_state)
 
     (void)cmocka_state;
     talk_init(&talk);
-    ask(&talk, "_http._tcp." WEB, NAME_SRV);
+    ask(&talk, "_http._tcp." WEB, DNS_SRV);
     talk.message.base[14] = 'H';
     decode(&talk);
     assert_string_equal(talk.query.name, "_http._tcp." WEB);
-    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    reply = answer(&talk, DNS_DATAGRAM_MIN);
     assert_true(ldns_pkt_aa(reply));
     assert_record(
         ldns_pkt_answer(reply), 0, "_Http._tcp." WEB ".\t5\tIN\tSRV\t0 100 80 " WEB ".\n");
@@ -107,9 +107,9 @@ static void what_is_not_there_comes_with_the_zones_authority(void **cmocka_state
 
     (void)cmocka_state;
     talk_init(&talk);
-    ask(&talk, "x." WEB, NAME_A);
+    ask(&talk, "x." WEB, DNS_A);
     decode(&talk);
-    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    reply = answer(&talk, DNS_DATAGRAM_MIN);
     assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_NXDOMAIN);
     assert_record(ldns_pkt_authority(reply), 0,
         "cluster.local.\t5\tIN\tSOA\tns.dns.cluster.local. hostmaster.cluster.local. 42 7200 1800 "
@@ -137,10 +137,10 @@ static void what_does_not_fit_is_left_out_and_the_reply_says_so(void **cmocka_st
     dns_rig_set(&talk.rig, "{kind: Service, metadata: {namespace: default, name: db}, "
                            "spec: {clusterIP: None}}");
     dns_rig_set(&talk.rig, slice);
-    ask(&talk, "db.default.svc.cluster.local", NAME_A);
+    ask(&talk, "db.default.svc.cluster.local", DNS_A);
     decode(&talk);
-    assert_int_equal(talk.query.room, NAME_DATAGRAM_MAX);
-    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    assert_int_equal(talk.query.room, DNS_DATAGRAM_MAX);
+    reply = answer(&talk, DNS_DATAGRAM_MIN);
     assert_true(ldns_pkt_tc(reply));
     assert_in_range(ldns_pkt_ancount(reply), 25, 29);
     ldns_pkt_free(reply);
@@ -160,22 +160,22 @@ static void what_cannot_be_answered_is_refused_and_a_reply_is_none(void **cmocka
     talk_init(&talk);
     ask(&talk, WEB, 252); /* A transfer of the zone. */
     decode(&talk);
-    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    reply = answer(&talk, DNS_DATAGRAM_MIN);
     assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_REFUSED);
     ldns_pkt_free(reply);
-    ask(&talk, WEB, NAME_A);
+    ask(&talk, WEB, DNS_A);
     talk.message.base[talk.message.size - 5] = 1; /* The version of EDNS. */
     decode(&talk);
-    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    reply = answer(&talk, DNS_DATAGRAM_MIN);
     assert_int_equal(ldns_pkt_edns_extended_rcode(reply), 1);
     ldns_pkt_free(reply);
-    ask(&talk, WEB, NAME_A);
+    ask(&talk, WEB, DNS_A);
     talk.message.size = 20;
     decode(&talk);
-    reply = answer(&talk, NAME_DATAGRAM_MIN);
+    reply = answer(&talk, DNS_DATAGRAM_MIN);
     assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_FORMERR);
     ldns_pkt_free(reply);
-    name_query_deinit(&talk.query);
+    dns_query_deinit(&talk.query);
     assert_int_equal(dns_message_decode(buffer_bytes(&talk.reply), &talk.query), ERR_MALFORMED);
     assert_int_equal(dns_message_decode(bytes_of("short", 5), &talk.query), ERR_MALFORMED);
     talk_deinit(&talk);
@@ -211,9 +211,9 @@ static void an_upstreams_answer_grows_old(void **cmocka_state)
 {
     const char *const records[] = {
         "db.example.com. 300 IN CNAME a.example.com.", "a.example.com. 60 IN A 192.0.2.1", NULL};
-    const struct name_ask question = {.id = 4711, .question = {"db.example.com", NAME_A}};
-    struct name_upstream upstream = {.age_s = 20};
-    struct name_facts facts;
+    const struct dns_ask question = {.id = 4711, .question = {"db.example.com", DNS_A}};
+    struct dns_upstream upstream = {.age_s = 20};
+    struct dns_facts facts;
     struct buffer reply;
     struct talk talk;
     ldns_pkt *packet;
@@ -221,7 +221,7 @@ static void an_upstreams_answer_grows_old(void **cmocka_state)
     (void)cmocka_state;
     talk_init(&talk);
     buffer_init(&reply, DNS_MESSAGE_MAX);
-    ask(&talk, "db.example.com", NAME_A);
+    ask(&talk, "db.example.com", DNS_A);
     decode(&talk);
     make_upstream(&talk, records, 0);
     upstream.message = buffer_bytes(&talk.reply);
@@ -241,16 +241,16 @@ static void that_there_is_nothing_holds_as_long_as_the_authority_says(void **cmo
     const char *const records[] = {
         "example.com. 900 IN SOA ns.example.com. a.example.com. 1 2 3 4 30", NULL};
     const char *const none[] = {NULL};
-    struct name_ask question = {.id = 4711, .question = {"x.example.com", NAME_A}};
-    struct name_facts facts;
+    struct dns_ask question = {.id = 4711, .question = {"x.example.com", DNS_A}};
+    struct dns_facts facts;
     struct talk talk;
 
     (void)cmocka_state;
     talk_init(&talk);
-    ask(&talk, "x.example.com", NAME_A);
+    ask(&talk, "x.example.com", DNS_A);
     make_upstream(&talk, records, LDNS_RCODE_NXDOMAIN);
     assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
-    assert_int_equal(facts.code, NAME_UNKNOWN);
+    assert_int_equal(facts.code, DNS_UNKNOWN);
     assert_int_equal(facts.ttl_s, 30);
     make_upstream(&talk, none, LDNS_RCODE_NXDOMAIN);
     assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
@@ -261,7 +261,7 @@ static void that_there_is_nothing_holds_as_long_as_the_authority_says(void **cmo
     question.id++;
     assert_int_equal(
         dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_MALFORMED);
-    question = (struct name_ask){.id = 4711, .question = {"y.example.com", NAME_A}};
+    question = (struct dns_ask){.id = 4711, .question = {"y.example.com", DNS_A}};
     assert_int_equal(
         dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_MALFORMED);
     talk_deinit(&talk);
@@ -269,17 +269,17 @@ static void that_there_is_nothing_holds_as_long_as_the_authority_says(void **cmo
 
 static void names_of_any_bytes_go_to_upstreams_and_back(void **cmocka_state)
 {
-    const struct name_ask bad = {.question = {"a..b", NAME_A}};
+    const struct dns_ask bad = {.question = {"a..b", DNS_A}};
     struct talk talk;
 
     (void)cmocka_state;
     talk_init(&talk);
-    ask(&talk, "my\\032printer\\046\\255.example.com", NAME_A);
+    ask(&talk, "my\\032printer\\046\\255.example.com", DNS_A);
     decode(&talk);
     assert_string_equal(talk.query.name, "my\\032printer\\046\\255.example.com");
     assert_int_equal(talk.message.base[12], 12);
     assert_int_equal(dns_message_ask(&bad, &talk.message), ERR_INVALID);
-    ask(&talk, "", NAME_NS); /* The root. */
+    ask(&talk, "", DNS_NS); /* The root. */
     decode(&talk);
     assert_string_equal(talk.query.name, "");
     talk_deinit(&talk);

@@ -28,7 +28,7 @@ static struct buffer question; /* With its length before it. */
 
 static int setup(void **cmocka_state)
 {
-    const struct name_ask ask = {.id = 1, .question = {"web.default.svc.cluster.local", NAME_A}};
+    const struct dns_ask ask = {.id = 1, .question = {"web.default.svc.cluster.local", DNS_A}};
     struct dns_server_options options = {.address = "node:53"};
     struct buffer message;
     uint8_t length[LENGTH_SIZE];

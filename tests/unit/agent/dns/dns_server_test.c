@@ -130,7 +130,7 @@ static void deinit(struct rig *rig)
 /* Send a question and let `time_ms` pass. */
 static void ask(struct rig *rig, const char *name, uint64_t time_ms)
 {
-    const struct name_ask question = {.id = 1, .question = {name, NAME_A}};
+    const struct dns_ask question = {.id = 1, .question = {name, DNS_A}};
     uint8_t length[LENGTH_SIZE];
 
     assert_int_equal(dns_message_ask(&question, &rig->message), ERR_OK);
@@ -203,7 +203,7 @@ static void without_resolvers_only_the_clusters_names_are_answered(void **cmocka
     assert_int_equal(rig.replies, 0);
     ask(&rig, "web.default.svc.cluster.local", 10);
     assert_int_equal(rig.replies, 1);
-    run(&rig, NAME_TRIES_MAX * NAME_TRY_MS);
+    run(&rig, DNS_TRIES_MAX * DNS_TRY_MS);
     assert_int_equal(rig.replies, 2);
     assert_int_equal(ldns_pkt_get_rcode(rig.reply), LDNS_RCODE_SERVFAIL);
     ask(&rig, "9.example.com", 10); /* Is open at the end. */

@@ -70,9 +70,9 @@ static void names_are_there_before_the_cluster_has_told_of_them(void **cmocka_st
     close_store(&rig, store);
     (void)env_sim_host_reboot(host);
     store = open_store(&rig);
-    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", NAME_A), "10.96.0.7");
-    assert_string_equal(dns_rig_ask(&rig, "7.0.96.10.in-addr.arpa", NAME_PTR), "web.default");
-    assert_string_equal(dns_rig_ask(&rig, "gone.default.svc.cluster.local", NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", DNS_A), "10.96.0.7");
+    assert_string_equal(dns_rig_ask(&rig, "7.0.96.10.in-addr.arpa", DNS_PTR), "web.default");
+    assert_string_equal(dns_rig_ask(&rig, "gone.default.svc.cluster.local", DNS_A), "NXDOMAIN");
     close_store(&rig, store);
 }
 
@@ -88,10 +88,10 @@ static void what_the_cluster_does_not_confirm_goes(void **cmocka_state)
     close_store(&rig, store);
     for (int i = 0; i < 2; i++) { /* The second time it is not in the file any more. */
         store = open_store(&rig);
-        assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", NAME_A),
+        assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", DNS_A),
             i == 0 ? "10.96.0.7" : "NXDOMAIN");
         dns_table_settle(rig.table);
-        assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", NAME_A), "NXDOMAIN");
+        assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", DNS_A), "NXDOMAIN");
         run();
         close_store(&rig, store);
     }
@@ -118,14 +118,14 @@ static void a_damaged_file_counts_up_to_the_damage_and_is_written_anew(void **cm
     assert_int_equal(env_file_write(file, size - 2, &damage, 1), ERR_OK);
     env_file_close(&file);
     store = open_store(&rig);
-    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", NAME_A), "10.96.0.7");
-    assert_string_equal(dns_rig_ask(&rig, "late.default.svc.cluster.local", NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "web.default.svc.cluster.local", DNS_A), "10.96.0.7");
+    assert_string_equal(dns_rig_ask(&rig, "late.default.svc.cluster.local", DNS_A), "NXDOMAIN");
     dns_rig_set(&rig, "{kind: Service, metadata: {namespace: default, name: new}, "
                       "spec: {clusterIP: 10.96.0.9}}");
     run();
     close_store(&rig, store);
     store = open_store(&rig);
-    assert_string_equal(dns_rig_ask(&rig, "new.default.svc.cluster.local", NAME_A), "10.96.0.9");
+    assert_string_equal(dns_rig_ask(&rig, "new.default.svc.cluster.local", DNS_A), "10.96.0.9");
     close_store(&rig, store);
 }
 

@@ -32,20 +32,20 @@ static void a_service_has_its_address_its_named_ports_and_the_way_back(void **cm
                              "{name: http, port: 80, protocol: TCP}, {port: 81, protocol: TCP}, "
                              "{name: DNS, port: 53, protocol: UDP}]"));
 #define WEB "web.default.svc.cluster.local"
-    assert_string_equal(dns_rig_ask(&rig, WEB, NAME_A), "10.96.0.7");
-    assert_string_equal(dns_rig_ask(&rig, WEB, NAME_AAAA), "fd00::7");
-    assert_string_equal(dns_rig_ask(&rig, "_http._tcp." WEB, NAME_SRV), "80:web.default");
-    assert_string_equal(dns_rig_ask(&rig, "_dns._udp." WEB, NAME_SRV), "53:web.default");
-    assert_string_equal(dns_rig_ask(&rig, "_dns._tcp." WEB, NAME_SRV), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "7.0.96.10.in-addr.arpa", NAME_PTR), "web.default");
+    assert_string_equal(dns_rig_ask(&rig, WEB, DNS_A), "10.96.0.7");
+    assert_string_equal(dns_rig_ask(&rig, WEB, DNS_AAAA), "fd00::7");
+    assert_string_equal(dns_rig_ask(&rig, "_http._tcp." WEB, DNS_SRV), "80:web.default");
+    assert_string_equal(dns_rig_ask(&rig, "_dns._udp." WEB, DNS_SRV), "53:web.default");
+    assert_string_equal(dns_rig_ask(&rig, "_dns._tcp." WEB, DNS_SRV), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "7.0.96.10.in-addr.arpa", DNS_PTR), "web.default");
     assert_string_equal(dns_rig_ask(&rig,
                             "7.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f."
                             "ip6.arpa",
-                            NAME_PTR),
+                            DNS_PTR),
         "web.default");
     dns_rig_drop_service(&rig, "default/web");
-    assert_string_equal(dns_rig_ask(&rig, WEB, NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "7.0.96.10.in-addr.arpa", NAME_PTR), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, WEB, DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "7.0.96.10.in-addr.arpa", DNS_PTR), "elsewhere");
     dns_rig_deinit(&rig);
 }
 
@@ -64,18 +64,18 @@ static void a_headless_service_has_its_ready_endpoints(void **cmocka_state)
     (void)cmocka_state;
     dns_rig_init(&rig);
     dns_rig_set(&rig, DB_SLICE); /* Whichever comes first. */
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "NXDOMAIN");
     dns_rig_set(&rig, SERVICE("db", "clusterIP: None"));
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.244.1.1 10.244.1.2");
-    assert_string_equal(dns_rig_ask(&rig, "db-0." DB, NAME_A), "10.244.1.1");
-    assert_string_equal(dns_rig_ask(&rig, "10-244-1-2." DB, NAME_A), "10.244.1.2");
-    assert_string_equal(dns_rig_ask(&rig, "db-2." DB, NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "_sql._tcp." DB, NAME_SRV),
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.244.1.1 10.244.1.2");
+    assert_string_equal(dns_rig_ask(&rig, "db-0." DB, DNS_A), "10.244.1.1");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-2." DB, DNS_A), "10.244.1.2");
+    assert_string_equal(dns_rig_ask(&rig, "db-2." DB, DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "_sql._tcp." DB, DNS_SRV),
         "5432:db-0.db.default 5432:10-244-1-2.db.default");
-    assert_string_equal(dns_rig_ask(&rig, "1.1.244.10.in-addr.arpa", NAME_PTR), "db-0.db.default");
-    assert_string_equal(dns_rig_ask(&rig, "3.1.244.10.in-addr.arpa", NAME_PTR), "elsewhere");
+    assert_string_equal(dns_rig_ask(&rig, "1.1.244.10.in-addr.arpa", DNS_PTR), "db-0.db.default");
+    assert_string_equal(dns_rig_ask(&rig, "3.1.244.10.in-addr.arpa", DNS_PTR), "elsewhere");
     dns_rig_drop_slice(&rig, "default/db-1");
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "NXDOMAIN");
     dns_rig_deinit(&rig);
 }
 
@@ -88,9 +88,9 @@ static void a_service_may_ask_for_endpoints_that_are_not_ready(void **cmocka_sta
     dns_rig_set(&rig, SERVICE("db", "clusterIP: None"));
     dns_rig_set(&rig, DB_SLICE);
     dns_rig_set(&rig, SERVICE("db", "clusterIP: None, publishNotReadyAddresses: true"));
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.244.1.1 10.244.1.2 10.244.1.3");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.244.1.1 10.244.1.2 10.244.1.3");
     dns_rig_set(&rig, SERVICE("db", "clusterIP: None"));
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.244.1.1 10.244.1.2");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.244.1.1 10.244.1.2");
     dns_rig_deinit(&rig);
 }
 
@@ -102,10 +102,10 @@ static void endpoints_with_a_hostname_are_reached_by_it_also_behind_an_address(v
     dns_rig_init(&rig);
     dns_rig_set(&rig, SERVICE("db", "clusterIP: 10.96.0.9"));
     dns_rig_set(&rig, DB_SLICE);
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.96.0.9");
-    assert_string_equal(dns_rig_ask(&rig, "db-0." DB, NAME_A), "10.244.1.1");
-    assert_string_equal(dns_rig_ask(&rig, "10-244-1-2." DB, NAME_A), "NXDOMAIN");
-    assert_string_equal(dns_rig_ask(&rig, "_sql._tcp." DB, NAME_SRV), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.96.0.9");
+    assert_string_equal(dns_rig_ask(&rig, "db-0." DB, DNS_A), "10.244.1.1");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-2." DB, DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "_sql._tcp." DB, DNS_SRV), "NXDOMAIN");
     dns_rig_deinit(&rig);
 }
 
@@ -118,11 +118,11 @@ static void an_endpoint_in_two_slices_is_told_once_until_both_are_gone(void **cm
     dns_rig_set(&rig, SERVICE("db", "clusterIP: None"));
     dns_rig_set(&rig, SLICE("db-1", "db", "endpoints: [{addresses: [10.244.1.1]}]"));
     dns_rig_set(&rig, SLICE("db-2", "db", "endpoints: [{addresses: [10.244.1.1]}]"));
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.244.1.1");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.244.1.1");
     dns_rig_drop_slice(&rig, "default/db-1");
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.244.1.1");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.244.1.1");
     dns_rig_set(&rig, SLICE("db-2", "other", "endpoints: [{addresses: [10.244.1.1]}]"));
-    assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "NXDOMAIN");
     dns_rig_deinit(&rig);
 }
 
@@ -134,8 +134,8 @@ static void the_servers_own_name_follows_its_service(void **cmocka_state)
     dns_rig_init(&rig);
     dns_rig_set(&rig, "{kind: Service, metadata: {namespace: kube-system, name: kube-dns}, "
                       "spec: {clusterIP: 10.96.0.10}}");
-    assert_string_equal(dns_rig_ask(&rig, NAME_DOMAIN, NAME_NS), "ns.dns.cluster.local");
-    assert_string_equal(dns_rig_ask(&rig, "ns.dns.cluster.local", NAME_A), "10.96.0.10");
+    assert_string_equal(dns_rig_ask(&rig, DNS_DOMAIN, DNS_NS), "ns.dns.cluster.local");
+    assert_string_equal(dns_rig_ask(&rig, "ns.dns.cluster.local", DNS_A), "10.96.0.10");
     dns_rig_deinit(&rig);
 }
 
@@ -158,7 +158,7 @@ static void without_memory_an_object_has_fewer_records_and_the_next_change_mends
         (void)!dns_table_set_service(rig.table, bytes_of_string("default/db"), &headless);
         has_failed = alloc_fault_end();
         dns_rig_set(&rig, SERVICE("db", "clusterIP: None"));
-        assert_string_equal(dns_rig_ask(&rig, DB, NAME_A), "10.244.1.1 10.244.1.2");
+        assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.244.1.1 10.244.1.2");
         alloc_fault_after(i);
         (void)!dns_table_set_slice(rig.table, bytes_of_string("default/db-1"), &slice);
         has_failed = alloc_fault_end() || has_failed;
@@ -202,7 +202,7 @@ static void assert_same_records(const struct dns_table *a, const struct dns_tabl
     assert_int_equal(zone->records.count, dns_table_zone(b)->records.count);
     assert_int_equal(zone->entries.count, dns_table_zone(b)->entries.count);
     while (map_next(&zone->records, &cursor, &key, &value)) {
-        const struct name_record *record = value;
+        const struct dns_record *record = value;
         assert_non_null(dns_zone_match(dns_table_zone(b), record->entry->name, &record->value));
     }
 }
@@ -270,10 +270,10 @@ static void one_namespace_cannot_fill_the_zone(void **cmocka_state)
         assert_int_equal(set_large_slice(&rig, &arena, key), ERR_TOO_MANY);
     }
     assert_string_equal(
-        dns_rig_ask(&rig, "10-1-3-232.db.default.svc.cluster.local", NAME_A), "10.1.3.232");
+        dns_rig_ask(&rig, "10-1-3-232.db.default.svc.cluster.local", DNS_A), "10.1.3.232");
     dns_rig_set(&rig, "{kind: Service, metadata: {namespace: other, name: web}, spec: "
                       "{clusterIP: 10.96.0.7}}");
-    assert_string_equal(dns_rig_ask(&rig, "web.other.svc.cluster.local", NAME_A), "10.96.0.7");
+    assert_string_equal(dns_rig_ask(&rig, "web.other.svc.cluster.local", DNS_A), "10.96.0.7");
     dns_rig_drop_slice(&rig, "default/db-0");
     dns_rig_set(&rig, SERVICE("web", "clusterIP: 10.96.0.8"));
     dns_rig_deinit(&rig);

@@ -12,13 +12,13 @@
 
 static const uint8_t seed[SIPHASH_KEY_SIZE];
 
-static const struct name_value address = {.type = NAME_A, .address = {10, 96, 0, 10}};
-static const struct name_value other = {.type = NAME_A, .address = {10, 96, 0, 11}};
+static const struct dns_value address = {.type = DNS_A, .address = {10, 96, 0, 10}};
+static const struct dns_value other = {.type = DNS_A, .address = {10, 96, 0, 11}};
 
-static struct name_record *add(
-    struct dns_zone *zone, const char *name, const struct name_value *value)
+static struct dns_record *add(
+    struct dns_zone *zone, const char *name, const struct dns_value *value)
 {
-    struct name_record *record = NULL;
+    struct dns_record *record = NULL;
 
     assert_int_equal(dns_zone_add(zone, name, value, &record), ERR_OK);
     return record;
@@ -26,14 +26,14 @@ static struct name_record *add(
 
 static void a_name_is_there_as_long_as_something_stands_at_it_or_below(void **cmocka_state)
 {
-    struct name_record *web, *port;
+    struct dns_record *web, *port;
     struct dns_zone zone;
 
     (void)cmocka_state;
     dns_zone_init(&zone, seed);
     web = add(&zone, "web.cluster.local", &address);
     port = add(&zone, "_http._tcp.web.cluster.local",
-        &(struct name_value){.type = NAME_SRV, .number = 80, .target = "web.cluster.local"});
+        &(struct dns_value){.type = DNS_SRV, .number = 80, .target = "web.cluster.local"});
     assert_int_equal(dns_zone_find(&zone, "web.cluster.local")->count, 1);
     assert_int_equal(dns_zone_find(&zone, "_tcp.web.cluster.local")->count, 0);
     assert_null(dns_zone_find(&zone, "eb.cluster.local"));
@@ -48,8 +48,8 @@ static void a_name_is_there_as_long_as_something_stands_at_it_or_below(void **cm
 
 static void a_record_with_two_reasons_is_one_and_goes_with_the_last(void **cmocka_state)
 {
-    struct name_record *first, *second, *third;
-    const struct name_entry *entry;
+    struct dns_record *first, *second, *third;
+    const struct dns_entry *entry;
     struct dns_zone zone;
 
     (void)cmocka_state;
@@ -70,7 +70,7 @@ static void a_record_with_two_reasons_is_one_and_goes_with_the_last(void **cmock
 
 static void without_memory_the_zone_stays_as_it_was(void **cmocka_state)
 {
-    struct name_record *record;
+    struct dns_record *record;
     struct dns_zone zone;
     enum err err = ERR_NO_MEMORY;
 

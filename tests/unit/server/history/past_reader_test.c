@@ -12,7 +12,7 @@
 
 static int answers;
 
-static void on_recalled(struct core_read_past *past_read)
+static void on_past_read(struct core_read_past *past_read)
 {
     (void)past_read;
     answers++;
@@ -38,7 +38,7 @@ static void a_revision_is_recalled_with_its_time(void **cmocka_state)
         struct core_read_past asked = {.when.revision = cases[i].revision,
             .namespace = bytes_of_string("one"),
             .home = rig.env,
-            .on_done = on_recalled};
+            .on_done = on_past_read};
 
         assert_int_equal(past_reader_ask(host, &asked), ERR_OK);
         posix_world_run_until(&rig.world, &answers, i + 1);
