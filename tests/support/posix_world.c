@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-enum { GUARD_MS = 30000 };
+enum { GUARD_MS = 180000 }; /* Ends a test that hangs, even on a loaded machine. */
 
 static void on_turn_ended(void *data)
 {

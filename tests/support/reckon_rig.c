@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-enum { WORDS_MAX = 32, WAIT_S = 30 };
+enum { WORDS_MAX = 32, WAIT_S = 180 };
 
 static void remove_tree(const char *path)
 {

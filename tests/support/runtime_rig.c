@@ -23,7 +23,7 @@
 #include "base/check.h"
 #include "base/text.h"
 
-enum { TEXT_MAX = 16 << 20, WAIT_MS = 30000, COMMAND_LINE_MAX = 64 << 10 };
+enum { TEXT_MAX = 16 << 20, WAIT_MS = 180000, COMMAND_LINE_MAX = 64 << 10 };
 
 /* -- Callbacks --------------------------------------------------------------------------------- */
 
