@@ -155,6 +155,9 @@ static enum err read_newest(void *data, struct core_read *read)
 {
     struct api_rig *rig = data;
 
+    if (rig->leader != NULL) {
+        snprintf(read->leader, sizeof read->leader, "%s", rig->leader);
+    }
     if (rig->read_refusal != ERR_OK) {
         return rig->read_refusal;
     }

@@ -30,6 +30,7 @@ struct api_rig {
     struct buffer access;     /* The last command that said what somebody was let into. */
     enum err propose_refusal; /* What the next proposals are refused with; ERR_OK: none. */
     enum err read_refusal;    /* The same of reads. */
+    const char *leader;       /* Where a read refused with ERR_NO_SPACE is redirected; or NULL. */
     unsigned rivals;          /* So many proposals come too late: others changed something first. */
     bool is_alone;            /* No read has to ask the core thread. */
     struct view *past;        /* What is recalled as of its revision; NULL: nothing is kept. */

@@ -99,7 +99,6 @@ static void a_leader_with_a_full_disk_hands_over(void **cmocka_state)
     assert_int_equal(read_at(full, 406), ERR_OK);
 }
 
-/* After a burst the leader has entries that the followers dropped for lack of room. */
 static void assert_reads_survive(size_t count, bool is_burst)
 {
     struct rig_server *leader = begin(count, is_burst ? 14u << 20 : 1u << 20);
@@ -151,6 +150,28 @@ static void the_same_after_a_burst_of_writes(void **cmocka_state)
     assert_reads_survive(3, true);
 }
 
+/* No journal has a second file, so each has only its reserve left. */
+static void a_new_leader_serves_reads_from_the_reserve(void **cmocka_state)
+{
+    struct rig_server *leader;
+    enum err failure;
+
+    (void)cmocka_state;
+    replica_rig_init(&rig, 3, 0);
+    for (size_t i = 0; i < 3; i++) {
+        rig.servers[i].journal_size = 14u << 20;
+        rig_start(&rig.servers[i], 3);
+        fill_disk(&rig.servers[i], true);
+    }
+    rig_run_ms(&rig, 3000);
+    leader = rig_leader(&rig);
+    assert_int_equal(store_room(leader->store), 0);
+    assert_int_equal(write_some(leader, 1, &failure), 0);
+    rig_crash(leader, ENV_SIM_POWER_LOST);
+    rig_run_ms(&rig, 3000);
+    assert_int_equal(read_at(&rig.servers[leader->id % 3], 0), ERR_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -159,6 +180,7 @@ int main(void)
             a_lone_server_starts_and_reads_on_a_full_disk, NULL, teardown),
         cmocka_unit_test_setup_teardown(a_cluster_starts_and_reads_on_full_disks, NULL, teardown),
         cmocka_unit_test_setup_teardown(the_same_after_a_burst_of_writes, NULL, teardown),
+        cmocka_unit_test_setup_teardown(a_new_leader_serves_reads_from_the_reserve, NULL, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -235,6 +235,33 @@ static void servers_are_known_by_the_name_in_their_certificate(void **cmocka_sta
     ask_with_tls("system:node:evil", ERR_UNAUTHORIZED);
 }
 
+/* The redirect is not followed: the client knows the servers, and tries the next one. */
+static void a_request_to_a_server_with_a_full_disk_is_retried(void **cmocka_state)
+{
+    struct api_rig rig;
+    struct api_client *client;
+    struct heard heard = {0};
+    struct api_ask request = {.method = "GET",
+        .target = "/api/v1/namespaces",
+        .timeout_ms = 600000,
+        .on_answered = on_answered,
+        .data = &heard};
+
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    rig.read_refusal = ERR_NO_SPACE;
+    rig.leader = "leader.example";
+    client = make_client(rig.world.env, NULL, front_address(rig.front), NULL);
+    assert_int_equal(api_client_ask(client, &request, NULL), ERR_OK);
+    posix_world_run_for(&rig.world, 200);
+    assert_int_equal(heard.answers, 0);
+    rig.read_refusal = ERR_OK;
+    posix_world_run_until(&rig.world, &heard.answers, 1);
+    assert_int_equal(heard.result, ERR_OK);
+    api_client_destroy(&client);
+    api_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +270,7 @@ int main(void)
         cmocka_unit_test(a_server_that_says_nothing_is_left),
         cmocka_unit_test(a_stream_gives_lines_until_it_is_canceled),
         cmocka_unit_test(servers_are_known_by_the_name_in_their_certificate),
+        cmocka_unit_test(a_request_to_a_server_with_a_full_disk_is_retried),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
