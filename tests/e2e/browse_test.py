@@ -168,7 +168,7 @@ def read_long_table(here, view):
     view.press("End")
     view.wait_for("521 as of then.")
     view.press("End")
-    view.wait("return /gone since\\s+m519/.test(document.body.innerText)")
+    view.wait("return /deleted since\\s+m519/.test(document.body.innerText)")
 
 
 def see_an_account(here, view):
