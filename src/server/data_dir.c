@@ -34,12 +34,26 @@ static enum err make_dir(struct env *env, const char *path, struct error *error)
     return ERR_OK;
 }
 
+/* Create the directories that lead to `dir`. A failure shows when `dir` itself is created. */
+static void make_parents(struct env *env, const char *dir)
+{
+    char parent[PATH_MAX];
+
+    for (size_t i = 1; dir[i - 1] != '\0' && i < sizeof parent; i++) {
+        if (dir[i] == '/') {
+            snprintf(parent, sizeof parent, "%.*s", (int)i, dir);
+            (void)!env_dir_make(env, parent);
+        }
+    }
+}
+
 enum err data_dir_make(struct env *env, const char *dir, struct error *error)
 {
     char path[PATH_MAX];
     enum err err = make_path(path, dir, "pki", error);
 
     if (err == ERR_OK) {
+        make_parents(env, dir);
         err = make_dir(env, dir, error);
     }
     return err == ERR_OK ? make_dir(env, path, error) : err;

@@ -22,7 +22,7 @@ enum data_file {
     DATA_FILE_COUNT
 };
 
-/* Make the directory and its folder for keys, where they are missing. */
+/* Make the directory, its parents and its folder for keys, where they are missing. */
 MUST_USE enum err data_dir_make(struct env *env, const char *dir, struct error *error);
 
 /* Append the file's bytes. ERR_NOT_FOUND, ERR_TOO_BIG, ERR_IO; the error names the file. */

@@ -8,11 +8,13 @@ add_test(NAME docs/links COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE
 set_tests_properties(docs/links PROPERTIES LABELS "docs;core" ${computes})
 
 if(RECKON_CHECK)
-    add_test(NAME docs/getting-started COMMAND ${Python3_EXECUTABLE} -B
-        ${CMAKE_CURRENT_SOURCE_DIR}/getting_started_test.py
-        ${PROJECT_SOURCE_DIR}/build/release/reckon)
-    set_tests_properties(docs/getting-started PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
-        WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    foreach(page quickstart install)
+        add_test(NAME docs/${page} COMMAND ${Python3_EXECUTABLE} -B
+            ${CMAKE_CURRENT_SOURCE_DIR}/getting_started_test.py
+            ${PROJECT_SOURCE_DIR}/build/release/reckon ${page})
+        set_tests_properties(docs/${page} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    endforeach()
 endif()
 
 foreach(procedure restore stolen-ca quorum-loss new-address damaged-server)

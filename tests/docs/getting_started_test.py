@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The commands of the quick start and the tutorial work as printed, from ./up to ./up --down.
+"""The commands of the getting-started pages work as printed.
 
-    getting_started_test.py RELEASE-BINARY
+    getting_started_test.py RELEASE-BINARY quickstart   from ./up through the tutorial
+    getting_started_test.py RELEASE-BINARY install      from ./package to apt purge
 
 They run in the clone, but in private namespaces and with a build directory that has only the
-release, so a cluster that ./up has started there is not affected. Exits with 77 (skipped) without
-root or the programs that nodes need.
+release, so a cluster that ./up has started there is not affected. The package is installed into
+overlays of /etc, /usr and /var, where systemctl.py stands in for systemd (tests/debian/services
+uses the real one). Exits with 77 (skipped) without root or the programs that nodes need.
 """
 
 import pathlib
@@ -22,24 +24,58 @@ sys.path.insert(0, str(TOP / "tests/e2e"))
 import machine  # noqa: E402
 
 TIMEOUT_S = 840
-SET_UP = """
-mkdir "$1/release" "$1/upper" "$1/work"
-mount -t overlay -o "lowerdir=build/release,upperdir=$1/upper,workdir=$1/work" overlay "$1/release"
-mount --rbind "$1" build
-trap './up --down' EXIT
+PAGES = TOP / "docs/getting-started"
+PRIVATE_BUILD = """
+scratch=$1
+overlay() {
+    upper=$scratch/upper/$1 work=$scratch/work/$1
+    mkdir -p "$upper" "$work"
+    mount -t overlay -o "lowerdir=$1,upperdir=$upper,workdir=$work" overlay "$2"
+}
+mkdir -p "$scratch/build/release"
+overlay build/release "$scratch/build/release"
+mount --rbind "$scratch/build" build
 set -x
 """
+FRESH_MACHINE = """
+for folder in /etc /usr /var; do overlay $folder $folder; done
+mount -t tmpfs tmpfs /run
+mkdir -p /run/systemd/system
+rm -rf /etc/reckon /var/lib/reckon
+cp --remove-destination tests/docs/systemctl.py /usr/bin/systemctl
+export UNITS=$PWD/packaging HOME=$scratch
+ip link add lan type bridge
+ip link set lan up
+ip address add 10.0.0.1/24 dev lan
+ip route add default via 10.0.0.254
+trap 'tail /var/log/reckon-*.log' ERR
+"""
+# Cgroups are not private: the default parent could be that of a real node.
+OWN_CGROUP = 'echo "cgroup-parent: ${scratch##*/}" >>/etc/reckon/agent.yaml\n'
+NOTHING_LEFT = """
+test ! -e /usr/bin/reckon -a ! -e /etc/reckon -a -d /var/lib/reckon/server
+test -z "$(pgrep -x reckon)"
+"""
+
+
+def quickstart():
+    *first, stop = blocks.commands(PAGES / "quickstart.md", languages=("bash", "sh"))
+    tutorial = blocks.commands(PAGES / "tutorial-audit.md")
+    return ["trap './up --down' EXIT\n", *first, *tutorial, stop]
+
+
+def install():
+    package, *rest = blocks.commands(PAGES / "install.md")
+    return [FRESH_MACHINE, package, OWN_CGROUP, *rest, NOTHING_LEFT]
 
 
 def main():
     machine.enter()
     if pathlib.Path(sys.argv[1]).resolve() != TOP / "build/release/reckon":
-        raise SystemExit("./up uses build/release/reckon, not %s" % sys.argv[1])
-    pages = TOP / "docs/getting-started"
-    *quickstart, stop = blocks.commands(pages / "quickstart.md", languages=("bash", "sh"))
-    script = "".join([SET_UP, *quickstart, *blocks.commands(pages / "tutorial-audit.md"), stop])
-    with tempfile.TemporaryDirectory() as folder:
-        # As process 1, the shell reaps what ./up leaves running in the background.
+        raise SystemExit("the pages use build/release/reckon, not %s" % sys.argv[1])
+    script = PRIVATE_BUILD + "".join({"quickstart": quickstart, "install": install}[sys.argv[2]]())
+    with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder:
+        # As process 1, the shell reaps what the commands leave running in the background.
         return subprocess.run(["unshare", "--mount", "--pid", "--kill-child", "--mount-proc",
                                "bash", "-ec", script, "bash", folder], cwd=TOP,
                               stdin=subprocess.DEVNULL, check=False, timeout=TIMEOUT_S).returncode

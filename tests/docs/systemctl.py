@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for systemctl on the test's machines: start, stop, restart and enable --now.
+"""Stands in for systemctl in tests: start, stop, restart, and enable or disable --now.
 
 It runs the ExecStart line of the package's unit in $UNITS, and like Type=notify it returns when the
 service reports that it is ready. Failed services are not restarted.
@@ -53,14 +53,15 @@ def start(unit):
 
 
 def main():
-    *verb, unit = sys.argv[1:]
-    if verb not in (["start"], ["stop"], ["restart"], ["enable", "--now"],
-                    ["kill", "--signal=KILL"]):
+    verb = [word for word in sys.argv[1:] if not word.startswith("reckon-")]
+    if verb not in (["start"], ["stop"], ["restart"], ["enable", "--now"], ["disable", "--now"],
+                    ["kill", "--signal=KILL"], ["daemon-reload"]):
         sys.exit("systemctl %s is not supported here" % " ".join(verb))
-    if verb[0] in ("stop", "restart", "kill"):
-        stop(unit, signal.SIGKILL if verb[0] == "kill" else signal.SIGTERM)
-    if verb[0] in ("start", "restart", "enable"):
-        start(unit)
+    for unit in (word.removesuffix(".service") for word in sys.argv[1 + len(verb):]):
+        if verb[0] in ("stop", "restart", "kill", "disable"):
+            stop(unit, signal.SIGKILL if verb[0] == "kill" else signal.SIGTERM)
+        if verb[0] in ("start", "restart", "enable"):
+            start(unit)
 
 
 if __name__ == "__main__":
