@@ -41,7 +41,9 @@ FRESH_MACHINE = """
 for folder in /etc /usr /var; do overlay $folder $folder; done
 mount -t tmpfs tmpfs /run
 mkdir -p /run/systemd/system
-rm -rf /etc/reckon /var/lib/reckon
+rm -rf /etc/reckon
+mkdir -p /var/lib/reckon "$scratch/data"
+mount --bind "$scratch/data" /var/lib/reckon # A node's images cannot be stored on overlayfs.
 cp --remove-destination tests/docs/systemctl.py /usr/bin/systemctl
 export UNITS=$PWD/packaging HOME=$scratch
 ip link add lan type bridge
