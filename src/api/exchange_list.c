@@ -254,8 +254,9 @@ bool exchange_read_list_options(struct exchange *exchange)
     if (list->has_revision && list->revision == 0) {
         list->limit = 0; /* Any state will do, and all of it, as Kubernetes answers. */
     }
-    if (exchange->route.name.size > 0 && list->selector.name.size == 0) {
-        list->selector.name = exchange->route.name; /* The form /watch/.../NAME. */
+    /* The form /watch/.../NAME is authorized for that name, whatever the selector says. */
+    if (exchange->route.name.size > 0) {
+        list->selector.name = exchange->route.name;
     }
     return true;
 }

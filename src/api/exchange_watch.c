@@ -325,7 +325,7 @@ static bool deletes_namespace(const struct exchange *exchange, const struct chan
     return change->after == NULL && exchange->watch.ends_with_namespace &&
            object_key_decode(change_key(change), &key) == ERR_OK && key.group.size == 0 &&
            text_is(key.resource, "namespaces") &&
-           bytes_are_equal(key.name, exchange->route.namespace);
+           bytes_are_equal(key.name, past_access_namespace(exchange));
 }
 
 /* Go on with the changes. */
@@ -347,12 +347,12 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
                 watch->revision < window->revision ? window->revision : watch->revision;
             return ERR_OK;
         }
-        if (err == ERR_OK && deletes_namespace(exchange, change)) {
-            return ERR_GONE;
-        }
         if (err == ERR_OK && change->revision > watch->start_revision &&
             is_about(exchange, change)) {
             err = add_change(exchange, change, out);
+        }
+        if (err == ERR_OK && deletes_namespace(exchange, change)) {
+            return ERR_GONE;
         }
         if (err == ERR_OK) {
             watch->revision = change->revision;

@@ -141,20 +141,23 @@ def check_audit(cluster, api):
     """A history query that shows a Secret's value is in the audit log."""
     value = base64.b64encode(b"hunter2").decode()
     api.ask("POST", SHOP + "/secrets", {"metadata": {"name": "db"}, "data": {"key": value}})
-    shown = request(api, "tenant", "/record/blame?type=secret&name=db&namespace=shop&secrets=true")
+    grant(api, "reader")  # The tenant has made so many requests that names are no longer recorded.
+    shown = request(api, "reader", "/record/blame?type=secret&name=db&namespace=shop&secrets=true")
     text = shown.read().decode()
     if "hunter2" not in text and value not in text:
         raise SystemExit("blame does not show the value: %s" % text[:300])
     for _ in range(200):
-        entries = cluster.run("log", "show", "--user", "tenant", "--data", cluster.data(1))
-        if re.search(r"secrets\S* shop/db", entries):
+        entries = cluster.run("log", "show", "--user", "reader", "--data", cluster.data(1))
+        if re.search("/secrets/shop/db", entries):
             return
     raise SystemExit("the audit log does not have the read: %s" % entries)
 
 
 def run(cluster, api):
     kinds = list(find_kinds(api))
-    api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+    empty = api.revision()
+    api.ask("POST", "/api/v1/namespaces",
+            {"metadata": {"name": "shop", "annotations": {"owner": MARKER}}})
     grant(api, "first")
     before = api.revision()
     fill_namespace(cluster, api, kinds)
@@ -173,6 +176,9 @@ def run(cluster, api):
     probes = [(path, None) for prefix, _, resource in kinds
               for path in object_probes(prefix, resource, before, then)]
     probes.append((SHOP + "/secrets?limit=5&continue=" + first_page["continue"], None))
+    probes += [(path, None) for path in (
+        "/at/%d%s" % (then, SHOP),
+        "/api/v1/watch/namespaces/shop?timeoutSeconds=1&resourceVersion=%d" % empty)]
     check(api, probes, MARKER.encode())
     for kind in ("secret", "configmap"):
         routes = record_probes(kind, before, then)

@@ -12,6 +12,7 @@
 #include "schema/tree.h"
 
 enum { DIGITS = 16, PROTOCOLS = 3, WORDS_SIZE = 96 };
+enum { NAMED_PORT_TERMS = 10 }; /* Cost of a rule with named ports: it walks a pod's ports. */
 
 static const char *const protocol_kinds[PROTOCOLS] = {"TCP", "UDP", "SCTP"};
 static const struct doc everything = {.type = DOC_OBJECT};
@@ -291,6 +292,9 @@ static enum err read_rules(struct policy *policy, enum policy_way way, const str
         if (err == ERR_OK) {
             err = name_sets(policy, way, &rules[i]);
         }
+        /* A rule with selectors was counted by them. */
+        policy->cost.terms += rules[i].peers_count == 0;
+        policy->cost.terms += rules[i].names_count > 0 ? NAMED_PORT_TERMS : 0;
     }
     policy->rules[way] = rules;
     policy->rules_count[way] = count;

@@ -37,7 +37,7 @@ struct policy_pod {
 /* What a policy costs a node that enforces it. */
 struct policy_cost {
     uint32_t sets;  /* In the kernel. */
-    uint32_t terms; /* Selectors, requirements and values that every pod is matched against. */
+    uint32_t terms; /* Rules, selectors and values that every pod is matched against. */
 };
 
 /* ERR_NO_MEMORY. */

@@ -73,20 +73,27 @@ uint64_t past_access_floor(struct exchange *exchange, const struct schema_kind *
     return floor;
 }
 
+struct bytes past_access_namespace(const struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+
+    return route->kind->builtin == KIND_NAMESPACE ? route->name : route->namespace;
+}
+
 bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then)
 {
     const struct route *route = &exchange->route;
 
     return revision >= exchange->shared->window.revision ||
            revision >= past_access_floor(exchange, route->kind, route_verb_name(route->verb),
-                           route->namespace, then);
+                           past_access_namespace(exchange), then);
 }
 
 bool past_access_is_cluster_wide(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
 
-    return route->namespace.size == 0 ||
+    return past_access_namespace(exchange).size == 0 ||
            may_everywhere(exchange, route->kind, route_verb_name(route->verb));
 }
 

@@ -28,6 +28,9 @@ uint64_t past_access_floor(struct exchange *exchange, const struct schema_kind *
 bool past_access_is_former_namespace(
     const struct exchange *exchange, const struct view *then, struct bytes name);
 
+/* The namespace in which the request's route is authorized. A Namespace is in itself. */
+struct bytes past_access_namespace(const struct exchange *exchange);
+
 /* Whether the request's own route may be read as of `revision`. */
 bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then);
 

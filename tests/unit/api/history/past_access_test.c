@@ -93,6 +93,21 @@ static void old_secrets_need_the_history_permission(void **cmocka_state)
     expect("secrets", then, true);
 }
 
+static void a_watch_by_name_delivers_no_other_object(void **cmocka_state)
+{
+    struct api_answer answer;
+
+    (void)cmocka_state;
+    create(ONE "secrets", "{\"metadata\":{\"name\":\"other\"}}");
+    api_rig_request(&rig, "GET",
+        "/api/v1/watch/namespaces/one/secrets/mine?timeoutSeconds=1&"
+        "fieldSelector=metadata.name%3Dother",
+        ALICE, bytes_of_string(""), &answer);
+    assert_int_equal(answer.code, 200);
+    assert_null(memmem(answer.text.base, answer.text.size, "other", strlen("other")));
+    api_answer_deinit(&answer);
+}
+
 static void service_accounts_of_a_namespace_share_a_queue(void **cmocka_state)
 {
     struct exchange exchange = {.actor.user = bytes_of_string("system:serviceaccount:shop:web")};
@@ -106,6 +121,7 @@ static void service_accounts_of_a_namespace_share_a_queue(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_watch_by_name_delivers_no_other_object, setup, teardown),
         cmocka_unit_test_setup_teardown(old_secrets_need_the_history_permission, setup, teardown),
         cmocka_unit_test_setup_teardown(
             service_accounts_of_a_namespace_share_a_queue, setup, teardown),
