@@ -198,8 +198,8 @@ static bool choose_plan(
 {
     static const char *const scopes[] = {"",
         ",\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}]",
-        ",\"objects\":[{\"group\":\"apps\",\"resource\":\"statefulsets\",\"namespace\":\"shop\","
-        "\"name\":\"db0\"}]"};
+        (",\"objects\":[{\"group\":\"apps\",\"resource\":\"statefulsets\",\"namespace\":\"shop\","
+         "\"name\":\"db0\"}]")};
     static const char *const options[] = {",\"keepNew\":true", ",\"onlyGone\":true"};
     uint64_t scope = realm_chance(run->realm, 5) % 3, option = realm_chance(run->realm, 8);
     int size = snprintf(out_request, TEXT_MAX, "\"to\":%" PRIu64 "%s%s",
