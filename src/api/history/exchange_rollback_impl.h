@@ -13,10 +13,11 @@
 #include "api/history/exchange_rollback.h"
 #include "history/rollback/rollback_consequences.h"
 
-/* The search for Jobs and pods that finished after the target revision. */
+/* The search for Jobs and pods that finished after the target revision, and for the last users of
+ * volumes. */
 struct exchange_rollback_scan {
     struct core_catchup catchup;
-    struct object_key_range ranges[2]; /* Pods, then Jobs; an empty `end`: nothing to scan. */
+    struct object_key_range ranges[3]; /* Pods, Jobs, volumes; an empty `end`: skip it. */
     unsigned range, pages;
     struct exchange *exchange; /* NULL until the search starts. */
     struct object_map finished;
@@ -62,7 +63,7 @@ bool exchange_rollback_may_get(
 
 /* -- exchange_rollback_scan.c ------------------------------------------------------------------ */
 
-/* If the plan would run Jobs or pods again, search the log once for those that have finished, and
+/* If the plan would run Jobs or pods again or reserve an available volume, search the log once and
  * then start the attempt over. Returns whether it does so. */
 bool exchange_rollback_scan_finished(struct exchange *exchange);
 

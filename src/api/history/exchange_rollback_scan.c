@@ -2,6 +2,7 @@
 /*
  * Finds the Jobs and pods that were running at the target revision, finished later, and were then
  * deleted. Neither the target state nor the current state shows that they finished; the log does.
+ * Also finds the claim that last used a volume whose claimRef has been cleared.
  */
 #include "api/history/exchange_rollback_impl.h"
 
@@ -13,7 +14,7 @@
 #include "state/object_peek.h"
 
 /* A page has about 4,096 changes. A Job that is not found in these is planned to run again. */
-enum { PAGES_MAX = 64, RANGES = 2, SCRATCH_MAX = 64 << 20 };
+enum { PAGES_MAX = 64, RANGES = 3, VOLUMES = 2, SCRATCH_MAX = 64 << 20 };
 
 static enum err note_if_finished(struct exchange *exchange, struct object *object)
 {
@@ -24,6 +25,13 @@ static enum err note_if_finished(struct exchange *exchange, struct object *objec
     struct doc doc;
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
+    if (err == ERR_OK && text_is(key.resource, "persistentvolumes")) {
+        if (object_peek_has(object, "spec", "claimRef")) {
+            object_unref(
+                object_map_put(&exchange->past.back.rollback->scan.finished, object_ref(object)));
+        }
+        return ERR_OK;
+    }
     then = err == ERR_OK ? view_get(exchange->past.back.then, &key) : NULL;
     /* A pod that is killed by its deletion ends too, but has not finished its work. */
     if (then == NULL || memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) != 0 ||
@@ -116,6 +124,11 @@ bool exchange_rollback_scan_finished(struct exchange *exchange)
         const struct rollback_step *step = &rollback->plan.steps[i];
         int place = step->kind->builtin == KIND_JOB;
 
+        if (step->volume != NULL && !object_peek_has(step->volume, "spec", "claimRef")) {
+            CHECK(object_key_range_of(bytes_of(NULL, 0), bytes_of_string("persistentvolumes"),
+                      bytes_of(NULL, 0), &scan->ranges[VOLUMES]) == ERR_OK);
+            scan->exchange = exchange;
+        }
         if (!could_have_finished(step)) {
             continue;
         }

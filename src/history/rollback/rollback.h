@@ -45,7 +45,8 @@ struct rollback_source {
     const struct view *after;
     const struct view *now;
     bool is_fork; /* `then` comes from a fork's plan file and never existed in this cluster. */
-    /* Final versions of the Jobs and pods that finished after `then`; NULL: none are known. */
+    /* Final versions of the Jobs and pods that finished after `then`, and the last versions with a
+     * claimRef of PersistentVolumes; NULL: none are known. */
     const struct object_map *finished;
     struct arena *arena;
     struct bytes now_text; /* RFC 3339. */

@@ -105,6 +105,26 @@ static bool is_available_to(const struct doc *volume, const struct object_key *c
                bytes_are_equal(tree_text(holder, "name"), claim->name));
 }
 
+/* Whether a claim of another name has used the volume since, and so replaced its data. */
+static bool was_reused(
+    struct rollback_planner *planner, const struct object *volume, const struct object_key *claim)
+{
+    const struct object_map *versions = planner->source->finished;
+    const struct object *last =
+        versions == NULL ? NULL : object_map_get(versions, object_key_encoded(volume));
+    struct tree *tree = planner->tree;
+    struct doc doc = doc_null();
+    const struct doc *holder;
+
+    if (last == NULL || tree->err != ERR_OK) {
+        return false;
+    }
+    tree->err = object_doc_of(last, builtin_kind(KIND_PERSISTENT_VOLUME), 0, tree->arena, &doc);
+    holder = tree_at(&doc, "spec.claimRef");
+    return !bytes_are_equal(tree_text(holder, "namespace"), claim->namespace) ||
+           !bytes_are_equal(tree_text(holder, "name"), claim->name);
+}
+
 /* A node or CSI driver may erase a released volume at any moment, and cannot be stopped. */
 static bool is_being_reclaimed(const struct doc *volume)
 {
@@ -132,6 +152,7 @@ void rollback_claim_undelete(struct rollback_planner *planner,
     (void)read_volume(tree, planner->source->then, name, &old_volume);
     is_own = named.size == 0 || is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
     if (object != NULL && is_own && !is_being_reclaimed(&volume) &&
+        !was_reused(planner, object, &subject->key) &&
         (is_bound_to(&volume, uid) || is_available_to(&volume, &subject->key))) {
         doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
         step->volume = object;
@@ -152,6 +173,6 @@ void rollback_claim_undelete(struct rollback_planner *planner,
             "volume %.*s %s: the claim comes back without its data", TEXT_OF(name),
             object == NULL                ? "no longer exists"
             : is_being_reclaimed(&volume) ? "is being deleted"
-                                          : "belongs to another claim");
+                                          : "was taken by another claim");
     }
 }

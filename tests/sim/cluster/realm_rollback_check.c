@@ -251,7 +251,8 @@ static void check_reattached(struct check *check, struct object_key key)
     }
     name.name = object_peek_text(then, "spec", "volumeName");
     volume = view_get(test->before, &name);
-    if (volume == NULL || data_of(check->run, volume)->erased != 0) {
+    if (volume == NULL || data_of(check->run, volume)->erased != 0 ||
+        data_of(check->run, volume)->moved > view_stat(test->then)->revision) {
         return;
     }
     doc = realm_read(&check->look, volume);

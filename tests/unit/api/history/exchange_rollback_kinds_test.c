@@ -77,6 +77,23 @@ static void undeleted_claims_get_their_own_retained_volumes(void **cmocka_state)
     }
 }
 
+static void a_volume_that_another_claim_has_used_since_is_not_reattached(void **cmocka_state)
+{
+    const char *volume;
+
+    (void)cmocka_state;
+    rollback_rig_create_set(1, "");
+    rollback_rig_mark();
+    volume = rollback_rig_volume("d-db-0");
+    rollback_rig_patch(volume, RETAIN);
+    delete_shop();
+    rollback_rig_patch(volume, "{\"spec\":{\"claimRef\":{\"name\":\"other\"}}}");
+    rollback_rig_patch(volume, "{\"spec\":{\"claimRef\":null}}");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 409);
+    assert_true(rollback_rig_says("may be bound to a volume that holds another claim's data"));
+}
+
 static void a_volume_that_is_being_erased_is_not_reattached(void **cmocka_state)
 {
     const char *volume;
@@ -336,6 +353,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rollback_rig_setup, rollback_rig_teardown)
         TEST(a_claim_that_has_grown_stays_with_its_data),
         TEST(undeleted_claims_get_their_own_retained_volumes),
+        TEST(a_volume_that_another_claim_has_used_since_is_not_reattached),
         TEST(a_volume_that_is_being_erased_is_not_reattached),
         TEST(a_claim_of_a_scaled_down_set_comes_back_with_its_volume),
         TEST(a_restored_object_does_not_refer_to_a_deleted_owner),
