@@ -9,3 +9,5 @@ foreach(what c python types)
     set_tests_properties(lint/${what} PROPERTIES LABELS lint ${computes}
         SKIP_RETURN_CODE 77)
 endforeach()
+# One test for hundreds of files: it starts first, and may take longer than the others.
+set_tests_properties(lint/c PROPERTIES TIMEOUT 3600 COST 1000)
