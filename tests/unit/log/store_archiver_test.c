@@ -322,7 +322,10 @@ static void steady_writes_are_archived_once_a_delay(void **cmocka_state)
     rig->options.archive_delay_ms = DELAY_MS;
     rig->options.journal_size = 64u << 20; /* It does not fill meanwhile. */
     store_rig_open(rig);
-    for (index = 1; elapsed_ms < DELAYS * DELAY_MS || index <= 4 * DELAYS; index++) {
+    /* The writes go on until the archive has taken some, however late its thread runs. */
+    for (index = 1;
+         elapsed_ms < DELAYS * DELAY_MS || index <= 4 * DELAYS || beacon_see(&appends_done) == 0;
+         index++) {
         store_rig_write(rig, index, 1, 1, 20);
         store_commit(rig->store, index);
         elapsed_ms = env_now_ms(rig->env) - begun_ms;
