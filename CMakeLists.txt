@@ -6,6 +6,11 @@ if(CCACHE)
     set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE} CACHE STRING "Runs the compiler")
 endif()
 project(reckon VERSION 0.2.0 LANGUAGES C)
+# One file is C++ (src/cel/cel_regex.cc). The C compiler's driver compiles it, so that both languages
+# have the same sanitizers, and nothing links the shared libstdc++.
+set(CMAKE_CXX_COMPILER ${CMAKE_C_COMPILER})
+enable_language(CXX)
+set(CMAKE_CXX_STANDARD 17)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -19,8 +24,9 @@ option(RECKON_CHECK "Also run the tests of the presets tsan and clang (set by ./
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" Debug is_debug)
 option(RECKON_STRICT "Warnings are errors (set by ./check)" ${is_debug})
 
-add_compile_options(-Wall -Wextra $<$<BOOL:${RECKON_STRICT}>:-Werror> -Wshadow -Wstrict-prototypes -Wmissing-prototypes
-    -Wold-style-definition -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wvla -Wformat=2
+add_compile_options(-Wall -Wextra $<$<BOOL:${RECKON_STRICT}>:-Werror> -Wshadow
+    "$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes;-Wold-style-definition>"
+    -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wvla -Wformat=2
     -Wno-missing-field-initializers -fno-strict-aliasing -fno-omit-frame-pointer
     -fstack-protector-strong -g)
 # The tests are some 650 programs: lld takes half as long for each as the compilers' own choice.
@@ -63,6 +69,10 @@ endfunction()
 
 reckon_module(base deps_base deps_pack)
 reckon_module(schema base)
+reckon_module(cel schema base deps_regex)
+target_sources(cel PRIVATE src/cel/cel_regex.cc)
+# Doubles must round alike on every server. Without RTTI, UBSan needs no C++ run-time library.
+target_compile_options(cel PRIVATE -ffp-contract=off $<$<COMPILE_LANGUAGE:CXX>:-fno-rtti>)
 reckon_module(security schema base deps_tls)
 reckon_module(log base security deps_raft deps_lmdb)
 reckon_module(state schema base deps_hash)

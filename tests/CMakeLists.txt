@@ -59,8 +59,12 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
             # It writes archives, too: by the shared library, which then also reads them.
             target_link_libraries(${target} PRIVATE ${ARCHIVE_LINK_LIBRARIES})
         endif()
-        target_link_libraries(${target} PRIVATE test_support cli server history api log state security schema base
-            ${CMOCKA_LIBRARY})
+        if(name MATCHES "^cel/")
+            target_link_libraries(${target} PRIVATE cel ${CMOCKA_LIBRARY})
+        else()
+            target_link_libraries(${target} PRIVATE test_support cli server history api log state security
+                schema base ${CMOCKA_LIBRARY})
+        endif()
         if(name MATCHES "^schema/")
             # tests/support/work.h counts comparisons.
             target_link_options(${target} PRIVATE -Wl,--wrap=memcmp -Wl,--undefined=__wrap_memcmp)
@@ -111,8 +115,12 @@ foreach(source ${fuzz_sources})
     if(RECKON_FUZZ)
         add_executable(${stem}_fuzz fuzz/${source})
         target_include_directories(${stem}_fuzz PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-        target_link_libraries(${stem}_fuzz PRIVATE test_support cli server history api log state security
-            schema base)
+        if(stem STREQUAL "cel")
+            target_link_libraries(${stem}_fuzz PRIVATE cel)
+        else()
+            target_link_libraries(${stem}_fuzz PRIVATE test_support cli server history api log state
+                security schema base)
+        endif()
         target_link_options(${stem}_fuzz PRIVATE -fsanitize=fuzzer)
     endif()
     if(RECKON_CHECK)

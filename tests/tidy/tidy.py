@@ -29,6 +29,7 @@ import field_paths as field_lookups
 MAY_INCLUDE = {
     "base": [],
     "schema": ["base"],
+    "cel": ["base", "schema"],
     "security": ["base", "schema"],
     "log": ["base", "security/tls"],
     "state": ["base", "schema"],
@@ -52,7 +53,10 @@ MAY_INCLUDE = {
             "agent", "server", "history"],
 }
 
-PURE_MODULES = ["schema", "state", "writer", "controllers"]
+PURE_MODULES = ["schema", "cel", "state", "writer", "controllers"]
+# CEL has a type for IEEE doubles. The module is compiled without contraction and, being pure,
+# cannot include <math.h>, so its results are the same on every server.
+FLOATING_POINT_MODULES = ["cel"]
 PURE_SYSTEM_HEADERS = {
     "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
     "stdlib.h", "string.h", "xxhash.h",
@@ -282,7 +286,8 @@ def pure_modules(tree):
     for source in tree.c_files("src"):
         if source.module in PURE_MODULES:
             yield from source.findings(banned, "{}() in a pure module")
-            yield from source.findings(floating, "{} in a pure module")
+            if source.module not in FLOATING_POINT_MODULES:
+                yield from source.findings(floating, "{} in a pure module")
             yield from source.findings(classes, "{}() depends on the locale")
 
 

@@ -171,6 +171,7 @@ BAD = [
     ("pure-modules", "src/controllers/new.c", "x = getenv(\"HOME\");\n", "getenv()"),
     ("pure-modules", "src/state/new.c", "x = setlocale(1, 0);\n", "setlocale()"),
     ("pure-modules", "src/state/new.c", "static double x;\n", "double"),
+    ("pure-modules", "src/cel/new.c", "x = time(0);\n", "time()"),
     ("pure-modules", "src/state/new.c", "x = tolower(y);\n", "locale"),
     ("pure-modules", "src/state/new.c", "x = fopen(y, z);\n", "fopen()"),
     ("pure-globals", "src/state/new.c", "static int count;\n", "outlives"),

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of timestamps and durations. */
+#include "cel/cel_function.h"
+
+#include "base/text.h"
+#include "schema/time_zone.h"
+
+#define DAY_SECONDS 86400
+#define ERA_DAYS 146097 /* 400 years. */
+
+enum part {
+    YEAR,
+    MONTH,
+    DAY_OF_YEAR,
+    DAY_OF_MONTH,
+    DATE,
+    DAY_OF_WEEK,
+    HOURS,
+    MINUTES,
+    SECONDS,
+    MILLISECONDS,
+    PART_COUNT
+};
+
+/* A name from the IANA database, or an offset such as "-02:30". */
+static bool read_zone(struct bytes text, int64_t at, int64_t *out_offset)
+{
+    const struct time_zone *zone = time_zone_find(text);
+    bool is_negative = text_begins(text, "-");
+    size_t sign = is_negative || text_begins(text, "+");
+    struct bytes rest = bytes_of(text.base + sign, text.size - sign), first;
+    uint64_t hours, minutes;
+    int64_t until;
+
+    if (zone != NULL || text.size == 0 || text_is(text, "UTC")) {
+        *out_offset = time_zone_offset(zone, at, &until);
+        return true;
+    }
+    if (text.size > strlen("+00:00") || !text_next(&rest, ':', &first) ||
+        !text_read_uint(first, &hours) || !text_read_uint(rest, &minutes) || hours > 23 ||
+        minutes > 59) {
+        return false;
+    }
+    *out_offset = (int64_t)(hours * 3600 + minutes * 60) * (is_negative ? -1 : 1);
+    return true;
+}
+
+/* Days from 1 January of the year -399, which starts a cycle of leap years, to that of `year`. */
+static int64_t days_before(int64_t year)
+{
+    int64_t years = year + 399;
+
+    return years * 365 + years / 4 - years / 100 + years / 400;
+}
+
+static void split_time(int64_t seconds, int64_t parts[PART_COUNT])
+{
+    static const int month_days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    int64_t total = seconds + days_before(1970) * DAY_SECONDS, days = total / DAY_SECONDS;
+    int64_t year = days * 400 / ERA_DAYS - 400, month = 0;
+    bool is_leap;
+
+    while (days_before(year + 1) <= days) {
+        year++;
+    }
+    is_leap = days_before(year + 1) - days_before(year) == 366;
+    parts[DAY_OF_WEEK] = (days + 1) % 7;
+    days -= days_before(year);
+    parts[DAY_OF_YEAR] = days;
+    for (; month < 11 && days >= month_days[month] + (month == 1 && is_leap); month++) {
+        days -= month_days[month] + (month == 1 && is_leap);
+    }
+    parts[YEAR] = year;
+    parts[MONTH] = month;
+    parts[DAY_OF_MONTH] = days;
+    parts[DATE] = days + 1;
+    parts[HOURS] = total / 3600 % 24;
+    parts[MINUTES] = total / 60 % 60;
+    parts[SECONDS] = total % 60;
+}
+
+static struct cel_value timestamp_part(const struct cel_call *call)
+{
+    struct cel_value time = call->arguments[0];
+    int64_t parts[PART_COUNT] = {[MILLISECONDS] = time.count / 1000000}, offset = 0;
+
+    if (call->count == 2 && !read_zone(cel_bytes(call->arguments[1]), time.integer, &offset)) {
+        return cel_error_about(call->context, "unknown time zone", cel_bytes(call->arguments[1]));
+    }
+    split_time(time.integer + offset, parts);
+    return cel_int(parts[call->variant]);
+}
+
+/* The whole duration in a unit; the variant is its milliseconds. */
+static struct cel_value duration_in(const struct cel_call *call)
+{
+    return cel_int(call->arguments[0].integer / 1000000 / call->variant);
+}
+
+/* clang-format off */
+#define PART(name, part) \
+    {name, "t:i", timestamp_part, CEL_COST_UNIT, part}, \
+    {name, "ts:i", timestamp_part, CEL_COST_UNIT, part}
+/* clang-format on */
+
+const struct cel_overload cel_time_overloads[] = {
+    PART(".getFullYear", YEAR),
+    PART(".getMonth", MONTH),
+    PART(".getDayOfYear", DAY_OF_YEAR),
+    PART(".getDayOfMonth", DAY_OF_MONTH),
+    PART(".getDate", DATE),
+    PART(".getDayOfWeek", DAY_OF_WEEK),
+    PART(".getHours", HOURS),
+    PART(".getMinutes", MINUTES),
+    PART(".getSeconds", SECONDS),
+    PART(".getMilliseconds", MILLISECONDS),
+    {".getHours", "D:i", duration_in, CEL_COST_UNIT, 3600000},
+    {".getMinutes", "D:i", duration_in, CEL_COST_UNIT, 60000},
+    {".getSeconds", "D:i", duration_in, CEL_COST_UNIT, 1000},
+    {".getMilliseconds", "D:i", duration_in, CEL_COST_UNIT, 1},
+    {0},
+};
