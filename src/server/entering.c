@@ -23,6 +23,7 @@ struct entering {
     bool is_answered;
     bool is_probe;     /* The request is only to find out whether we were removed. */
     uint64_t probe_ms; /* When the next probe is due. */
+    uint32_t probes;   /* Sent so far; selects the member for the next one. */
     uint64_t led_ms;   /* When a leader was last known. */
 };
 
@@ -69,7 +70,9 @@ static void on_reply(struct client_request *request, const struct reply *reply)
 }
 
 /* A probe goes only to members that we have no connection to. `reckon recover` may have made one of
- * them a cluster of its own; the rest of us must then stop, even if we still have a quorum. */
+ * them a cluster of its own; the rest of us must then stop, even if we still have a quorum. Each
+ * probe goes to one of them, in rotation, so that one that drops packets does not hide the others.
+ */
 static void ask(struct entering *entering, bool is_probe)
 {
     const char *addresses[CLIENT_ADDRESSES_MAX];
@@ -90,6 +93,10 @@ static void ask(struct entering *entering, bool is_probe)
     }
     if (options.addresses_count == 0) {
         return;
+    }
+    if (is_probe) {
+        addresses[0] = addresses[entering->probes++ % options.addresses_count];
+        options.addresses_count = 1;
     }
     memcpy(options.cluster_id, entering->options.cluster_id, sizeof options.cluster_id);
     if (client_create(entering->options.env, &options, &entering->client) != ERR_OK) {

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Three servers are killed under load. Whichever two of them survive, `reckon recover` on the one
-with the newer log yields every acknowledged write; so does a backup of its directory.
+with the newer log yields every acknowledged write; so does a backup of its directory. It refuses to
+run beside a member that it cannot query, and former members stop even if one of them hangs.
 
     recover_test.py RECKON
 """
@@ -10,11 +11,12 @@ import http.client
 import itertools
 import re
 import shutil
+import socket
 import sys
 import tempfile
 import threading
 
-from server_group import Group, enter, expect, wait_for
+from server_group import PATIENCE_S, Group, enter, expect, wait_for
 
 SERVERS = (1, 2, 3)
 WRITERS = 6
@@ -61,8 +63,31 @@ def expect_all(group, number, acknowledged):
     group.run(number, "log", "verify")
 
 
+def check_former_members():
+    with tempfile.TemporaryDirectory(prefix="reckon-recover-") as folder, Group(
+            sys.argv[1], folder, "--journal-size", "16") as group:
+        group.begin(5)
+        group.kill(1, 2)
+        with open(group.data(1) + "/pki/admin.key", "w", encoding="utf-8") as key:
+            key.write("damaged")
+        refused = group.run(1, "recover", check=False)
+        expect(refused.returncode != 0 and "may still be running" in refused.stderr, refused)
+        group.kill(3, 4, 5)
+        group.run(2, "recover")
+        for number in (3, 4, 5):
+            group.start(number)
+        for number in (3, 4, 5):
+            wait_for("the former members have a quorum",
+                     lambda one=number: group.ask(one, "GET", "/readyz")[0] == 200)
+        with socket.create_server(("127.0.0.1", 7420)):  # Server 1 never answers.
+            group.start(2)
+            for number in (3, 4, 5):
+                group.processes[number].wait(PATIENCE_S)
+
+
 def main():
     enter()
+    check_former_members()
     with tempfile.TemporaryDirectory(prefix="reckon-recover-") as folder, Group(
             sys.argv[1], folder, "--journal-size", "16") as group:
         group.begin(len(SERVERS))

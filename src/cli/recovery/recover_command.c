@@ -272,7 +272,7 @@ static enum err check_others_are_down(const struct stopped_server *server, struc
     const struct member *running = stopped_server_find_running(server, &has_leader);
 
     if (running == NULL) {
-        return ERR_OK;
+        return stopped_server_check_unreachable(server, error);
     }
     return error_set(error, ERR_BUSY, "server %" PRIu64 " at %s is still running%s", running->id,
         running->address,

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/recovery/stopped_server.h"
 
+#include <inttypes.h>
+
 #include "base/auto.h"
 #include "cli/console.h"
 #include "history/replay/replay.h"
 
-enum { PROBE_TIMEOUT_S = 2 };
+enum { PROBE_TIMEOUT_S = 2, CONNECT_TIMEOUT_MS = 4000 };
 
 static enum err read_archived_members(struct stopped_server *server)
 {
@@ -125,4 +127,75 @@ const struct member *stopped_server_find_running(
         }
     }
     return NULL;
+}
+
+struct connecting {
+    struct env *env;
+    enum err result;
+};
+
+static void on_connected(void *data, enum err result)
+{
+    struct connecting *connecting = data;
+
+    connecting->result = result;
+    env_posix_stop(connecting->env);
+}
+
+static void on_connect_expired(void *data)
+{
+    env_posix_stop(((struct connecting *)data)->env);
+}
+
+/* The result of a TCP connection attempt. */
+static enum err try_connect(const char *address)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(env_timer_destroy) struct env_timer *timer = NULL;
+    AUTO(env_stream_destroy) struct env_stream *stream = NULL;
+    struct connecting connecting = {.result = ERR_TIMEOUT};
+    struct error ignored = {0};
+    enum err err = env_posix_create(&env);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    connecting.env = env;
+    err = env_timer_create(env, on_connect_expired, &connecting, &timer);
+    if (err == ERR_OK) {
+        err = env_connect(env, address, on_connected, &connecting, &stream, &ignored);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    env_timer_start(timer, CONNECT_TIMEOUT_MS, 0);
+    env_posix_run(env);
+    return connecting.result;
+}
+
+enum err stopped_server_check_unreachable(const struct stopped_server *server, struct error *error)
+{
+    for (uint32_t i = 0; i < server->members.count; i++) {
+        const struct member *member = &server->members.items[i];
+        enum err err;
+
+        if (member->id == server->log.identity.server_id) {
+            continue;
+        }
+        err = try_connect(member->address);
+        if (err == ERR_OK) {
+            return error_set(error, ERR_BUSY,
+                "server %" PRIu64 " at %s accepts connections and may still be running; stop it",
+                member->id, member->address);
+        }
+        if (err != ERR_REFUSED && err != ERR_CONNECTION && err != ERR_TIMEOUT) {
+            return error_set(error, ERR_BUSY,
+                "cannot check that server %" PRIu64 " at %s is down: %s", member->id,
+                member->address,
+                err == ERR_NOT_FOUND || err == ERR_UNAVAILABLE
+                    ? "its name does not resolve; add it to /etc/hosts"
+                    : err_text(err));
+        }
+    }
+    return ERR_OK;
 }

@@ -38,4 +38,9 @@ MUST_USE enum err stopped_server_load(struct stopped_server *server, struct erro
 const struct member *stopped_server_find_running(
     const struct stopped_server *server, bool *out_has_leader);
 
+/* ERR_BUSY unless the TCP connection to every other member is refused, has no route or times out.
+ * A failed status request proves less: the local client certificate may be unusable. */
+MUST_USE enum err stopped_server_check_unreachable(
+    const struct stopped_server *server, struct error *error);
+
 #endif
