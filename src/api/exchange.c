@@ -199,33 +199,10 @@ static struct bytes text_of_header(const struct exchange *exchange, const char *
     return bytes_of(value.base, utf8_valid_size(value));
 }
 
-void exchange_start(struct exchange *exchange)
+static void authorize_and_dispatch(struct exchange *exchange)
 {
-    struct route *route = &exchange->route;
-    struct bytes target = exchange->head.target;
-    enum err err;
+    const struct route *route = &exchange->route;
 
-    exchange->begun_ns = exchange->is_twin ? 0 : env_now_ns(exchange->shared->env);
-    exchange->proxied = route_cut_proxied(&target);
-    err = url_decode(target, &exchange->arena, &exchange->url);
-
-    exchange->actor.agent = text_of_header(exchange, "user-agent");
-    exchange->actor.command = text_of_header(exchange, "kubectl-command");
-    /* For failures until the endpoint chooses. */
-    (void)media_choose(
-        http_head_value(&exchange->head, "accept"), MEDIA_CAN_CODES, &exchange->media);
-    if (err != ERR_OK) {
-        exchange_refuse(exchange, err == ERR_NO_MEMORY ? 500 : 400, "BadRequest",
-            "the path or query of the request is malformed");
-        return;
-    }
-    exchange_past_find(exchange);
-    route_find(&exchange->url, exchange->head.method, route);
-    exchange_registered_find(exchange);
-    if (exchange_takes_long(exchange)) {
-        exchange_go_aside(exchange);
-        return;
-    }
     if (!exchange_authenticate(exchange) || !exchange_authorize(exchange) ||
         !exchange_past_allow(exchange)) {
         return;
@@ -258,6 +235,41 @@ void exchange_start(struct exchange *exchange)
             return;
         }
         exchange_discover(exchange);
+    }
+}
+
+void exchange_start(struct exchange *exchange)
+{
+    struct route *route = &exchange->route;
+    struct bytes target = exchange->head.target;
+    enum err err;
+
+    exchange->begun_ns = exchange->is_twin ? 0 : env_now_ns(exchange->shared->env);
+    exchange->proxied = route_cut_proxied(&target);
+    err = url_decode(target, &exchange->arena, &exchange->url);
+
+    exchange->actor.agent = text_of_header(exchange, "user-agent");
+    exchange->actor.command = text_of_header(exchange, "kubectl-command");
+    /* For failures until the endpoint chooses. */
+    (void)media_choose(
+        http_head_value(&exchange->head, "accept"), MEDIA_CAN_CODES, &exchange->media);
+    if (err != ERR_OK) {
+        exchange_refuse(exchange, err == ERR_NO_MEMORY ? 500 : 400, "BadRequest",
+            "the path or query of the request is malformed");
+        return;
+    }
+    exchange_past_find(exchange);
+    route_find(&exchange->url, exchange->head.method, route);
+    exchange_registered_find(exchange);
+    if (exchange_takes_long(exchange)) {
+        exchange_go_aside(exchange);
+        return;
+    }
+    if (route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD ||
+        route->place == ROUTE_REGISTERED) {
+        exchange_check_lag(exchange, authorize_and_dispatch);
+    } else {
+        authorize_and_dispatch(exchange);
     }
 }
 

@@ -43,4 +43,8 @@ struct rbac_user exchange_rbac_user(const struct exchange *exchange);
 MUST_USE enum err exchange_read_token(struct exchange *exchange, struct bytes text,
     struct bytes audience, struct exchange_user *out_user);
 
+/* Continue with `on_step`, unless a full disk keeps this server behind the leader. Its RBAC rules,
+ * revocations and objects are then out of date, and the client is redirected. */
+void exchange_check_lag(struct exchange *exchange, exchange_step_fn on_step);
+
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/audit/exchange_audit.h"
+#include "api/exchange_access.h"
 #include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -106,6 +107,17 @@ static void redirect(struct exchange *exchange, const char *address)
     exchange_answer_text(exchange, 307, "the disk of this server is full; ask the leader\n");
 }
 
+static void fail_read(struct exchange *exchange)
+{
+    const struct core_read *read = &exchange->read;
+
+    if (read->leader[0] != '\0' && strcmp(read->leader, exchange->shared->address) != 0) {
+        redirect(exchange, read->leader);
+    } else {
+        exchange_fail_err(exchange, read->result);
+    }
+}
+
 static void on_read_done(struct core_read *read)
 {
     struct exchange *exchange = LIST_ITEM(read, struct exchange, read);
@@ -119,10 +131,33 @@ static void on_read_done(struct core_read *read)
         exchange->on_step(exchange);
     } else if (exchange->on_unread != NULL) {
         exchange->on_unread(exchange);
-    } else if (read->leader[0] != '\0' && strcmp(read->leader, exchange->shared->address) != 0) {
-        redirect(exchange, read->leader);
     } else {
-        exchange_fail_err(exchange, read->result);
+        fail_read(exchange);
+    }
+}
+
+static void on_lag_checked(struct core_read *read)
+{
+    struct exchange *exchange = LIST_ITEM(read, struct exchange, read);
+
+    view_release(&read->view);
+    if (!exchange_stop_waiting(exchange)) {
+        return;
+    }
+    if (read->result == ERR_NO_SPACE) {
+        fail_read(exchange);
+    } else {
+        exchange->on_step(exchange); /* Without a leader, it serves what any server would. */
+    }
+}
+
+void exchange_check_lag(struct exchange *exchange, exchange_step_fn on_step)
+{
+    if (!core_is_disk_full(exchange->shared->core)) {
+        on_step(exchange);
+    } else if (begin_waiting(exchange, on_step)) {
+        exchange->read = (struct core_read){.on_done = on_lag_checked};
+        core_read(exchange->shared->core, exchange->shared->env, &exchange->read);
     }
 }
 

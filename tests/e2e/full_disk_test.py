@@ -87,6 +87,11 @@ def check_one_of_three():
         wait_for("another server is ready", lambda: group.ask(other, "GET", "/readyz")[0] == 200)
         names += write_until(group, other, "the full server falls behind",
                              lambda _: group.ask(full, "GET", CONFIG_MAPS + "none")[0] == 307)
+        for query in ("?resourceVersion=0", "?watch=1&resourceVersion=1&timeoutSeconds=1"):
+            wait_for(query + " is redirected", lambda one=query: group.ask(
+                full, "GET", CONFIG_MAPS.rstrip("/") + one)[0] == 307)
+        wait_for("writes are redirected", lambda: group.create(full, next(NAMES))[0] == 307)
+        expect(group.ask(full, "GET", "/livez")[0] == 200, "/livez still passes")
         expect_all(group, full, names)
         wait_for("kubectl writes through it",
                  lambda: group.kubectl(full, "create", "configmap", next(NAMES)))
