@@ -468,8 +468,14 @@ static void on_forwarded_done(struct proposal *proposal, enum err result, bool i
         .is_committed = is_committed,
         .index = index,
         .revision = revision};
-    struct bytes part = bytes_of(head, message_propose_result_put(head, &message));
+    struct bytes part;
 
+    /* Older followers drop a result that they do not know. They report this one as a full disk. */
+    if (result == ERR_QUOTA) {
+        message.result = ERR_NO_SPACE;
+        message.revision = message_result_number(ERR_QUOTA);
+    }
+    part = bytes_of(head, message_propose_result_put(head, &message));
     (void)peers_send(forwarded->replica->peers, forwarded->from, FRAME_PROPOSE_RESULT, &part, 1);
     free(forwarded);
 }
@@ -530,6 +536,11 @@ void replica_propose_receive_result(
         }
     }
     proposal->index = result->index;
+    if (!result->is_committed && result->result == ERR_NO_SPACE &&
+        result->revision == message_result_number(ERR_QUOTA)) {
+        finish(replica, proposal, ERR_QUOTA, false, 0); /* See on_forwarded_done(). */
+        return;
+    }
     finish(replica, proposal, result->result, result->is_committed, result->revision);
 }
 
