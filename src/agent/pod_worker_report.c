@@ -97,6 +97,10 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
                        : worker->retry_ms * 2 > RETRY_MAX_MS ? RETRY_MAX_MS
                                                              : worker->retry_ms * 2;
     env_timer_start(worker->due, worker->retry_ms, 0);
+    /* The status may never fit, and deleting the pod is what frees space. */
+    if ((outcome->code == 507 || outcome->code == 413) && worker->is_forgetting) {
+        forget(worker);
+    }
 }
 
 /* Remember what was sent; it may share times with what was sent before. */

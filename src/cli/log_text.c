@@ -32,7 +32,8 @@ static const char *const operations[] = {
 static const char *const triggers[] = {[ORIGIN_CHANGE] = "change",
     [ORIGIN_TIME] = "time",
     [ORIGIN_LEADER] = "newLeader",
-    [ORIGIN_HEARD] = "heartbeat"};
+    [ORIGIN_HEARD] = "heartbeat",
+    [ORIGIN_QUOTA] = "quota"};
 
 /* -- Small texts ------------------------------------------------------------------------------- */
 

@@ -227,6 +227,7 @@ void crew_answered(struct crew_proposal *proposal, enum err result, bool is_comm
         task->flying--;
         task->is_failed = task->is_failed || !took_effect;
         task->is_conflict = task->is_conflict || (is_committed && is_conflict(result));
+        task->is_over_quota = task->is_over_quota || result == ERR_QUOTA;
         task->index = is_committed && index > task->index ? index : task->index;
         if (proposal->place != 0) {
             release_notes(task, proposal->place, took_effect, now_ms);
@@ -281,6 +282,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
         result = propose(task->station, task, &origin, buffer_bytes(body), NULL);
         task->flying += result == ERR_OK;
         task->is_failed = task->is_failed || result != ERR_OK;
+        task->is_over_quota = task->is_over_quota || result == ERR_QUOTA;
     }
     if (result != ERR_OK && place != 0) {
         release_notes(task, place, false, crew->look.now_ms);
@@ -363,6 +365,7 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
             .memory = &task->station->memory},
         .seed = crew->look.seed,
         .reaction = crew->reaction,
+        .is_over_quota = task->is_over_quota,
         .on_decided = on_decided,
         .on_command = on_command,
         .data = task};
@@ -372,7 +375,8 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
     if (task->heard_ms != 0) {
         reconcile.input.silent_ms = crew->ops->now(crew->data) + 1 - task->heard_ms;
     }
-    begin_look(crew, view, now_ms, task->trigger);
+    begin_look(crew, view, now_ms, task->is_over_quota ? ORIGIN_QUOTA : task->trigger);
+    task->is_over_quota = false;
     fork_random_choose(
         &crew->fork_random, reactor, view, reconcile.input.key, task->failures, crew->look.seed);
     crew->look.about = reconcile.input.key;

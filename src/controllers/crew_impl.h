@@ -54,16 +54,17 @@ struct task {
     uint64_t index;    /* The view must reach it before the next look. */
     uint64_t causes[CREW_CAUSES_MAX];
     uint32_t causes_count;
-    uint32_t flying;   /* Proposals not yet answered. */
-    uint32_t failures; /* In a row. */
-    uint32_t refusals; /* The same, of what it wanted to create. */
-    uint8_t phase;     /* enum task_phase. */
-    uint8_t trigger;   /* enum origin_trigger: what had it wait for its turn. */
-    bool is_touched;   /* Since it was looked at last. */
-    bool is_failed;    /* One of the proposals did not take effect. */
-    bool is_conflict;  /* One of them found the state changed. */
-    bool is_refused;   /* Something cannot be created, and the reactor knows. */
-    bool is_partial;   /* Separate decisions were skipped for a limit or a refusal. */
+    uint32_t flying;    /* Proposals not yet answered. */
+    uint32_t failures;  /* In a row. */
+    uint32_t refusals;  /* The same, of what it wanted to create. */
+    uint8_t phase;      /* enum task_phase. */
+    uint8_t trigger;    /* enum origin_trigger: what had it wait for its turn. */
+    bool is_touched;    /* Since it was looked at last. */
+    bool is_failed;     /* One of the proposals did not take effect. */
+    bool is_conflict;   /* One of them found the state changed. */
+    bool is_refused;    /* Something cannot be created, and the reactor knows. */
+    bool is_partial;    /* Separate decisions were skipped for a limit or a refusal. */
+    bool is_over_quota; /* The state quota refused one of the proposals. */
     uint16_t key_size;
     uint8_t key[];
 };

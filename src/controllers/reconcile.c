@@ -61,6 +61,16 @@ static void clear_reaction(struct reaction *reaction)
     reaction->again_ms = 0;
 }
 
+static bool creates(const struct reaction *reaction)
+{
+    for (uint32_t i = 0; i < reaction->decisions_count; i++) {
+        if (reaction->decisions[i].kind == DECISION_CREATE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err decide(struct reconcile *reconcile)
 {
     struct reaction *reaction = reconcile->reaction;
@@ -70,6 +80,13 @@ static enum err decide(struct reconcile *reconcile)
     CHECK(reaction->events_count <= REACTOR_EVENTS_MAX);
     if (err != ERR_OK) {
         return err;
+    }
+    if (reconcile->is_over_quota && !reconcile->is_refused && !reaction->is_separate &&
+        creates(reaction)) {
+        /* Not err_text(): this text is stored in conditions, and replay must reproduce it. */
+        reconcile->refusal.why =
+            bytes_of_string("the cluster state has reached its quota (--max-state-size)");
+        return ERR_QUOTA;
     }
     if (reconcile->on_decided != NULL) {
         reconcile->on_decided(reconcile->data, reaction);
@@ -87,6 +104,7 @@ enum err reconcile_run(struct reconcile *reconcile)
     seeded_random_fill(
         &reconcile->seeded_random, &reconcile->input.chance, sizeof reconcile->input.chance);
     reconcile->refusal = (struct decision_refusal){0};
+    reconcile->is_refused = false;
     err = decide(reconcile);
     reconcile->is_refused =
         err != ERR_OK && reconcile->refusal.why.size > 0 && !reaction->is_separate;

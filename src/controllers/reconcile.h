@@ -34,6 +34,7 @@ struct reconcile {
     struct reactor_input input; /* Randomness and refusals are filled in. */
     const uint8_t *seed;        /* SEEDED_RANDOM_SEED_SIZE bytes; the only source of randomness. */
     struct reaction *reaction;  /* Zeroed before and after the run. */
+    bool is_over_quota;         /* Refuse creations: the state quota has just refused a command. */
     reconcile_decided_fn on_decided; /* May be NULL. */
     reconcile_command_fn on_command;
     void *data;

@@ -28,6 +28,7 @@ enum origin_trigger {
     ORIGIN_TIME = 2,
     ORIGIN_LEADER = 3, /* It is new, and looks at everything. */
     ORIGIN_HEARD = 4,  /* A sign of life, which is no entry. */
+    ORIGIN_QUOTA = 5,  /* The state quota refused its last command; its creations are refused. */
 };
 
 /* What a reactor's decision depended on. */

@@ -7,12 +7,17 @@
 #include "state/object_peek.h"
 #include "state/reduce.h"
 
-enum { RESERVE_PARTS = 8 };
+enum { RESERVE_PARTS = 8, CERTIFICATE_OBJECT_MAX = 16 << 10 };
+
+/* How many eighths of the limit a command may use beyond it. */
+enum reserve { RESERVE_COMMON = 1, RESERVE_CLEANUP = 2, RESERVE_SYSTEM = 3 };
 
 /* What the operations of a command add up to. */
 struct effect {
     int64_t growth;  /* Bytes. */
     bool needs_room; /* Something in it may not use the reserve. */
+    bool deletes; /* It deletes an object or marks it for deletion, which happens once to each. */
+    enum reserve reserve; /* The largest that one of the operations may use. */
 };
 
 uint64_t size_quota_usage(const struct object_map *map)
@@ -52,12 +57,64 @@ static bool is_terminating(const struct object *object)
     return object_peek_has(object, "metadata", "deletionTimestamp");
 }
 
+/* The ConfigMaps that publish the CA, and nodes' requests for their next certificate. */
+static bool is_for_certificates(const struct object_key *key, const struct object *object)
+{
+    if (object_body(object).size > CERTIFICATE_OBJECT_MAX) {
+        return false;
+    }
+    if (key->group.size == 0 && text_is(key->resource, "configmaps")) {
+        return text_is(key->name, "kube-root-ca.crt") ||
+               (text_is(key->namespace, "kube-system") &&
+                   text_is(key->name, "extension-apiserver-authentication"));
+    }
+    return text_is(key->group, "certificates.k8s.io") &&
+           text_is(key->resource, "certificatesigningrequests") &&
+           text_is(object_peek_text(object, "spec", "signerName"),
+               "kubernetes.io/kube-apiserver-client-kubelet");
+}
+
+static bool is_endpoints(const struct object_key *key)
+{
+    return (key->group.size == 0 && text_is(key->resource, "endpoints")) ||
+           (text_is(key->group, "discovery.k8s.io") && text_is(key->resource, "endpointslices"));
+}
+
+static enum reserve reserve_of_update(
+    const struct object_key *key, const struct object *before, const struct object *after)
+{
+    if ((key->group.size == 0 && text_is(key->resource, "nodes")) ||
+        is_for_certificates(key, after)) {
+        return RESERVE_SYSTEM;
+    }
+    if (is_terminating(before) || is_endpoints(key) ||
+        object_peek_int(after, "spec", "replicas") < object_peek_int(before, "spec", "replicas")) {
+        return RESERVE_CLEANUP;
+    }
+    return RESERVE_COMMON;
+}
+
+static void add_creation(
+    struct effect *effect, const struct object_map *map, const struct operation *operation)
+{
+    AUTO(change_list_deinit) struct change_list changes = {0};
+
+    if (text_is(operation->key.resource, "certificatesigningrequests") &&
+        reduce_operation(map, operation, 1, &changes) == ERR_OK &&
+        is_for_certificates(&operation->key, changes.items[0].after)) {
+        effect->reserve = RESERVE_SYSTEM;
+    } else {
+        effect->needs_room = true;
+    }
+}
+
 static void add_update(struct effect *effect, const struct object_map *map,
     const struct operation *operation, const struct object *before)
 {
     AUTO(change_list_deinit) struct change_list changes = {0};
     struct operation unconditional = *operation;
     const struct object *after;
+    enum reserve reserve;
     int64_t growth;
 
     /* A stale revision is to be answered with a conflict, not with the quota. */
@@ -68,12 +125,16 @@ static void add_update(struct effect *effect, const struct object_map *map,
     }
     after = changes.items[0].after;
     growth = (int64_t)object_body(after).size - (int64_t)object_body(before).size;
-    if (growth > 0 && growth <= SIZE_QUOTA_UPDATE_MAX && is_terminating(after) &&
-        !is_terminating(before)) {
+    if (growth <= SIZE_QUOTA_UPDATE_MAX && is_terminating(after) && !is_terminating(before)) {
+        effect->deletes = true;
+        effect->growth += growth < 0 ? growth : 0;
         return;
     }
+    reserve = reserve_of_update(&operation->key, before, after);
+    effect->reserve = reserve > effect->reserve ? reserve : effect->reserve;
     effect->growth += growth;
-    effect->needs_room |= growth > (is_data(&operation->key) ? 0 : SIZE_QUOTA_UPDATE_MAX);
+    effect->needs_room |= growth > SIZE_QUOTA_UPDATE_MAX ||
+                          (growth > 0 && reserve == RESERVE_COMMON && is_data(&operation->key));
 }
 
 static void add_operation(
@@ -90,8 +151,9 @@ static void add_operation(
     before = object_map_get(map, key);
     if (before == NULL && operation->kind == OPERATION_PUT) {
         effect->growth += (int64_t)(key.size + operation->payload.size + SIZE_QUOTA_OBJECT_COST);
-        effect->needs_room = true;
+        add_creation(effect, map, operation);
     } else if (before != NULL && operation->kind == OPERATION_DELETE) {
+        effect->deletes = true;
         effect->growth -= (int64_t)(key.size + object_body(before).size + SIZE_QUOTA_OBJECT_COST);
     } else if (before != NULL) {
         add_update(effect, map, operation, before);
@@ -101,13 +163,15 @@ static void add_operation(
 enum err size_quota_admit(const struct size_quota *quota, const struct object_map *map,
     uint64_t pending, struct command_reader *reader, uint64_t *out_growth)
 {
-    uint64_t ceiling = quota->base + quota->limit / RESERVE_PARTS;
-    struct effect effect = {0};
+    struct effect effect = {.reserve = RESERVE_COMMON};
     struct operation operation;
+    uint64_t ceiling;
 
     while (command_reader_next(reader, &operation)) {
         add_operation(&effect, map, &operation);
     }
+    ceiling =
+        effect.deletes ? UINT64_MAX : quota->base + quota->limit / RESERVE_PARTS * effect.reserve;
     if (effect.growth > 0 &&
         (effect.needs_room ||
             size_quota_usage(map) + pending + (uint64_t)effect.growth > ceiling)) {

@@ -4,12 +4,17 @@
  *
  * Below the limit every command is admitted. At or above it:
  *
- *   always    commands that do not grow the state, marking an object for deletion, and the objects
- *             that the cluster keeps about itself (members, tokens, keys, revocations)
- *   reserve   updates that add at most SIZE_QUOTA_UPDATE_MAX bytes to an existing object other than
- *             a ConfigMap or Secret (status, scaling, finalizers), until they have added an eighth
- *             of the limit
+ *   always    commands that do not grow the state; commands that delete an object or mark it for
+ *             deletion, with any small updates; the objects that the cluster keeps about itself
+ *             (members, tokens, keys, revocations)
+ *   3/8       small updates to Nodes and to the ConfigMaps that publish the CA; nodes' certificate
+ *             signing requests
+ *   2/8       small updates to terminating objects and endpoints, or that lower spec.replicas
+ *   1/8       other small updates, except to ConfigMaps and Secrets
  *   refused   everything else
+ *
+ * A small update adds at most SIZE_QUOTA_UPDATE_MAX bytes. A fraction is the reserve: how far, as a
+ * part of the limit, such commands may grow the state beyond it.
  *
  * Owner    the caller's storage; zeroed but for `limit`.
  * Thread   one.

@@ -6,7 +6,9 @@ survives a restart, and can be deleted.
     state_quota_test.py RECKON
 """
 
+import base64
 import os
+import subprocess
 import sys
 import tempfile
 
@@ -40,6 +42,25 @@ def expect_refusals(group):
     expect(size < (QUOTA_MIB + ONE_ENTRY_MIB + 1) << 20, "%d bytes are near the quota" % size)
 
 
+def expect_replica_failure(group):
+    wait_for("the ReplicaSet reports the quota", lambda: "--max-state-size" in group.kubectl(
+        1, "get", "replicasets", "-n", "tenant", "-o",
+        "jsonpath={..conditions[?(@.type=='ReplicaFailure')].message}"))
+
+
+def expect_node_request(group):
+    request = subprocess.run(
+        ["openssl", "req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+         "-keyout", group.folder + "/node.key", "-subj", "/O=system:nodes/CN=system:node:a"],
+        check=True, capture_output=True).stdout
+    code, text = group.ask(2, "POST", "/apis/certificates.k8s.io/v1/certificatesigningrequests", {
+        "metadata": {"name": "a"},
+        "spec": {"request": base64.b64encode(request).decode(),
+                 "signerName": "kubernetes.io/kube-apiserver-client-kubelet",
+                 "usages": ["digital signature", "client auth"]}})
+    expect(code == 201, text)
+
+
 def main():
     enter()
     with tempfile.TemporaryDirectory(prefix="reckon-quota-") as folder, Group(
@@ -47,6 +68,8 @@ def main():
         group.begin(2)
         flood(group)
         expect_refusals(group)
+        expect_replica_failure(group)
+        expect_node_request(group)
         group.kill(1, 2)
         group.start(1)
         group.start(2)

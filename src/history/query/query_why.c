@@ -149,8 +149,8 @@ static const char *follow(struct tracing *tracing, const struct past_change *cha
         return NULL;
     }
     target.index = 0;
-    if (trigger == ORIGIN_TIME || trigger == ORIGIN_HEARD) {
-        return trigger == ORIGIN_TIME ? "time" : "report";
+    if (trigger == ORIGIN_TIME || trigger == ORIGIN_QUOTA || trigger == ORIGIN_HEARD) {
+        return trigger == ORIGIN_HEARD ? "report" : "time";
     }
     if (change->before == NULL && causes->reactor.size == 0) {
         return "report";

@@ -243,6 +243,7 @@ static enum err try_again(
             .memory = &memory},
         .seed = look->seed,
         .reaction = running->reaction,
+        .is_over_quota = look->trigger == ORIGIN_QUOTA,
         .on_decided = on_decided,
         .on_command = on_command,
         .data = running};

@@ -161,6 +161,26 @@ static void evict(struct runtime_paper *paper)
         "Pod ephemeral local storage usage exceeds the total limit of containers 3Mi. ");
 }
 
+/* The pod is deleted while the API refuses everything with 507: the final DELETE is still sent. */
+static void delete_at_the_quota(void)
+{
+    const struct pod_life *life = pod_worker_life(worker);
+
+    rig.read_refusal = rig.propose_refusal = ERR_QUOTA;
+    while (worker->retry_ms == 0) {
+        worker->sent = doc_null();
+        worker->is_status_due = true;
+        pod_worker_wake(worker);
+        posix_world_run_for(&rig.world, 1);
+    }
+    worker->copy->spec.is_deleted = true;
+    pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_TICK});
+    while (life->stage != POD_FORGETTING || life->not_before_ms == 0) {
+        posix_world_run_for(&rig.world, 1); /* Until the DELETE has been refused, too. */
+    }
+    rig.read_refusal = rig.propose_refusal = ERR_OK;
+}
+
 /* The Pod is in no API: its status finds no taker, and it goes when it vanishes. */
 static void a_worker_carries_a_pod_through_its_life(void **cmocka_state)
 {
@@ -216,7 +236,7 @@ static void a_worker_carries_a_pod_through_its_life(void **cmocka_state)
     check_secrets(paper);
     look_into(paper, &arena);
     evict(paper);
-    gone = 0;
+    delete_at_the_quota();
     pod_worker_vanish(worker);
     posix_world_run_until(&rig.world, &gone, 1);
     assert_int_equal(runtime_paper_sandboxes_count(paper), 0);

@@ -159,6 +159,82 @@ static void small_updates_use_up_the_reserve_but_deletion_needs_none(void **cmoc
     assert_int_equal(admit(revocation), ERR_OK);
 }
 
+/* A put of `body` followed by `size` bytes of data; valid until the next call. */
+static struct operation put_with(struct object_key key, const char *body, size_t size)
+{
+    static char notation[1 << 15];
+    struct operation operation = operation_put("", ANY_REVISION, bytes_of(NULL, 0));
+
+    snprintf(notation, sizeof notation, "{%s, 'data': 'x%0*d'}", body, (int)size, 0);
+    buffer_clear(&text);
+    operation.key = key;
+    operation.payload = packed(&text, notation);
+    return operation;
+}
+
+/* Grow an object for as long as that is admitted; returns by how many bytes. */
+static size_t grow(struct object_key key, const char *body)
+{
+    size_t size = 1000;
+
+    while (size < 20000 && admit(put_with(key, body, size + 100)) == ERR_OK) {
+        size += 100;
+        store(put_with(key, body, size));
+    }
+    return size - 1000;
+}
+
+static void cleanup_and_nodes_have_bounded_reserves_of_their_own(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer mark = {.size_max = 4096};
+    static const char two[] = "'spec': {'replicas': 2}";
+    static const char terminating[] = "'metadata': {'deletionTimestamp': 'now'}";
+    struct object_key hog = object_key_of("apps", "deployments", "default", "hog");
+    struct object_key set = object_key_of("apps", "deployments", "default", "set");
+    struct object_key slice = object_key_of("discovery.k8s.io", "endpointslices", "default", "a");
+    struct object_key leaving = object_key_of("", "secrets", "default", "leaving");
+    struct object_key node = object_key_of("", "nodes", "", "node");
+    struct operation both[2];
+
+    (void)cmocka_state;
+    store(put_with(hog, two, 1000));
+    store(put_with(set, two, 1000));
+    store(put_with(node, two, 1000));
+    store(put_with(slice, two, 1000));
+    store(put_with(leaving, terminating, 1000));
+    assert_int_equal(grow(hog, two), quota.limit / 8);
+    assert_int_equal(admit(put_with(set, "'spec': {'replicas': 3}", 1200)), ERR_QUOTA);
+    assert_int_equal(admit(put_with(set, "'spec': {'replicas': 0}", 1200)), ERR_OK);
+    assert_int_equal(admit(put_with(slice, two, 1200)), ERR_OK);
+    assert_int_equal(grow(leaving, terminating), quota.limit / 8);
+    assert_int_equal(grow(node, two), quota.limit / 8);
+
+    both[0] = operation_delta(
+        "large", ANY_REVISION, packed(&mark, "{'metadata': [1, {'deletionTimestamp': 'now'}]}"));
+    both[1] = put_with(set, two, 1200);
+    assert_int_equal(admit(both[1]), ERR_QUOTA);
+    assert_int_equal(admit_all(both, 2), ERR_OK);
+    both[1] = put_with(set, two, 6000);
+    assert_int_equal(admit_all(both, 2), ERR_QUOTA);
+}
+
+static void certificates_can_be_rotated(void **cmocka_state)
+{
+    static const char kubelet[] =
+        "'spec': {'signerName': 'kubernetes.io/kube-apiserver-client-kubelet'}";
+    static const char other[] = "'spec': {'signerName': 'example.com/other'}";
+    struct object_key root = object_key_of("", "configmaps", "default", "kube-root-ca.crt");
+    struct object_key request =
+        object_key_of("certificates.k8s.io", "certificatesigningrequests", "", "a");
+
+    (void)cmocka_state;
+    store(put_with(root, "'kind': 'ConfigMap'", 1000));
+    assert_int_equal(admit(put_with(request, kubelet, 2000)), ERR_OK);
+    assert_int_equal(admit(put_with(request, other, 2000)), ERR_QUOTA);
+    assert_int_equal(grow(root, "'kind': 'ConfigMap'"), quota.limit / 8 * 3);
+    assert_int_equal(admit(put_with(request, kubelet, 2000)), ERR_QUOTA);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +244,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_frees_space_is_admitted, setup, teardown),
         cmocka_unit_test_setup_teardown(
             small_updates_use_up_the_reserve_but_deletion_needs_none, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            cleanup_and_nodes_have_bounded_reserves_of_their_own, setup, teardown),
+        cmocka_unit_test_setup_teardown(certificates_can_be_rotated, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
