@@ -5,6 +5,8 @@
 #include "history/replay/log_index_store.h"
 #include "log/entry.h"
 
+enum { FUTURE_ENTRIES_MAX = 4096 };
+
 struct search {
     uint64_t time_ms, late_ms;
     struct past_point best; /* The latest state that matches so far. */
@@ -73,6 +75,43 @@ static enum err search_from(const struct past_log *log, uint64_t first, struct s
                                                  : err;
 }
 
+struct future {
+    uint64_t after_ms; /* Later timestamps are wrong. */
+    uint64_t revision; /* Of the last such entry so far; or 0. */
+    unsigned count;
+};
+
+static enum err on_future_entry(void *data, const struct archive_entry *entry)
+{
+    struct future *future = data;
+    struct entry_header header;
+
+    if (entry->entry.type != ENTRY_COMMAND) {
+        return ERR_OK;
+    }
+    if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    if (header.time_ms <= future->after_ms || ++future->count > FUTURE_ENTRIES_MAX) {
+        return ERR_CANCELED;
+    }
+    future->revision = entry->revision + entry->operations - 1;
+    return ERR_OK;
+}
+
+/* Entries from the future that directly follow `point` may have been written before `when`. */
+static enum err note_future_entries(
+    const struct past_log *log, const struct when *when, struct past_point *point)
+{
+    struct future future = {.after_ms = when->now_ms + PAST_CLOCK_SKEW_MS};
+    enum err err = past_log_read(log, point->index + 1, on_future_entry, &future);
+
+    if (future.revision > point->revision) {
+        point->other_revision = future.revision;
+    }
+    return err == ERR_CANCELED ? ERR_OK : err;
+}
+
 enum err past_clock_correct(
     const struct past_log *log, const struct when *when, uint64_t late_ms, struct past_point *point)
 {
@@ -83,12 +122,14 @@ enum err past_clock_correct(
         return ERR_OK; /* The clock did not jump here. */
     }
     err = search_from(log, point->index + 1, &search);
-    if (err != ERR_OK || !search.is_found) {
+    if (err != ERR_OK) {
         return err;
     }
     if (when->now_ms != 0 && late_ms > when->now_ms) {
         *point = search.best;
-    } else {
+        return note_future_entries(log, when, point);
+    }
+    if (search.is_found) {
         point->other_revision = search.best.revision;
     }
     return ERR_OK;

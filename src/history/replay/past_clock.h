@@ -21,7 +21,8 @@
  * `point` is the state before the first entry that is later than `when`; that entry has the
  * timestamp `late_ms`. Look for a later state that matches `when` too. If `late_ms` is in the
  * future it is plainly wrong, and `point` becomes the later state. Otherwise the log cannot tell
- * which clock was wrong, and `point->other_revision` is set. Errors as past_log_read().
+ * which clock was wrong, and `point->other_revision` is set. It is also set if entries from the
+ * future directly follow the result, since their real time is unknown. Errors as past_log_read().
  */
 MUST_USE enum err past_clock_correct(const struct past_log *log, const struct when *when,
     uint64_t late_ms, struct past_point *point);

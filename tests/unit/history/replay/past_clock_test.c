@@ -61,6 +61,30 @@ static void an_entry_from_the_future_is_ignored(void **cmocka_state)
     assert_int_equal(find(2 * MINUTE, 6 * MINUTE).revision, ancient);
 }
 
+/* The entries from the future may have been written before or after the time. */
+static void a_time_next_to_entries_from_the_future_is_ambiguous(void **cmocka_state)
+{
+    uint64_t ancient = write_at(MINUTE), good, middle, last;
+
+    (void)cmocka_state;
+    (void)write_at(DAY);
+    good = write_at(DAY + 1);
+    middle = write_at(5 * MINUTE);
+    last = write_at(DAY + 2);
+    assert_int_equal(find(4 * MINUTE, 7 * MINUTE).revision, ancient);
+    assert_int_equal(find(4 * MINUTE, 7 * MINUTE).other_revision, good);
+    assert_int_equal(find(6 * MINUTE, 7 * MINUTE).revision, middle);
+    assert_int_equal(find(6 * MINUTE, 7 * MINUTE).other_revision, last);
+}
+
+static void ordinary_skew_is_not_ambiguous(void **cmocka_state)
+{
+    (void)cmocka_state;
+    (void)write_at(MINUTE);
+    (void)write_at(5 * MINUTE + PAST_CLOCK_SKEW_MS);
+    assert_int_equal(find(4 * MINUTE, 5 * MINUTE).other_revision, 0);
+}
+
 static void later_on_the_time_is_ambiguous(void **cmocka_state)
 {
     uint64_t ancient = write_at(MINUTE), good, last;
@@ -110,6 +134,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         TEST(an_entry_from_the_future_is_ignored),
+        TEST(a_time_next_to_entries_from_the_future_is_ambiguous),
+        TEST(ordinary_skew_is_not_ambiguous),
         TEST(later_on_the_time_is_ambiguous),
         TEST(an_entry_from_the_past_changes_nothing),
         TEST(indexed_entries_are_found_too),
