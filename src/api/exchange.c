@@ -68,6 +68,7 @@ void exchange_destroy(struct exchange **pointer)
     tls_context_destroy(&exchange->registered_tls);
     exchange_socket_deinit(exchange);
     exchange->is_abandoned = true;
+    beacon_show(&exchange->errand.canceled, 1);
     if (!exchange->is_waiting) {
         exchange_release(exchange);
     }
@@ -343,6 +344,7 @@ void exchange_shared_init(
     *shared = (struct exchange_shared){.env = env, .core = core, .address = ""};
     feed_window_init(&shared->window, view);
     list_init(&shared->watches);
+    list_init(&shared->rollbacks);
     list_init(&shared->relays);
     rights_init(&shared->rights);
     (void)!audit_create(env, core, &shared->waiting, &shared->audit);

@@ -57,11 +57,11 @@ struct exchange_shared {
     struct exchange_shared *aside; /* Where what may take long is worked at; NULL: here. */
     struct core *core;
     struct feed_window window;
-    struct list watches; /* Of exchanges that stream. */
-    struct list relays;  /* Of exchanges that wait for a node or pod to be reached, or leave. */
-    unsigned waiting;    /* Exchanges that the core has to answer, and what the witness wrote. */
-    struct audit *audit; /* NULL without memory: what it would see is not noted. */
-    unsigned long_predictions; /* Rollbacks that have been simulating for a while. */
+    struct list watches;   /* Of exchanges that stream. */
+    struct list relays;    /* Of exchanges that wait for a node or pod to be reached, or leave. */
+    unsigned waiting;      /* Exchanges that the core has to answer, and what the witness wrote. */
+    struct audit *audit;   /* NULL without memory: what it would see is not noted. */
+    struct list rollbacks; /* Of struct rollback_slot. */
     struct openapi_store openapi;
     struct rights rights;
     const struct jwt_key *token_key; /* Of service accounts' tokens; NULL: there are none. */

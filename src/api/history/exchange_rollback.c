@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The stages of a rollback request:
+ * The stages of a rollback request, which first waits for a slot (rollback_slots.h):
  *
  *   authorize ──▶ read the target state ──▶ plan ──▶ admit ──▶ simulate ──▶ recheck ──▶ commit
  *                                            ▲                                 │          │
@@ -10,6 +10,7 @@
 
 #include "api/history/exchange_past.h"
 #include "api/history/exchange_plan.h"
+#include "api/history/past_access.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 
@@ -18,8 +19,6 @@
 enum {
     ATTEMPTS_MAX = 5,
     SLICE_MS = 20,            /* Other requests get a turn after this much simulation. */
-    LONG_MS = 1000,           /* A prediction that takes longer counts as long. */
-    LONG_PREDICTIONS_MAX = 4, /* At the same time; further ones get 429. */
     PREDICTION_MS_MAX = 20000 /* Then the prediction ends as incomplete. */
 };
 
@@ -28,20 +27,34 @@ static void end_simulation(struct exchange *exchange)
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
     rollback_simulation_destroy(&rollback->simulation);
-    exchange->shared->long_predictions -= rollback->is_long;
-    rollback->is_long = false;
     rollback->simulated_ns = 0;
 }
 
 static void on_released(struct exchange *exchange)
 {
     struct exchange_back *back = &exchange->past.back;
+    struct rollback_slot *next =
+        rollback_slot_release(&exchange->shared->rollbacks, &back->rollback->slot);
 
+    if (next != NULL) {
+        env_post(exchange->shared->env, &LIST_ITEM(next, struct exchange_rollback, slot)->resume);
+    }
     view_release(&back->then);
     view_release(&back->after);
     end_simulation(exchange);
     view_release(&back->rollback->now);
     object_map_deinit(&back->rollback->scan.finished);
+    object_map_deinit(&back->rollback->scan.volumes.reused);
+}
+
+/* End the request if its client has disconnected. */
+static bool check_client(struct exchange *exchange)
+{
+    if (!exchange_is_canceled(exchange)) {
+        return true;
+    }
+    exchange_fail_err(exchange, ERR_CANCELED);
+    return false;
 }
 
 /* -- Commit ------------------------------------------------------------------------------------ */
@@ -80,6 +93,9 @@ static void on_latest(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
+    if (!check_client(exchange)) {
+        return;
+    }
     if (!rollback_consequences_hold(
             rollback_simulation_outcome(rollback->simulation), exchange->view)) {
         retry(exchange);
@@ -133,24 +149,6 @@ static void decide(struct exchange *exchange)
 
 /* -- Prediction -------------------------------------------------------------------------------- */
 
-/* Limits the memory of simulations that run side by side. */
-static bool admit_long_prediction(struct exchange *exchange)
-{
-    struct exchange_rollback *rollback = exchange->past.back.rollback;
-
-    if (rollback->is_long || rollback->simulated_ns < LONG_MS * NS_PER_MS) {
-        return true;
-    }
-    if (exchange->shared->long_predictions >= LONG_PREDICTIONS_MAX) {
-        exchange_fail(exchange, failure_make(&exchange->arena, 429, "TooManyRequests",
-                                    "nothing was changed: too many large rollbacks are running"));
-        return false;
-    }
-    exchange->shared->long_predictions++;
-    rollback->is_long = true;
-    return true;
-}
-
 static void simulate(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -164,7 +162,7 @@ static void simulate(struct exchange *exchange)
     } while (has_more && spent_ns < SLICE_MS * NS_PER_MS);
     rollback->simulated_ns += spent_ns;
     if (has_more && rollback->simulated_ns < PREDICTION_MS_MAX * NS_PER_MS) {
-        if (admit_long_prediction(exchange)) {
+        if (check_client(exchange)) {
             exchange_pause(exchange, simulate);
         }
         return;
@@ -222,12 +220,14 @@ static bool make_plan(struct exchange *exchange)
         .now = exchange->view,
         .is_fork = rollback->changes.type != DOC_NULL,
         .finished = &rollback->scan.finished,
+        .volumes = &rollback->scan.volumes,
         .arena = &exchange->arena,
         .now_text = rollback->writing.now,
         .open = open_object,
         .data = exchange};
     enum err err = rollback_plan(&rollback->plan, &source, rollback->scopes, &rollback->options);
 
+    rollback->plan.fork_changes = source.is_fork ? &rollback->changes : NULL;
     if (err == ERR_NOT_FOUND) {
         exchange_fail(
             exchange, failure_make(&exchange->arena, 404, "NotFound",
@@ -252,7 +252,7 @@ static void on_present(struct exchange *exchange)
         return;
     }
     exchange->route = route;
-    if (exchange_rollback_scan_finished(exchange) || !exchange_rollback_write_steps(exchange)) {
+    if (exchange_rollback_scan(exchange) || !exchange_rollback_write_steps(exchange)) {
         return;
     }
     exchange->route = route;
@@ -309,6 +309,7 @@ static void on_then(struct exchange *exchange)
     }
     back->then = view_ref(exchange->view);
     back->revision = exchange->past.past_read.revision;
+    rollback->scan.volumes.revision = back->revision;
     if (!rollback->has_until) {
         read_present(exchange);
         return;
@@ -316,6 +317,52 @@ static void on_then(struct exchange *exchange)
     exchange->past.when = rollback->until;
     exchange->past.gone.size = 0;
     exchange_read(exchange, false, on_after);
+}
+
+/* -- Admission --------------------------------------------------------------------------------- */
+
+static void start(struct exchange *exchange)
+{
+    if (check_client(exchange)) {
+        exchange->past.is_asked = true;
+        exchange->past.when = exchange->past.back.rollback->to;
+        exchange_read(exchange, false, on_then);
+    }
+}
+
+static void on_resumed(struct env_job *job)
+{
+    struct exchange *exchange = LIST_ITEM(job, struct exchange_rollback, resume)->exchange;
+
+    if (exchange_stop_waiting(exchange)) {
+        start(exchange);
+    }
+}
+
+/* Whoever releases a slot posts the job. */
+static void await_slot(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    rollback->exchange = exchange;
+    rollback->resume.on_done = on_resumed;
+}
+
+static void take_slot(struct exchange *exchange)
+{
+    struct rollback_slot *slot = &exchange->past.back.rollback->slot;
+
+    if (exchange->shared->waiting < EXCHANGE_WAITING_MAX) { /* Else exchange_wait() refuses. */
+        rollback_slot_take(&exchange->shared->rollbacks, slot, past_access_queue(exchange));
+    }
+    if (slot->state == ROLLBACK_SLOT_RUNNING) {
+        start(exchange);
+    } else if (slot->state == ROLLBACK_SLOT_WAITING) {
+        exchange_wait(exchange, await_slot);
+    } else {
+        exchange_refuse(exchange, 429, "TooManyRequests",
+            "nothing was changed: too many rollbacks are waiting");
+    }
 }
 
 /* The plugins send their request with `kubectl create --raw`. Record what the user typed. */
@@ -344,7 +391,5 @@ void exchange_roll_back(struct exchange *exchange)
         return;
     }
     name_command(exchange);
-    exchange->past.is_asked = true;
-    exchange->past.when = exchange->past.back.rollback->to;
-    exchange_read(exchange, false, on_then);
+    take_slot(exchange);
 }

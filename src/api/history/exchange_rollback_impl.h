@@ -11,16 +11,20 @@
 
 #include "api/exchange_write_impl.h"
 #include "api/history/exchange_rollback.h"
+#include "api/history/rollback_slots.h"
 #include "history/rollback/rollback_consequences.h"
 
-/* The search for Jobs and pods that finished after the target revision, and for the last users of
- * volumes. */
+enum { SCAN_PODS, SCAN_JOBS, SCAN_VOLUMES, SCAN_RANGES };
+
+/* The search of the log for changes after the target revision. */
 struct exchange_rollback_scan {
     struct core_catchup catchup;
-    struct object_key_range ranges[3]; /* Pods, Jobs, volumes; an empty `end`: skip it. */
-    unsigned range, pages;
-    struct exchange *exchange; /* NULL until the search starts. */
+    struct object_key_range ranges[SCAN_RANGES]; /* An empty `end`: nothing to scan. */
+    unsigned pages[SCAN_RANGES];                 /* Read so far, in all attempts. */
+    unsigned range;
+    struct exchange *exchange;
     struct object_map finished;
+    struct rollback_volume_history volumes;
 };
 
 struct exchange_rollback {
@@ -35,6 +39,9 @@ struct exchange_rollback {
     uint64_t time_ms;     /* Of the target state. */
     struct exchange_rollback_scan scan;
     unsigned conflicts;
+    struct exchange *exchange;
+    struct rollback_slot slot;
+    struct env_job resume; /* Posted when a waiting request gets its slot. */
     /* The current attempt. */
     struct view *now;
     struct rollback plan;
@@ -42,7 +49,6 @@ struct exchange_rollback {
     struct writing writing;
     struct rollback_simulation *simulation;
     uint64_t simulated_ns; /* Time spent on the simulation. */
-    bool is_long;          /* It counts in exchange_shared.long_predictions. */
 };
 
 /* exchange_rollback_request.c: parse the body. */
@@ -63,9 +69,9 @@ bool exchange_rollback_may_get(
 
 /* -- exchange_rollback_scan.c ------------------------------------------------------------------ */
 
-/* If the plan would run Jobs or pods again or reserve an available volume, search the log once and
- * then start the attempt over. Returns whether it does so. */
-bool exchange_rollback_scan_finished(struct exchange *exchange);
+/* If the plan would run Jobs or pods again, or reattach a volume of unknown history, search the log
+ * and then start the attempt over. Returns whether it does so. */
+bool exchange_rollback_scan(struct exchange *exchange);
 
 /* -- exchange_rollback_write.c ----------------------------------------------------------------- */
 

@@ -97,7 +97,7 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
 static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
     static const char *const others[] = {
-        "to", "until", "objects", "plan", "keepNew", "onlyGone", "replace"};
+        "to", "until", "objects", "keepNew", "onlyGone", "replace"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = tree_at(request, "changes");
     struct tree tree;
@@ -131,6 +131,7 @@ bool exchange_rollback_read_request(struct exchange *exchange)
         return fail_request(exchange, "the body", "a JSON object is expected");
     }
     exchange->is_dry_run = tree_is_true(&request, "dryRun");
+    rollback->plan_id = tree_text(&request, "plan");
     rollback->deletes_data = tree_is_true(&request, "deleteData");
     rollback->options = (struct rollback_options){.keeps_new = tree_is_true(&request, "keepNew"),
         .replaces = tree_is_true(&request, "replace"),
@@ -139,7 +140,6 @@ bool exchange_rollback_read_request(struct exchange *exchange)
     if (tree_at(&request, "changes") != NULL) {
         return read_changes(exchange, &request);
     }
-    rollback->plan_id = tree_text(&request, "plan");
     rollback->has_until = tree_at(&request, "until") != NULL;
     return read_objects(exchange, tree_at(&request, "objects")) &&
            (wants_last_version(exchange, &request) ||

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds the Jobs and pods that were running at the target revision, finished later, and were then
- * deleted. Neither the target state nor the current state shows that they finished; the log does.
- * Also finds the claim that last used a volume whose claimRef has been cleared.
+ * Finds what only the log shows, and neither the target state nor the current state: Jobs and pods
+ * that finished and were then deleted, and volumes that another claim has used in between.
  */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -13,8 +13,9 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
-/* A page has about 4,096 changes. A Job that is not found in these is planned to run again. */
-enum { PAGES_MAX = 64, RANGES = 3, VOLUMES = 2, SCRATCH_MAX = 64 << 20 };
+/* A page has about 4,096 changes. A Job that is not found in these is planned to run again, and a
+ * volume that changed later needs a confirmation. */
+enum { PAGES_MAX = 64, SCRATCH_MAX = 64 << 20 };
 
 static enum err note_if_finished(struct exchange *exchange, struct object *object)
 {
@@ -25,13 +26,6 @@ static enum err note_if_finished(struct exchange *exchange, struct object *objec
     struct doc doc;
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
-    if (err == ERR_OK && text_is(key.resource, "persistentvolumes")) {
-        if (object_peek_has(object, "spec", "claimRef")) {
-            object_unref(
-                object_map_put(&exchange->past.back.rollback->scan.finished, object_ref(object)));
-        }
-        return ERR_OK;
-    }
     then = err == ERR_OK ? view_get(exchange->past.back.then, &key) : NULL;
     /* A pod that is killed by its deletion ends too, but has not finished its work. */
     if (then == NULL || memcmp(object_uid(then), object_uid(object), OBJECT_UID_SIZE) != 0 ||
@@ -48,6 +42,17 @@ static enum err note_if_finished(struct exchange *exchange, struct object *objec
     return err;
 }
 
+static void note_if_reused(struct exchange *exchange, const struct change *change)
+{
+    struct object *volume = change->after != NULL ? change->after : change->before;
+
+    if (volume != NULL && (change->after == NULL ||
+                              rollback_volume_has_new_claim(exchange->past.back.then, volume))) {
+        object_unref(
+            object_map_put(&exchange->past.back.rollback->scan.volumes.reused, object_ref(volume)));
+    }
+}
+
 static void ask_page(struct exchange *exchange)
 {
     core_catchup(
@@ -56,21 +61,32 @@ static void ask_page(struct exchange *exchange)
 
 static void on_page(struct core_catchup *catchup);
 
-/* Read the current range from `after` on, or start the attempt over if no range is left. */
-static void go_on(struct exchange *exchange, uint64_t after)
+static void read_page(struct exchange *exchange, uint64_t after)
 {
     struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
 
-    while (scan->range < RANGES && scan->ranges[scan->range].end.size == 0) {
-        scan->range++;
-    }
-    if (scan->range == RANGES) {
-        (void)exchange_try_again(exchange);
-        return;
-    }
-    scan->catchup = (struct core_catchup){
-        .after = after, .range = scan->ranges[scan->range], .on_done = on_page};
+    scan->pages[scan->range]++;
+    scan->catchup = (struct core_catchup){.queue = past_access_queue(exchange),
+        .after = after,
+        .range = scan->ranges[scan->range],
+        .on_done = on_page};
     exchange_wait(exchange, ask_page);
+}
+
+/* Start on the first range that is still to be scanned; false if there is none. */
+static bool read_next_range(struct exchange *exchange)
+{
+    struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
+
+    for (unsigned range = 0; range < SCAN_RANGES; range++) {
+        if (scan->ranges[range].end.size > 0) {
+            scan->range = range;
+            read_page(exchange,
+                range == SCAN_VOLUMES ? scan->volumes.revision : exchange->past.back.revision);
+            return true;
+        }
+    }
+    return false;
 }
 
 static void on_page(struct core_catchup *catchup)
@@ -85,19 +101,29 @@ static void on_page(struct core_catchup *catchup)
         return;
     }
     for (uint32_t i = 0; err == ERR_OK && i < changes.count; i++) {
-        if (changes.items[i].after != NULL) {
+        if (scan->range == SCAN_VOLUMES) {
+            note_if_reused(exchange, &changes.items[i]);
+        } else if (changes.items[i].after != NULL) {
             err = note_if_finished(exchange, changes.items[i].after);
         }
     }
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
-    } else if (changes.count > 0 && catchup->revision < view_stat(exchange->view)->revision &&
-               ++scan->pages < PAGES_MAX) {
-        go_on(exchange, catchup->revision);
-    } else {
-        scan->range++;
-        scan->pages = 0;
-        go_on(exchange, exchange->past.back.revision);
+        return;
+    }
+    if (catchup->result == ERR_GONE) {
+        scan->pages[scan->range] = PAGES_MAX;
+    } else if (scan->range == SCAN_VOLUMES) {
+        scan->volumes.revision = catchup->revision;
+    }
+    if (changes.count > 0 && catchup->revision < view_stat(exchange->view)->revision &&
+        scan->pages[scan->range] < PAGES_MAX) {
+        read_page(exchange, catchup->revision);
+        return;
+    }
+    scan->ranges[scan->range].end.size = 0;
+    if (!read_next_range(exchange)) {
+        CHECK(exchange_try_again(exchange)); /* PAGES_MAX keeps the attempts below their limit. */
     }
 }
 
@@ -111,25 +137,25 @@ static bool could_have_finished(const struct rollback_step *step)
                    !text_is(tree_text(tree_at(&step->wanted, "spec"), "restartPolicy"), "Always")));
 }
 
-bool exchange_rollback_scan_finished(struct exchange *exchange)
+bool exchange_rollback_scan(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     struct exchange_rollback_scan *scan = &rollback->scan;
-    struct bytes namespaces[RANGES] = {0};
+    struct bytes namespaces[SCAN_RANGES] = {0};
 
-    if (scan->exchange != NULL || rollback->changes.type != DOC_NULL) {
+    if (rollback->changes.type != DOC_NULL) {
         return false;
     }
     for (uint32_t i = 0; i < rollback->plan.count; i++) {
         const struct rollback_step *step = &rollback->plan.steps[i];
-        int place = step->kind->builtin == KIND_JOB;
+        int place = step->kind->builtin == KIND_JOB ? SCAN_JOBS : SCAN_PODS;
 
-        if (step->volume != NULL && !object_peek_has(step->volume, "spec", "claimRef")) {
+        /* This can recur, because a volume may change again during the scan. */
+        if (step->needs_history && scan->pages[SCAN_VOLUMES] < PAGES_MAX) {
             CHECK(object_key_range_of(bytes_of(NULL, 0), bytes_of_string("persistentvolumes"),
-                      bytes_of(NULL, 0), &scan->ranges[VOLUMES]) == ERR_OK);
-            scan->exchange = exchange;
+                      bytes_of(NULL, 0), &scan->ranges[SCAN_VOLUMES]) == ERR_OK);
         }
-        if (!could_have_finished(step)) {
+        if (scan->pages[place] > 0 || !could_have_finished(step)) {
             continue;
         }
         /* The log is indexed by resource and by namespace; an empty one means all. */
@@ -140,10 +166,7 @@ bool exchange_rollback_scan_finished(struct exchange *exchange)
         }
         CHECK(object_key_range_of(step->key.group, step->key.resource, namespaces[place],
                   &scan->ranges[place]) == ERR_OK);
-        scan->exchange = exchange;
     }
-    if (scan->exchange != NULL) {
-        go_on(exchange, exchange->past.back.revision);
-    }
-    return scan->exchange != NULL;
+    scan->exchange = exchange;
+    return read_next_range(exchange);
 }

@@ -169,6 +169,7 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
         {"onlyGone", only_gone},
     };
     struct tree *tree = &rollback->tree;
+    const char *plan_id = has_changes(rollback) ? arguments->plan_id : arguments->plan;
     struct doc request = doc_object(), objects = doc_array(), object;
     enum err err = ERR_OK;
 
@@ -177,8 +178,9 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
     }
     if (has_changes(rollback)) {
         tree_set(tree, &request, "changes", rollback->changes);
-    } else if (arguments->plan != NULL) {
-        tree_set(tree, &request, "plan", doc_text(arguments->plan));
+    }
+    if (plan_id != NULL) {
+        tree_set(tree, &request, "plan", doc_text(plan_id));
     }
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
         if (switches[i].value) {
@@ -316,6 +318,18 @@ static void print_consequences(struct rollback *rollback, const struct doc *answ
     }
 }
 
+static void warn_of_replacements(const struct doc *changes)
+{
+    for (uint32_t i = 0; i < tree_count(changes); i++) {
+        if (text_is(tree_text(&changes->elements[i], "action"), "replace")) {
+            printf(
+                "Warning: the consequences of recreating the replaced objects are not predicted. "
+                "If that would destroy data, they stay deleted.\n");
+            return;
+        }
+    }
+}
+
 /* Print the command that applies exactly this plan. */
 static void print_command(const struct rollback *rollback, const struct doc *answer)
 {
@@ -324,6 +338,7 @@ static void print_command(const struct rollback *rollback, const struct doc *ans
         const char *name, *value;
     } texts[] = {
         {" -n ", arguments->namespace},
+        {" --data ", arguments->data},
         {" --kubeconfig ", arguments->login},
         {" --context ", arguments->context},
     };
@@ -354,10 +369,8 @@ static void print_command(const struct rollback *rollback, const struct doc *ans
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
         printf("%s", switches[i].is_given ? switches[i].name : "");
     }
-    if (!has_changes(rollback)) {
-        printf(" --plan %.*s", TEXT_OF(tree_text(answer, "plan")));
-    }
-    printf("\n");
+    printf(" %s %.*s\n", has_changes(rollback) ? "--plan-id" : "--plan",
+        TEXT_OF(tree_text(answer, "plan")));
 }
 
 static void print_outcome(const struct rollback *rollback, const struct doc *answer)
@@ -383,9 +396,10 @@ static void print_summary(const struct rollback *rollback, const struct doc *ans
 {
     uint32_t count = tree_count(tree_at(answer, "changes"));
     long long restarts = (long long)tree_int(answer, "restarts");
+    bool differs = tree_count(tree_at(answer, "consequences")) > 0;
 
     if (count == 0) {
-        printf("Nothing to do: no changes");
+        printf("%s", differs ? "No changes are possible" : "Nothing to do: no changes");
     } else {
         printf("%u change%s", count, count == 1 ? "" : "s");
     }
@@ -396,7 +410,7 @@ static void print_summary(const struct rollback *rollback, const struct doc *ans
             TEXT_OF(tree_text(answer, "time")));
     }
     if (count == 0) {
-        printf(".\n");
+        printf("%s.\n", differs ? "; the differences above remain" : "");
         return;
     }
     if (restarts == 0) {
@@ -414,6 +428,9 @@ static void print_answer(struct rollback *rollback, const struct doc *answer)
     if (!rollback->arguments->json) {
         print_table(rollback, tree_at(answer, "changes"), row_of_change);
         print_consequences(rollback, answer);
+        if (rollback->arguments->dry_run) {
+            warn_of_replacements(tree_at(answer, "changes"));
+        }
         print_summary(rollback, answer);
     } else if (doc_json_encode(answer, DOC_JSON_COMPACT, &json) == ERR_OK) {
         shown_text_print(stdout, buffer_bytes(&json), false);
@@ -438,7 +455,8 @@ static enum err await_end(struct rollback *rollback, const struct doc *change)
                      (const char *)object.base, &rollback->error);
 }
 
-/* Recreate the `objects` as they were at revision `to`. */
+/* Recreate the `objects` as they were at revision `to`. No dry run has listed what this destroys,
+ * so --delete-data does not apply. */
 static enum err recreate(struct rollback *rollback, struct doc objects, int64_t to)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_ANSWER_MAX};
@@ -449,9 +467,6 @@ static enum err recreate(struct rollback *rollback, struct doc objects, int64_t 
     tree_set(tree, &request, "to", doc_int(to));
     tree_set(tree, &request, "onlyGone", doc_bool(true));
     tree_set(tree, &request, "objects", objects);
-    if (rollback->arguments->delete_data) {
-        tree_set(tree, &request, "deleteData", doc_bool(true));
-    }
     err = tree->err == ERR_OK ? doc_json_encode(&request, DOC_JSON_COMPACT, &text) : tree->err;
     if (err != ERR_OK) {
         return error_set(&rollback->error, err, "%s", err_text(err));
@@ -505,6 +520,9 @@ static enum err check(struct rollback *rollback, bool only_gone)
                    ? ERR_OK
                    : error_set(&rollback->error, ERR_INVALID,
                          "a plan file cannot be combined with TYPE/NAME, --all, --session or --to");
+    }
+    if (arguments->plan_id != NULL) {
+        return error_set(&rollback->error, ERR_INVALID, "--plan-id requires --plan FILE");
     }
     if ((arguments->operands_count > 0) + arguments->all + (arguments->session != NULL) != 1) {
         return error_set(&rollback->error, ERR_INVALID, "one of TYPE/NAME%s or --all is required",

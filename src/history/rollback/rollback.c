@@ -430,6 +430,22 @@ static enum err choose_step(
     return restore(planner, subject);
 }
 
+/* Plan the object, and say so if it is a claim that stays with another volume than it had. */
+static enum err plan_opened(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const struct rollback *rollback = planner->rollback;
+    uint32_t count = rollback->count;
+    enum err err = choose_step(planner, subject);
+
+    if (err != ERR_OK || subject->kind->builtin != KIND_PERSISTENT_VOLUME_CLAIM ||
+        (rollback->count > count ? rollback->steps[count].verb == ROLLBACK_REPLACE
+                                 : planner->has_only_owned)) {
+        return err;
+    }
+    return skip(planner, subject, rollback_claim_lost_volume(planner, subject));
+}
+
 static enum err open_both(const struct rollback_planner *planner, struct rollback_subject *subject)
 {
     const struct rollback_source *source = planner->source;
@@ -473,7 +489,7 @@ static enum err plan_subject(struct rollback_planner *planner, struct rollback_s
     }
     err = open_both(planner, subject);
     if (err == ERR_OK) {
-        err = choose_step(planner, subject);
+        err = plan_opened(planner, subject);
     }
     if (err == ERR_OK &&
         planner->rollback->count + planner->rollback->consequences_count == count) {

@@ -37,6 +37,12 @@ struct rollback_options {
     bool only_gone; /* Only recreate deleted objects. */
 };
 
+/* What the log shows about PersistentVolumes after the target state. */
+struct rollback_volume_history {
+    uint64_t revision;        /* Changes up to this one have been examined. */
+    struct object_map reused; /* Volumes that were deleted, or had a new claim, in that time. */
+};
+
 /* The states that a plan is computed from. */
 struct rollback_source {
     const struct view *then; /* The target state. */
@@ -45,9 +51,9 @@ struct rollback_source {
     const struct view *after;
     const struct view *now;
     bool is_fork; /* `then` comes from a fork's plan file and never existed in this cluster. */
-    /* Final versions of the Jobs and pods that finished after `then`, and the last versions with a
-     * claimRef of PersistentVolumes; NULL: none are known. */
+    /* Final versions of the Jobs and pods that finished after `then`; NULL: none are known. */
     const struct object_map *finished;
+    const struct rollback_volume_history *volumes; /* NULL: nothing is known. */
     struct arena *arena;
     struct bytes now_text; /* RFC 3339. */
     /* Decode an object and decrypt its Secret values; NULL: use it as it is stored. */
@@ -70,13 +76,15 @@ struct rollback_step {
     bool keeps_uid;           /* These three apply to a recreated object. */
     bool keeps_creation_time; /* metadata.creationTimestamp. */
     bool keeps_status;
-    bool needs_token; /* A token Secret for which the API server issues a new token. */
-    bool allocates;   /* A Service that needs a new ClusterIP or node port. */
+    bool needs_token;   /* A token Secret for which the API server issues a new token. */
+    bool allocates;     /* A Service that needs a new ClusterIP or node port. */
+    bool needs_history; /* `volume` has changed after the source's volume history ends. */
     const struct schema_kind *kind;
     struct object_key key;
     const struct object *then;   /* NULL: it did not exist. */
     const struct object *now;    /* NULL: it does not exist. */
     const struct object *volume; /* The PersistentVolume to reserve for a recreated claim. */
+    struct bytes volume_risk;    /* Why `volume` may hold other data; empty: it does not. */
     struct doc old;              /* The document of `now`, or null. */
     struct doc wanted;           /* The desired document; null for a deletion or refusal. */
     struct doc managers;         /* The desired metadata.managedFields. */
@@ -114,6 +122,9 @@ struct rollback {
     uint32_t consequences_count, consequences_capacity;
     uint32_t data_losses; /* Consequences for which rollback_loses_data() holds. */
     bool is_incomplete;   /* The prediction of consequences reached a limit. */
+    /* The caller sets this to a fork's plan file. The plan ID then covers the file instead of the
+     * desired documents, which contain random uids. */
+    const struct doc *fork_changes;
 };
 
 /* Compute the steps, and the ROLLBACK_KEEPS consequences. ERR_NOT_FOUND: a named object is in none
@@ -137,6 +148,10 @@ static inline bool rollback_loses_data(enum rollback_effect effect)
 
 /* Whether the object is a Job or pod that has succeeded or failed. */
 bool rollback_is_finished(const struct schema_kind *kind, const struct doc *object);
+
+/* Whether this later version of a PersistentVolume is bound to another claim than in `then`, or
+ * than the claim that it was provisioned for since. True if it cannot be decoded. */
+bool rollback_volume_has_new_claim(const struct view *then, const struct object *volume);
 
 /* The part of `object` that a rollback restores: no status and no server-managed metadata. */
 struct doc rollback_restorable_fields(

@@ -2,7 +2,10 @@
 /* Rollback of PersistentVolumeClaims: a claim keeps its volume, and never gets another claim's. */
 #include "history/rollback/rollback_impl.h"
 
+#include "base/auto.h"
 #include "base/text.h"
+#include "base/uuid.h"
+#include "controllers/lookup.h"
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "schema/quantity.h"
@@ -11,6 +14,8 @@
 #define ANNOTATION "metadata annotations "
 #define BIND_COMPLETED ANNOTATION "pv.kubernetes.io/bind-completed"
 #define BOUND_BY_CONTROLLER ANNOTATION "pv.kubernetes.io/bound-by-controller"
+
+enum { SCRATCH_MAX = 64 << 20 };
 
 /* Copy the fields that the volume binder sets; a NULL `from` removes them. */
 static void copy_binding(struct tree *tree, const struct doc *from, struct doc *claim)
@@ -26,6 +31,51 @@ static void copy_binding(struct tree *tree, const struct doc *from, struct doc *
     if (tree_count(doc_path_get(claim, "metadata annotations")) == 0) {
         doc_path_set(tree, claim, "metadata annotations", NULL);
     }
+}
+
+/* -- The claim of a volume --------------------------------------------------------------------- */
+
+/* spec.claimRef.uid, which may be empty. False if the volume cannot be decoded. */
+static bool read_holder(const struct object *volume, struct arena *arena, struct bytes *out_uid)
+{
+    struct doc doc;
+
+    if (object_doc_of(volume, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &doc) != ERR_OK) {
+        return false;
+    }
+    *out_uid = tree_text(tree_at(&doc, "spec.claimRef"), "uid");
+    return true;
+}
+
+bool rollback_claim_holds(const struct object *claim, const struct object *volume)
+{
+    AUTO(arena_deinit) struct arena scratch = {0};
+    char uid[UUID_TEXT_SIZE + 1];
+    struct bytes holder;
+
+    arena_init(&scratch, SCRATCH_MAX);
+    uuid_write(object_uid(claim), uid);
+    return volume != NULL && (!read_holder(volume, &scratch, &holder) || text_is(holder, uid));
+}
+
+bool rollback_volume_has_new_claim(const struct view *then, const struct object *volume)
+{
+    AUTO(arena_deinit) struct arena scratch = {0};
+    const struct object *old = object_map_get(view_map(then), object_key_encoded(volume));
+    struct bytes holder, old_holder;
+
+    arena_init(&scratch, SCRATCH_MAX);
+    if (!read_holder(volume, &scratch, &holder)) {
+        return true;
+    }
+    if (holder.size == 0) {
+        return false;
+    }
+    if (old == NULL) {
+        return !bytes_are_equal(
+            lookup_key(volume).name, text_format(&scratch, "pvc-%.*s", TEXT_OF(holder)));
+    }
+    return !read_holder(old, &scratch, &old_holder) || !bytes_are_equal(holder, old_holder);
 }
 
 /* -- Existing claims --------------------------------------------------------------------------- */
@@ -72,6 +122,24 @@ void rollback_claim_restore(struct rollback_planner *planner,
     tree_set(tree, claim, "spec", spec);
 }
 
+struct bytes rollback_claim_lost_volume(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    struct bytes old = tree_text(tree_at(&subject->was, "spec"), "volumeName");
+    struct bytes current = tree_text(tree_at(&subject->is, "spec"), "volumeName");
+    struct object_owner owner;
+
+    /* A pod's claim is ephemeral, or was about to be deleted by a scale-down. */
+    if (old.size == 0 || subject->now == NULL || bytes_are_equal(old, current) ||
+        planner->source->is_fork ||
+        (object_peek_controller(subject->then, &owner) && text_is(owner.kind, "Pod"))) {
+        return bytes_of(NULL, 0);
+    }
+    return text_format(planner->tree->arena,
+        "had volume %.*s and now has %s%.*s: its data is not restored", TEXT_OF(old),
+        current.size == 0 ? "none" : "", TEXT_OF(current));
+}
+
 /* -- Deleted claims ---------------------------------------------------------------------------- */
 
 /* `out_volume` is null where the view has no such PersistentVolume. */
@@ -105,26 +173,6 @@ static bool is_available_to(const struct doc *volume, const struct object_key *c
                bytes_are_equal(tree_text(holder, "name"), claim->name));
 }
 
-/* Whether a claim of another name has used the volume since, and so replaced its data. */
-static bool was_reused(
-    struct rollback_planner *planner, const struct object *volume, const struct object_key *claim)
-{
-    const struct object_map *versions = planner->source->finished;
-    const struct object *last =
-        versions == NULL ? NULL : object_map_get(versions, object_key_encoded(volume));
-    struct tree *tree = planner->tree;
-    struct doc doc = doc_null();
-    const struct doc *holder;
-
-    if (last == NULL || tree->err != ERR_OK) {
-        return false;
-    }
-    tree->err = object_doc_of(last, builtin_kind(KIND_PERSISTENT_VOLUME), 0, tree->arena, &doc);
-    holder = tree_at(&doc, "spec.claimRef");
-    return !bytes_are_equal(tree_text(holder, "namespace"), claim->namespace) ||
-           !bytes_are_equal(tree_text(holder, "name"), claim->name);
-}
-
 /* A node or CSI driver may erase a released volume at any moment, and cannot be stopped. */
 static bool is_being_reclaimed(const struct doc *volume)
 {
@@ -137,6 +185,28 @@ static bool is_being_reclaimed(const struct doc *volume)
                    tree_text(tree_at(volume, "spec"), "persistentVolumeReclaimPolicy"), "Delete"));
 }
 
+/* The claimRef of step->volume was cleared, so only the log shows whose data it holds. */
+static void assess_volume(
+    struct rollback_planner *planner, const struct object *old, struct rollback_step *step)
+{
+    const struct rollback_volume_history *history = planner->source->volumes;
+    const char *risk;
+
+    if (old != NULL && !rollback_is_same_uid(old, step->volume)) {
+        risk = "it was recreated";
+    } else if (history != NULL &&
+               object_map_get(&history->reused, object_key_encoded(step->volume)) != NULL) {
+        risk = "another claim has used it";
+    } else if (history == NULL || history->revision < object_revision(step->volume)) {
+        risk = "its history is incomplete";
+        step->needs_history = true;
+    } else {
+        return;
+    }
+    step->volume_risk = text_format(planner->tree->arena, "volume %.*s may hold other data: %s",
+        TEXT_OF(lookup_key(step->volume).name), risk);
+}
+
 void rollback_claim_undelete(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct rollback_step *step)
 {
@@ -147,16 +217,17 @@ void rollback_claim_undelete(struct rollback_planner *planner,
     struct bytes name = named.size > 0 ? named : text_format(tree->arena, "pvc-%.*s", TEXT_OF(uid));
     struct doc volume, old_volume, name_doc = doc_string(name);
     const struct object *object = read_volume(tree, planner->source->now, name, &volume);
-    bool is_own;
+    const struct object *old = read_volume(tree, planner->source->then, name, &old_volume);
+    bool is_own = named.size == 0 || is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
 
-    (void)read_volume(tree, planner->source->then, name, &old_volume);
-    is_own = named.size == 0 || is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
     if (object != NULL && is_own && !is_being_reclaimed(&volume) &&
-        !was_reused(planner, object, &subject->key) &&
         (is_bound_to(&volume, uid) || is_available_to(&volume, &subject->key))) {
         doc_path_set(tree, &step->wanted, "spec volumeName", &name_doc);
         step->volume = object;
         step->why = text_format(tree->arena, "reattached to volume %.*s", TEXT_OF(name));
+        if (!is_bound_to(&volume, uid)) {
+            assess_volume(planner, old, step);
+        }
         return;
     }
     if (object == NULL && named.size == 0) {

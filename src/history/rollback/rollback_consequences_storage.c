@@ -36,9 +36,25 @@ static struct object *get_global(const struct view *view, const char *resource, 
         view, &(struct object_key){.resource = bytes_of_string(resource), .name = name});
 }
 
-static const struct object *volume_of(const struct view *view, const struct object *claim)
+static const struct object *named_volume(const struct view *view, const struct object *claim)
 {
     return get_global(view, VOLUMES, object_peek_text(claim, "spec", "volumeName"));
+}
+
+/* The volume that is bound to the claim, or gets bound in the simulation. A claim can name any
+ * volume, including another tenant's. */
+static const struct object *volume_of(
+    const struct rollback_outcome *outcome, const struct object *claim)
+{
+    const struct object *volume = named_volume(outcome->before, claim);
+
+    if (volume == NULL || rollback_claim_holds(claim, volume) ||
+        rollback_claim_holds(claim, rollback_version_in(outcome->planned, volume)) ||
+        rollback_claim_holds(
+            claim, object_map_get(&outcome->changed, object_key_encoded(volume)))) {
+        return volume;
+    }
+    return NULL;
 }
 
 static struct doc decode(struct tree *tree, const struct object *object, enum builtin kind)
@@ -108,7 +124,7 @@ static bool is_ephemeral(const struct search *search, const struct object *claim
 
 static enum err add_deleted(const struct search *search, const struct object *claim)
 {
-    const struct object *volume = volume_of(search->outcome->before, claim);
+    const struct object *volume = volume_of(search->outcome, claim);
     struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS,
         .volume = volume == NULL ? bytes_of(NULL, 0) : lookup_key(volume).name};
 
@@ -273,6 +289,25 @@ static enum err check_candidates(const struct search *search, struct object *obj
             .why = bytes_of_string("may be bound to a volume that holds another claim's data")});
 }
 
+static enum err add_risky_reattachments(struct rollback *plan)
+{
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+
+        if (step->volume_risk.size > 0) {
+            err = rollback_add_consequence(
+                plan, &(struct rollback_consequence){.effect = ROLLBACK_REUSES_VOLUME,
+                          .kind = step->kind,
+                          .key = step->key,
+                          .volume = lookup_key(step->volume).name,
+                          .why = step->volume_risk});
+        }
+    }
+    return err;
+}
+
 /* -- Incomplete simulations -------------------------------------------------------------------- */
 
 /* Collect the namespaces that the plan writes to. Returns whether it can affect all of them. */
@@ -307,8 +342,7 @@ static enum err assume_the_worst(const struct search *search)
     while (err == ERR_OK && (claim = view_list_next(&claims)) != NULL) {
         if ((is_global || is_in_namespaces(&namespaces, outcome->before, claim)) &&
             !rollback_is_deleted_in(outcome->settled, claim) &&
-            is_deleted_with_claim(volume_of(outcome->before, claim)) &&
-            !is_ephemeral(search, claim)) {
+            is_deleted_with_claim(volume_of(outcome, claim)) && !is_ephemeral(search, claim)) {
             consequence.volume = object_peek_text(claim, "spec", "volumeName");
             err = rollback_consequences_add(search->plan, claim, consequence);
         }
@@ -340,7 +374,7 @@ enum err rollback_consequences_of_claims(
     struct search search = {.plan = plan, .tree = &plan->tree, .then = then, .outcome = outcome};
     struct object_map_cursor cursor;
     struct object *object;
-    enum err err = ERR_OK;
+    enum err err = add_risky_reattachments(plan);
 
     find_used_volumes(&search);
     object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
@@ -380,18 +414,24 @@ static bool is_same_field(
         object_peek_value(a, first, second), object_peek_value(b, first, second));
 }
 
+static bool is_lost_with(const struct object *claim, const struct object *volume)
+{
+    return is_deleted_with_claim(volume) && rollback_claim_holds(claim, volume);
+}
+
 /* Whether the claim is as exposed in `latest` as it was in `before`. */
 static bool is_unchanged(
     const struct view *before, const struct view *latest, const struct object *claim)
 {
     const struct object *old = rollback_version_in(before, claim);
+    const struct object *old_volume = named_volume(before, claim);
+    const struct object *volume = named_volume(latest, claim);
 
     return rollback_is_same_uid(old, claim) &&
            is_same_field(old, claim, "metadata", "ownerReferences") &&
            is_same_field(old, claim, "metadata", "deletionTimestamp") &&
            is_same_field(old, claim, "spec", "volumeName") &&
-           is_deleted_with_claim(volume_of(before, old)) ==
-               is_deleted_with_claim(volume_of(latest, claim));
+           (old_volume == volume || is_lost_with(claim, old_volume) == is_lost_with(claim, volume));
 }
 
 static bool has_new_available_volume(const struct view *before, const struct view *latest)

@@ -92,6 +92,14 @@ void rollback_claim_restore(struct rollback_planner *planner,
 void rollback_claim_undelete(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct rollback_step *step);
 
+/* rollback_claim.c: a note if an existing claim no longer has its old volume; else empty. */
+struct bytes rollback_claim_lost_volume(
+    struct rollback_planner *planner, const struct rollback_subject *subject);
+
+/* rollback_claim.c: whether the volume's claimRef has the claim's uid. False for a NULL volume;
+ * true if it cannot be decoded. */
+bool rollback_claim_holds(const struct object *claim, const struct object *volume);
+
 /* rollback_service.c: replace addresses and node ports that another Service has taken since. */
 void rollback_service_reallocate(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct doc *service, struct rollback_step *step);

@@ -10,15 +10,17 @@ enum { NAME_SIZE = 4, STEP_TEXT_MAX = 32 << 20 };
 
 /* Add the step's action, key and documents to `hash`. */
 static enum err hash_step(
-    struct tree *tree, const struct rollback_step *step, uint8_t hash[SHA256_SIZE])
+    struct rollback *rollback, const struct rollback_step *step, uint8_t hash[SHA256_SIZE])
 {
     AUTO(buffer_deinit) struct buffer text = {0};
     const struct doc *documents[] = {&step->old, &step->wanted};
+    size_t count = rollback->fork_changes != NULL ? 1 : 2;
+    struct tree *tree = &rollback->tree;
     struct object_key_bytes key;
     enum err err = object_key_encode(&step->key, &key);
 
     buffer_init(&text, STEP_TEXT_MAX);
-    for (size_t i = 0; err == ERR_OK && i < sizeof documents / sizeof documents[0]; i++) {
+    for (size_t i = 0; err == ERR_OK && i < count; i++) {
         /* The ID must not depend on whether the garbage collector has deleted it yet. */
         if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {
             struct doc fields = rollback_restorable_fields(tree, step->kind, documents[i]);
@@ -32,6 +34,16 @@ static enum err hash_step(
             buffer_bytes(&text)};
         sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
     }
+    return err;
+}
+
+static enum err hash_changes(const struct doc *changes, uint8_t hash[SHA256_SIZE])
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = STEP_TEXT_MAX};
+    enum err err = doc_json_encode(changes, DOC_JSON_CANONICAL, &text);
+    const struct bytes part = buffer_bytes(&text);
+
+    sha256_of_parts(&part, 1, hash);
     return err;
 }
 
@@ -51,11 +63,12 @@ enum err rollback_plan_id(struct rollback *rollback, uint64_t revision, struct b
     struct arena *arena = rollback->tree.arena;
     uint8_t hash[SHA256_SIZE] = {0};
     char digits[2 * NAME_SIZE + 1] = "";
-    enum err err = ERR_OK;
+    enum err err =
+        rollback->fork_changes != NULL ? hash_changes(rollback->fork_changes, hash) : ERR_OK;
 
     for (uint32_t i = 0; err == ERR_OK && i < rollback->count; i++) {
         struct arena_mark mark = arena_mark(arena);
-        err = hash_step(&rollback->tree, &rollback->steps[i], hash);
+        err = hash_step(rollback, &rollback->steps[i], hash);
         arena_release(arena, mark);
     }
     if (err != ERR_OK) {

@@ -236,7 +236,8 @@ static void check_volume(struct check *check, const struct object *volume)
     }
 }
 
-/* A recreated claim gets its volume back if the volume still has its data and is free. */
+/* A recreated claim gets its volume back if the volume is not erased and is free. If another claim
+ * has used it in between, check_volume() requires that the plan said so and was confirmed. */
 static void check_reattached(struct check *check, struct object_key key)
 {
     const struct realm_rollback_case *test = check->test;
@@ -251,8 +252,7 @@ static void check_reattached(struct check *check, struct object_key key)
     }
     name.name = object_peek_text(then, "spec", "volumeName");
     volume = view_get(test->before, &name);
-    if (volume == NULL || data_of(check->run, volume)->erased != 0 ||
-        data_of(check->run, volume)->moved > view_stat(test->then)->revision) {
+    if (volume == NULL || data_of(check->run, volume)->erased != 0) {
         return;
     }
     doc = realm_read(&check->look, volume);

@@ -176,10 +176,43 @@ static void the_address_that_the_fork_gave_a_service_is_ignored(void **cmocka_st
         200, "\"action\":\"create\"");
 }
 
+/* "a" refers to "b", whose uid is different in every request. */
+static void ask_with(
+    const char *members, const char *value, unsigned code, struct api_answer *answer)
+{
+    char body[1024];
+
+    (void)snprintf(body, sizeof body,
+        "{%s,\"changes\":{\"from\":%llu,\"items\":[" ITEM(
+            "a", "{\"metadata\":{\"name\":\"a\",\"ownerReferences\":[{\"apiVersion\":\"v1\","
+                 "\"kind\":\"ConfigMap\",\"name\":\"b\",\"uid\":\"" UID "\"}]}}") "," ITEM("b",
+            "{\"metadata\":{\"name\":\"b\",\"uid\":\"" UID "\"},\"data\":{\"k\":\"%s\"}}") "]}}",
+        members, (unsigned long long)view_stat(rig.past)->revision, value);
+    ask("POST", "/record/rollback", body, code, answer);
+}
+
+static void a_plan_can_be_tied_to_its_dry_run(void **cmocka_state)
+{
+    struct api_answer answer;
+    char plan[64];
+
+    (void)cmocka_state;
+    api_rig_keep_past(&rig, 0);
+    ask_with("\"dryRun\":true", "1", 200, &answer);
+    (void)snprintf(
+        plan, sizeof plan, "\"plan\":\"%.*s\"", TEXT_OF(api_answer_text(&answer, "plan")));
+    api_answer_deinit(&answer);
+    ask_with(plan, "2", 409, &answer);
+    api_answer_deinit(&answer);
+    ask_with(plan, "1", 200, &answer);
+    api_answer_deinit(&answer);
+    expect_map("b", 200, "data.k", "1");
+}
+
 static void what_a_plan_would_not_obey_is_refused(void **cmocka_state)
 {
     static const char *const others[] = {"\"keepNew\":true", "\"replace\":true",
-        "\"onlyGone\":true", "\"to\":1", "\"until\":1", "\"objects\":[]", "\"plan\":\"p\""};
+        "\"onlyGone\":true", "\"to\":1", "\"until\":1", "\"objects\":[]"};
     struct api_answer answer;
     char body[512];
 
@@ -322,6 +355,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             the_address_that_the_fork_gave_a_service_is_ignored, begin, end),
         cmocka_unit_test_setup_teardown(what_a_plan_would_not_obey_is_refused, begin, end),
+        cmocka_unit_test_setup_teardown(a_plan_can_be_tied_to_its_dry_run, begin, end),
         cmocka_unit_test_setup_teardown(what_is_no_plan_changes_nothing, begin, end),
         cmocka_unit_test_setup_teardown(
             who_may_not_read_an_object_learns_nothing_by_guessing, begin, end),

@@ -77,7 +77,7 @@ static void undeleted_claims_get_their_own_retained_volumes(void **cmocka_state)
     }
 }
 
-static void a_volume_that_another_claim_has_used_since_is_not_reattached(void **cmocka_state)
+static void a_namespace_does_not_silently_get_a_reused_volume(void **cmocka_state)
 {
     const char *volume;
 
@@ -87,11 +87,112 @@ static void a_volume_that_another_claim_has_used_since_is_not_reattached(void **
     volume = rollback_rig_volume("d-db-0");
     rollback_rig_patch(volume, RETAIN);
     delete_shop();
-    rollback_rig_patch(volume, "{\"spec\":{\"claimRef\":{\"name\":\"other\"}}}");
+    rollback_rig_patch(volume, "{\"spec\":{\"claimRef\":{\"name\":\"other\",\"uid\":\"1\"}}}");
     rollback_rig_patch(volume, "{\"spec\":{\"claimRef\":null}}");
     rollback_rig_settle();
     rollback_rig_ask(SHOP, 409);
-    assert_true(rollback_rig_says("may be bound to a volume that holds another claim's data"));
+    assert_true(rollback_rig_says("may hold other data: another claim has used it"));
+}
+
+#define CLAIM_SPEC                                                                                 \
+    "spec: {storageClassName: '', accessModes: [ReadWriteOnce], resources: {requests: {storage: "  \
+    "1Mi}}}"
+#define VOLUME_SPEC                                                                                \
+    "spec: {capacity: {storage: 1Mi}, accessModes: [ReadWriteOnce], hostPath: {path: /v}}"
+#define CLAIM_A ONE("persistentvolumeclaims", "a")
+
+static void bind_to_volume(const char *claim)
+{
+    rollback_rig_create(claim, CLAIM_SPEC);
+    rollback_rig_settle();
+    assert_string_equal(rollback_rig_field(claim, "spec.volumeName"), "v");
+}
+
+static void release_volume(const char *claim)
+{
+    rollback_rig_delete(claim);
+    rollback_rig_settle();
+    rollback_rig_patch("pv/v", "{\"spec\":{\"claimRef\":null}}");
+    rollback_rig_settle();
+}
+
+/* The claim "a" had the volume "v" at the target revision. Now the volume is available. */
+static void delete_bound_claim(void)
+{
+    rollback_rig_create("pv/v", VOLUME_SPEC);
+    bind_to_volume("pvc/a");
+    rollback_rig_mark();
+    release_volume("pvc/a");
+    rollback_rig_ask(CLAIM_A ",\"dryRun\":true", 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "");
+}
+
+static void assert_reuse_needs_confirmation(const char *why)
+{
+    rollback_rig_ask(CLAIM_A ",\"dryRun\":true", 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "reuseVolume persistentvolumeclaim/a");
+    rollback_rig_ask(CLAIM_A, 409);
+    assert_true(rollback_rig_says(why));
+    rollback_rig_ask(CLAIM_A ",\"deleteData\":true", 200);
+    assert_string_equal(rollback_rig_field("pv/v", "spec.claimRef.name"), "a");
+}
+
+static void a_volume_that_another_claim_used_needs_confirmation(void **cmocka_state)
+{
+    (void)cmocka_state;
+    delete_bound_claim();
+    bind_to_volume("pvc/b");
+    release_volume("pvc/b");
+    assert_reuse_needs_confirmation("another claim has used");
+}
+
+static void a_recreated_volume_needs_confirmation(void **cmocka_state)
+{
+    (void)cmocka_state;
+    delete_bound_claim();
+    rollback_rig_delete("pv/v");
+    rollback_rig_settle();
+    rollback_rig_create("pv/v", VOLUME_SPEC);
+    assert_reuse_needs_confirmation("was recreated");
+}
+
+static void a_volume_with_unknown_history_needs_confirmation(void **cmocka_state)
+{
+    (void)cmocka_state;
+    delete_bound_claim();
+    rollback_rig.api.has_log = false;
+    assert_reuse_needs_confirmation("history is incomplete");
+}
+
+static void the_plan_says_when_a_claim_has_another_volume(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create_set(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete},");
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":1}}");
+    rollback_rig_settle();
+    rollback_rig_delete("pvc/d-db-1");
+    rollback_rig_settle();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"replicas\":2}}");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "keep persistentvolumeclaim/d-db-1");
+    assert_true(rollback_rig_says("its data is not restored"));
+}
+
+static void a_pending_claim_does_not_own_the_volume_that_it_names(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rollback_rig_create("pv/v", VOLUME_SPEC);
+    rollback_rig_patch("pv/v", "{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Delete\"}}");
+    bind_to_volume("pvc/b");
+    rollback_rig_mark();
+    rollback_rig_create("pvc/a", "spec: {volumeName: v, accessModes: [ReadWriteOnce], resources: "
+                                 "{requests: {storage: 1Mi}}}");
+    rollback_rig_settle();
+    rollback_rig_ask(CLAIM_A, 200);
+    assert_true(rollback_rig_says("it has no volume"));
+    assert_false(rollback_rig_says("\"volume\":"));
 }
 
 static void a_volume_that_is_being_erased_is_not_reattached(void **cmocka_state)
@@ -353,7 +454,12 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rollback_rig_setup, rollback_rig_teardown)
         TEST(a_claim_that_has_grown_stays_with_its_data),
         TEST(undeleted_claims_get_their_own_retained_volumes),
-        TEST(a_volume_that_another_claim_has_used_since_is_not_reattached),
+        TEST(a_namespace_does_not_silently_get_a_reused_volume),
+        TEST(a_volume_that_another_claim_used_needs_confirmation),
+        TEST(a_recreated_volume_needs_confirmation),
+        TEST(a_volume_with_unknown_history_needs_confirmation),
+        TEST(the_plan_says_when_a_claim_has_another_volume),
+        TEST(a_pending_claim_does_not_own_the_volume_that_it_names),
         TEST(a_volume_that_is_being_erased_is_not_reattached),
         TEST(a_claim_of_a_scaled_down_set_comes_back_with_its_volume),
         TEST(a_restored_object_does_not_refer_to_a_deleted_owner),

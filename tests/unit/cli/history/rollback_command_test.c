@@ -77,6 +77,35 @@ static void data_loss_is_shown_and_confirmed(void **cmocka_state)
     assert_non_null(strstr(kubectl_paper_request(&paper), "\"deleteData\":true"));
 }
 
+static void a_confirmation_does_not_cover_the_recreation(void **cmocka_state)
+{
+    (void)cmocka_state;
+    kubectl_paper_answer(&paper,
+        "{\"to\":7,\"plan\":\"9-ab\",\"changes\":[{\"action\":\"replace\",\"kind\":\"namespace\","
+        "\"resource\":\"namespaces\",\"name\":\"a\"}]}",
+        0);
+    assert_int_equal(
+        reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--replace", "--delete-data", NULL),
+        0);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "onlyGone"));
+    assert_null(strstr(kubectl_paper_request(&paper), "deleteData"));
+    assert_int_equal(
+        reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", "--replace", "--dry-run", NULL), 0);
+    assert_non_null(strstr(rig.out, "are not predicted"));
+}
+
+static void differences_that_remain_are_not_called_nothing(void **cmocka_state)
+{
+    (void)cmocka_state;
+    kubectl_paper_answer(&paper,
+        "{\"to\":7,\"changes\":[],\"consequences\":[{\"effect\":\"keep\",\"kind\":\"pvc\",\"name\":"
+        "\"d\"}]}",
+        0);
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/a", "--to", "7", NULL), 0);
+    assert_null(strstr(rig.out, "Nothing to do"));
+    assert_non_null(strstr(rig.out, "the differences above remain.\n"));
+}
+
 static void everything_is_named_with_its_namespace(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -127,6 +156,13 @@ static void a_plan_from_a_file_says_by_itself_what_happens(void **cmocka_state)
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"changes\":{\"from\":4703,\"items\":[]},\"dryRun\":true}");
     assert_string_equal(rig.out, "Nothing to do: no changes from the plan.\n");
+    kubectl_paper_answer(&paper, answer, 0);
+    assert_int_equal(
+        reckon_rig_run(&rig, "rollback", "--plan", path, "--plan-id", "p", "--dry-run", NULL), 0);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"plan\":\"p\""));
+    assert_non_null(strstr(rig.out, "plan.json --plan-id 4710-9f3c01ab\n"));
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "1", "--plan-id", "p", NULL),
+        EXIT_CODE_USAGE);
     assert_int_equal(
         reckon_rig_run(&rig, "rollback", "--all", "--plan", path, NULL), EXIT_CODE_USAGE);
 }
@@ -136,6 +172,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_typed_is_asked_for, setup, teardown),
         cmocka_unit_test_setup_teardown(data_loss_is_shown_and_confirmed, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_confirmation_does_not_cover_the_recreation, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            differences_that_remain_are_not_called_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(everything_is_named_with_its_namespace, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_unclear_asks_nobody, setup, teardown),
         cmocka_unit_test_setup_teardown(
