@@ -3,6 +3,7 @@
 #include "cel/cel_impl.h"
 
 #include "base/text.h"
+#include "schema/syntax.h"
 
 /* Bounds on a value. Those of an optional describe what it wraps. */
 struct bounds {
@@ -90,9 +91,7 @@ static struct bounds bounds_of_result(const struct cel_node *node,
     enum cel_kind kind = unwrapped(node->type)->kind;
 
     if (overload->cost == CEL_COST_PASS) {
-        result = widest(a, b);
-        result.size = larger(result.size, 1); /* That of an optional at run time. */
-        return result;
+        return widest(a, b);
     }
     if (overload->cost == CEL_COST_ELEMENT || text_is(node->name, "min") ||
         text_is(node->name, "max")) {
@@ -121,6 +120,8 @@ static struct bounds bounds_of_result(const struct cel_node *node,
     } else if (text_is(node->name, "bytes") || text_is(node->name, "strings.quote") ||
                text_is(node->name, "getEscapedPath")) {
         result.size = cel_cost_add(cel_cost_multiply(a.size, 4), 2);
+    } else if (text_is(node->name, "validate")) {
+        result = (struct bounds){SYNTAX_COMPLAINTS_MAX, 1, ERROR_TEXT_MAX};
     } else if (overload->signature[0] == 'U') {
         result = (struct bounds){a.size, a.size, a.size};
     } else if (text_is(node->name, "string") && overload->cost == CEL_COST_UNIT) {
@@ -243,7 +244,7 @@ static struct bounds estimate_macro(struct estimator *estimator, const struct ce
     }
 }
 
-static struct bounds estimate(struct estimator *estimator, const struct cel_node *node)
+static struct bounds estimate_node(struct estimator *estimator, const struct cel_node *node)
 {
     switch (node->kind) {
     case CEL_NODE_LITERAL:
@@ -273,6 +274,17 @@ static struct bounds estimate(struct estimator *estimator, const struct cel_node
     default:
         return estimate_member(estimator, node);
     }
+}
+
+static struct bounds estimate(struct estimator *estimator, const struct cel_node *node)
+{
+    struct bounds bounds = estimate_node(estimator, node);
+
+    /* At run time an optional or a scalar has size 1, even if it came from something empty. */
+    if (node->type->kind == CEL_OPTIONAL || node->type->kind == CEL_DYN) {
+        bounds.size = larger(bounds.size, 1);
+    }
+    return bounds;
 }
 
 void cel_estimate_cost(struct cel_compiler *compiler)

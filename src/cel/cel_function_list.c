@@ -47,6 +47,52 @@ static struct cel_value index_of(const struct cel_call *call)
     return search(call->context, call->arguments[0], call->arguments[1], call->variant);
 }
 
+/* Do two elements of a map list have the same keys? */
+static struct cel_value have_same_keys(
+    struct cel_context *context, const struct doc *keys, struct cel_value a, struct cel_value b)
+{
+    struct cel_value result = cel_bool(a.kind == CEL_OBJECT && b.kind == CEL_OBJECT);
+
+    for (size_t i = 0; i < keys->count && result.kind == CEL_BOOL && result.boolean; i++) {
+        struct cel_value key = cel_text(CEL_STRING, doc_bytes(&keys->elements[i]));
+        struct cel_value first = {.kind = CEL_NULL}, second = first;
+
+        cel_find(context, a, key, &first);
+        cel_find(context, b, key, &second);
+        result = cel_equal(context, first, second);
+    }
+    return result;
+}
+
+/* Each item after those of `list` replaces the earlier one with its keys, or is appended. */
+static struct cel_value merge(
+    struct cel_context *context, struct cel_value list, struct cel_value *items, size_t count)
+{
+    const struct doc *keys = list.type->map_keys;
+    struct cel_value merged = {
+        .kind = CEL_LIST, .count = list.count, .items = items, .type = list.type};
+
+    for (size_t i = list.count; i < count; i++) {
+        size_t at = 0;
+
+        for (; at < merged.count; at++) {
+            struct cel_value same = keys == NULL
+                                        ? cel_equal(context, items[at], items[i])
+                                        : have_same_keys(context, keys, items[at], items[i]);
+
+            if (same.kind == CEL_ERROR || !cel_step(context, 1)) {
+                return same.kind == CEL_ERROR ? same : cel_aborted();
+            }
+            if (same.boolean) {
+                break;
+            }
+        }
+        merged.count += at == merged.count;
+        items[at] = items[i];
+    }
+    return merged;
+}
+
 static struct cel_value concatenate(const struct cel_call *call)
 {
     struct cel_value a = call->arguments[0], b = call->arguments[1];
@@ -57,7 +103,11 @@ static struct cel_value concatenate(const struct cel_call *call)
     if (status.kind != CEL_ERROR) {
         status = copy_elements(call->context, b, items + a.count, 1);
     }
-    return status.kind == CEL_ERROR ? status : cel_list(items, count);
+    if (status.kind == CEL_ERROR) {
+        return status;
+    }
+    return a.type != NULL && a.type->is_unordered ? merge(call->context, a, items, count)
+                                                  : cel_list(items, count);
 }
 
 static int order_of(struct cel_context *context, struct cel_value a, struct cel_value b)

@@ -42,6 +42,7 @@ enum cel_kind {
 };
 
 struct cel_type;
+struct doc;
 
 /* The type of the property `name` (as in JSON, not escaped), or NULL if `object` has none. Two
  * objects have the same type only if their types have the same address. */
@@ -49,7 +50,8 @@ typedef const struct cel_type *(*cel_field_fn)(const struct cel_type *object, st
 
 struct cel_type {
     enum cel_kind kind;
-    bool is_unordered;              /* A list whose order does not count in comparisons. */
+    bool is_unordered; /* x-kubernetes-list-type is set or map: == ignores the order, + merges. */
+    const struct doc *map_keys;     /* x-kubernetes-list-map-keys, an array of strings, or NULL. */
     uint64_t size_max;              /* Characters, bytes or elements; only for cost estimates. */
     const struct cel_type *key;     /* Of a map. */
     const struct cel_type *element; /* Of a list, a map or an optional. */

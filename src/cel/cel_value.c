@@ -193,7 +193,8 @@ static struct cel_value value_of_container(
     if (type->kind != kind && !(kind == CEL_MAP && type->kind == CEL_OBJECT)) {
         type = cel_type_of(kind);
     }
-    return (struct cel_value){.kind = type->kind, .count = doc->count, .doc = doc, .type = type};
+    return (struct cel_value){
+        .kind = type->kind, .is_doc = true, .count = doc->count, .doc = doc, .type = type};
 }
 
 static struct cel_value convert(
@@ -255,7 +256,7 @@ uint64_t cel_size(struct cel_value value)
 
 struct cel_value cel_element(struct cel_context *context, struct cel_value list, size_t index)
 {
-    if (list.type == NULL) {
+    if (!list.is_doc) {
         return list.items[index];
     }
     return cel_value_of_doc(context, &list.doc->elements[index], list.type->element);
@@ -268,7 +269,7 @@ struct cel_value cel_entry(
     const struct doc_member *member;
     const uint32_t *order;
 
-    if (map.type == NULL) {
+    if (!map.is_doc) {
         if (out_value != NULL) {
             *out_value = map.items[2 * index + 1];
         }
@@ -309,7 +310,7 @@ bool cel_find(struct cel_context *context, struct cel_value map, struct cel_valu
 {
     size_t low = 0, high = map.count;
 
-    if (map.type != NULL) {
+    if (map.is_doc) {
         return key.kind == CEL_STRING && find_in_doc(context, map, cel_bytes(key), out_value);
     }
     while (low < high) {

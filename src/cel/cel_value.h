@@ -19,7 +19,8 @@
 #define CEL_BYTES_PER_STEP 32
 
 struct cel_value {
-    uint8_t kind;   /* enum cel_kind. */
+    uint8_t kind; /* enum cel_kind. */
+    bool is_doc;
     uint32_t count; /* Bytes, elements or entries; nanoseconds of a timestamp; 1 for an optional
                        that has a value. */
     union {
@@ -29,10 +30,10 @@ struct cel_value {
         double number;                 /* CEL_DOUBLE. */
         const uint8_t *text;           /* Strings, bytes, errors, and names of types and formats. */
         const struct cel_value *items; /* Of a map: key, value, key, value..., sorted by key. */
-        const struct doc *doc;         /* Instead of `items` if `type` is set. */
+        const struct doc *doc;         /* Instead of `items` if `is_doc`. */
         const void *opaque;            /* Quantities, URLs, IPs, CIDRs, versions. */
     };
-    const struct cel_type *type; /* Of `doc`, or NULL. */
+    const struct cel_type *type; /* Of `doc` or of an unordered list; else NULL. */
 };
 
 struct cel_context {

@@ -62,6 +62,7 @@ static void lists_and_sets(void **state)
     holds("['bb', 'a', 'cc', 'd'].sortBy(s, size(s)) == ['a', 'd', 'bb', 'cc']");
     holds("lists.range(4).slice(1, 3).reverse() == [2, 1] && [[1], [2, 3]].flatten() == [1, 2, 3]");
     holds("[1, 2].first().value() == 1 && [1, 2].last().value() == 2 && ![].last().hasValue()");
+    holds("[].first() == [].last() && dyn([]).sum() == 0");
     holds("[optional.of(1), optional.none()].unwrapOpt() == [1]");
     holds("sets.contains([1, 2], [2]) && !sets.contains([1], [2]) && sets.contains([], [])");
     holds("sets.equivalent([1, 2, 2], [2, 1]) && !sets.equivalent([1, 2], [1])");
@@ -125,6 +126,7 @@ static void named_formats(void **state)
         "format.uuid().validate('123e4567').hasValue() && format.byte().validate('a').hasValue()");
     holds("!format.date().validate('2024-02-29').hasValue()");
     holds("format.datetime().validate('2024-02-29').hasValue()");
+    holds("format.qualifiedName().validate('/').value().all(e, e != '')");
     holds("format.uri().validate('a').hasValue()");
 }
 

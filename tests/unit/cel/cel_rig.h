@@ -158,6 +158,7 @@ static inline const struct cel_type *rig_type(
                                  .context = rig},
         .properties = doc_lookup(schema, "properties"),
         .is_resource = is_root || rig_flag(schema, "x-kubernetes-embedded-resource")};
+    rig->type.map_keys = doc_lookup(schema, "x-kubernetes-list-map-keys");
     rig->type.is_unordered = text_is(list_type, "set") || text_is(list_type, "map");
     if (kind == CEL_LIST || kind == CEL_MAP) {
         rig->type.key = kind == CEL_MAP ? &key : NULL;

@@ -59,6 +59,22 @@ static void documents_are_read_by_their_types(void **state)
     assert_outcome("self.tags[2] == ''", true, ERR_INVALID, "index out of bounds: 2");
 }
 
+static void sets_and_map_lists_are_merged(void **state)
+{
+    static const char schema[] =
+        "{\"type\":\"array\",\"items\":{\"type\":\"array\","
+        "\"x-kubernetes-list-type\":\"map\",\"x-kubernetes-list-map-keys\":[\"k\"],"
+        "\"items\":{\"type\":\"object\",\"properties\":{\"k\":{},\"v\":{}}}}}";
+    static const char self[] =
+        "[[{\"k\":1,\"v\":1},{\"k\":2,\"v\":2}],[{\"k\":3,\"v\":3},{\"k\":1,\"v\":4}]]";
+
+    (void)state;
+    holds(
+        "(self.tags + ['c', 'a'] + ['c']).join() == 'bac' && self.tags + ['c'] == ['c', 'a', 'b']");
+    holds("(['a'] + self.tags).join() == 'aba'");
+    assert_true(rig_run("(self[0] + self[1]).map(e, e.v) == [4, 2, 3]", schema, self).is_true);
+}
+
 static void compile_errors_name_the_place(void **state)
 {
     (void)state;
@@ -163,6 +179,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(documents_are_read_by_their_types),
+        cmocka_unit_test(sets_and_map_lists_are_merged),
         cmocka_unit_test(compile_errors_name_the_place),
         cmocka_unit_test(costs_follow_the_sizes),
         cmocka_unit_test(compile_limits_are_named),
