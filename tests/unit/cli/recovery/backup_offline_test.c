@@ -36,7 +36,7 @@ static void restore_as(int number, const char *file)
     assert_int_equal(reckon_rig_run(&rig, "restore", file, DATA(number), "--advertise",
                          rig.servers[1].address, NULL),
         0);
-    strcpy(rig.servers[number].address, rig.servers[1].address);
+    memmove(rig.servers[number].address, rig.servers[1].address, sizeof rig.servers[1].address);
     assert_int_equal(reckon_rig_start(&rig, number, NULL, NULL), RECKON_RIG_SERVING);
 }
 
