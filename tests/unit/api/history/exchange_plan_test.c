@@ -183,9 +183,9 @@ static void ask_with(
     char body[1024];
 
     (void)snprintf(body, sizeof body,
-        "{%s,\"changes\":{\"from\":%llu,\"items\":[" ITEM(
-            "a", "{\"metadata\":{\"name\":\"a\",\"ownerReferences\":[{\"apiVersion\":\"v1\","
-                 "\"kind\":\"ConfigMap\",\"name\":\"b\",\"uid\":\"" UID "\"}]}}") "," ITEM("b",
+        "{%s,\"changes\":{\"from\":%llu,\"items\":[" ITEM("a",
+            "{\"metadata\":{\"name\":\"a\",\"ownerReferences\":[{\"apiVersion\":\"v1\","
+            "\"kind\":\"ConfigMap\",\"name\":\"b\",\"uid\":\"" UID "\"}]}}") "," ITEM("b",
             "{\"metadata\":{\"name\":\"b\",\"uid\":\"" UID "\"},\"data\":{\"k\":\"%s\"}}") "]}}",
         members, (unsigned long long)view_stat(rig.past)->revision, value);
     ask("POST", "/record/rollback", body, code, answer);
