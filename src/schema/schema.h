@@ -149,6 +149,26 @@ struct schema_rename {
     const char *stored;
 };
 
+struct issues;
+struct schema_kind;
+
+/* What a custom kind has beyond a built-in one. crd/crd.h creates these. */
+struct schema_custom {
+    /* Check a decoded and defaulted object against the OpenAPI schema and its CEL rules. `old` is
+     * NULL for a new object. */
+    void (*validate)(const struct schema_kind *kind, const struct doc *object,
+        const struct doc *old, struct issues *issues);
+    /* The kind in the version in which new objects are stored; it may be this one. */
+    const struct schema_kind *storage;
+    const char *list_kind;
+    const char *deprecation_warning; /* The whole text; NULL unless the version is deprecated. */
+    /* Paths of the scale subresource, such as "spec.replicas"; NULL where there is none. */
+    const char *spec_replicas_path, *status_replicas_path, *label_selector_path;
+    uint64_t stamp; /* Never 0; equal for kinds that prune and default alike. */
+    bool is_served;
+    bool has_conversion_webhook;
+};
+
 struct schema_kind {
     const char *group; /* "" for core. */
     const char *version;
@@ -170,7 +190,9 @@ struct schema_kind {
     const char *heartbeat_namespace;     /* The one where they do; NULL: everywhere. */
     const char *deprecated; /* Since when, and what there is instead; NULL: it is not. */
     const struct schema_struct *object;
-    const struct schema_struct *list; /* NULL for what cannot be listed. */
+    const struct schema_struct *list;   /* NULL for what cannot be listed. */
+    const struct schema_custom *custom; /* NULL for a built-in kind. */
+    uint8_t level; /* Cluster level from which objects may be written (state/level.h); 0: any. */
     uint8_t subresource_count, column_count, selectable_count, rename_count;
     uint8_t name_format; /* enum schema_format of metadata.name. */
     uint16_t builtin;    /* enum builtin; one for all versions and forms of the same objects. */

@@ -21,13 +21,14 @@
 
 /* Only added to, with a line in level.c that says since which version it can be read. */
 enum level {
-    LEVEL_FIRST = 1,   /* What version 0.1.0 reads. */
-    LEVEL_ORIGINS = 2, /* Entries may tell where they come from: a kind of command of its own. */
-    LEVEL_SEALED = 3,  /* Values of Secrets may be sealed. */
-    LEVEL_PACKED = 4,  /* Commands may be packed: another kind of their own. */
-    LEVEL_FORKS = 5,   /* It may be a fork (fork.h), which runs nothing and calls nobody. */
+    LEVEL_FIRST = 1,      /* What version 0.1.0 reads. */
+    LEVEL_ORIGINS = 2,    /* Entries may tell where they come from: a kind of command of its own. */
+    LEVEL_SEALED = 3,     /* Values of Secrets may be sealed. */
+    LEVEL_PACKED = 4,     /* Commands may be packed: another kind of their own. */
+    LEVEL_FORKS = 5,      /* It may be a fork (fork.h), which runs nothing and calls nobody. */
+    LEVEL_EXTENSIONS = 6, /* Custom resources, admission webhooks and policies, guards. */
 
-    LEVEL_NEWEST = LEVEL_FORKS /* What this version reads, and a new cluster begins with. */
+    LEVEL_NEWEST = LEVEL_EXTENSIONS /* What this version reads, and a new cluster begins with. */
 };
 
 /* Up to which level may be written; may be beyond LEVEL_NEWEST. O(1). */

@@ -20,6 +20,7 @@ struct kept_text {
 
 struct object {
     struct once texts[OBJECT_FORMS]; /* Each a struct kept_text. */
+    struct once derived;             /* A struct object_derived. */
     struct ref ref;
     uint32_t body_size;               /* In bytes. */
     uint64_t created_revision;        /* At most `revision`. */
@@ -31,7 +32,7 @@ struct object {
     uint8_t bytes[];   /* The key, then the body. */
 };
 
-_Static_assert(offsetof(struct object, bytes) < 88, "an object costs little beside its bytes");
+_Static_assert(offsetof(struct object, bytes) < 96, "an object costs little beside its bytes");
 
 struct object *object_create(const struct object_parts *parts)
 {
@@ -46,6 +47,7 @@ struct object *object_create(const struct object_parts *parts)
     for (int i = 0; i < OBJECT_FORMS; i++) {
         once_init(&object->texts[i]);
     }
+    once_init(&object->derived);
     ref_init(&object->ref);
     object->body_size = (uint32_t)parts->body.size;
     object->created_revision = parts->created_revision;
@@ -70,6 +72,10 @@ struct object *object_ref(struct object *object)
 void object_unref(struct object *object)
 {
     if (object != NULL && ref_dec(&object->ref)) {
+        struct object_derived *derived = once_get(&object->derived);
+        if (derived != NULL) {
+            derived->destroy(derived);
+        }
         for (int i = 0; i < OBJECT_FORMS; i++) {
             free(once_get(&object->texts[i]));
         }
@@ -166,6 +172,19 @@ void object_keep_text(struct object *object, enum object_form form, struct bytes
     if (!once_offer(&object->texts[form], kept)) {
         free(kept);
     }
+}
+
+struct object_derived *object_derived(const struct object *object)
+{
+    return once_get(&object->derived);
+}
+
+struct object_derived *object_keep_derived(struct object *object, struct object_derived *derived)
+{
+    if (!once_offer(&object->derived, derived)) {
+        derived->destroy(derived);
+    }
+    return once_get(&object->derived);
 }
 
 size_t object_overhead(void)

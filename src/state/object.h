@@ -6,7 +6,7 @@
  * Owner    shared: counted references, freed with the last.
  * Thread   any.
  * Limit    OBJECT_BODY_MAX bytes of body; OBJECT_KEY_SIZE_MAX of key.
- * Promise  key and body stand in the same allocation; beside them an object takes less than 88
+ * Promise  key and body stand in the same allocation; beside them an object takes less than 96
  *          bytes.
  */
 #ifndef STATE_OBJECT_H
@@ -76,6 +76,20 @@ void object_expect_text(const struct object *object, enum object_form form);
 
 /* Keep a copy of `text` with the object, unless it has one already or there is no memory. */
 void object_keep_text(struct object *object, enum object_form form, struct bytes text);
+
+/* Data that is computed from an object alone and cached with it, such as the compiled form of a
+ * CustomResourceDefinition. The first member of a larger struct; the object's resource decides
+ * which. */
+struct object_derived {
+    void (*destroy)(struct object_derived *derived);
+};
+
+/* The cached data, or NULL. It lives as long as the object. */
+struct object_derived *object_derived(const struct object *object);
+
+/* Cache `derived`, which the object takes, and return it. If another thread was first, destroy it
+ * and return that thread's. */
+struct object_derived *object_keep_derived(struct object *object, struct object_derived *derived);
 
 /* Bytes that `object` takes beside its key and body, without the allocator's own. */
 size_t object_overhead(void);

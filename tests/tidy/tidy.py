@@ -30,20 +30,21 @@ MAY_INCLUDE = {
     "base": [],
     "schema": ["base"],
     "cel": ["base", "schema"],
+    "crd": ["base", "schema", "cel"],
     "security": ["base", "schema"],
     "log": ["base", "security/tls"],
-    "state": ["base", "schema"],
-    "writer": ["base", "schema", "security/seal", "state"],
-    "api": ["base", "schema", "security", "writer", "history/diff", "history/rollback",
+    "state": ["base", "schema", "crd"],
+    "writer": ["base", "schema", "cel", "crd", "security/seal", "state"],
+    "api": ["base", "schema", "crd", "security", "writer", "history/diff", "history/rollback",
             "history/fork", "history/query/query", "state/view", "state/command", "state/change",
             "state/object", "state/level", "state/origin", "state/when", "state/fork",
-            "state/image"],
+            "state/image", "state/registry"],
     "controllers": ["base", "schema", "writer", "state/view", "state/command", "state/change",
                     "state/object", "state/level", "state/origin", "state/fork", "state/occupancy",
-                    "state/footprint"],
+                    "state/footprint", "state/registry"],
     "agent": ["base", "schema", "security", "api/client", "api/http"],
-    "history": ["base", "schema", "security/seal", "state", "writer", "log/archive", "log/entry",
-                "log/run", "log/purge", "log/image_sink", "controllers/roster",
+    "history": ["base", "schema", "crd", "security/seal", "state", "writer", "log/archive",
+                "log/entry", "log/run", "log/purge", "log/image_sink", "controllers/roster",
                 "controllers/reconcile", "controllers/crew", "controllers/lookup",
                 "controllers/pod_facts", "controllers/reaction", "controllers/seeded_random",
                 "controllers/volume/volume_claim"],
@@ -53,10 +54,10 @@ MAY_INCLUDE = {
             "agent", "server", "history"],
 }
 
-PURE_MODULES = ["schema", "cel", "state", "writer", "controllers"]
-# CEL has a type for IEEE doubles. The module is compiled without contraction and, being pure,
-# cannot include <math.h>, so its results are the same on every server.
-FLOATING_POINT_MODULES = ["cel"]
+PURE_MODULES = ["schema", "cel", "crd", "state", "writer", "controllers"]
+# CEL and OpenAPI schemas have IEEE doubles. These modules are compiled without contraction and,
+# being pure, cannot include <math.h>, so their results are the same on every server.
+FLOATING_POINT_MODULES = ["cel", "crd"]
 PURE_SYSTEM_HEADERS = {
     "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
     "stdlib.h", "string.h", "xxhash.h",

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A compiled CustomResourceDefinition (CRD): one schema_kind for each of its versions.
+ *
+ * The generic code of src/schema works on these kinds as on built-in ones: schema_decode() prunes,
+ * schema_default() applies defaults, schema_validate() checks the schema and its CEL rules, and
+ * patches, managed fields, tables and field selectors follow the CRD. `builtin` is KIND_NONE, and
+ * `custom` is set.
+ *
+ * Owner    the caller of crd_compile(); its kinds live as long as it does.
+ * Thread   any. CEL rules are compiled at the first validation, by whichever thread comes first.
+ * Promise  the result depends only on the definition's spec and accepted names.
+ */
+#ifndef CRD_CRD_H
+#define CRD_CRD_H
+
+#include "base/error.h"
+#include "schema/schema.h"
+
+#define CRD_GROUP "apiextensions.k8s.io"
+#define CRD_RESOURCE "customresourcedefinitions"
+
+struct crd;
+
+/* Compile `definition`, one MessagePack map with the `spec` and `status` of a stored CRD. Nothing
+ * points into it afterwards. A version without a schema preserves unknown fields. ERR_MALFORMED,
+ * ERR_INVALID, ERR_TOO_BIG, ERR_TOO_DEEP, ERR_NO_MEMORY. */
+MUST_USE enum err crd_compile(struct bytes definition, struct crd **out_crd, struct error *error);
+
+void crd_destroy(struct crd **crd);
+
+/* The kind of `version`, served or not; NULL if the CRD has no such version. */
+const struct schema_kind *crd_kind(const struct crd *crd, struct bytes version);
+
+/* The kind of the storage version. */
+const struct schema_kind *crd_storage_kind(const struct crd *crd);
+
+#endif
