@@ -76,6 +76,7 @@ class Kind:
         self.subresources, self.columns, self.selectables = [], [], []
         self.stored, self.renames = None, []
         self.deprecated = None
+        self.level = 0
         self.counted = self.heartbeat = None
         self.deletion, self.is_made_by_update = [], False
         self.struct = self.list = None
@@ -192,6 +193,8 @@ class Tables:
             kind.deprecated = rest[0]
         elif word == "heartbeat" and len(rest) in (1, 2):
             kind.heartbeat = (rest + [None])[:2]
+        elif word == "level" and len(rest) == 1 and rest[0].isdigit():
+            kind.level = int(rest[0])
         elif word == "deletion" and rest and set(rest) <= set(DELETION):
             kind.deletion = rest
         elif word == "update" and rest == ["makes"]:
@@ -534,6 +537,7 @@ class Writer:
             ".heartbeat = " + quote(kind.heartbeat and kind.heartbeat[0]),
             ".heartbeat_namespace = " + quote(kind.heartbeat and kind.heartbeat[1]),
             ".deprecated = " + quote(kind.deprecated),
+            ".level = %d" % kind.level,
             ".builtin = KIND_" + kind.builtin,
             ".object = &" + kind.struct.symbol,
             ".list = " + ("&" + kind.list.symbol if kind.list else "NULL"),
