@@ -32,3 +32,10 @@ struct doc cell_registration_available(struct tree *tree, const struct doc *obje
     }
     return doc_text("Unknown");
 }
+
+struct doc cell_webhook_count(struct tree *tree, const struct doc *object, int64_t now)
+{
+    (void)tree;
+    (void)now;
+    return doc_int(tree_count(tree_at(object, "webhooks")));
+}
