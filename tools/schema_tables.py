@@ -29,7 +29,7 @@ STANDARD_VERBS = "create delete deletecollection get list patch update watch".sp
 SCALARS = {
     "string": "STRING", "bool": "BOOL", "int32": "INT32", "int64": "INT64", "bytes": "BYTES",
     "time": "TIME", "microtime": "MICRO_TIME", "quantity": "QUANTITY",
-    "int-or-string": "INT_OR_STRING", "any": "ANY", "strings": "STRINGS",
+    "int-or-string": "INT_OR_STRING", "any": "ANY", "strings": "STRINGS", "number": "NUMBER",
 }
 
 
@@ -42,7 +42,7 @@ class Struct:
         self.package, self.name, self.where = package, name, where
         self.doc, self.fields = "", []
         self.check = self.fill = None
-        self.is_atomic = self.is_json = False
+        self.is_atomic = self.is_json = self.is_recursive = self.is_union = False
         self.gvk = None
 
     @property
@@ -147,6 +147,10 @@ class Tables:
                     struct.is_atomic = True
                 elif word == "json":
                     struct.is_json = True
+                elif word == "recursive":
+                    struct.is_recursive = True
+                elif word == "union":
+                    struct.is_union = True
                 elif word.startswith("check="):
                     struct.check = word[6:]
                 elif word.startswith("fill="):
@@ -387,6 +391,8 @@ class Tables:
         raise Bad("there is no structure %s" % name)
 
     def depth(self, struct, depths, stack):
+        if struct.is_recursive:
+            return 1
         if struct in stack:
             raise Bad("%s contains itself" % struct.full)
         if struct.full not in depths:
@@ -497,6 +503,8 @@ class Writer:
             ".has_protobuf = " + ("false" if struct.is_json else "true"),
             ".check = SCHEMA_CHECK_" + (struct.check or "NONE"),
             ".fill = SCHEMA_FILL_" + (struct.fill or "NONE"),
+            ".is_recursive = " + ("true" if struct.is_recursive else "false"),
+            ".is_union = " + ("true" if struct.is_union else "false"),
             ".is_atomic = " + ("true" if struct.is_atomic else "false")])))
 
     def array(self, kind, name, declaration, rows):

@@ -1,2 +1,402 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "crd/crd.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_msgpack.h"
+#include "base/sha256.h"
+#include "base/text.h"
+#include "crd/crd_fields.h"
+#include "schema/builtin.h"
+#include "schema/version_order.h"
+
+enum { MEMORY_MAX = 256 << 20 };
+
+/* What versions with equal schemas share. */
+struct shared_schema {
+    struct bytes packed; /* MessagePack, without documentation. */
+    const struct schema_struct *object, *list;
+    uint64_t stamp;
+};
+
+struct version {
+    struct schema_custom custom; /* First, so that a kind leads to its version. */
+    struct shared_schema *schema;
+};
+
+struct crd {
+    struct arena arena;
+    struct schema_kind *kinds;
+    struct version *versions;
+    size_t count; /* Of both. */
+};
+
+struct compiler {
+    struct crd *crd;
+    struct tree tree;    /* In the CRD's arena. */
+    struct tree scratch; /* In that of the definition. */
+    const struct doc *spec;
+};
+
+static const char *const verbs[] = {
+    "create", "delete", "deletecollection", "get", "list", "patch", "update", "watch", NULL};
+static const char *const subresource_verbs[] = {"get", "patch", "update", NULL};
+static const char *const no_paths[] = {NULL};
+
+static const struct schema_column name_column = {.name = "Name",
+    .type = "string",
+    .format = "name",
+    .doc = "Name of the object.",
+    .path = ".metadata.name"};
+static const struct schema_column age_column = {.name = "Age",
+    .type = "date",
+    .format = "",
+    .doc = "Time since the object was created.",
+    .path = ".metadata.creationTimestamp"};
+
+static void validate(const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old, struct issues *issues)
+{
+    (void)kind, (void)object, (void)old, (void)issues;
+}
+
+/* -- Schemas ----------------------------------------------------------------------------------- */
+
+/* Remove the documentation, which is most of a schema. Recurses along the document. */
+static void strip(struct doc *schema)
+{
+    static const char *const documentation[] = {"description", "title", "example", "externalDocs"};
+    struct doc *properties;
+
+    if (schema == NULL || schema->type != DOC_OBJECT) {
+        return;
+    }
+    for (size_t i = 0; i < sizeof documentation / sizeof documentation[0]; i++) {
+        (void)doc_object_remove(schema, bytes_of_string(documentation[i]));
+    }
+    strip(tree_member(schema, "items"));
+    strip(tree_member(schema, "additionalProperties"));
+    properties = tree_member(schema, "properties");
+    for (uint32_t i = 0;
+         properties != NULL && properties->type == DOC_OBJECT && i < properties->count; i++) {
+        strip(&properties->members[i].value);
+    }
+}
+
+static struct shared_schema *compile_schema(struct compiler *compiler, const struct doc *version)
+{
+    AUTO(buffer_deinit) struct buffer packed = {0};
+    const struct doc *declared = tree_at(version, "schema.openAPIV3Schema");
+    struct doc root = declared != NULL ? *declared : doc_object();
+    struct tree *tree = &compiler->tree;
+    struct shared_schema *schema;
+    uint8_t hash[SHA256_SIZE];
+
+    if (declared == NULL) {
+        tree_set(&compiler->scratch, &root, "x-kubernetes-preserve-unknown-fields", doc_bool(true));
+    }
+    strip(&root);
+    buffer_init(&packed, CRD_SIZE_MAX);
+    if (tree->err == ERR_OK) {
+        tree->err = doc_msgpack_encode(&root, DOC_WALK_CANONICAL, &packed);
+    }
+    for (size_t i = 0; tree->err == ERR_OK && i < compiler->crd->count; i++) {
+        if (bytes_are_equal(compiler->crd->versions[i].schema->packed, buffer_bytes(&packed))) {
+            return compiler->crd->versions[i].schema;
+        }
+    }
+    schema = crd_fields_allocate(tree, 1, sizeof *schema);
+    if (schema == NULL) {
+        return NULL;
+    }
+    sha256_of(buffer_bytes(&packed), hash);
+    schema->stamp = bytes_get_u64(hash) | 1;
+    schema->packed = bytes_of(crd_fields_string(tree, buffer_bytes(&packed)), packed.size);
+    schema->object = crd_fields_compile(tree, &root, true).object;
+    schema->list = crd_fields_list(tree, schema->object);
+    return schema;
+}
+
+/* -- Versions ---------------------------------------------------------------------------------- */
+
+static const char *string_of(struct compiler *compiler, const struct doc *object, const char *key)
+{
+    return crd_fields_string(&compiler->tree, tree_text(object, key));
+}
+
+/* ".spec.replicas" as "spec.replicas"; NULL if there is none. */
+static const char *path_of(struct compiler *compiler, const struct doc *object, const char *key)
+{
+    const char *path = string_of(compiler, object, key);
+
+    return path[0] == '.' ? path + 1 : NULL;
+}
+
+/* The elements of the array `key` of a version; too many fail the compilation. */
+static uint32_t count_of(
+    struct compiler *compiler, const struct doc *version, const char *key, uint32_t count_max)
+{
+    const struct doc *array = tree_at(version, key);
+    uint32_t count = array != NULL && array->type == DOC_ARRAY ? array->count : 0;
+
+    if (count > count_max && compiler->tree.err == ERR_OK) {
+        compiler->tree.err = ERR_TOO_BIG;
+    }
+    return count > count_max ? 0 : count;
+}
+
+static const char *column_doc(struct compiler *compiler, const struct doc *column)
+{
+    struct bytes text = tree_text(column, "description");
+
+    if (text.size == 0) {
+        text = text_format(compiler->scratch.arena,
+            "Custom resource definition column (in JSONPath format): %.*s",
+            TEXT_OF(tree_text(column, "jsonPath")));
+    }
+    return crd_fields_string(&compiler->tree, text);
+}
+
+static void compile_columns(
+    struct compiler *compiler, const struct doc *version, struct schema_kind *kind)
+{
+    uint32_t count = count_of(compiler, version, "additionalPrinterColumns", CRD_COLUMNS_MAX);
+    uint8_t total = (uint8_t)(count == 0 ? 2 : count + 1);
+    struct schema_column *columns = crd_fields_allocate(&compiler->tree, total, sizeof *columns);
+
+    if (columns == NULL) {
+        return;
+    }
+    columns[0] = name_column;
+    columns[1] = age_column;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct doc *column = &tree_at(version, "additionalPrinterColumns")->elements[i];
+        int64_t priority = tree_int(column, "priority");
+
+        columns[i + 1] = (struct schema_column){.name = string_of(compiler, column, "name"),
+            .type = string_of(compiler, column, "type"),
+            .format = string_of(compiler, column, "format"),
+            .doc = column_doc(compiler, column),
+            .path = string_of(compiler, column, "jsonPath"),
+            .priority = priority < 0 || priority > UINT8_MAX ? UINT8_MAX : (uint8_t)priority};
+    }
+    kind->columns = columns;
+    kind->column_count = total;
+}
+
+static void compile_selectables(
+    struct compiler *compiler, const struct doc *version, struct schema_kind *kind)
+{
+    uint32_t count = count_of(compiler, version, "selectableFields", CRD_SELECTABLE_FIELDS_MAX);
+    struct schema_selectable *selectables =
+        crd_fields_allocate(&compiler->tree, count, sizeof *selectables);
+
+    for (uint32_t i = 0; selectables != NULL && i < count; i++) {
+        const char *path =
+            path_of(compiler, &tree_at(version, "selectableFields")->elements[i], "jsonPath");
+
+        if (path != NULL) {
+            selectables[kind->selectable_count++] = (struct schema_selectable){path, path};
+        }
+    }
+    kind->selectables = selectables;
+}
+
+static void compile_subresources(struct compiler *compiler, const struct doc *version,
+    struct schema_kind *kind, struct schema_custom *custom)
+{
+    const struct doc *scale = tree_at(version, "subresources.scale");
+    struct schema_subresource *items = crd_fields_allocate(&compiler->tree, 2, sizeof *items);
+
+    if (items == NULL) {
+        return;
+    }
+    custom->spec_replicas_path = path_of(compiler, scale, "specReplicasPath");
+    custom->status_replicas_path = path_of(compiler, scale, "statusReplicasPath");
+    custom->label_selector_path = path_of(compiler, scale, "labelSelectorPath");
+    if (custom->spec_replicas_path != NULL && custom->status_replicas_path != NULL) {
+        items[kind->subresource_count++] =
+            (struct schema_subresource){"scale", "autoscaling", "v1", "Scale", subresource_verbs};
+    }
+    if (tree_at(version, "subresources.status") != NULL) {
+        items[kind->subresource_count++] =
+            (struct schema_subresource){"status", "", "", kind->kind, subresource_verbs};
+    }
+    kind->subresources = items;
+}
+
+/* The default warning recommends the most preferred version that is served and not deprecated. */
+static const char *deprecation_warning(
+    struct compiler *compiler, const struct doc *version, const struct schema_kind *kind)
+{
+    const struct doc *versions = tree_at(compiler->spec, "versions");
+    struct bytes best = tree_text(version, "name"), text;
+
+    if (!tree_is_true(version, "deprecated")) {
+        return NULL;
+    }
+    if (tree_at(version, "deprecationWarning") != NULL) {
+        return string_of(compiler, version, "deprecationWarning");
+    }
+    for (uint32_t i = 0; i < versions->count; i++) {
+        const struct doc *other = &versions->elements[i];
+
+        if (tree_is_true(other, "served") && !tree_is_true(other, "deprecated") &&
+            version_order_compare(tree_text(other, "name"), best) < 0) {
+            best = tree_text(other, "name");
+        }
+    }
+    text = text_format(
+        compiler->scratch.arena, "%s/%s %s is deprecated", kind->group, kind->version, kind->kind);
+    if (!text_is(best, kind->version)) {
+        text = text_format(compiler->scratch.arena, "%.*s; use %s/%.*s %s", TEXT_OF(text),
+            kind->group, TEXT_OF(best), kind->kind);
+    }
+    return crd_fields_string(&compiler->tree, text);
+}
+
+/* Add a version. `common` and `custom` hold what all versions have in common. */
+static void compile_version(struct compiler *compiler, const struct doc *source,
+    const struct schema_kind *common, const struct schema_custom *custom)
+{
+    struct crd *crd = compiler->crd;
+    struct schema_kind *kind = &crd->kinds[crd->count];
+    struct version *version = &crd->versions[crd->count];
+
+    *version = (struct version){.custom = *custom, .schema = compile_schema(compiler, source)};
+    if (version->schema == NULL) {
+        return;
+    }
+    *kind = *common;
+    kind->version = string_of(compiler, source, "name");
+    kind->object = version->schema->object;
+    kind->list = version->schema->list;
+    kind->custom = &version->custom;
+    compile_columns(compiler, source, kind);
+    compile_selectables(compiler, source, kind);
+    compile_subresources(compiler, source, kind, &version->custom);
+    version->custom.stamp = version->schema->stamp;
+    version->custom.is_served = tree_is_true(source, "served");
+    version->custom.deprecation_warning = deprecation_warning(compiler, source, kind);
+    crd->count++;
+}
+
+/* -- Definitions ------------------------------------------------------------------------------- */
+
+/* A name that has not been accepted yet is taken from the spec. */
+static const char *name_of(struct compiler *compiler, const struct doc *definition, const char *key)
+{
+    const struct doc *accepted = tree_at(definition, "status.acceptedNames");
+
+    return string_of(compiler,
+        tree_text(accepted, key).size > 0 ? accepted : tree_at(compiler->spec, "names"), key);
+}
+
+static struct schema_kind common_kind(struct compiler *compiler, const struct doc *definition)
+{
+    const struct doc *names = tree_at(definition, "status.acceptedNames");
+    const char *group = string_of(compiler, compiler->spec, "group");
+
+    if (tree_text(names, "kind").size == 0 && tree_text(names, "plural").size == 0) {
+        names = tree_at(compiler->spec, "names");
+    }
+    return (struct schema_kind){.group = group,
+        .stored_group = group,
+        .kind = name_of(compiler, definition, "kind"),
+        .plural = name_of(compiler, definition, "plural"),
+        .singular = name_of(compiler, definition, "singular"),
+        .short_names = crd_fields_strings(&compiler->tree, tree_at(names, "shortNames")),
+        .categories = crd_fields_strings(&compiler->tree, tree_at(names, "categories")),
+        .verbs = verbs,
+        .counted = no_paths,
+        .level = builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)->level,
+        .name_format = SCHEMA_FORMAT_dns_subdomain,
+        .builtin = KIND_NONE,
+        .is_namespaced = text_is(tree_text(compiler->spec, "scope"), "Namespaced")};
+}
+
+static enum err compile_definition(struct compiler *compiler, const struct doc *definition)
+{
+    struct crd *crd = compiler->crd;
+    uint32_t count = count_of(compiler, compiler->spec, "versions", CRD_VERSIONS_MAX);
+    const struct doc *versions = tree_at(compiler->spec, "versions");
+    struct schema_kind common = common_kind(compiler, definition);
+    struct schema_custom custom = {.validate = validate,
+        .list_kind = name_of(compiler, definition, "listKind"),
+        .version_count = count,
+        .has_conversion_webhook =
+            text_is(tree_text(tree_at(compiler->spec, "conversion"), "strategy"), "Webhook")};
+
+    custom.versions = crd->kinds = crd_fields_allocate(&compiler->tree, count, sizeof *crd->kinds);
+    crd->versions = crd_fields_allocate(&compiler->tree, count, sizeof *crd->versions);
+    if (compiler->tree.err != ERR_OK) {
+        return compiler->tree.err;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (tree_is_true(&versions->elements[i], "storage")) {
+            custom.storage = &crd->kinds[i];
+        }
+    }
+    if (custom.storage == NULL || common.kind[0] == '\0' || common.plural[0] == '\0') {
+        return ERR_INVALID;
+    }
+    for (uint32_t i = 0; compiler->tree.err == ERR_OK && i < count; i++) {
+        compile_version(compiler, &versions->elements[i], &common, &custom);
+    }
+    return compiler->tree.err != ERR_OK ? compiler->tree.err : compiler->scratch.err;
+}
+
+enum err crd_compile(struct bytes definition, struct crd **out_crd, struct error *error)
+{
+    AUTO(arena_deinit) struct arena scratch;
+    struct compiler compiler = {0};
+    struct doc doc;
+    enum err err;
+
+    arena_init(&scratch, MEMORY_MAX);
+    err = doc_msgpack_decode(definition, &scratch, &doc, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    compiler.spec = tree_at(&doc, "spec");
+    compiler.crd = calloc(1, sizeof *compiler.crd);
+    CHECK(compiler.crd != NULL);
+    arena_init(&compiler.crd->arena, MEMORY_MAX);
+    tree_init(&compiler.tree, &compiler.crd->arena);
+    tree_init(&compiler.scratch, &scratch);
+    err = compile_definition(&compiler, &doc);
+    if (err != ERR_OK) {
+        crd_destroy(&compiler.crd);
+        return error_set(error, err, "cannot compile the CustomResourceDefinition: %s",
+            err == ERR_INVALID ? "it lacks a kind, a plural or a storage version" : err_text(err));
+    }
+    *out_crd = compiler.crd;
+    return ERR_OK;
+}
+
+void crd_destroy(struct crd **crd)
+{
+    if (*crd == NULL) {
+        return;
+    }
+    arena_deinit(&(*crd)->arena);
+    free(*crd);
+    *crd = NULL;
+}
+
+const struct schema_kind *crd_kind(const struct crd *crd, struct bytes version)
+{
+    for (size_t i = 0; i < crd->count; i++) {
+        if (text_is(version, crd->kinds[i].version)) {
+            return &crd->kinds[i];
+        }
+    }
+    return NULL;
+}
+
+const struct schema_kind *crd_storage_kind(const struct crd *crd)
+{
+    return crd->versions[0].custom.storage;
+}

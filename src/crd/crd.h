@@ -9,6 +9,7 @@
  *
  * Owner    the caller of crd_compile(); its kinds live as long as it does.
  * Thread   any. CEL rules are compiled at the first validation, by whichever thread comes first.
+ * Limit    the CRD_*_MAX below.
  * Promise  the result depends only on the definition's spec and accepted names.
  */
 #ifndef CRD_CRD_H
@@ -19,6 +20,15 @@
 
 #define CRD_GROUP "apiextensions.k8s.io"
 #define CRD_RESOURCE "customresourcedefinitions"
+
+#define CRD_SIZE_MAX (2u << 20) /* Bytes of the spec, as MessagePack. */
+#define CRD_NODES_MAX 100000    /* Schemas in all versions, nested ones included. */
+#define CRD_DEPTH_MAX 60        /* Schemas in one another. */
+#define CRD_PROPERTIES_MAX 4096 /* Of one object. */
+#define CRD_RULES_MAX 4096      /* CEL rules of one version. */
+#define CRD_VERSIONS_MAX 255
+#define CRD_COLUMNS_MAX 254 /* Of one version. */
+#define CRD_SELECTABLE_FIELDS_MAX 8
 
 struct crd;
 

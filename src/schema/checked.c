@@ -10,6 +10,7 @@
 #include "base/json_syntax.h"
 #include "base/line_diff.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/internal_form.h"
 #include "schema/tree.h"
 
@@ -210,13 +211,18 @@ void checked_annotations(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     struct location shown = without_metadata(at);
+    /* Client-side apply copies the whole object into an annotation, and many CRDs are larger. */
+    bool is_crd =
+        validation->kind != NULL && validation->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION;
     size_t size = 0;
 
     for (uint32_t i = 0; i < tree_count(value); i++) {
         struct bytes key = doc_key(&value->members[i]);
 
         checked_syntax(validation, SCHEMA_FORMAT_qualified_name, key, &shown);
-        size += key.size + value->members[i].value.count;
+        if (!is_crd || !text_is(key, "kubectl.kubernetes.io/last-applied-configuration")) {
+            size += key.size + value->members[i].value.count;
+        }
     }
     if (size > ANNOTATIONS_SIZE_MAX) {
         issues_too_long(validation->issues, &shown, ANNOTATIONS_SIZE_MAX);

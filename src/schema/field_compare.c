@@ -176,6 +176,11 @@ static void compare(struct tree *tree, const struct field_shape *shape, const st
     }
     out[ADDED].is_member = before == NULL;
     out[REMOVED].is_member = after == NULL;
+    /* A value of another type, which a custom resource may have, counts as a whole. */
+    if (before != NULL && after != NULL && before->type != DOC_NULL && after->type != DOC_NULL &&
+        !(field_shape_fits(shape, before) && field_shape_fits(shape, after))) {
+        compare_leaf(before, after, out);
+    }
 }
 
 void field_compare(struct tree *tree, const struct schema_struct *object, const struct doc *before,
@@ -237,7 +242,7 @@ static void collect_members(struct saying *saying, const struct field_shape *sha
         collect(saying, &below, value, &next, &node);
         node.is_member = node.is_member || value->type == DOC_NULL ||
                          (value->type == DOC_OBJECT && value->count == 0) ||
-                         shape->form == FIELD_MAP;
+                         !field_shape_declares(shape, name);
         field_node_add(saying->tree, out, next.key, &node);
     }
 }
@@ -268,7 +273,7 @@ static void collect_elements(struct saying *saying, const struct field_shape *sh
 static void collect(struct saying *saying, const struct field_shape *shape, const struct doc *doc,
     const struct trail *trail, struct field_node *out)
 {
-    if (shape->form == FIELD_LEAF) {
+    if (!field_shape_fits(shape, doc)) {
         out->is_member = true;
     } else if (shape->form == FIELD_STRUCT || shape->form == FIELD_MAP) {
         collect_members(saying, shape, doc, trail, out);

@@ -223,8 +223,8 @@ static struct field_node name_fields(
             continue;
         }
         if (text_begins(key, "f:") && (shape->form == FIELD_STRUCT || shape->form == FIELD_MAP)) {
-            is_field = field_shape_below(shape, bytes_of(key.base + 2, key.size - 2), &below) &&
-                       shape->form == FIELD_STRUCT;
+            struct bytes name = bytes_of(key.base + 2, key.size - 2);
+            is_field = field_shape_below(shape, name, &below) && field_shape_declares(shape, name);
         } else if (shape->form == FIELD_KEYED) {
             below = field_shape_of_element(shape);
         }

@@ -95,10 +95,10 @@ static enum err resolve(struct parser *parser, struct bytes label, struct field_
         }
     }
     if (term->path != NULL) {
-        term->field = schema_field_at(kind->object, term->path);
+        term->field = kind->custom != NULL ? NULL : schema_field_at(kind->object, term->path);
         return ERR_OK;
     }
-    if (kind->selectable_count > 0) {
+    if (kind->selectable_count > 0 || kind->custom != NULL) {
         return error_set(parser->error, ERR_MALFORMED, "field label not supported: %.*s",
             shown(label), label.base);
     }
@@ -155,7 +155,8 @@ enum err field_selector_parse(struct bytes text, const struct schema_kind *kind,
     return ERR_OK;
 }
 
-/* The value of a field as selectors compare it; a missing one is the zero value of its type. */
+/* The value of a field as selectors compare it; a missing one is the zero value of its type,
+ * and empty in a custom resource. */
 static struct bytes value_text(
     const struct field_term *term, const struct doc *value, char number[NUMBER_TEXT_MAX])
 {
@@ -166,11 +167,11 @@ static struct bytes value_text(
     if (value != NULL && value->type == DOC_STRING) {
         return doc_bytes(value);
     }
-    if (is_number) {
+    if (is_number || (value != NULL && value->type == DOC_INT)) {
         return bytes_of(number,
             number_write_int(value != NULL && value->type == DOC_INT ? value->integer : 0, number));
     }
-    if (is_bool) {
+    if (is_bool || (value != NULL && value->type == DOC_BOOL)) {
         return bytes_of_string(
             value != NULL && value->type == DOC_BOOL && value->boolean ? "true" : "false");
     }

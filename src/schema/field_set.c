@@ -9,7 +9,7 @@
 
 #define SELF "."
 
-enum { KEY_MAX = 64 << 10, KEYS_MAX = 8 };
+enum { KEY_MAX = 64 << 10 };
 
 /* -- Nodes --------------------------------------------------------------------------------------
  */
@@ -242,6 +242,8 @@ struct field_shape field_shape_of(const struct schema_field *field)
     } else if (field->type == SCHEMA_OBJECT && !field->object->is_atomic) {
         shape.form = FIELD_STRUCT;
         shape.object = field->object;
+    } else if (field->type == SCHEMA_ANY && (field->flags & SCHEMA_PRESERVED) != 0) {
+        shape = (struct field_shape){.form = FIELD_MAP, .field = schema_any(true)};
     }
     return shape;
 }
@@ -250,6 +252,12 @@ struct field_shape field_shape_of_element(const struct field_shape *shape)
 {
     const struct schema_field *field = shape->field;
 
+    if (field == schema_any(true)) {
+        return *shape; /* Without a schema, objects are maps and lists are atomic. */
+    }
+    if (field != NULL && field->element != NULL && shape->form != FIELD_SET) {
+        return field_shape_of(field->element);
+    }
     if (field != NULL && shape->form != FIELD_SET && field->type == SCHEMA_OBJECT &&
         !field->object->is_atomic) {
         return field_shape_of_struct(field->object);
@@ -267,11 +275,25 @@ bool field_shape_below(
         return true;
     }
     field = schema_field_find(shape->object, key);
+    field = field != NULL ? field : shape->object->other;
     if (field == NULL) {
         return false;
     }
     *out_below = field_shape_of(field);
     return true;
+}
+
+bool field_shape_declares(const struct field_shape *shape, struct bytes key)
+{
+    return shape->form == FIELD_STRUCT &&
+           (shape->object->other == NULL || schema_field_find(shape->object, key) != NULL);
+}
+
+bool field_shape_fits(const struct field_shape *shape, const struct doc *value)
+{
+    bool has_members = shape->form == FIELD_STRUCT || shape->form == FIELD_MAP;
+
+    return shape->form != FIELD_LEAF && value->type == (has_members ? DOC_OBJECT : DOC_ARRAY);
 }
 
 /* -- Names --------------------------------------------------------------------------------------
@@ -308,7 +330,7 @@ static struct doc element_keys(
 {
     struct doc keys = doc_object();
 
-    for (unsigned i = 0; field->keys[i] != NULL && i < KEYS_MAX; i++) {
+    for (unsigned i = 0; field->keys[i] != NULL; i++) {
         struct bytes name = bytes_of_string(field->keys[i]);
         const struct doc *value = doc_get(element, name);
         const struct schema_field *below = schema_field_find(field->object, name);

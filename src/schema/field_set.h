@@ -67,6 +67,14 @@ struct field_shape field_shape_of(const struct schema_field *field);
 bool field_shape_below(
     const struct field_shape *shape, struct bytes key, struct field_shape *out_below);
 
+/* Whether a member that field_shape_below() accepts is a field of a structure, as opposed to the
+ * key of a map or a preserved unknown field. */
+bool field_shape_declares(const struct field_shape *shape, struct bytes key);
+
+/* Whether `value` is the container that the shape takes apart. In a custom resource it may not be.
+ */
+bool field_shape_fits(const struct field_shape *shape, const struct doc *value);
+
 /* Of the elements of a FIELD_KEYED or FIELD_SET. */
 struct field_shape field_shape_of_element(const struct field_shape *shape);
 

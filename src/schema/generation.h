@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * metadata.generation: how often what is wanted of an object has changed (Kubernetes API
- * conventions, "Metadata"). What counts stands in the table of the kind.
+ * conventions, "Metadata"). What counts stands in the table of the kind. In a custom resource
+ * everything counts but the metadata, and the status if that is a subresource.
  *
  * Thread   any: pure functions.
  */

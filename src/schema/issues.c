@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/issues.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "base/auto.h"
@@ -18,8 +19,23 @@ static const char *const reasons[] = {
     [ISSUE_FORBIDDEN] = "FieldValueForbidden",
     [ISSUE_TOO_LONG] = "FieldValueTooLong",
     [ISSUE_TOO_MANY] = "FieldValueTooMany",
+    [ISSUE_TYPE_INVALID] = "FieldValueTypeInvalid",
     [ISSUE_UNKNOWN_FIELD] = "UnknownField",
 };
+
+static const char *const heads[] = {
+    [ISSUE_REQUIRED] = "Required value",
+    [ISSUE_INVALID] = "Invalid value",
+    [ISSUE_UNSUPPORTED] = "Unsupported value",
+    [ISSUE_DUPLICATE] = "Duplicate value",
+    [ISSUE_NOT_FOUND] = "Not found",
+    [ISSUE_FORBIDDEN] = "Forbidden",
+    [ISSUE_TOO_LONG] = "Too long",
+    [ISSUE_TOO_MANY] = "Too many",
+    [ISSUE_TYPE_INVALID] = "Invalid value",
+};
+
+enum { DETAIL_MAX = 8 << 10 };
 
 _Static_assert(sizeof reasons / sizeof reasons[0] == ISSUE_TYPE_COUNT, "a reason for each type");
 
@@ -103,7 +119,7 @@ static void add(
 
 /* "Head: value: detail", each part only where there is one. */
 static void add_shown(struct issues *issues, enum issue_type type, const struct location *at,
-    const char *head, const struct doc *value, const char *detail, enum doc_json_form form)
+    const struct doc *value, const char *detail, enum doc_json_form form)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
 
@@ -111,7 +127,7 @@ static void add_shown(struct issues *issues, enum issue_type type, const struct 
         return; /* Showing the value would be for nothing, and a long one may be wrong often. */
     }
     buffer_init(&text, ISSUES_TEXT_MAX);
-    append(&text, bytes_of_string(head));
+    append(&text, bytes_of_string(heads[type]));
     if (value != NULL) {
         enum err err = ERR_OK;
 
@@ -130,15 +146,15 @@ static void add_shown(struct issues *issues, enum issue_type type, const struct 
 
 /* Of duplicates the order of the members is said, else it is that of a map. */
 static void add_text(struct issues *issues, enum issue_type type, const struct location *at,
-    const char *head, const struct doc *value, const char *detail)
+    const struct doc *value, const char *detail)
 {
-    add_shown(issues, type, at, head, value, detail,
+    add_shown(issues, type, at, value, detail,
         type == ISSUE_DUPLICATE ? DOC_JSON_COMPACT : DOC_JSON_CANONICAL);
 }
 
 void issues_required(struct issues *issues, const struct location *at, const char *detail)
 {
-    add_text(issues, ISSUE_REQUIRED, at, "Required value", NULL, detail);
+    add_text(issues, ISSUE_REQUIRED, at, NULL, detail);
 }
 
 void issues_invalid(
@@ -146,7 +162,7 @@ void issues_invalid(
 {
     struct doc null = doc_null();
 
-    add_text(issues, ISSUE_INVALID, at, "Invalid value", value == NULL ? &null : value, detail);
+    add_text(issues, ISSUE_INVALID, at, value == NULL ? &null : value, detail);
 }
 
 void issues_invalid_text(
@@ -160,33 +176,33 @@ void issues_invalid_text(
 void issues_invalid_form(
     struct issues *issues, const struct location *at, const struct doc *value, const char *detail)
 {
-    add_shown(issues, ISSUE_INVALID, at, "Invalid value", value, detail, DOC_JSON_COMPACT);
+    add_shown(issues, ISSUE_INVALID, at, value, detail, DOC_JSON_COMPACT);
 }
 
 void issues_invalid_whole(struct issues *issues, const struct location *at, const char *detail)
 {
-    add_text(issues, ISSUE_INVALID, at, "Invalid value", NULL, detail);
+    add_text(issues, ISSUE_INVALID, at, NULL, detail);
 }
 
 void issues_duplicate(struct issues *issues, const struct location *at, const struct doc *value)
 {
-    add_text(issues, ISSUE_DUPLICATE, at, "Duplicate value", value, "");
+    add_text(issues, ISSUE_DUPLICATE, at, value, "");
 }
 
 void issues_duplicate_detail(
     struct issues *issues, const struct location *at, const struct doc *value, const char *detail)
 {
-    add_text(issues, ISSUE_DUPLICATE, at, "Duplicate value", value, detail);
+    add_text(issues, ISSUE_DUPLICATE, at, value, detail);
 }
 
 void issues_not_found(struct issues *issues, const struct location *at, const struct doc *value)
 {
-    add_text(issues, ISSUE_NOT_FOUND, at, "Not found", value, "");
+    add_text(issues, ISSUE_NOT_FOUND, at, value, "");
 }
 
 void issues_forbidden(struct issues *issues, const struct location *at, const char *detail)
 {
-    add_text(issues, ISSUE_FORBIDDEN, at, "Forbidden", NULL, detail);
+    add_text(issues, ISSUE_FORBIDDEN, at, NULL, detail);
 }
 
 void issues_too_long(struct issues *issues, const struct location *at, uint32_t size_max)
@@ -194,7 +210,7 @@ void issues_too_long(struct issues *issues, const struct location *at, uint32_t 
     char detail[64];
 
     (void)snprintf(detail, sizeof detail, "may not be more than %u bytes", size_max);
-    add_text(issues, ISSUE_TOO_LONG, at, "Too long", NULL, detail);
+    add_text(issues, ISSUE_TOO_LONG, at, NULL, detail);
 }
 
 void issues_too_many(
@@ -204,7 +220,7 @@ void issues_too_many(
     struct doc value = doc_int(count);
 
     (void)snprintf(detail, sizeof detail, "must have at most %u items", count_max);
-    add_text(issues, ISSUE_TOO_MANY, at, "Too many", &value, detail);
+    add_text(issues, ISSUE_TOO_MANY, at, &value, detail);
 }
 
 void issues_unknown_field(struct issues *issues, const struct location *at, uint32_t mark)
@@ -215,6 +231,22 @@ void issues_unknown_field(struct issues *issues, const struct location *at, uint
     if (issues->count > before) {
         issues->items[before].mark = mark;
     }
+}
+
+void issues_add(struct issues *issues, enum issue_type type, const struct location *at,
+    const struct doc *value, const char *format, ...)
+{
+    char detail[DETAIL_MAX];
+    va_list arguments;
+
+    CHECK(type < ISSUE_UNKNOWN_FIELD);
+    if (issues->count >= ISSUES_MAX) {
+        return;
+    }
+    va_start(arguments, format);
+    (void)vsnprintf(detail, sizeof detail, format, arguments);
+    va_end(arguments);
+    add_text(issues, type, at, value, detail);
 }
 
 void issues_unsupported(

@@ -26,6 +26,7 @@ enum issue_type {
     ISSUE_FORBIDDEN,     /* FieldValueForbidden */
     ISSUE_TOO_LONG,      /* FieldValueTooLong */
     ISSUE_TOO_MANY,      /* FieldValueTooMany */
+    ISSUE_TYPE_INVALID,  /* FieldValueTypeInvalid */
     ISSUE_UNKNOWN_FIELD, /* Of decoding alone: never part of a Status 422. */
     ISSUE_TYPE_COUNT
 };
@@ -68,6 +69,11 @@ void issues_too_long(struct issues *issues, const struct location *at, uint32_t 
 void issues_too_many(
     struct issues *issues, const struct location *at, uint32_t count, uint32_t count_max);
 void issues_unknown_field(struct issues *issues, const struct location *at, uint32_t mark);
+
+/* An issue of any type but ISSUE_UNKNOWN_FIELD: the type's words, then `value` unless it is NULL,
+ * then the detail, which is formatted like printf does. */
+__attribute__((format(printf, 5, 6))) void issues_add(struct issues *issues, enum issue_type type,
+    const struct location *at, const struct doc *value, const char *format, ...);
 
 /* `values` ends with NULL and is shown in its order. */
 void issues_unsupported(struct issues *issues, const struct location *at, struct bytes value,

@@ -4,9 +4,10 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/doc.h"
 
-/* Steps are those of code along the structures, each with an index or key behind it. */
-enum { STEPS_MAX = 64 };
+/* A step for each level of a document, and as many again for what messages add. */
+enum { STEPS_MAX = 2 * DOC_DEPTH_MAX };
 
 struct location location_field(const struct location *above, const char *name)
 {

@@ -39,12 +39,14 @@ static void set_plain_type(struct tree *tree, enum schema_type type, struct doc 
         [SCHEMA_BOOL] = "boolean",
         [SCHEMA_INT32] = "integer",
         [SCHEMA_INT64] = "integer",
-        [SCHEMA_BYTES] = "string"};
+        [SCHEMA_BYTES] = "string",
+        [SCHEMA_NUMBER] = "number"};
     static const char *const formats[] = {[SCHEMA_STRING] = NULL,
         [SCHEMA_BOOL] = NULL,
         [SCHEMA_INT32] = "int32",
         [SCHEMA_INT64] = "int64",
-        [SCHEMA_BYTES] = "byte"};
+        [SCHEMA_BYTES] = "byte",
+        [SCHEMA_NUMBER] = "double"};
 
     if (type == SCHEMA_STRINGS) {
         tree_set(tree, &text, "type", doc_text("string"));
@@ -214,6 +216,9 @@ struct doc openapi_v3_definition(
     struct doc made = doc_object(), properties = doc_object(), required = doc_array();
 
     tree_set(tree, &made, "description", doc_text(structure->doc));
+    if (structure->is_union) {
+        return made;
+    }
     tree_set(tree, &made, "type", doc_text("object"));
     for (uint16_t i = 0; i < structure->field_count; i++) {
         const struct schema_field *field = &structure->fields[i];

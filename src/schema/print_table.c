@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/print_table.h"
 
+#include "base/doc_number.h"
 #include "schema/builtin.h"
 #include "schema/cell.h"
+#include "schema/json_path.h"
+#include "schema/moment.h"
+#include "schema/places.h"
 
 typedef struct doc (*cell_fn)(struct tree *tree, const struct doc *object, int64_t now);
 
@@ -111,6 +115,34 @@ static struct doc cell(
     return strcmp(column->type, "boolean") == 0 ? doc_bool(false) : doc_text("");
 }
 
+/* The value at the column's JSONPath as the column's type; null if it has another. */
+static struct doc custom_cell(
+    struct tree *tree, const struct schema_column *column, const struct doc *object, int64_t now)
+{
+    const struct doc *value = json_path_first(object, bytes_of_string(column->path));
+    struct bytes type = bytes_of_string(column->type);
+    struct moment moment;
+
+    if (value == NULL || value->type == DOC_NULL) {
+        return doc_null();
+    }
+    if (tree_is_word(type, "string")) {
+        return value->type == DOC_STRING ? *value : doc_string(places_key(tree, value));
+    }
+    if (tree_is_word(type, "date") && value->type == DOC_STRING) {
+        return value->count == 0 || moment_parse(doc_bytes(value), &moment) == ERR_OK
+                   ? cell_of_time(tree, value, now)
+                   : doc_text("<invalid>");
+    }
+    if (tree_is_word(type, "integer") && doc_number_is(value)) {
+        return doc_int(doc_number_truncate(value));
+    }
+    if (tree_is_word(type, "number") && doc_number_is(value)) {
+        return *value;
+    }
+    return tree_is_word(type, "boolean") && value->type == DOC_BOOL ? *value : doc_null();
+}
+
 enum err print_table_row(const struct schema_kind *kind, const struct doc *object,
     enum print_table_object shown, int64_t now, struct arena *arena, struct doc *out_row)
 {
@@ -121,7 +153,9 @@ enum err print_table_row(const struct schema_kind *kind, const struct doc *objec
 
     tree_init(&tree, arena);
     for (size_t i = 0; i < count; i++) {
-        tree_append(&tree, &list, cell(&tree, &columns[i], object, now));
+        tree_append(&tree, &list,
+            kind->custom != NULL ? custom_cell(&tree, &columns[i], object, now)
+                                 : cell(&tree, &columns[i], object, now));
     }
     tree_set(&tree, &row, "cells", list);
     add_conditions(&tree, kind, object, &row);

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/doc_json.h"
+#include "base/doc_number.h"
 #include "base/protobuf.h"
 #include "base/utf8.h"
 #include "schema/moment.h"
@@ -12,6 +13,14 @@
 
 #define SECONDS_MIN INT64_C(-62167219200) /* 0000-01-01T00:00:00Z */
 #define SECONDS_MAX INT64_C(253402300799) /* 9999-12-31T23:59:59Z */
+
+/* Messages in one another. A union is a message, but no level of the document. */
+enum { MESSAGES_MAX = 2 * DOC_DEPTH_MAX };
+
+struct decoder {
+    struct tree tree;
+    unsigned depth; /* Messages around the one that is being read. */
+};
 
 /* -- Values ------------------------------------------------------------------------------------ */
 
@@ -133,22 +142,61 @@ static struct doc integer_value(enum schema_type type, uint64_t integer)
                                   : doc_int((int64_t)integer);
 }
 
-/* Recurses along the structures: SCHEMA_DEPTH_MAX. */
-static enum err read_message(struct tree *tree, const struct schema_struct *object, unsigned outer,
-    struct bytes bytes, struct doc *doc);
+/* Recurses along the messages: MESSAGES_MAX. */
+static enum err read_message(struct decoder *decoder, const struct schema_struct *object,
+    unsigned outer, struct bytes bytes, struct doc *doc);
+
+/* The value of a union is that of the field that is set; a boolean counts only if it is alone. */
+static struct doc union_value(const struct doc *message)
+{
+    struct doc value = doc_null();
+
+    for (uint32_t i = 0; i < message->count; i++) {
+        if (value.type == DOC_NULL || message->members[i].value.type != DOC_BOOL) {
+            value = message->members[i].value;
+        }
+    }
+    return value;
+}
+
+static enum err read_object(struct decoder *decoder, const struct schema_struct *object,
+    struct bytes bytes, const struct doc *there, struct doc *out_value)
+{
+    enum err err;
+
+    if (decoder->depth == MESSAGES_MAX) {
+        return ERR_MALFORMED;
+    }
+    *out_value = there != NULL && !object->is_union ? *there : doc_object();
+    decoder->depth++;
+    err = read_message(decoder, object, 0, bytes, out_value);
+    decoder->depth--;
+    if (object->is_union) {
+        *out_value = union_value(out_value);
+    }
+    return err;
+}
+
+static enum protobuf_wire wire_of(enum schema_type type)
+{
+    if (type == SCHEMA_NUMBER) {
+        return PROTOBUF_FIXED64;
+    }
+    return is_varint(type) ? PROTOBUF_VARINT : PROTOBUF_BYTES;
+}
 
 /* `there` is what an earlier item of the same field said, or NULL: messages are merged. */
-static enum err read_value(struct tree *tree, const struct schema_field *field,
+static enum err read_value(struct decoder *decoder, const struct schema_field *field,
     const struct protobuf_item *item, const struct doc *there, struct doc *out_value)
 {
-    if (item->wire != (is_varint(field->type) ? PROTOBUF_VARINT : PROTOBUF_BYTES)) {
+    if (item->wire != wire_of(field->type)) {
         return ERR_MALFORMED;
     }
     switch ((enum schema_type)field->type) {
     case SCHEMA_STRING:
         return read_text(item->bytes, out_value);
     case SCHEMA_BYTES:
-        return read_bytes(tree, item->bytes, out_value);
+        return read_bytes(&decoder->tree, item->bytes, out_value);
     case SCHEMA_BOOL:
     case SCHEMA_INT32:
     case SCHEMA_INT64:
@@ -156,16 +204,17 @@ static enum err read_value(struct tree *tree, const struct schema_field *field,
         return ERR_OK;
     case SCHEMA_TIME:
     case SCHEMA_MICRO_TIME:
-        return read_time(tree, field->type == SCHEMA_MICRO_TIME, item->bytes, out_value);
+        return read_time(&decoder->tree, field->type == SCHEMA_MICRO_TIME, item->bytes, out_value);
     case SCHEMA_INT_OR_STRING:
         return read_either(item->bytes, out_value);
     case SCHEMA_QUANTITY:
     case SCHEMA_ANY:
     case SCHEMA_STRINGS:
-        return read_wrapped(tree, field->type, item->bytes, out_value);
+        return read_wrapped(&decoder->tree, field->type, item->bytes, out_value);
+    case SCHEMA_NUMBER:
+        return doc_number_read_ieee(item->bytes.base, out_value) ? ERR_OK : ERR_MALFORMED;
     case SCHEMA_OBJECT:
-        *out_value = there != NULL ? *there : doc_object();
-        return read_message(tree, field->object, 0, item->bytes, out_value);
+        return read_object(decoder, field->object, item->bytes, there, out_value);
     }
     UNREACHABLE();
 }
@@ -174,13 +223,13 @@ static enum err read_value(struct tree *tree, const struct schema_field *field,
 
 /* One entry of a map is a message {key=1, value=2}. */
 static enum err add_entry(
-    struct tree *tree, const struct schema_field *field, struct bytes bytes, struct doc *map)
+    struct decoder *decoder, const struct schema_field *field, struct bytes bytes, struct doc *map)
 {
     const struct protobuf_item nothing = {
         .wire = is_varint(field->type) ? PROTOBUF_VARINT : PROTOBUF_BYTES};
     struct doc key = doc_text("");
     struct doc value;
-    enum err err = read_value(tree, field, &nothing, NULL, &value);
+    enum err err = read_value(decoder, field, &nothing, NULL, &value);
 
     while (bytes.size > 0 && err == ERR_OK) {
         struct protobuf_item item;
@@ -188,13 +237,13 @@ static enum err add_entry(
         if (err == ERR_OK && item.number == 1) {
             err = item.wire == PROTOBUF_BYTES ? read_text(item.bytes, &key) : ERR_MALFORMED;
         } else if (err == ERR_OK && item.number == 2) {
-            err = read_value(tree, field, &item, NULL, &value);
+            err = read_value(decoder, field, &item, NULL, &value);
         }
     }
     if (err == ERR_OK) {
-        tree_set_bytes(tree, map, doc_bytes(&key), value);
+        tree_set_bytes(&decoder->tree, map, doc_bytes(&key), value);
     }
-    return err == ERR_OK ? tree->err : err;
+    return err == ERR_OK ? decoder->tree.err : err;
 }
 
 /* Integers may come many in one item. */
@@ -212,23 +261,23 @@ static enum err add_packed(
     return tree->err;
 }
 
-static enum err add_element(struct tree *tree, const struct schema_field *field,
+static enum err add_element(struct decoder *decoder, const struct schema_field *field,
     const struct protobuf_item *item, struct doc *list)
 {
     struct doc element;
     enum err err;
 
     if (is_varint(field->type) && item->wire == PROTOBUF_BYTES) {
-        return add_packed(tree, field, item->bytes, list);
+        return add_packed(&decoder->tree, field, item->bytes, list);
     }
-    err = read_value(tree, field, item, NULL, &element);
+    err = read_value(decoder, field, item, NULL, &element);
     if (err == ERR_OK) {
-        tree_append(tree, list, element);
+        tree_append(&decoder->tree, list, element);
     }
-    return err == ERR_OK ? tree->err : err;
+    return err == ERR_OK ? decoder->tree.err : err;
 }
 
-static enum err add_field(struct tree *tree, const struct schema_field *field,
+static enum err add_field(struct decoder *decoder, const struct schema_field *field,
     const struct protobuf_item *item, struct doc *doc)
 {
     struct doc *there = tree_member(doc, field->name);
@@ -236,23 +285,24 @@ static enum err add_field(struct tree *tree, const struct schema_field *field,
     enum err err;
 
     if (field->shape == SCHEMA_ONE) {
-        err = read_value(tree, field, item, there, &value);
+        err = read_value(decoder, field, item, there, &value);
         if (err == ERR_OK) {
-            tree_set(tree, doc, field->name, value);
+            tree_set(&decoder->tree, doc, field->name, value);
         }
-        return err == ERR_OK ? tree->err : err;
+        return err == ERR_OK ? decoder->tree.err : err;
     }
     if (there == NULL) {
-        tree_set(tree, doc, field->name, field->shape == SCHEMA_LIST ? doc_array() : doc_object());
+        tree_set(&decoder->tree, doc, field->name,
+            field->shape == SCHEMA_LIST ? doc_array() : doc_object());
         there = tree_member(doc, field->name);
     }
     if (there == NULL) {
-        return tree->err;
+        return decoder->tree.err;
     }
     if (field->shape == SCHEMA_LIST) {
-        return add_element(tree, field, item, there);
+        return add_element(decoder, field, item, there);
     }
-    return item->wire == PROTOBUF_BYTES ? add_entry(tree, field, item->bytes, there)
+    return item->wire == PROTOBUF_BYTES ? add_entry(decoder, field, item->bytes, there)
                                         : ERR_MALFORMED;
 }
 
@@ -277,8 +327,8 @@ static const struct schema_field *find_field(
     return NULL;
 }
 
-static enum err read_message(struct tree *tree, const struct schema_struct *object, unsigned outer,
-    struct bytes bytes, struct doc *doc)
+static enum err read_message(struct decoder *decoder, const struct schema_struct *object,
+    unsigned outer, struct bytes bytes, struct doc *doc)
 {
     uint16_t place = 0;
     enum err err = ERR_OK;
@@ -293,10 +343,10 @@ static enum err read_message(struct tree *tree, const struct schema_struct *obje
             continue;
         }
         if (field->outer == outer) {
-            err = add_field(tree, field, &item, doc);
+            err = add_field(decoder, field, &item, doc);
         } else {
             err = item.wire == PROTOBUF_BYTES
-                      ? read_message(tree, object, field->outer, item.bytes, doc)
+                      ? read_message(decoder, object, field->outer, item.bytes, doc)
                       : ERR_MALFORMED;
         }
     }
@@ -307,11 +357,11 @@ enum err proto_decode(const struct schema_struct *object, struct bytes bytes, st
     struct doc *out_doc)
 {
     struct doc doc = doc_object();
-    struct tree tree;
+    struct decoder decoder = {0};
     enum err err;
 
-    tree_init(&tree, arena);
-    err = read_message(&tree, object, 0, bytes, &doc);
+    tree_init(&decoder.tree, arena);
+    err = read_message(&decoder, object, 0, bytes, &doc);
     if (err == ERR_OK) {
         *out_doc = doc;
     }

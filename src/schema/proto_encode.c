@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/doc_json.h"
+#include "base/doc_number.h"
 #include "schema/moment.h"
 
 enum { SCRATCH_MAX = 32 << 20 };
@@ -117,9 +118,39 @@ static void put_wrapped(
     protobuf_put_head(encoder->writer, number, encoder->writer->size - size);
 }
 
-/* Recurses along the structures: SCHEMA_DEPTH_MAX. */
+static void put_number(struct encoder *encoder, unsigned number, const struct doc *value)
+{
+    uint8_t bytes[DOC_NUMBER_IEEE_SIZE] = {0};
+
+    if (doc_number_is(value)) {
+        doc_number_write_ieee(value, bytes);
+    } else if (value != NULL) {
+        note(encoder, ERR_INVALID);
+    }
+    protobuf_put_fixed64(encoder->writer, number, bytes);
+}
+
+/* These recurse along the document: DOC_DEPTH_MAX. */
 static void put_message(
     struct encoder *encoder, const struct schema_struct *object, const struct doc *doc);
+static void put_field(
+    struct encoder *encoder, const struct schema_field *field, const struct doc *value);
+
+/* A boolean field of a union is true whenever another field is set. */
+static void put_union(
+    struct encoder *encoder, const struct schema_struct *object, const struct doc *value)
+{
+    const struct schema_field *chosen = value == NULL ? NULL : schema_union_field(object, value);
+    const struct doc is_set = doc_bool(chosen != NULL);
+
+    for (uint16_t i = object->numbered_count; i-- > 0;) {
+        const struct schema_field *field = &object->fields[object->numbered[i]];
+
+        if (field == chosen || field->type == SCHEMA_BOOL) {
+            put_field(encoder, field, field == chosen ? value : &is_set);
+        }
+    }
+}
 
 /* A value as the field `number`; NULL is the zero value. */
 static void put_value(struct encoder *encoder, const struct schema_field *field, unsigned number,
@@ -156,8 +187,15 @@ static void put_value(struct encoder *encoder, const struct schema_field *field,
     case SCHEMA_STRINGS:
         put_wrapped(encoder, number, field->type, value);
         return;
+    case SCHEMA_NUMBER:
+        put_number(encoder, number, value);
+        return;
     case SCHEMA_OBJECT:
-        put_message(encoder, field->object, value);
+        if (field->object->is_union) {
+            put_union(encoder, field->object, value);
+        } else {
+            put_message(encoder, field->object, value);
+        }
         protobuf_put_head(encoder->writer, number, encoder->writer->size - size);
         return;
     }

@@ -103,6 +103,9 @@ const struct schema_kind *schema_subresource_kind(
 {
     bool is_own = subresource->version[0] == '\0';
 
+    if (is_own && kind->custom != NULL) {
+        return kind;
+    }
     return schema_kind_find(bytes_of_string(is_own ? kind->group : subresource->group),
         bytes_of_string(is_own ? kind->version : subresource->version),
         bytes_of_string(subresource->kind));
@@ -157,6 +160,46 @@ const struct schema_field *schema_field_find(const struct schema_struct *object,
         }
     }
     return NULL;
+}
+
+const struct schema_field *schema_union_field(
+    const struct schema_struct *structure, const struct doc *value)
+{
+    for (uint16_t i = 0; i < structure->field_count; i++) {
+        const struct schema_field *field = &structure->fields[i];
+        enum doc_type type = field->shape == SCHEMA_LIST  ? DOC_ARRAY
+                             : field->type == SCHEMA_BOOL ? DOC_BOOL
+                                                          : DOC_OBJECT;
+
+        if (value->type == type) {
+            return field;
+        }
+    }
+    return NULL;
+}
+
+const struct schema_field *schema_member(const struct schema_field *field, struct bytes name)
+{
+    const struct schema_field *member;
+
+    if (field->shape == SCHEMA_MAP) {
+        return field->element;
+    }
+    if (field->shape == SCHEMA_LIST || field->object == NULL) {
+        return (field->flags & SCHEMA_PRESERVED) != 0 ? schema_any(true) : NULL;
+    }
+    member = schema_field_find(field->object, name);
+    return member != NULL ? member : field->object->other;
+}
+
+const struct schema_field *schema_any(bool is_preserved)
+{
+    static const struct schema_field fields[] = {
+        {.name = "", .doc = "", .type = SCHEMA_ANY, .flags = SCHEMA_NULLABLE},
+        {.name = "", .doc = "", .type = SCHEMA_ANY, .flags = SCHEMA_NULLABLE | SCHEMA_PRESERVED},
+    };
+
+    return &fields[is_preserved ? 1 : 0];
 }
 
 const struct schema_field *schema_field_at(const struct schema_struct *object, const char *path)

@@ -9,8 +9,9 @@
  *
  * Owner    nobody: constants for the life of the process.
  * Thread   any.
- * Promise  the structures form no cycle, so code may recurse along them: SCHEMA_DEPTH_MAX bounds
- *          it.
+ * Promise  every cycle of structures passes through one with `is_recursive`. Above those, built-in
+ *          structures nest at most SCHEMA_DEPTH_MAX deep. Below them and in custom kinds, code
+ *          recurses along a document, which DOC_DEPTH_MAX bounds.
  */
 #ifndef SCHEMA_SCHEMA_H
 #define SCHEMA_SCHEMA_H
@@ -20,7 +21,7 @@
 /* Structures within one another; tools/schema_tables.py refuses deeper tables. */
 #define SCHEMA_DEPTH_MAX 24
 
-/* Fields of a structure; the same. */
+/* Fields of a built-in structure; the same. */
 #define SCHEMA_FIELDS_MAX 64
 
 /* Type of a value, or of the elements of a list or map. */
@@ -36,6 +37,7 @@ enum schema_type {
     SCHEMA_INT_OR_STRING, /* An int32 or a text. */
     SCHEMA_ANY,           /* An object without a schema; kept as it is. */
     SCHEMA_STRINGS,       /* A list of texts that is one value: of a map. */
+    SCHEMA_NUMBER,        /* An integer or a fraction; eight bytes of IEEE 754 in protobuf. */
     SCHEMA_OBJECT         /* A structure. */
 };
 
@@ -79,15 +81,22 @@ enum schema_flag {
     SCHEMA_MERGE = 1 << 4,       /* Patch strategy "merge": elements are merged, not replaced. */
     SCHEMA_RETAIN_KEYS = 1 << 5, /* Patch strategy "retainKeys". */
     SCHEMA_HAS_MIN = 1 << 6,
-    SCHEMA_HAS_MAX = 1 << 7
+    SCHEMA_HAS_MAX = 1 << 7,
+    /* Only in custom kinds: */
+    SCHEMA_NULLABLE = 1 << 8,      /* null is a value. */
+    SCHEMA_PRESERVED = 1 << 9,     /* x-kubernetes-preserve-unknown-fields. */
+    SCHEMA_HAS_DEFAULTS = 1 << 10, /* This field or one below it has a default. */
 };
 
 struct schema_struct;
 
+/* In a custom kind, `element` describes the elements of a list or map, and `type` and `object`
+ * repeat what it says; they are SCHEMA_ANY and NULL if the elements are lists or maps again. */
 struct schema_field {
     const char *name;
     const char *doc;                    /* For people, in our own words. */
     const struct schema_struct *object; /* Of SCHEMA_OBJECT; else NULL. */
+    const struct schema_field *element; /* NULL in built-in kinds. */
     const struct doc *fallback;         /* What is set where the field is missing; NULL for none. */
     const char *const *values;          /* The only ones allowed, ended by NULL; NULL for any. */
     const char *const *keys;            /* Of SCHEMA_LIST_KEYED, ended by NULL. */
@@ -112,12 +121,16 @@ struct schema_struct {
     const struct schema_field *fields; /* In the order in which they are checked. */
     const uint16_t *sorted;            /* Places of the fields by the bytes of their names. */
     const uint16_t *numbered;          /* Places of those in protobuf, by their numbers there. */
+    const struct schema_field *other;  /* Of members that `fields` lacks; NULL: they are dropped. */
     uint16_t field_count;
     uint16_t numbered_count;
     uint8_t check;  /* enum schema_check, run behind its fields. */
     uint8_t fill;   /* enum schema_fill, run before the fallbacks of its fields. */
     bool is_atomic; /* x-kubernetes-map-type: atomic. */
     bool has_protobuf;
+    bool is_recursive; /* Contains itself. Nothing in it has a default or a check. */
+    bool is_union;  /* In JSON, the value of the one field that it fits (schema_union_field()). */
+    bool is_custom; /* Compiled from a CRD: values keep their types and zero values. */
 };
 
 /* A column of a kind's table (kubectl get). */
@@ -126,7 +139,8 @@ struct schema_column {
     const char *type;   /* "string", "integer", "date". */
     const char *format; /* "name" for the column with the name; else "". */
     const char *doc;
-    const char *path; /* A field's value, "metadata.name"; NULL where it is computed. */
+    const char *path; /* A field's value, "metadata.name"; NULL where it is computed. In a custom
+                         kind a JSONPath, ".metadata.name". */
     uint8_t cell;     /* enum schema_cell; none where there is a path. */
     uint8_t priority; /* Above 0 only with -o wide. */
 };
@@ -160,6 +174,8 @@ struct schema_custom {
         const struct doc *old, struct issues *issues);
     /* The kind in the version in which new objects are stored; it may be this one. */
     const struct schema_kind *storage;
+    const struct schema_kind *versions; /* The kinds of all versions, in the order of the CRD. */
+    size_t version_count;
     const char *list_kind;
     const char *deprecation_warning; /* The whole text; NULL unless the version is deprecated. */
     /* Paths of the scale subresource, such as "spec.replicas"; NULL where there is none. */
@@ -250,6 +266,18 @@ const struct schema_struct *schema_struct_find(const char *name);
 
 /* NULL where there is none, or `object` is NULL. */
 const struct schema_field *schema_field_find(const struct schema_struct *object, struct bytes name);
+
+/* The field of a union that `value` fits; NULL if there is none. */
+const struct schema_field *schema_union_field(
+    const struct schema_struct *structure, const struct doc *value);
+
+/* The schema of the member `name` of an object that is the value of `field` in a custom kind; NULL
+ * if that member is pruned. */
+const struct schema_field *schema_member(const struct schema_field *field, struct bytes name);
+
+/* A value of any type in a custom kind. If `is_preserved`, nothing in it is pruned; otherwise the
+ * members of its objects are. */
+const struct schema_field *schema_any(bool is_preserved);
 
 /* The field at the end of a path with dots, such as "spec.nodeName"; NULL where there is none. */
 const struct schema_field *schema_field_at(const struct schema_struct *object, const char *path);

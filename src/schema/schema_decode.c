@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/doc_number.h"
 #include "schema/quantity.h"
 #include "schema/schema_decode_scalar.h"
 #include "schema/tree.h"
@@ -14,6 +15,7 @@ struct decoder {
     struct tree tree;
     struct issues *unknown; /* May be NULL. */
     struct error *error;    /* May be NULL. */
+    unsigned depth;         /* Containers around the value that is being decoded. */
 };
 
 /* Where a value stands, and in which structure. */
@@ -26,11 +28,11 @@ struct spot {
 /* The names of the fields above, without places and keys, as Go's decoder shows them. */
 static void write_path(const struct location *at, struct buffer *path)
 {
-    const struct location *steps[SCHEMA_DEPTH_MAX * 2];
+    const struct location *steps[DOC_DEPTH_MAX + 1];
     int count = 0;
 
     for (; at != NULL; at = at->above) {
-        CHECK(count < SCHEMA_DEPTH_MAX * 2);
+        CHECK(count <= DOC_DEPTH_MAX);
         if (at->kind == LOCATION_FIELD) {
             steps[count++] = at;
         }
@@ -66,6 +68,19 @@ static enum err wrong_type(
 static enum err decode_struct(struct decoder *decoder, const struct schema_struct *object,
     const struct doc *doc, const struct location *at, struct doc *out_object);
 
+static enum err decode_field(
+    struct decoder *decoder, const struct spot *spot, const struct doc *doc, struct doc *out_value);
+
+static enum err decode_union(
+    struct decoder *decoder, const struct spot *spot, const struct doc *doc, struct doc *out_value)
+{
+    struct spot chosen = *spot;
+
+    chosen.field = schema_union_field(spot->field->object, doc);
+    return chosen.field == NULL ? wrong_type(decoder, spot, doc, "")
+                                : decode_field(decoder, &chosen, doc, out_value);
+}
+
 /* One value, an element of a list or a value of a map; null is a zero value. */
 static enum err decode_one(
     struct decoder *decoder, const struct spot *spot, const struct doc *doc, struct doc *out_value)
@@ -77,6 +92,9 @@ static enum err decode_one(
     if (field->type == SCHEMA_OBJECT) {
         if (doc->type == DOC_NULL) {
             doc = &empty;
+        }
+        if (field->object->is_union) {
+            return decode_union(decoder, spot, doc, out_value);
         }
         return doc->type == DOC_OBJECT
                    ? decode_struct(decoder, field->object, doc, spot->at, out_value)
@@ -153,15 +171,19 @@ static enum err decode_map(
 static enum err decode_field(
     struct decoder *decoder, const struct spot *spot, const struct doc *doc, struct doc *out_value)
 {
-    switch ((enum schema_shape)spot->field->shape) {
-    case SCHEMA_LIST:
-        return decode_list(decoder, spot, doc, out_value);
-    case SCHEMA_MAP:
-        return decode_map(decoder, spot, doc, out_value);
-    case SCHEMA_ONE:
+    enum err err;
+
+    if (spot->field->shape == SCHEMA_ONE) {
         return decode_one(decoder, spot, doc, out_value);
     }
-    UNREACHABLE();
+    if (decoder->depth == DOC_DEPTH_MAX) {
+        return ERR_TOO_DEEP;
+    }
+    decoder->depth++;
+    err = spot->field->shape == SCHEMA_LIST ? decode_list(decoder, spot, doc, out_value)
+                                            : decode_map(decoder, spot, doc, out_value);
+    decoder->depth--;
+    return err;
 }
 
 /* Fields that are written even where they are unset. */
@@ -217,7 +239,7 @@ static enum err decode_member(struct decoder *decoder, const struct schema_struc
         return err;
     }
     /* An empty list is none, and none is written as null. */
-    if (value.type == DOC_ARRAY && value.count == 0) {
+    if (field->shape == SCHEMA_LIST && value.count == 0) {
         value = doc_null();
     }
     is_kept = (field->flags & (SCHEMA_POINTER | SCHEMA_ALWAYS)) != 0 ||
@@ -228,20 +250,153 @@ static enum err decode_member(struct decoder *decoder, const struct schema_struc
     return decoder->tree.err;
 }
 
-/* Recurses along the structures: SCHEMA_DEPTH_MAX. */
+/* Recurses along the document: DOC_DEPTH_MAX. */
 static enum err decode_struct(struct decoder *decoder, const struct schema_struct *object,
     const struct doc *doc, const struct location *at, struct doc *out_object)
 {
     struct doc made = doc_object();
     enum err err = ERR_OK;
 
+    if (decoder->depth == DOC_DEPTH_MAX) {
+        return ERR_TOO_DEEP;
+    }
+    decoder->depth++;
     for (uint32_t i = 0; err == ERR_OK && i < doc->count; i++) {
         err = decode_member(decoder, object, &doc->members[i], at, &made);
     }
+    decoder->depth--;
     if (err == ERR_OK) {
         err = add_always(decoder, object, at, &made);
     }
     *out_object = made;
+    return err;
+}
+
+/* -- Custom kinds ------------------------------------------------------------------------------ */
+
+static enum err prune(struct decoder *decoder, const struct schema_field *field,
+    const struct doc *doc, const struct location *at, struct doc *out_value);
+
+/* The metadata of a resource. A stored object may have been written before its schema declared an
+ * embedded resource, so there malformed fields are dropped unless a client is told. */
+static enum err coerce_metadata(struct decoder *decoder, const struct schema_field *field,
+    const struct doc *doc, const struct location *at, struct doc *out_value)
+{
+    struct spot spot = {.owner = field->object, .field = field, .at = at};
+
+    if (decoder->unknown != NULL || at == NULL || at->above == NULL) {
+        return decode_one(decoder, &spot, doc, out_value);
+    }
+    *out_value = doc_object();
+    for (uint32_t i = 0; doc->type == DOC_OBJECT && i < doc->count; i++) {
+        enum err err = decode_member(decoder, field->object, &doc->members[i], at, out_value);
+
+        if (err != ERR_OK && err != ERR_MALFORMED) {
+            return err;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err prune_members(struct decoder *decoder, const struct schema_field *field,
+    const struct doc *doc, const struct location *at, struct doc *out_value)
+{
+    enum err err = ERR_OK;
+
+    *out_value = doc_object();
+    for (uint32_t i = 0; err == ERR_OK && i < doc->count; i++) {
+        const struct doc_member *member = &doc->members[i];
+        const struct schema_field *schema = schema_member(field, doc_key(member));
+        struct location below = {.above = at, .name = doc_key(member), .kind = LOCATION_FIELD};
+        struct doc value = doc_null();
+
+        if (schema == NULL && decoder->unknown != NULL) {
+            issues_unknown_field(decoder->unknown, &below, member->mark);
+        }
+        /* A null that has a default stays for schema_default(). */
+        if (schema == NULL || (member->value.type == DOC_NULL && schema->fallback == NULL &&
+                                  (schema->flags & SCHEMA_NULLABLE) == 0)) {
+            continue;
+        }
+        err = prune(decoder, schema, &member->value, &below, &value);
+        tree_set_bytes(&decoder->tree, out_value, doc_key(member), value);
+    }
+    return err == ERR_OK ? decoder->tree.err : err;
+}
+
+static enum err prune_elements(struct decoder *decoder, const struct schema_field *field,
+    const struct doc *doc, const struct location *at, struct doc *out_value)
+{
+    const struct schema_field *schema = field->shape == SCHEMA_LIST
+                                            ? field->element
+                                            : schema_any((field->flags & SCHEMA_PRESERVED) != 0);
+    enum err err = ERR_OK;
+
+    *out_value = tree_shallow(&decoder->tree, doc);
+    if (decoder->tree.err != ERR_OK) {
+        return decoder->tree.err;
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < doc->count; i++) {
+        struct location below = location_index(at, i);
+
+        err = prune(decoder, schema, &doc->elements[i], &below, &out_value->elements[i]);
+    }
+    return err;
+}
+
+/* A value of the wrong type stays, for validation to report. Recurses along the document:
+ * DOC_DEPTH_MAX. */
+static enum err prune(struct decoder *decoder, const struct schema_field *field,
+    const struct doc *doc, const struct location *at, struct doc *out_value)
+{
+    enum err err;
+
+    if (field->shape == SCHEMA_ONE && field->object != NULL && !field->object->is_custom) {
+        return coerce_metadata(decoder, field, doc, at, out_value);
+    }
+    if (doc->type != DOC_OBJECT && doc->type != DOC_ARRAY) {
+        *out_value = doc_number_is(doc) ? doc_number_canonical(doc) : *doc;
+        return ERR_OK;
+    }
+    if (decoder->depth == DOC_DEPTH_MAX) {
+        return ERR_TOO_DEEP;
+    }
+    decoder->depth++;
+    err = doc->type == DOC_OBJECT ? prune_members(decoder, field, doc, at, out_value)
+                                  : prune_elements(decoder, field, doc, at, out_value);
+    decoder->depth--;
+    return err;
+}
+
+static enum err prune_resource(struct decoder *decoder, const struct schema_struct *object,
+    const struct doc *doc, struct doc *out_object)
+{
+    struct schema_field root = {.type = SCHEMA_OBJECT, .object = object};
+    enum err err = prune(decoder, &root, doc, NULL, out_object);
+
+    if (err == ERR_OK && tree_at(out_object, "metadata") == NULL) {
+        tree_set(&decoder->tree, out_object, "metadata", doc_object());
+        err = decoder->tree.err;
+    }
+    return err;
+}
+
+/* -- Entry points ------------------------------------------------------------------------------ */
+
+static enum err finish(
+    const struct decoder *decoder, enum err err, const struct doc *made, struct doc *out_value)
+{
+    if (err == ERR_OK && decoder->unknown != NULL) {
+        err = decoder->unknown->err;
+    }
+    if (err == ERR_OK) {
+        *out_value = *made;
+    } else if (err == ERR_TOO_DEEP) {
+        return error_set(decoder->error, ERR_MALFORMED,
+            "the object is nested deeper than the limit of %d levels", DOC_DEPTH_MAX);
+    } else if (err != ERR_MALFORMED) {
+        return error_set(decoder->error, err, "%s", err_text(err));
+    }
     return err;
 }
 
@@ -262,14 +417,17 @@ enum err schema_decode(const struct schema_struct *object, const struct doc *doc
         return error_set(error, ERR_MALFORMED, "json: cannot unmarshal %s into Go value of type %s",
             word, object->go_name);
     }
-    err = decode_struct(&decoder, object, doc, NULL, &made);
-    if (err == ERR_OK && unknown != NULL) {
-        err = unknown->err;
-    }
-    if (err == ERR_OK) {
-        *out_object = made;
-    } else if (err != ERR_MALFORMED) {
-        return error_set(error, err, "%s", err_text(err));
-    }
-    return err;
+    err = object->is_custom ? prune_resource(&decoder, object, doc, &made)
+                            : decode_struct(&decoder, object, doc, NULL, &made);
+    return finish(&decoder, err, &made, out_object);
+}
+
+enum err schema_decode_value(const struct schema_field *field, const struct doc *doc,
+    struct arena *arena, struct doc *out_value, struct issues *unknown, struct error *error)
+{
+    struct decoder decoder = {.unknown = unknown, .error = error};
+    struct doc made;
+
+    tree_init(&decoder.tree, arena);
+    return finish(&decoder, prune(&decoder, field, doc, NULL, &made), &made, out_value);
 }

@@ -7,6 +7,10 @@
  * field is no pointer and has omitempty, fields without omitempty are there, times are in UTC,
  * quantities are canonical. So decoding prunes, and decoding twice changes nothing.
  *
+ * A custom resource is only pruned: unknown fields go, and so do nulls that are neither nullable
+ * nor have a default. Zero values and values of a wrong type stay. Whole numbers become integers.
+ * The metadata of the resource and of embedded resources is decoded as ObjectMeta.
+ *
  * Owner    what is decoded belongs to the arena; texts are shared with the document.
  * Limit    the arena's.
  */
@@ -25,5 +29,9 @@
  * `error` may be NULL. */
 MUST_USE enum err schema_decode(const struct schema_struct *object, const struct doc *doc,
     struct arena *arena, struct doc *out_object, struct issues *unknown, struct error *error);
+
+/* The same for a value of `field`, which belongs to a custom kind. */
+MUST_USE enum err schema_decode_value(const struct schema_field *field, const struct doc *doc,
+    struct arena *arena, struct doc *out_value, struct issues *unknown, struct error *error);
 
 #endif

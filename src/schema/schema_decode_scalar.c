@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/doc_number.h"
 #include "base/number.h"
 #include "schema/moment.h"
 #include "schema/quantity.h"
@@ -145,11 +146,6 @@ static enum err decode_strings(const struct doc *doc, struct doc *out_value, str
     return ERR_OK;
 }
 
-static bool is_number(const struct doc *doc)
-{
-    return doc->type == DOC_INT || doc->type == DOC_UINT || doc->type == DOC_FLOAT;
-}
-
 static bool is_int32(const struct doc *doc)
 {
     return doc->type == DOC_INT && doc->integer >= INT32_MIN && doc->integer <= INT32_MAX;
@@ -171,7 +167,9 @@ static bool fits(enum schema_type type, const struct doc *doc)
     case SCHEMA_INT64:
         return doc->type == DOC_INT;
     case SCHEMA_QUANTITY:
-        return doc->type == DOC_STRING || is_number(doc);
+        return doc->type == DOC_STRING || doc_number_is(doc);
+    case SCHEMA_NUMBER:
+        return doc_number_is(doc);
     case SCHEMA_INT_OR_STRING:
         return doc->type == DOC_STRING || is_int32(doc);
     case SCHEMA_ANY:
@@ -200,6 +198,9 @@ enum err schema_scalar(struct tree *tree, enum schema_type type, const struct do
         return decode_quantity(tree, doc, out_value, error);
     case SCHEMA_STRINGS:
         return decode_strings(doc, out_value, error);
+    case SCHEMA_NUMBER:
+        *out_value = doc_number_canonical(doc);
+        return ERR_OK;
     default:
         *out_value = *doc;
         return ERR_OK;
@@ -217,6 +218,7 @@ struct doc schema_scalar_zero(enum schema_type type)
     case SCHEMA_INT32:
     case SCHEMA_INT64:
     case SCHEMA_INT_OR_STRING:
+    case SCHEMA_NUMBER:
         return doc_int(0);
     case SCHEMA_QUANTITY:
         return doc_text("0");
@@ -260,6 +262,8 @@ const char *schema_scalar_go_name(enum schema_type type, const struct schema_str
         return "int32";
     case SCHEMA_INT64:
         return "int64";
+    case SCHEMA_NUMBER:
+        return "float64";
     case SCHEMA_BYTES:
         return "[]uint8";
     case SCHEMA_TIME:

@@ -45,7 +45,7 @@ static void fill_field(struct tree *tree, const struct schema_field *field, stru
 static void fill_struct(
     struct tree *tree, const struct schema_struct *structure, struct doc *object)
 {
-    if (object->type != DOC_OBJECT) {
+    if (object->type != DOC_OBJECT || structure->is_recursive) {
         return;
     }
     if (structure->fill != SCHEMA_FILL_NONE) {
@@ -56,12 +56,82 @@ static void fill_struct(
     }
 }
 
+/* -- Custom kinds ------------------------------------------------------------------------------ */
+
+static void default_members(
+    struct tree *tree, const struct schema_struct *structure, struct doc *object);
+
+/* A copy, because defaults are set inside it, and because it may outlive the kind. */
+static struct doc copy_default(struct tree *tree, const struct schema_field *field)
+{
+    struct doc copy = doc_null();
+
+    if (tree->err == ERR_OK) {
+        tree->err = doc_copy(field->fallback, tree->arena, &copy);
+    }
+    return copy;
+}
+
+/* Recurses along the schema, whose depth crd_compile() limits. */
+static void default_value(struct tree *tree, const struct schema_field *field, struct doc *value)
+{
+    if ((field->flags & SCHEMA_HAS_DEFAULTS) == 0) {
+        return;
+    }
+    if (value->type == DOC_NULL && field->fallback != NULL &&
+        (field->flags & SCHEMA_NULLABLE) == 0) {
+        *value = copy_default(tree, field);
+    }
+    if (field->shape == SCHEMA_LIST && value->type == DOC_ARRAY) {
+        for (uint32_t i = 0; tree->err == ERR_OK && i < value->count; i++) {
+            default_value(tree, field->element, &value->elements[i]);
+        }
+    } else if (field->shape == SCHEMA_MAP && value->type == DOC_OBJECT) {
+        for (uint32_t i = 0; tree->err == ERR_OK && i < value->count; i++) {
+            default_value(tree, field->element, &value->members[i].value);
+        }
+    } else if (field->shape == SCHEMA_ONE && field->element != NULL) {
+        default_value(tree, field->element, value); /* The declared schema of metadata. */
+    } else if (field->shape == SCHEMA_ONE && field->object != NULL && value->type == DOC_OBJECT) {
+        default_members(tree, field->object, value);
+    }
+}
+
+static void default_members(
+    struct tree *tree, const struct schema_struct *structure, struct doc *object)
+{
+    for (uint16_t i = 0; tree->err == ERR_OK && i < structure->field_count; i++) {
+        const struct schema_field *field = &structure->fields[i];
+        struct doc *value;
+
+        if ((field->flags & SCHEMA_HAS_DEFAULTS) == 0) {
+            continue;
+        }
+        value = tree_member(object, field->name);
+        if (value != NULL) {
+            default_value(tree, field, value);
+        } else if (field->fallback != NULL) {
+            struct doc name = tree_copy_text(tree, bytes_of_string(field->name));
+            struct doc copy = copy_default(tree, field);
+
+            if (tree->err == ERR_OK) {
+                default_value(tree, field, &copy);
+                tree_set_bytes(tree, object, doc_bytes(&name), copy);
+            }
+        }
+    }
+}
+
 enum err schema_default(
     const struct schema_struct *structure, struct doc *object, struct arena *arena)
 {
     struct tree tree;
 
     tree_init(&tree, arena);
-    fill_struct(&tree, structure, object);
+    if (structure->is_custom) {
+        default_members(&tree, structure, object);
+    } else {
+        fill_struct(&tree, structure, object);
+    }
     return tree.err;
 }

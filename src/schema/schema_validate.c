@@ -121,7 +121,7 @@ static void validate_field(struct validation *validation, const struct schema_fi
 static void validate_struct(struct validation *validation, const struct schema_struct *structure,
     const struct doc *object, const struct location *at)
 {
-    if (object->type != DOC_OBJECT) {
+    if (object->type != DOC_OBJECT || structure->is_recursive) {
         return;
     }
     for (uint16_t i = 0; i < structure->field_count; i++) {
@@ -138,8 +138,17 @@ void schema_validate(const struct schema_kind *kind, const struct doc *object,
     const struct doc *old, struct issues *issues)
 {
     struct validation validation = {.issues = issues, .kind = kind, .object = object, .old = old};
+    const struct doc *metadata = tree_at(object, "metadata");
+    struct location at = location_field(NULL, "metadata");
 
-    validate(&validation, kind->object, object, NULL);
+    if (kind->custom == NULL) {
+        validate(&validation, kind->object, object, NULL);
+        return;
+    }
+    if (metadata != NULL) {
+        validate(&validation, schema_field_at(kind->object, "metadata")->object, metadata, &at);
+    }
+    kind->custom->validate(kind, object, old, issues);
 }
 
 void schema_validate_part(const struct schema_struct *structure, const struct doc *object,

@@ -107,6 +107,10 @@ void part_merge(struct tree *tree, const struct schema_kind *kind, const char *p
         tree_set(tree, object, "spec", merge_spec(tree, part, old, &wanted));
         return;
     }
+    if (kind->custom != NULL || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        take_member(tree, object, &wanted, "status");
+        return;
+    }
     /* A status comes with the annotations of its writer, such as a Deployment's revision. */
     metadata = copy(tree, doc_get(old, bytes_of_string("metadata")));
     take_member(tree, &metadata, doc_get(&wanted, bytes_of_string("metadata")), "annotations");

@@ -13,9 +13,14 @@ enum { KEYS_MAX = 8 };
 /* Without a schema objects are taken apart by their keys. */
 static const struct field_shape unknown = {.form = FIELD_MAP};
 
+static struct field_shape shape_of(const struct schema_field *field);
+
 /* Of a field's value, or of one of several. */
 static struct field_shape shape_of_one(const struct schema_field *field)
 {
+    if (field != NULL && field->shape != SCHEMA_ONE && field->element != NULL) {
+        return shape_of(field->element);
+    }
     if (field == NULL || field->type == SCHEMA_ANY) {
         return unknown;
     }
@@ -58,10 +63,7 @@ struct field_shape diff_shape_of_element(const struct field_shape *shape)
 
 bool diff_shape_opens(const struct field_shape *shape, const struct doc *value)
 {
-    bool has_members = shape->form == FIELD_STRUCT || shape->form == FIELD_MAP;
-
-    return shape->form != FIELD_LEAF && tree_count(value) > 0 &&
-           value->type == (has_members ? DOC_OBJECT : DOC_ARRAY);
+    return tree_count(value) > 0 && field_shape_fits(shape, value);
 }
 
 /* -- Names of elements ------------------------------------------------------------------------- */
