@@ -185,7 +185,9 @@ static void warn_of_kind(struct exchange *exchange)
 {
     const struct schema_kind *kind = exchange->route.kind;
 
-    if (kind->deprecated != NULL) {
+    if (kind->custom != NULL && kind->custom->deprecation_warning != NULL) {
+        exchange_warn(exchange, bytes_of_string(kind->custom->deprecation_warning));
+    } else if (kind->deprecated != NULL) {
         exchange_warn(exchange,
             text_format(&exchange->arena, "%.*s %s is deprecated %s",
                 TEXT_OF(object_doc_version(kind, &exchange->arena)), kind->kind, kind->deprecated));
@@ -204,8 +206,7 @@ static void authorize_and_dispatch(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
 
-    if (!exchange_authenticate(exchange) || !exchange_authorize(exchange) ||
-        !exchange_past_allow(exchange)) {
+    if (!exchange_authorize(exchange) || !exchange_past_allow(exchange)) {
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&
@@ -239,6 +240,13 @@ static void authorize_and_dispatch(struct exchange *exchange)
     }
 }
 
+static void authenticate_and_dispatch(struct exchange *exchange)
+{
+    if (exchange_authenticate(exchange)) {
+        exchange_custom_catch_up(exchange, authorize_and_dispatch);
+    }
+}
+
 void exchange_start(struct exchange *exchange)
 {
     struct route *route = &exchange->route;
@@ -260,17 +268,16 @@ void exchange_start(struct exchange *exchange)
         return;
     }
     exchange_past_find(exchange);
-    route_find(&exchange->url, exchange->head.method, route);
-    exchange_registered_find(exchange);
+    exchange_custom_route(exchange);
     if (exchange_takes_long(exchange)) {
         exchange_go_aside(exchange);
         return;
     }
     if (route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD ||
         route->place == ROUTE_REGISTERED) {
-        exchange_check_lag(exchange, authorize_and_dispatch);
+        exchange_check_lag(exchange, authenticate_and_dispatch);
     } else {
-        authorize_and_dispatch(exchange);
+        authenticate_and_dispatch(exchange);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/managed_fields.h"
+#include "schema/scale.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 
@@ -287,16 +288,13 @@ bool exchange_apply_config(struct exchange *exchange, const struct doc *old)
 static struct doc config_of_scale(
     struct exchange *exchange, struct tree *tree, const struct doc *scale)
 {
-    const struct doc *replicas = tree_at(scale, "spec.replicas");
     struct doc config = doc_object();
     struct doc metadata = doc_object();
-    struct doc spec = doc_object();
 
     tree_set(tree, &metadata, "name", doc_string(exchange->route.name));
-    tree_set(tree, &spec, "replicas", replicas == NULL ? doc_int(0) : *replicas);
     tree_set(tree, &config, "metadata", metadata);
-    tree_set(tree, &config, "spec", spec);
-    return config;
+    return scale_set(
+        tree, exchange->route.kind, &config, tree_int(tree_at(scale, "spec"), "replicas"));
 }
 
 bool exchange_apply_scale(

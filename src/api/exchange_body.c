@@ -74,7 +74,8 @@ static const struct schema_kind *body_kind(const struct exchange *exchange)
     if (route->verb == ROUTE_DELETE || route->verb == ROUTE_DELETE_COLLECTION) {
         return schema_kind_typed(bytes_of_string("v1"), bytes_of_string("DeleteOptions"));
     }
-    if (route->subresource != NULL) {
+    if (route->subresource != NULL &&
+        (route->kind->custom == NULL || route->subresource->version[0] != '\0')) {
         kind = schema_subresource_kind(route->kind, route->subresource);
     }
     return kind != NULL ? kind : route->kind;
@@ -148,7 +149,7 @@ bool exchange_read_doc(struct exchange *exchange, struct doc *out_doc)
         err = doc_json_decode_loose(body, &exchange->arena, out_doc, &exchange->duplicates, &error);
     } else if (form == MEDIA_BODY_YAML) {
         err = doc_yaml_decode_loose(body, &exchange->arena, out_doc, &exchange->duplicates, &error);
-    } else if (form == MEDIA_BODY_PROTOBUF) {
+    } else if (form == MEDIA_BODY_PROTOBUF && body_kind(exchange)->custom == NULL) {
         err = kube_proto_decode(body, body_kind(exchange), &exchange->arena, out_doc);
         error_set(&error, err, "%s", err_text(err));
     }
@@ -156,7 +157,8 @@ bool exchange_read_doc(struct exchange *exchange, struct doc *out_doc)
         exchange_fail(exchange,
             failure_make(&exchange->arena, 415, "UnsupportedMediaType",
                 "the body of the request was in an unknown format - accepted media types include: "
-                "application/json, application/yaml, application/vnd.kubernetes.protobuf"));
+                "application/json, application/yaml%s",
+                body_kind(exchange)->custom == NULL ? ", " KUBE_PROTO_TYPE : ""));
         return false;
     }
     if (err == ERR_OK && out_doc->type == DOC_OBJECT) {
@@ -179,13 +181,27 @@ static bool check_kind(
     struct bytes name = tree_text(doc, "kind");
     struct bytes expected = object_doc_version(kind, &exchange->arena);
 
-    if (version.size > 0 && !bytes_are_equal(version, expected)) {
+    if (kind->custom != NULL && name.size == 0) {
+        exchange_fail(exchange, failure_bad(&exchange->arena, "Object 'Kind' is missing in '%.*s'",
+                                    TEXT_OF(show_body(exchange))));
+        return false;
+    }
+    if ((version.size > 0 || kind->custom != NULL) && !bytes_are_equal(version, expected)) {
         exchange_fail(exchange,
             failure_bad(&exchange->arena,
                 "the API version in the data (%.*s) does not match the expected API version "
                 "(%.*s)",
                 TEXT_OF(version), TEXT_OF(expected)));
         return false;
+    }
+    if (kind->custom != NULL && !text_is(name, kind->kind)) {
+        struct location at = location_field(NULL, "kind");
+        struct issues issues;
+
+        issues_init(&issues, &exchange->arena);
+        issues_invalid_text(&issues, &at, name,
+            (const char *)text_format(&exchange->arena, "must be %s", kind->kind).base);
+        return exchange_judge(exchange, kind, &issues, tree_text(tree_at(doc, "metadata"), "name"));
     }
     if (name.size > 0 && !text_is(name, kind->kind)) {
         exchange_fail(exchange,

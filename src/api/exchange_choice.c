@@ -107,8 +107,8 @@ enum exchange_choice exchange_choose_stored(const struct exchange *exchange,
         return EXCHANGE_WANTED;
     }
     tree_init(&tree, arena);
-    if (form_is_other(kind) || !read_fields(&selector->fields, object, &key, &tree, &doc) ||
-        tree.err != ERR_OK) {
+    if (form_is_other(kind) || kind->custom != NULL ||
+        !read_fields(&selector->fields, object, &key, &tree, &doc) || tree.err != ERR_OK) {
         return EXCHANGE_UNDECIDED;
     }
     return field_selector_matches(&selector->fields, &doc) ? EXCHANGE_WANTED : EXCHANGE_UNWANTED;

@@ -19,6 +19,7 @@ void exchange_release(struct exchange *exchange)
 {
     budget_hold(core_held(exchange->shared->core), &exchange->held, 0);
     view_release(&exchange->view);
+    exchange_custom_deinit(exchange);
     if (exchange->past.back.on_released != NULL) {
         exchange->past.back.on_released(exchange);
     }
@@ -128,7 +129,9 @@ static void on_read_done(struct core_read *read)
         return;
     }
     if (read->result == ERR_OK) {
-        exchange->on_step(exchange);
+        if (exchange_custom_refresh(exchange)) {
+            exchange->on_step(exchange);
+        }
     } else if (exchange->on_unread != NULL) {
         exchange->on_unread(exchange);
     } else {
@@ -228,7 +231,9 @@ void exchange_read(struct exchange *exchange, bool is_local, exchange_step_fn on
                         core_is_newest(exchange->shared->core, view_stat(here)->revision))) {
         view_release(&exchange->view);
         exchange->view = view_ref(exchange->shared->window.view);
-        on_step(exchange);
+        if (exchange_custom_refresh(exchange)) {
+            on_step(exchange);
+        }
         return;
     }
     if (!begin_waiting(exchange, on_step)) {

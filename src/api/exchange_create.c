@@ -143,7 +143,11 @@ void exchange_create_doc(struct exchange *exchange)
             return;
         }
     }
-    exchange_read(exchange, is_known_here(exchange), on_state_read);
+    if (exchange->route.kind->custom != NULL) {
+        on_state_read(exchange); /* With the view whose schema decoded it. */
+    } else {
+        exchange_read(exchange, is_known_here(exchange), on_state_read);
+    }
 }
 
 void exchange_create_read(struct exchange *exchange, const struct doc *raw)
@@ -163,8 +167,13 @@ static void on_attempt(struct exchange *exchange)
 
 void exchange_create_object(struct exchange *exchange)
 {
-    if (exchange_choose_media(exchange, MEDIA_CAN_TABLE | MEDIA_CAN_METADATA | MEDIA_CAN_CODES) &&
-        exchange_read_write_options(exchange)) {
+    if (!exchange_choose_media(exchange, MEDIA_CAN_TABLE | MEDIA_CAN_METADATA | MEDIA_CAN_CODES) ||
+        !exchange_read_write_options(exchange)) {
+        return;
+    }
+    if (exchange->route.kind->custom != NULL) {
+        exchange_try(exchange, on_attempt);
+    } else {
         exchange_note_attempt(exchange, on_attempt);
         on_attempt(exchange);
     }

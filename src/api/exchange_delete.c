@@ -395,6 +395,7 @@ void exchange_evict_pod(struct exchange *exchange)
 
 static void answer_collection(struct exchange *exchange)
 {
+    const struct schema_kind *kind = exchange->route.kind;
     struct tree tree;
     struct doc list = doc_object();
     struct doc metadata = doc_object();
@@ -402,7 +403,9 @@ static void answer_collection(struct exchange *exchange)
     tree_init(&tree, &exchange->arena);
     tree_set(&tree, &metadata, "resourceVersion",
         tree_format(&tree, "%llu", (unsigned long long)view_stat(exchange->view)->revision));
-    tree_set(&tree, &list, "kind", tree_format(&tree, "%sList", exchange->route.kind->kind));
+    tree_set(&tree, &list, "kind",
+        kind->custom != NULL ? doc_text(kind->custom->list_kind)
+                             : tree_format(&tree, "%sList", kind->kind));
     tree_set(&tree, &list, "apiVersion",
         doc_string(object_doc_version(exchange->route.kind, &exchange->arena)));
     tree_set(&tree, &list, "metadata", metadata);
@@ -427,6 +430,7 @@ static void on_collection_written(struct exchange *exchange)
 
 static enum err delete_matching(struct exchange *exchange, struct writing *writing)
 {
+    unsigned flags = exchange->route.kind->custom != NULL ? OBJECT_DOC_TYPED : 0;
     struct tree tree;
     struct object_key_range range;
     struct view_list list;
@@ -441,7 +445,7 @@ static enum err delete_matching(struct exchange *exchange, struct writing *writi
     }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc doc;
-        err = object_doc_of(object, exchange->route.kind, 0, &exchange->arena, &doc);
+        err = object_doc_of(object, exchange->route.kind, flags, &exchange->arena, &doc);
         if (err == ERR_OK && exchange_selects(&exchange->list.selector, &doc) &&
             protection_of(exchange->route.kind, answer_text_at(&doc, "metadata", "name")) == NULL) {
             enum removal_outcome outcome;

@@ -52,23 +52,34 @@ static void answer_version(struct exchange *exchange)
     exchange_answer(exchange, 200, &doc);
 }
 
-/* -- Definitions of kinds ---------------------------------------------------------------------- */
-
-/* There are none, and that is all there is to say of them. */
-static void answer_definitions(struct exchange *exchange)
-{
-    struct tree tree;
-    struct doc doc = doc_object();
-
-    tree_init(&tree, &exchange->arena);
-    tree_set(&tree, &doc, "kind", doc_text("CustomResourceDefinitionList"));
-    tree_set(&tree, &doc, "apiVersion", doc_text("apiextensions.k8s.io/v1"));
-    tree_set(&tree, &doc, "metadata", doc_object());
-    tree_set(&tree, &doc, "items", doc_array());
-    exchange_answer(exchange, 200, &doc);
-}
-
 /* -- Dispatch ---------------------------------------------------------------------------------- */
+
+static enum err describe(struct exchange *exchange, bool is_registered, struct doc *out_doc)
+{
+    const struct route *route = &exchange->route;
+    struct discovery discovery;
+    enum err err = exchange_custom_discover(exchange, &discovery);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (exchange->media.form == MEDIA_DISCOVERY) {
+        return discovery_aggregated(&discovery, route->place == ROUTE_CORE_VERSIONS, out_doc);
+    }
+    switch (route->place) {
+    case ROUTE_CORE_VERSIONS:
+        return discovery_core_versions(exchange->shared->address, &exchange->arena, out_doc);
+    case ROUTE_PATHS:
+        return discovery_paths(&discovery, out_doc);
+    case ROUTE_GROUPS:
+        err = discovery_groups(&discovery, out_doc);
+        return err == ERR_OK && is_registered ? exchange_add_registered(exchange, out_doc) : err;
+    case ROUTE_GROUP:
+        return discovery_group(&discovery, route->group, out_doc);
+    default:
+        return discovery_resources(&discovery, route->group, route->version, out_doc);
+    }
+}
 
 void exchange_discover(struct exchange *exchange)
 {
@@ -108,25 +119,7 @@ void exchange_discover(struct exchange *exchange)
         answer_version(exchange);
         return;
     }
-    if (place == ROUTE_DEFINITIONS) {
-        answer_definitions(exchange);
-        return;
-    }
-    if (exchange->media.form == MEDIA_DISCOVERY) {
-        err = discovery_aggregated(is_core, &exchange->arena, &doc);
-    } else if (is_core) {
-        err = discovery_core_versions(exchange->shared->address, &exchange->arena, &doc);
-    } else if (place == ROUTE_PATHS) {
-        err = discovery_paths(&exchange->arena, &doc);
-    } else if (place == ROUTE_GROUPS) {
-        err = discovery_groups(&exchange->arena, &doc);
-        err = err == ERR_OK && is_registered ? exchange_add_registered(exchange, &doc) : err;
-    } else if (place == ROUTE_GROUP) {
-        err = discovery_group(exchange->route.group, &exchange->arena, &doc);
-    } else {
-        err = discovery_resources(
-            exchange->route.group, exchange->route.version, &exchange->arena, &doc);
-    }
+    err = describe(exchange, is_registered, &doc);
     if (err == ERR_NOT_FOUND) {
         exchange_answer_nowhere(exchange);
     } else if (err != ERR_OK) {

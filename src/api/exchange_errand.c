@@ -4,6 +4,7 @@
 #include "api/exchange_impl.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 
 enum { LONG = 64 << 10 /* Bytes of an object that is read or written: some milliseconds. */ };
 
@@ -152,10 +153,12 @@ bool exchange_takes_long(const struct exchange *exchange)
     switch (route->verb) {
     case ROUTE_DELETE_COLLECTION:
         return true;
-    case ROUTE_GET:
     case ROUTE_CREATE:
     case ROUTE_UPDATE:
     case ROUTE_PATCH:
+        return route->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION || /* Compiles CEL. */
+               exchange->body.size > LONG || is_object_large(exchange);
+    case ROUTE_GET:
     case ROUTE_DELETE:
         return exchange->body.size > LONG || is_object_large(exchange);
     default:

@@ -9,6 +9,7 @@
 #define API_EXCHANGE_IMPL_H
 
 #include "api/continue_token.h"
+#include "api/custom/exchange_custom.h"
 #include "api/exchange.h"
 #include "api/exchange_errand.h"
 #include "api/exchange_flow.h"
@@ -111,6 +112,7 @@ struct exchange {
     struct exchange_reply reply;
     struct url url;
     struct route route;
+    struct exchange_custom custom;
     struct media media;
     uint64_t begun_ns; /* When it started, by env_now_ns(); 0: it is not counted. */
     bool is_twin;      /* Works for another, which is counted. */

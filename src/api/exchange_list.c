@@ -311,6 +311,7 @@ enum err exchange_write_list_head(struct exchange *exchange, struct buffer *out)
     tree_set(&tree, &head, "kind",
         is_table                                 ? doc_text("Table")
         : exchange->media.form == MEDIA_METADATA ? doc_text("PartialObjectMetadataList")
+        : kind->custom != NULL                   ? doc_text(kind->custom->list_kind)
                                                  : tree_format(&tree, "%sList", kind->kind));
     tree_set(&tree, &head, "apiVersion",
         exchange->media.form == MEDIA_PLAIN || exchange->media.form >= MEDIA_NEIGHBOURS

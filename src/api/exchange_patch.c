@@ -113,6 +113,14 @@ bool exchange_patch_doc(struct exchange *exchange, const struct schema_kind *kin
             bytes_of_string("Forbidden: may not be specified for non-apply patch"));
         return false;
     }
+    if (form == MEDIA_BODY_STRATEGIC_PATCH && exchange->route.kind->custom != NULL) {
+        exchange_fail(exchange,
+            failure_make(&exchange->arena, 415, "UnsupportedMediaType",
+                "the body of the request was in an unknown format - accepted media types include: "
+                "application/json-patch+json, application/merge-patch+json, "
+                "application/apply-patch+yaml"));
+        return false;
+    }
     if (form != MEDIA_BODY_JSON_PATCH && form != MEDIA_BODY_MERGE_PATCH &&
         form != MEDIA_BODY_STRATEGIC_PATCH) {
         fail_unsupported(exchange);

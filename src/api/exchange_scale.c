@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/label_selector.h"
+#include "schema/scale.h"
 #include "schema/schema_validate.h"
 #include "state/object_doc.h"
 
@@ -15,16 +16,12 @@ enum { SELECTOR_MAX = 64 << 10 };
 /* -- From an object to its scale ----------------------------------------------------------------
  */
 
-/* As one text; a ReplicationController names the labels alone. */
 static struct doc selector_text(
     struct tree *tree, const struct schema_kind *kind, const struct doc *object)
 {
-    const struct doc *given = tree_at(object, "spec.selector");
     AUTO(buffer_deinit) struct buffer text = {0};
     struct label_selector selector;
-    enum err err = kind->builtin == KIND_REPLICATION_CONTROLLER
-                       ? label_selector_read_map(given, tree->arena, &selector)
-                       : label_selector_read(given, tree->arena, &selector);
+    enum err err = scale_selector(kind, object, tree->arena, &selector);
 
     buffer_init(&text, SELECTOR_MAX);
     if (err == ERR_OK) {
@@ -46,7 +43,7 @@ static struct doc scale_of(
     struct doc spec = doc_object();
     struct doc status = doc_object();
     struct doc scale = doc_object();
-    int64_t wanted = tree_int(doc_get(object, bytes_of_string("spec")), "replicas");
+    int64_t wanted = scale_desired(kind, object);
 
     for (unsigned i = 0; shown[i] != NULL; i++) {
         tree_set_some(tree, &metadata, shown[i], tree_text(from, shown[i]));
@@ -54,9 +51,12 @@ static struct doc scale_of(
     if (wanted != 0) {
         tree_set(tree, &spec, "replicas", doc_int(wanted));
     }
-    tree_set(tree, &status, "replicas",
-        doc_int(tree_int(doc_get(object, bytes_of_string("status")), "replicas")));
-    tree_set(tree, &status, "selector", selector_text(tree, kind, object));
+    tree_set(tree, &status, "replicas", doc_int(scale_observed(kind, object)));
+    if (kind->custom != NULL) {
+        tree_set_some(tree, &status, "selector", scale_selector_text(kind, object));
+    } else {
+        tree_set(tree, &status, "selector", selector_text(tree, kind, object));
+    }
     tree_set(tree, &scale, "kind", doc_text("Scale"));
     tree_set(tree, &scale, "apiVersion", doc_text("autoscaling/v1"));
     tree_set(tree, &scale, "metadata", metadata);
@@ -155,7 +155,8 @@ static bool check_wanted(struct exchange *exchange, const struct doc *scale)
 
 static bool change_replicas(struct exchange *exchange)
 {
-    int64_t before = tree_int(doc_get(&exchange->doc, bytes_of_string("spec")), "replicas");
+    const struct schema_kind *kind = exchange->route.kind;
+    int64_t before = scale_desired(kind, &exchange->doc);
     struct doc scale;
     struct doc old = exchange->doc;
     struct tree tree;
@@ -165,11 +166,11 @@ static bool change_replicas(struct exchange *exchange)
         return false;
     }
     wanted = tree_int(doc_get(&scale, bytes_of_string("spec")), "replicas");
-    if (wanted == before) {
+    if (wanted == before && tree_at(&old, scale_desired_path(kind)) != NULL) {
         return exchange_track_fields(exchange, &old);
     }
     tree_init(&tree, &exchange->arena);
-    answer_set_deep(&tree, &exchange->doc, "spec", "replicas", doc_int(wanted));
+    exchange->doc = scale_set(&tree, kind, &old, wanted);
     if (tree.err != ERR_OK) {
         exchange_fail_err(exchange, tree.err);
         return false;

@@ -41,6 +41,9 @@ static bool is_about(const struct route *route, const char *subresource)
 
 exchange_step_fn exchange_special_find(const struct route *route)
 {
+    if (route->kind->custom != NULL) {
+        return is_about(route, "scale") ? exchange_scale_object : NULL;
+    }
     for (size_t i = 0; i < sizeof specials / sizeof specials[0]; i++) {
         if (text_is(bytes_of_string(route->kind->group), specials[i].group) &&
             (specials[i].resource == NULL ||

@@ -5,6 +5,8 @@
 #include "api/answer.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "schema/builtin.h"
+#include "state/object_custom.h"
 #include "state/object_doc.h"
 
 /* -- Writing ----------------------------------------------------------------------------------- */
@@ -43,6 +45,25 @@ static bool fail_uid(struct exchange *exchange, struct bytes uid)
     issues_invalid_text(&issues, &at, uid, "field is immutable");
     issues_invalid_text(&issues, &at, uid, "field is immutable");
     return exchange_judge(exchange, exchange->route.kind, &issues, exchange->route.name);
+}
+
+/* CRDs and custom resources cannot be replaced unconditionally. */
+static bool check_has_revision(struct exchange *exchange)
+{
+    const struct schema_kind *kind = exchange->route.kind;
+    struct location metadata = location_field(NULL, "metadata");
+    struct location at = location_field(&metadata, "resourceVersion");
+    struct schema_kind named = *kind;
+    struct doc zero = doc_int(0);
+    struct issues issues;
+
+    if (kind->custom == NULL && kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION) {
+        return true;
+    }
+    named.kind = kind->plural; /* As Kubernetes names it in this one error. */
+    issues_init(&issues, &exchange->arena);
+    issues_invalid(&issues, &at, &zero, "must be specified for an update");
+    return exchange_judge(exchange, &named, &issues, exchange->route.name);
 }
 
 /* `object` is NULL where there is none yet. */
@@ -92,7 +113,7 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
         exchange_fail(exchange, failure_modified(&exchange->arena, exchange->route.kind, name));
         return false;
     }
-    return true;
+    return revision != 0 || exchange->route.verb != ROUTE_UPDATE || check_has_revision(exchange);
 }
 
 static bool is_same(const struct doc *a, const struct doc *b, const char *field)
@@ -103,6 +124,13 @@ static bool is_same(const struct doc *a, const struct doc *b, const char *field)
     return left == NULL || right == NULL ? left == right : doc_is_equal(left, right);
 }
 
+/* An update that changes nothing still moves a custom resource to the storage version. */
+static bool needs_migration(const struct schema_kind *kind, const struct object *object)
+{
+    return kind->custom != NULL &&
+           !text_is(object_custom_version(object), kind->custom->storage->version);
+}
+
 /* exchange->doc is what the client wants: make a command of it, and propose that. */
 static void change_object(
     struct exchange *exchange, const struct object *object, const struct doc *old)
@@ -111,7 +139,8 @@ static void change_object(
     struct writing_change change = {.kind = exchange->route.kind,
         .before = object,
         .old = old,
-        .part = part == NULL ? NULL : part->name};
+        .part = part == NULL ? NULL : part->name,
+        .is_fence = needs_migration(exchange->route.kind, object)};
     struct writing writing;
     enum err err;
 

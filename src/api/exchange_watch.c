@@ -351,6 +351,9 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
             is_about(exchange, change)) {
             err = add_change(exchange, change, out);
         }
+        if (err == ERR_OK && exchange_custom_ends_watch(exchange, change)) {
+            return ERR_STALE;
+        }
         if (err == ERR_OK && deletes_namespace(exchange, change)) {
             return ERR_GONE;
         }
@@ -390,6 +393,8 @@ void exchange_watch_advance(struct exchange *exchange)
     watch->is_busy = false;
     if (err == ERR_GONE) {
         end_as_too_old(exchange, watch->revision);
+    } else if (err == ERR_STALE) {
+        end_stream(exchange); /* The client watches again, with the new CRD. */
     } else if (err != ERR_OK) {
         end_with(exchange, failure_of(&watch->arena, err));
     } else if (watch->catchup.phase == CATCHUP_WANTED) {

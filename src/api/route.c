@@ -2,6 +2,7 @@
 #include "api/route.h"
 
 #include "base/text.h"
+#include "state/registry/registry.h"
 
 const char *route_verb_name(enum route_verb verb)
 {
@@ -72,9 +73,24 @@ static enum route_verb verb_of(
     return ROUTE_NO_VERB;
 }
 
+/* Below /at, a custom resource is resolved later, in the state of that time. */
+static const struct schema_kind *find_resource(
+    const struct route_scope *scope, const struct route *route, struct bytes plural)
+{
+    struct object_key key = {.group = route->group, .resource = plural};
+    const struct schema_kind *kind =
+        registry_resource(scope->view, route->group, route->version, plural);
+
+    if (kind == NULL && scope->is_past) {
+        kind = registry_kind_of(scope->view, &key);
+        kind = kind != NULL && kind->custom != NULL ? kind : NULL;
+    }
+    return kind;
+}
+
 /* What follows the group version: [watch/][namespaces/NS/]RESOURCE[/NAME[/SUBRESOURCE]]. */
-static void find_objects(
-    const struct url *url, unsigned at, struct bytes method, struct route *route)
+static void find_objects(const struct route_scope *scope, const struct url *url, unsigned at,
+    struct bytes method, struct route *route)
 {
     const struct bytes *rest = url->segments + at;
     unsigned count = url->segments_count - at;
@@ -83,17 +99,17 @@ static void find_objects(
 
     rest += is_watched;
     count -= is_watched;
-    route->place = ROUTE_NO_RESOURCE;
+    route->place =
+        has_group_version(route->group, route->version) ? ROUTE_NO_RESOURCE : ROUTE_NOWHERE;
     /* namespaces/NS/finalize and namespaces/NS/status belong to the namespace itself. */
-    kind = count > 2 && text_is(rest[0], "namespaces")
-               ? schema_resource_find(route->group, route->version, rest[2])
-               : NULL;
+    kind =
+        count > 2 && text_is(rest[0], "namespaces") ? find_resource(scope, route, rest[2]) : NULL;
     if (kind != NULL && kind->is_namespaced) {
         route->namespace = rest[1];
         rest += 2;
         count -= 2;
     } else {
-        kind = schema_resource_find(route->group, route->version, rest[0]);
+        kind = find_resource(scope, route, rest[0]);
     }
     if (kind == NULL || count > 3 || (route->namespace.size > 0 && !kind->is_namespaced)) {
         return;
@@ -115,14 +131,8 @@ static void find_objects(
     route->verb = verb_of(url, method, count > 1, is_watched);
 }
 
-/* kubectl looks there for a kind that it does not know, before it says so. */
-static bool is_definitions(const struct url *url, struct bytes method)
-{
-    return text_is(url->path, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions") &&
-           verb_of(url, method, false, false) == ROUTE_LIST;
-}
-
-static void find_api(const struct url *url, unsigned at, struct bytes method, struct route *route)
+static void find_api(const struct route_scope *scope, const struct url *url, unsigned at,
+    struct bytes method, struct route *route)
 {
     const struct bytes *segments = url->segments;
     bool is_core = text_is(segments[at - 1], "api");
@@ -135,22 +145,23 @@ static void find_api(const struct url *url, unsigned at, struct bytes method, st
     if (!is_core) {
         route->group = segments[at++];
         if (--count == 0) {
-            route->place =
-                has_group(route->group) && route->group.size > 0 ? ROUTE_GROUP : ROUTE_NOWHERE;
+            route->place = (has_group(route->group) && route->group.size > 0) ||
+                                   registry_serves(scope->view, route->group, bytes_of(NULL, 0))
+                               ? ROUTE_GROUP
+                               : ROUTE_NOWHERE;
             return;
         }
     }
     route->version = segments[at++];
     count--;
-    if (!has_group_version(route->group, route->version)) {
-        route->place = is_definitions(url, method) ? ROUTE_DEFINITIONS : ROUTE_NOWHERE;
-        return;
-    }
     if (count == 0) {
-        route->place = ROUTE_RESOURCES;
+        route->place = has_group_version(route->group, route->version) ||
+                               registry_serves(scope->view, route->group, route->version)
+                           ? ROUTE_RESOURCES
+                           : ROUTE_NOWHERE;
         return;
     }
-    find_objects(url, at, method, route);
+    find_objects(scope, url, at, method, route);
 }
 
 static void find_openapi(const struct url *url, struct route *route)
@@ -217,6 +228,12 @@ struct bytes route_cut_proxied(struct bytes *target)
 
 void route_find(const struct url *url, struct bytes method, struct route *out_route)
 {
+    route_find_in(&(struct route_scope){0}, url, method, out_route);
+}
+
+void route_find_in(const struct route_scope *scope, const struct url *url, struct bytes method,
+    struct route *out_route)
+{
     const struct bytes *first = &url->segments[0];
     bool is_reading = text_is(method, "GET") || text_is(method, "HEAD");
 
@@ -234,7 +251,7 @@ void route_find(const struct url *url, struct bytes method, struct route *out_ro
     } else if (text_is(url->path, "/metrics/state")) {
         out_route->place = ROUTE_OBJECT_FIGURES;
     } else if (text_is(*first, "api") || text_is(*first, "apis")) {
-        find_api(url, 1, method, out_route);
+        find_api(scope, url, 1, method, out_route);
     } else if (text_is(*first, "openapi")) {
         find_openapi(url, out_route);
     } else if (text_is(*first, ".well-known") || text_is(*first, "openid")) {

@@ -25,7 +25,6 @@ enum route_place {
     ROUTE_GROUPS,           /* /apis */
     ROUTE_GROUP,            /* /apis/GROUP */
     ROUTE_RESOURCES,        /* /api/v1, /apis/GROUP/VERSION */
-    ROUTE_DEFINITIONS,      /* The list of CustomResourceDefinitions. */
     ROUTE_OPENAPI_V2,       /* /openapi/v2 */
     ROUTE_OPENAPI_V3,       /* /openapi/v3 */
     ROUTE_OPENAPI_DOCUMENT, /* /openapi/v3/PLACE, such as api/v1 */
@@ -62,8 +61,20 @@ struct route {
  * "proxy" and return what stood there, as it came: it is none of ours. Empty: nothing was cut. */
 struct bytes route_cut_proxied(struct bytes *target);
 
-/* Never fails: what leads nowhere says so. */
+/* Never fails: what leads nowhere says so. Knows the built-in resources. */
 void route_find(const struct url *url, struct bytes method, struct route *out_route);
+
+struct view;
+
+/* Where custom resources are looked up. */
+struct route_scope {
+    const struct view *view; /* Must outlive the route's kind; NULL: there are none. */
+    bool is_past;            /* Any version will do, also of a deleted CRD. */
+};
+
+/* As route_find(), with custom resources. */
+void route_find_in(const struct route_scope *scope, const struct url *url, struct bytes method,
+    struct route *out_route);
 
 /* "get", "list", as RBAC names it; "" for ROUTE_NO_VERB. */
 const char *route_verb_name(enum route_verb verb);

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 enum { EVENT_MEMORY_MAX = 1 << 20 };
 
@@ -33,7 +34,7 @@ static bool find_subject(const struct task *task, const struct decision *decisio
         return false;
     }
     object = view_get(task->station->crew->seen, &key);
-    event->schema = object_doc_kind(&key);
+    event->schema = registry_kind_of(task->station->crew->seen, &key);
     return object != NULL && event->schema != NULL &&
            object_doc_reference(object, arena, &event->about) == ERR_OK;
 }

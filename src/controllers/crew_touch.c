@@ -11,6 +11,7 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 
 enum { WALK_PER_TURN = 1024 };
 
@@ -137,7 +138,7 @@ void crew_applied(struct crew *crew, const struct change_list *changes, uint64_t
         if (object_key_decode(change_key(&changes->items[i]), &key) != ERR_OK) {
             continue;
         }
-        kind = object_doc_kind(&key);
+        kind = registry_kind_of(view, &key);
         if (kind != NULL && kind->builtin == KIND_POD && changes->items[i].after != NULL) {
             object_peek_prepare(changes->items[i].after); /* Most reactors ask something of it. */
         }
@@ -194,7 +195,7 @@ void crew_walk(struct crew *crew, const struct view *view)
         }
         if (kind == NULL || !bytes_are_equal(key.resource, last.resource) ||
             !bytes_are_equal(key.group, last.group)) {
-            kind = object_doc_kind(&key);
+            kind = registry_kind_of(view, &key);
         }
         last = key;
         if (kind != NULL) {

@@ -11,8 +11,10 @@
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/label_selector.h"
+#include "schema/scale.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 
 enum { OWNERS_MAX = 256, PERCENT = 100 };
 
@@ -44,8 +46,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         reactor_touch(touch, change_key(change));
         return;
     }
-    if ((kind->builtin != KIND_POD &&
-            schema_subresource_find(kind, bytes_of_string("scale")) == NULL) ||
+    if ((kind->builtin != KIND_POD && !scale_is_served(kind)) ||
         object_key_range_of(bytes_of_string(own->group), bytes_of_string(own->plural),
             lookup_key(object).namespace, &range) != ERR_OK ||
         view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
@@ -66,16 +67,15 @@ static const struct object *find_scaled(const struct tally *tally, const struct 
 
     for (int i = 0; i < 2 && next != NULL && object_peek_controller(next, &owner); i++) {
         struct object_key key = {.namespace = tally->namespace, .name = owner.name};
-        const struct schema_kind *kind = schema_kind_typed(owner.version, owner.kind);
+        const struct schema_kind *kind =
+            registry_kind_referenced(tally->input->view, owner.version, owner.kind);
 
         if (kind == NULL) {
             break;
         }
         key.group = bytes_of_string(kind->group);
         key.resource = bytes_of_string(kind->plural);
-        next = schema_subresource_find(kind, bytes_of_string("scale")) == NULL
-                   ? NULL
-                   : view_get(tally->input->view, &key);
+        next = !scale_is_served(kind) ? NULL : view_get(tally->input->view, &key);
         next =
             next != NULL && memcmp(object_uid(next), owner.uid, OBJECT_UID_SIZE) == 0 ? next : NULL;
         found = next != NULL ? next : found;
@@ -103,8 +103,8 @@ static enum err count_owner(struct tally *tally, const struct object *pod)
     memcpy(tally->owners[tally->owners_count++], object_uid(scaled), OBJECT_UID_SIZE);
     key = lookup_key(scaled);
     err = lookup_object(tally->input, &key, &doc, &scaled);
-    if (err == ERR_OK) {
-        tally->wanted += tree_int(tree_at(&doc, "spec"), "replicas");
+    if (err == ERR_OK && scaled != NULL) {
+        tally->wanted += scale_desired(registry_kind_of(tally->input->view, &key), &doc);
     }
     return err;
 }

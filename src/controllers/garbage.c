@@ -20,6 +20,7 @@
 #include "controllers/roster.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 
 #define FOREGROUND "foregroundDeletion"
 #define ORPHAN "orphan"
@@ -46,10 +47,10 @@ struct looking {
 /* -- Owners ------------------------------------------------------------------------------------ */
 
 /* The key of an owner of an object in `namespace`; false where no kind is known that it has. */
-static bool find_owner_key(
-    const struct object_owner *owner, struct bytes namespace, struct object_key *out_key)
+static bool find_owner_key(const struct view *view, const struct object_owner *owner,
+    struct bytes namespace, struct object_key *out_key)
 {
-    const struct schema_kind *kind = schema_kind_typed(owner->version, owner->kind);
+    const struct schema_kind *kind = registry_kind_referenced(view, owner->version, owner->kind);
 
     if (kind == NULL || kind->plural[0] == '\0') {
         return false;
@@ -87,7 +88,7 @@ static enum err judge_owner(
     enum err err;
 
     *out_state = OWNER_SOLID;
-    if (!find_owner_key(owner, looking->key.namespace, &key)) {
+    if (!find_owner_key(looking->input->view, owner, looking->key.namespace, &key)) {
         return ERR_OK;
     }
     err = lookup_object(looking->input, &key, &doc, &object);
@@ -147,7 +148,7 @@ static bool lacks_owner(const struct object *dependent, const struct view *view)
         struct object_key key;
         const struct object *owner;
 
-        if (!find_owner_key(&owners[i], of_dependent.namespace, &key)) {
+        if (!find_owner_key(view, &owners[i], of_dependent.namespace, &key)) {
             continue;
         }
         owner = view_get(view, &key);
@@ -170,7 +171,7 @@ static void touch_waiting_owners(
     for (uint32_t i = 0; i < count; i++) {
         struct object_key key;
         const struct object *owner;
-        if (!find_owner_key(&owners[i], of_dependent.namespace, &key)) {
+        if (!find_owner_key(view, &owners[i], of_dependent.namespace, &key)) {
             continue;
         }
         owner = view_get(view, &key);
@@ -347,7 +348,7 @@ static enum err wait_for_dependents(struct looking *looking)
 static enum err orphan(struct looking *looking, const struct object *dependent)
 {
     struct object_key key = lookup_key(dependent);
-    const struct schema_kind *kind = object_doc_kind(&key);
+    const struct schema_kind *kind = registry_kind_of(looking->input->view, &key);
     struct bytes uid = tree_text(doc_get(&looking->doc, bytes_of_string("metadata")), "uid");
     struct doc doc;
     enum err err;
@@ -451,7 +452,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (err != ERR_OK || looking.object == NULL) {
         return err;
     }
-    looking.kind = object_doc_kind(&looking.key);
+    looking.kind = registry_kind_of(input->view, &looking.key);
     if (tree_at(&looking.doc, "metadata.deletionTimestamp") == NULL) {
         return judge(&looking);
     }

@@ -4,13 +4,14 @@
 #include "base/text.h"
 #include "schema/moment.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 enum { MS_PER_S = 1000 };
 
 enum err lookup_object(const struct reactor_input *input, const struct object_key *key,
     struct doc *out_doc, const struct object **out_object)
 {
-    const struct schema_kind *kind = object_doc_kind(key);
+    const struct schema_kind *kind = registry_kind_of(input->view, key);
     const struct object *object = kind == NULL ? NULL : view_get(input->view, key);
 
     *out_doc = doc_null();

@@ -10,6 +10,7 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 
 #define FINALIZER "kubernetes"
 
@@ -80,7 +81,14 @@ static enum err delete_object(
     }
     emptying->size += object_body(object).size;
     err = object_doc_reference(object, emptying->input->arena, &doc);
-    return err == ERR_OK ? reaction_decide(emptying->reaction, DECISION_DELETE, kind, doc) : err;
+    if (kind->custom != NULL) {
+        struct object_key key = lookup_key(object);
+
+        kind = registry_kind_of(emptying->input->view, &key); /* With its schema. */
+    }
+    return err == ERR_OK && kind != NULL
+               ? reaction_decide(emptying->reaction, DECISION_DELETE, kind, doc)
+               : err;
 }
 
 static enum err delete_kind(struct emptying *emptying, const struct schema_kind *kind)
@@ -131,6 +139,19 @@ static enum err delete_kinds(struct emptying *emptying, bool is_of_makers)
     return err;
 }
 
+static enum err delete_custom(struct emptying *emptying)
+{
+    const struct registry_entry *entry;
+    struct registry_walk walk;
+    enum err err = ERR_OK;
+
+    registry_walk_init(&walk, emptying->input->view, bytes_of(NULL, 0));
+    while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
+        err = entry->storage->is_namespaced ? delete_kind(emptying, entry->storage) : ERR_OK;
+    }
+    return err;
+}
+
 /* Until the pods have ended they use the rest, and network policies hold for them. */
 static enum err delete_content(struct emptying *emptying)
 {
@@ -140,7 +161,11 @@ static enum err delete_content(struct emptying *emptying)
     if (err == ERR_OK) {
         err = delete_kind(emptying, builtin_kind(KIND_POD));
     }
-    return err != ERR_OK || emptying->left > before ? err : delete_kinds(emptying, false);
+    if (err != ERR_OK || emptying->left > before) {
+        return err;
+    }
+    err = delete_custom(emptying);
+    return err == ERR_OK ? delete_kinds(emptying, false) : err;
 }
 
 /* -- What it says ------------------------------------------------------------------------------ */

@@ -9,6 +9,7 @@
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "schema/label_selector.h"
 #include "schema/schema.h"
+#include "state/registry/registry.h"
 
 enum { PATH_MAX_SIZE = 64 << 10, SELECTOR_MAX = 32 << 10, NAME_MAX_SIZE = 64 };
 
@@ -48,17 +49,14 @@ static void add_segment(struct path *path, struct bytes text)
 }
 
 /* A selector as a parameter; nothing where it selects everything. */
-static void add_selector(
-    struct path *path, const char *name, const struct doc *given, struct arena *arena)
+static void add_selector(struct path *path, const char *name, const struct label_selector *selector)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = SELECTOR_MAX};
-    struct label_selector selector;
 
-    if (given == NULL || path->err != ERR_OK) {
+    if (selector->count == 0 || path->err != ERR_OK) {
         return;
     }
-    path->err = label_selector_read(given, arena, &selector);
-    path->err = path->err == ERR_OK ? label_selector_write(&selector, &text) : path->err;
+    path->err = label_selector_write(selector, &text);
     if (text.size == 0) {
         return;
     }
@@ -70,11 +68,11 @@ static void add_selector(
 }
 
 /* ".../RESOURCE.GROUP/NAME" of the object; of a namespace what stands for it. */
-static void add_object(
-    struct path *path, struct bytes namespace, const struct doc *described, struct arena *arena)
+static void add_object(const struct view *view, struct path *path, struct bytes namespace,
+    const struct doc *described, struct arena *arena)
 {
-    const struct schema_kind *kind =
-        schema_kind_typed(tree_text(described, "apiVersion"), tree_text(described, "kind"));
+    const struct schema_kind *kind = registry_kind_referenced(
+        view, tree_text(described, "apiVersion"), tree_text(described, "kind"));
     struct bytes name = tree_text(described, "name");
 
     if (kind == NULL || kind->plural[0] == '\0') {
@@ -97,7 +95,8 @@ static void add_object(
 }
 
 enum err metric_question_path(const struct view *view, struct bytes namespace,
-    const struct doc *target, const struct doc *metric, struct arena *arena, struct bytes *out_path)
+    const struct label_selector *pods, const struct doc *metric, struct arena *arena,
+    struct bytes *out_path)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = PATH_MAX_SIZE};
     const char *group = autoscaler_metric_group(metric);
@@ -107,6 +106,7 @@ enum err metric_question_path(const struct view *view, struct bytes namespace,
     bool is_of_pods = text_is(tree_text(metric, "type"), "Pods");
     bool is_external = text_is(tree_text(metric, "type"), "External");
     struct path path = {.text = &text};
+    struct label_selector selector = {0};
 
     if (version == NULL) {
         return ERR_NOT_FOUND;
@@ -116,7 +116,7 @@ enum err metric_question_path(const struct view *view, struct bytes namespace,
     add(&path, "/");
     add(&path, version);
     if (described != NULL) {
-        add_object(&path, namespace, described, arena);
+        add_object(view, &path, namespace, described, arena);
     } else {
         add(&path, "/namespaces");
         add_segment(&path, namespace);
@@ -124,10 +124,12 @@ enum err metric_question_path(const struct view *view, struct bytes namespace,
     }
     add_segment(&path, tree_text(tree_at(source, "metric"), "name"));
     if (is_of_pods) {
-        add_selector(&path, "labelSelector", tree_at(target, "spec.selector"), arena);
+        add_selector(&path, "labelSelector", pods);
     }
-    add_selector(&path, is_external ? "labelSelector" : "metricLabelSelector",
-        tree_at(source, "metric.selector"), arena);
+    if (path.err == ERR_OK) {
+        path.err = label_selector_read(tree_at(source, "metric.selector"), arena, &selector);
+    }
+    add_selector(&path, is_external ? "labelSelector" : "metricLabelSelector", &selector);
     if (path.err == ERR_OK) {
         *out_path = bytes_of(arena_copy(arena, buffer_bytes(&text)), text.size);
         path.err = out_path->base == NULL ? ERR_NO_MEMORY : ERR_OK;

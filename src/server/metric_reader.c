@@ -12,8 +12,10 @@
 #include "base/uuid.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "schema/builtin.h"
+#include "schema/scale.h"
 #include "server/metric_question.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 #define MEASUREMENTS "/apis/reckon.dev/v1/measurements"
 #define PREFIX AUTOSCALER_METRIC_PREFIX
@@ -179,12 +181,12 @@ static void on_answered(void *data, const struct api_outcome *outcome)
 }
 
 static void ask(struct question *question, const struct view *view, struct bytes namespace,
-    const struct doc *target)
+    const struct label_selector *pods)
 {
     struct inquiry *inquiry = question->inquiry;
     struct bytes path;
     enum err err =
-        metric_question_path(view, namespace, target, &question->metric, &inquiry->arena, &path);
+        metric_question_path(view, namespace, pods, &question->metric, &inquiry->arena, &path);
     struct api_ask request = {.method = "GET", .on_answered = on_answered, .data = question};
 
     buffer_init(&question->value, AUTOSCALER_METRIC_SIZE_MAX);
@@ -225,26 +227,30 @@ static bool is_asked(const struct metric_reader *reader, const char *name)
     return false;
 }
 
-/* What it scales; null where that is not there. */
-static struct doc read_target(
+/* The pod selector of what it scales; without requirements if that does not exist. */
+static struct label_selector read_selector(
     const struct view *view, struct bytes namespace, const struct doc *doc, struct arena *arena)
 {
     const struct doc *reference = tree_at(doc, "spec.scaleTargetRef");
-    const struct schema_kind *kind =
-        schema_kind_typed(tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
+    const struct schema_kind *kind = registry_kind_referenced(
+        view, tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
     struct object_key key = {.namespace = namespace, .name = tree_text(reference, "name")};
+    struct label_selector selector, none = {0};
     const struct object *object;
-    struct doc target = doc_null();
+    struct doc target;
 
-    if (kind != NULL) {
-        key.group = bytes_of_string(kind->group);
-        key.resource = bytes_of_string(kind->plural);
-        object = view_get(view, &key);
-        if (object != NULL && object_doc_of(object, kind, 0, arena, &target) != ERR_OK) {
-            target = doc_null();
-        }
+    if (kind == NULL) {
+        return none;
     }
-    return target;
+    key.group = bytes_of_string(kind->group);
+    key.resource = bytes_of_string(kind->plural);
+    object = view_get(view, &key);
+    kind = registry_kind_of(view, &key);
+    return object != NULL && kind != NULL &&
+                   object_doc_of(object, kind, 0, arena, &target) == ERR_OK &&
+                   scale_selector(kind, &target, arena, &selector) == ERR_OK
+               ? selector
+               : none;
 }
 
 static void inquire(
@@ -253,7 +259,8 @@ static void inquire(
     struct inquiry *inquiry = calloc(1, sizeof *inquiry);
     const struct doc *metrics;
     struct object_key key;
-    struct doc doc, target;
+    struct label_selector pods;
+    struct doc doc;
 
     if (inquiry == NULL) {
         return;
@@ -272,7 +279,7 @@ static void inquire(
         return;
     }
     metrics = tree_at(&doc, "spec.metrics");
-    target = read_target(view, key.namespace, &doc, &inquiry->arena);
+    pods = read_selector(view, key.namespace, &doc, &inquiry->arena);
     inquiry->open = 1; /* So that it is told once, behind all questions. */
     for (uint32_t i = 0; i < tree_count(metrics) && i < AUTOSCALER_METRICS_MAX; i++) {
         struct question *question = &inquiry->questions[inquiry->count++];
@@ -280,7 +287,7 @@ static void inquire(
         question->inquiry = inquiry;
         question->metric = metrics->elements[i];
         if (autoscaler_metric_is_foreign(&question->metric)) {
-            ask(question, view, key.namespace, &target);
+            ask(question, view, key.namespace, &pods);
         }
     }
     if (--inquiry->open == 0) {

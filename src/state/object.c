@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/beacon.h"
 #include "base/check.h"
 #include "base/once.h"
 #include "base/ref.h"
@@ -14,6 +15,7 @@ enum {
 };
 
 struct kept_text {
+    struct beacon stamp;
     size_t size;
     uint8_t base[];
 };
@@ -167,11 +169,28 @@ void object_keep_text(struct object *object, enum object_form form, struct bytes
     if (kept == NULL) {
         return;
     }
+    beacon_show(&kept->stamp, 0);
     kept->size = text.size;
     memcpy(kept->base, text.base, text.size);
     if (!once_offer(&object->texts[form], kept)) {
         free(kept);
     }
+}
+
+void object_stamp_text(struct object *object, enum object_form form, uint64_t stamp)
+{
+    struct kept_text *kept = once_get(&object->texts[form]);
+
+    if (kept != NULL) {
+        beacon_show(&kept->stamp, stamp);
+    }
+}
+
+uint64_t object_text_stamp(const struct object *object, enum object_form form)
+{
+    const struct kept_text *kept = once_get(&object->texts[form]);
+
+    return kept == NULL ? 0 : beacon_see(&kept->stamp);
 }
 
 struct object_derived *object_derived(const struct object *object)

@@ -77,6 +77,10 @@ void object_expect_text(const struct object *object, enum object_form form);
 /* Keep a copy of `text` with the object, unless it has one already or there is no memory. */
 void object_keep_text(struct object *object, enum object_form form, struct bytes text);
 
+/* A number that says for which schemas the kept text is right (object_json.c); 0 at first. */
+void object_stamp_text(struct object *object, enum object_form form, uint64_t stamp);
+uint64_t object_text_stamp(const struct object *object, enum object_form form);
+
 /* Data that is computed from an object alone and cached with it, such as the compiled form of a
  * CustomResourceDefinition. The first member of a larger struct; the object's resource decides
  * which. */

@@ -9,6 +9,7 @@
 #include "schema/form.h"
 #include "schema/tree.h"
 #include "state/delta.h"
+#include "state/object_custom.h"
 
 const struct schema_kind *object_doc_kind(const struct object_key *key)
 {
@@ -50,7 +51,9 @@ static struct doc metadata_of(const struct object *object, const struct object_k
     tree_set(tree, &metadata, "resourceVersion",
         tree_format(tree, "%llu", (unsigned long long)object_revision(object)));
     for (uint32_t i = 0; stored != NULL && stored->type == DOC_OBJECT && i < stored->count; i++) {
-        tree_set_bytes(tree, &metadata, doc_key(&stored->members[i]), stored->members[i].value);
+        if (!text_is(doc_key(&stored->members[i]), OBJECT_CUSTOM_VERSION)) {
+            tree_set_bytes(tree, &metadata, doc_key(&stored->members[i]), stored->members[i].value);
+        }
     }
     return metadata;
 }
@@ -78,8 +81,9 @@ static enum err read_stored(
     return err == ERR_OK ? tree.err : err;
 }
 
-enum err object_doc_of(const struct object *object, const struct schema_kind *kind, unsigned flags,
-    struct arena *arena, struct doc *out_doc)
+/* The object as it is stored. */
+static enum err read_doc(const struct object *object, const struct schema_kind *kind,
+    unsigned flags, struct arena *arena, struct doc *out_doc)
 {
     struct tree tree;
     struct object_key key;
@@ -109,9 +113,53 @@ enum err object_doc_of(const struct object *object, const struct schema_kind *ki
         }
     }
     *out_doc = doc;
-    return tree.err != ERR_OK || (flags & OBJECT_DOC_METADATA) || !form_is_other(kind)
-               ? tree.err
-               : form_from_stored(kind, &doc, arena, out_doc);
+    return tree.err;
+}
+
+static enum err read_custom(const struct object *object, const struct schema_kind *kind,
+    unsigned flags, struct arena *arena, struct doc *out_doc)
+{
+    const struct schema_kind *stored = object_custom_stored_kind(object, kind);
+    enum err err;
+
+    kind = kind->custom->has_conversion_webhook ? stored : kind;
+    err = read_doc(object, kind, 0, arena, out_doc);
+    if (err == ERR_OK) {
+        err = object_custom_read(stored, kind, arena, out_doc);
+    }
+    if (err == ERR_OK && (flags & OBJECT_DOC_TYPED)) {
+        struct tree tree;
+        struct doc typed = doc_object();
+
+        tree_init(&tree, arena);
+        tree_set(&tree, &typed, "kind", doc_text(kind->kind));
+        tree_set(&tree, &typed, "apiVersion", doc_string(object_doc_version(kind, arena)));
+        for (uint32_t i = 0; i < out_doc->count; i++) {
+            tree_set_bytes(&tree, &typed, doc_key(&out_doc->members[i]), out_doc->members[i].value);
+        }
+        *out_doc = typed;
+        err = tree.err;
+    }
+    return err;
+}
+
+enum err object_doc_of(const struct object *object, const struct schema_kind *kind, unsigned flags,
+    struct arena *arena, struct doc *out_doc)
+{
+    struct doc stored;
+    enum err err;
+
+    if (flags & OBJECT_DOC_METADATA) {
+        return read_doc(object, kind, flags, arena, out_doc);
+    }
+    if (kind->custom != NULL) {
+        return read_custom(object, kind, flags, arena, out_doc);
+    }
+    if (!form_is_other(kind)) {
+        return read_doc(object, kind, flags, arena, out_doc);
+    }
+    err = read_doc(object, kind, flags, arena, &stored);
+    return err == ERR_OK ? form_from_stored(kind, &stored, arena, out_doc) : err;
 }
 
 static bool is_implied(struct bytes key)

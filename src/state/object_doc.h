@@ -30,8 +30,8 @@ MUST_USE enum err object_doc_of(const struct object *object, const struct schema
 MUST_USE enum err object_doc_pack(
     const struct doc *doc, struct arena *arena, struct buffer *out_body);
 
-/* The kind of the object with this key, in the version in which it is stored: the first that
- * discovery names. NULL where no kind has it. */
+/* The built-in kind of the object with this key, in the version in which it is stored: the first
+ * that discovery names. NULL if there is none. registry_kind_of() also finds custom kinds. */
 const struct schema_kind *object_doc_kind(const struct object_key *key);
 
 /* "v1" or "apps/v1". */

@@ -8,6 +8,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "schema/form.h"
+#include "state/object_custom.h"
 #include "state/object_doc.h"
 
 enum { SCRATCH_MAX = 64 << 20, TEXT_MAX = 32 << 20, HEAD_MAX = 512 };
@@ -24,14 +25,26 @@ static enum err encode(
     return err == ERR_OK ? doc_json_encode(&doc, DOC_JSON_COMPACT, out) : err;
 }
 
-enum err object_json_append(
+/* What a custom resource looks like depends on the CRD. Its kept text is used while it has the
+ * stamp of the present schemas, which it gets whenever they lead to the same text. */
+static uint64_t stamp_of(const struct object *object, const struct schema_kind *kind)
+{
+    return kind->custom == NULL ? 0
+                                : (kind->custom->stamp * 31 +
+                                      object_custom_stored_kind(object, kind)->custom->stamp) |
+                                      1;
+}
+
+static enum err append_untyped(
     struct object *object, const struct schema_kind *kind, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer made = {0};
     struct bytes text = object_text(object, OBJECT_JSON);
+    uint64_t stamp = stamp_of(object, kind);
     enum err err;
 
-    if (text.size > 0 && !form_is_other(kind)) {
+    if (text.size > 0 && !form_is_other(kind) &&
+        (stamp == 0 || stamp == object_text_stamp(object, OBJECT_JSON))) {
         return buffer_append(out, text.base, text.size);
     }
     if (form_is_other(kind)) {
@@ -43,7 +56,17 @@ enum err object_json_append(
         return err;
     }
     object_keep_text(object, OBJECT_JSON, buffer_bytes(&made));
+    if (stamp != 0 && bytes_are_equal(object_text(object, OBJECT_JSON), buffer_bytes(&made))) {
+        object_stamp_text(object, OBJECT_JSON, stamp);
+    }
     return buffer_append(out, made.base, made.size);
+}
+
+enum err object_json_append(
+    struct object *object, const struct schema_kind *kind, struct buffer *out)
+{
+    return kind->custom != NULL ? object_json_append_typed(object, kind, out)
+                                : append_untyped(object, kind, out);
 }
 
 enum err object_json_append_typed(
@@ -51,8 +74,11 @@ enum err object_json_append_typed(
 {
     char head[HEAD_MAX];
     bool is_core = kind->group[0] == '\0';
+    const char *version = object_custom_needs_webhook(object, kind)
+                              ? object_custom_stored_kind(object, kind)->version
+                              : kind->version;
     int size = snprintf(head, sizeof head, "{\"kind\":\"%s\",\"apiVersion\":\"%s%s%s\",",
-        kind->kind, kind->group, is_core ? "" : "/", kind->version);
+        kind->kind, kind->group, is_core ? "" : "/", version);
     size_t begin;
     enum err err;
 
@@ -62,7 +88,7 @@ enum err object_json_append_typed(
     err = buffer_append(out, head, (size_t)size - 1);
     begin = out->size;
     if (err == ERR_OK) {
-        err = object_json_append(object, kind, out);
+        err = append_untyped(object, kind, out);
     }
     if (err == ERR_OK) {
         out->base[begin] = ',';

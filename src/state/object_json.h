@@ -12,7 +12,8 @@
 #include "schema/schema.h"
 #include "state/object.h"
 
-/* Append the object as it stands in a list: without kind and apiVersion. ERR_NO_MEMORY,
+/* Append the object as it stands in a list: without kind and apiVersion, unless it is a custom
+ * resource. ERR_NO_MEMORY,
  * ERR_TOO_BIG; ERR_CORRUPT where the stored body is no object. `out` may hold a part then. */
 MUST_USE enum err object_json_append(
     struct object *object, const struct schema_kind *kind, struct buffer *out);

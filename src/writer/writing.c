@@ -11,10 +11,13 @@
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
+#include "state/object_custom.h"
 #include "state/object_doc.h"
 #include "state/object_heartbeat.h"
 #include "state/object_peek.h"
 #include "writer/admission/admission_rules.h"
+#include "writer/custom/crd_status.h"
+#include "writer/custom/custom_writing.h"
 #include "writer/metadata.h"
 #include "writer/part.h"
 #include "writer/secret.h"
@@ -92,7 +95,8 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     bool is_delta = false;
     struct doc stored;
     uint8_t *copy;
-    enum err err = form_to_stored(kind, object, arena, &stored);
+    enum err err = kind->custom != NULL ? object_custom_write(kind, object, arena, &stored)
+                                        : form_to_stored(kind, object, arena, &stored);
 
     buffer_init(&payload, OBJECT_BODY_MAX);
     if (err == ERR_OK && writing->source.seal != NULL && secret_has(kind)) {
@@ -355,7 +359,10 @@ static enum err drop(struct writing *writing, const struct schema_kind *kind,
         return ERR_CORRUPT;
     }
     admission_quota_leave(writing, object);
-    err = writing_add(writing, &operation);
+    err = kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION
+              ? custom_writing_drop_definition(writing, object, doc)
+              : ERR_OK;
+    err = err == ERR_OK ? writing_add(writing, &operation) : err;
     return err == ERR_OK ? admission_quota_charge(writing, kind, doc, NULL, false) : err;
 }
 
@@ -550,6 +557,9 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct removal_options *options, struct doc *object,
     enum removal_outcome *out_outcome)
 {
+    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        crd_status_begin_deletion(writing, object);
+    }
     *out_outcome = removal_begin(&writing->tree, kind, options, object);
     if (writing->tree.err != ERR_OK || *out_outcome == REMOVAL_PENDING) {
         return writing->tree.err;

@@ -58,6 +58,20 @@ static bool is_of_api(const struct url *url)
     return false;
 }
 
+/* /apis/GROUP/VERSION/[namespaces/NS/]RESOURCE[/NAME] of a resource that only the server knows. */
+static bool is_custom_read(const struct url *url)
+{
+    unsigned count = url->segments_count;
+    bool is_watch = false;
+
+    if (count < 4 || !text_is(url->segments[0], "apis") || text_is(url->segments[3], "watch") ||
+        memchr(url->segments[1].base, '.', url->segments[1].size) == NULL) {
+        return false;
+    }
+    (void)text_read_bool(url_parameter(url, "watch"), &is_watch);
+    return !is_watch && count <= (count > 5 && text_is(url->segments[3], "namespaces") ? 7 : 5);
+}
+
 /* Objects, lists of them, and what the log says; nothing that leads into a container. */
 static bool is_needed(const struct http_head *head, const struct url *url)
 {
@@ -77,6 +91,9 @@ static bool is_needed(const struct http_head *head, const struct url *url)
     route_find(&present, head->method, &route);
     if (text_is(head->method, "POST")) {
         return route.place == ROUTE_RECORD && text_is(route.document, "rollback");
+    }
+    if (route.place == ROUTE_NOWHERE || route.place == ROUTE_NO_RESOURCE) {
+        return text_is(head->method, "GET") && is_custom_read(&present);
     }
     return text_is(head->method, "GET") && may_be_read[route.place] && route.subresource == NULL &&
            route.verb != ROUTE_WATCH;

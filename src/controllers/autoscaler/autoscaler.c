@@ -22,9 +22,11 @@
 #include "schema/measurement.h"
 #include "schema/pod_resources.h"
 #include "schema/quantity.h"
+#include "schema/scale.h"
 #include "state/object_doc.h"
 #include "state/object_figures.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 
 #define MEMORY "reckon.dev/autoscaler"
 
@@ -70,28 +72,31 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 static enum err find_target(struct scaling *scaling)
 {
     const struct doc *reference = tree_at(&scaling->doc, "spec.scaleTargetRef");
-    const struct schema_kind *kind =
-        schema_kind_typed(tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
+    const struct schema_kind *kind = registry_kind_referenced(
+        scaling->input->view, tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
     const struct object *object;
     struct object_key key;
     enum err err;
 
     scaling->target = doc_null();
-    if (kind == NULL || schema_subresource_find(kind, bytes_of_string("scale")) == NULL) {
+    if (kind == NULL) {
         return ERR_OK;
     }
     key = (struct object_key){.group = bytes_of_string(kind->group),
         .resource = bytes_of_string(kind->plural),
         .namespace = scaling->namespace,
         .name = tree_text(reference, "name")};
+    kind = kind->custom != NULL ? registry_kind_of(scaling->input->view, &key) : kind;
+    if (kind == NULL || !scale_is_served(kind)) {
+        return ERR_OK;
+    }
     err = lookup_object(scaling->input, &key, &scaling->target, &object);
     if (err != ERR_OK || object == NULL) {
         return err;
     }
     scaling->target_kind = kind;
-    scaling->current = tree_int(tree_at(&scaling->target, "spec"), "replicas");
-    return label_selector_read(
-        tree_at(&scaling->target, "spec.selector"), scaling->input->arena, &scaling->selector);
+    scaling->current = scale_desired(kind, &scaling->target);
+    return scale_selector(kind, &scaling->target, scaling->input->arena, &scaling->selector);
 }
 
 static bool counts(const struct scaling *scaling, const struct object *pod)
@@ -107,26 +112,58 @@ static bool counts(const struct scaling *scaling, const struct object *pod)
     return pod_facts_is_active(&facts);
 }
 
-/* By one of the labels that are selected: all kinds with a scale have some. */
+static void add_candidate(struct scaling *scaling, const struct object *pod)
+{
+    if (scaling->pods == NULL) {
+        scaling->pods_count++;
+    } else if (counts(scaling, pod)) {
+        scaling->pods[scaling->pods_count++] = pod;
+    }
+}
+
+/* A label that all selected pods have; NULL if the selector names none. */
+static const struct label_requirement *find_label(const struct label_selector *selector)
+{
+    for (uint32_t i = 0; i < selector->count; i++) {
+        if (selector->items[i].op == LABEL_IN && selector->items[i].value_count == 1) {
+            return &selector->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void walk_namespace(struct scaling *scaling)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *pod;
+
+    if (object_key_range_of(
+            bytes_of(NULL, 0), bytes_of_string("pods"), scaling->namespace, &range) == ERR_OK &&
+        view_list_init(&list, scaling->input->view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+        while ((pod = view_list_next(&list)) != NULL) {
+            add_candidate(scaling, pod);
+        }
+    }
+}
+
 static void walk_pods(struct scaling *scaling)
 {
-    const struct doc *labels = tree_at(&scaling->target, "spec.selector.matchLabels");
+    const struct label_requirement *label = find_label(&scaling->selector);
     uint8_t text[INDEX_LABEL_SIZE];
     struct index_walk walk;
     const struct object *pod;
 
     scaling->pods_count = 0;
-    for (int i = 0; i < 2 && tree_count(labels) > 0; i++) {
+    if (label == NULL && scaling->selector.count > 0) {
+        walk_namespace(scaling);
+    }
+    for (int i = 0; i < 2 && label != NULL; i++) {
         view_find(&walk, scaling->input->view, INDEX_BY_LABEL,
-            i == 0 ? index_label(scaling->namespace, doc_key(&labels->members[0]),
-                         doc_bytes(&labels->members[0].value), text)
+            i == 0 ? index_label(scaling->namespace, label->key, label->values[0], text)
                    : index_labels_all(scaling->namespace, text));
         while ((pod = index_walk_next(&walk)) != NULL) {
-            if (scaling->pods == NULL) {
-                scaling->pods_count++;
-            } else if (counts(scaling, pod)) {
-                scaling->pods[scaling->pods_count++] = pod;
-            }
+            add_candidate(scaling, pod);
         }
     }
 }
@@ -587,7 +624,8 @@ static enum err write_status(
     const struct doc *measured = tree_at(old, "currentMetrics");
     struct doc status = old == NULL ? doc_object() : tree_shallow(tree, old);
     struct doc after = tree_shallow(tree, &scaling->doc);
-    int64_t replicas = tree_int(tree_at(&scaling->target, "status"), "replicas");
+    int64_t replicas =
+        scaling->target_kind == NULL ? 0 : scale_observed(scaling->target_kind, &scaling->target);
 
     (void)doc_object_remove(&status, bytes_of_string("currentReplicas"));
     if (replicas > 0) {
@@ -620,11 +658,8 @@ static enum err write_status(
 static enum err scale(struct scaling *scaling, int64_t replicas)
 {
     struct tree *tree = &scaling->tree;
-    struct doc after = tree_shallow(tree, &scaling->target);
-    struct doc spec = tree_shallow(tree, tree_at(&scaling->target, "spec"));
+    struct doc after = scale_set(tree, scaling->target_kind, &scaling->target, replicas);
 
-    tree_set(tree, &spec, "replicas", doc_int(replicas));
-    tree_set(tree, &after, "spec", spec);
     return tree->err != ERR_OK
                ? tree->err
                : reaction_decide(scaling->reaction, DECISION_UPDATE, scaling->target_kind, after);

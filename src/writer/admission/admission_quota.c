@@ -6,6 +6,7 @@
 #include "schema/quota.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 #include "writer/metadata.h"
 #include "writer/writing.h"
 
@@ -159,7 +160,8 @@ static enum err count_kind(const struct view *view, struct tree *tree, int64_t n
         struct arena_mark mark = arena_mark(tree->arena);
         struct doc doc;
 
-        err = object_doc_of(object, kind, 0, tree->arena, &doc);
+        err = object_doc_of(
+            object, kind, kind->custom != NULL ? OBJECT_DOC_METADATA : 0, tree->arena, &doc);
         if (err == ERR_OK) {
             int64_t own = kind->builtin == KIND_POD ? quota_end(&doc) : 0;
 
@@ -176,6 +178,8 @@ enum err admission_quota_count(const struct view *view, struct tree *tree, int64
 {
     size_t count;
     const struct schema_kind *kinds = schema_kinds(&count);
+    const struct registry_entry *entry;
+    struct registry_walk walk;
     enum err err = ERR_OK;
 
     *out_end = 0;
@@ -189,6 +193,12 @@ enum err admission_quota_count(const struct view *view, struct tree *tree, int64
         if (kinds[i].is_namespaced && kinds[i].list != NULL && object_doc_kind(&key) == &kinds[i] &&
             is_for(quota, &kinds[i])) {
             err = count_kind(view, tree, now_s, &kinds[i], quota, out_end);
+        }
+    }
+    registry_walk_init(&walk, view, bytes_of(NULL, 0));
+    while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
+        if (entry->storage->is_namespaced && is_for(quota, entry->storage)) {
+            err = count_kind(view, tree, now_s, entry->storage, quota, out_end);
         }
     }
     return err;

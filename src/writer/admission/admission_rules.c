@@ -11,6 +11,8 @@
 #include "writer/admission/admission_priority.h"
 #include "writer/admission/admission_volume.h"
 #include "writer/admission/service_alloc.h"
+#include "writer/custom/crd_status.h"
+#include "writer/custom/custom_writing.h"
 #include "writer/metadata.h"
 
 static bool is_same(const struct admission *admission, const char *path)
@@ -237,6 +239,7 @@ static const struct rule {
     enum err (*judge)(const struct admission *admission);
     bool is_current; /* New ones need the newest view: what is free, or looked up by its name. */
 } rules[] = {
+    {KIND_CUSTOM_RESOURCE_DEFINITION, crd_status_admit, crd_status_admit, NULL, true},
     {KIND_JOB, admit_job, NULL, NULL, false},
     {KIND_NAMESPACE, admit_namespace, NULL, NULL, false},
     {KIND_NODE, admit_node, NULL, NULL, false},
@@ -262,6 +265,16 @@ enum err admission_rules_apply(const struct admission *admission)
 {
     const struct rule *rule = rule_of(admission->kind);
 
+    if (admission->kind->custom != NULL) {
+        return custom_writing_admit(admission);
+    }
+    if (admission->kind->level > 0) {
+        enum err err = custom_writing_check_level(admission);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
     if (rule == NULL || (admission->old != NULL && rule->change == NULL)) {
         return ERR_OK;
     }
@@ -279,5 +292,5 @@ bool admission_rules_need_newest(const struct schema_kind *kind)
 {
     const struct rule *rule = rule_of(kind);
 
-    return rule != NULL && rule->is_current;
+    return kind->level > 0 || (rule != NULL && rule->is_current);
 }

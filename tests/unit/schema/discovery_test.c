@@ -18,6 +18,14 @@ static void assert_recorded(const char *name, const struct doc *made, struct are
     assert_true(wire_vector_matches(&vector, made, arena, name));
 }
 
+static const struct discovery *builtin(struct arena *arena)
+{
+    static struct discovery discovery;
+
+    assert_int_equal(discovery_init(&discovery, NULL, 0, arena), ERR_OK);
+    return &discovery;
+}
+
 static void resources_are_listed_as_recorded(void **cmocka_state)
 {
     static const struct {
@@ -29,13 +37,13 @@ static void resources_are_listed_as_recorded(void **cmocka_state)
     (void)cmocka_state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(discovery_resources(
-                             bytes_of_string(cases[i].group), bytes_of_string("v1"), &arena, &made),
+        assert_int_equal(discovery_resources(builtin(&arena), bytes_of_string(cases[i].group),
+                             bytes_of_string("v1"), &made),
             ERR_OK);
         assert_recorded(cases[i].name, &made, &arena);
     }
     assert_int_equal(
-        discovery_resources(bytes_of_string("apps"), bytes_of_string("v2"), &arena, &made),
+        discovery_resources(builtin(&arena), bytes_of_string("apps"), bytes_of_string("v2"), &made),
         ERR_NOT_FOUND);
 }
 
@@ -45,12 +53,13 @@ static void groups_are_listed_as_recorded(void **cmocka_state)
     struct doc made;
     (void)cmocka_state;
 
-    assert_int_equal(discovery_groups(&arena, &made), ERR_OK);
+    assert_int_equal(discovery_groups(builtin(&arena), &made), ERR_OK);
     assert_recorded("003-apis-legacy", &made, &arena);
-    assert_int_equal(discovery_group(bytes_of_string("apps"), &arena, &made), ERR_OK);
+    assert_int_equal(discovery_group(builtin(&arena), bytes_of_string("apps"), &made), ERR_OK);
     assert_recorded("009-apigroup-apps", &made, &arena);
-    assert_int_equal(discovery_group(bytes_of_string("nope"), &arena, &made), ERR_NOT_FOUND);
-    assert_int_equal(discovery_group(bytes_of_string(""), &arena, &made), ERR_NOT_FOUND);
+    assert_int_equal(
+        discovery_group(builtin(&arena), bytes_of_string("nope"), &made), ERR_NOT_FOUND);
+    assert_int_equal(discovery_group(builtin(&arena), bytes_of_string(""), &made), ERR_NOT_FOUND);
 }
 
 static void the_core_has_one_version(void **cmocka_state)
@@ -74,9 +83,9 @@ static void aggregated_discovery_is_as_recorded(void **cmocka_state)
     struct doc made;
     (void)cmocka_state;
 
-    assert_int_equal(discovery_aggregated(true, &arena, &made), ERR_OK);
+    assert_int_equal(discovery_aggregated(builtin(&arena), true, &made), ERR_OK);
     assert_recorded("149-agg-discovery-api", &made, &arena);
-    assert_int_equal(discovery_aggregated(false, &arena, &made), ERR_OK);
+    assert_int_equal(discovery_aggregated(builtin(&arena), false, &made), ERR_OK);
     assert_recorded("150-agg-discovery-apis", &made, &arena);
 }
 
@@ -86,8 +95,8 @@ static void a_small_arena_is_an_error(void **cmocka_state)
     struct doc made;
     (void)cmocka_state;
 
-    arena_init(&arena, 4096);
-    assert_int_equal(discovery_aggregated(true, &arena, &made), ERR_TOO_BIG);
+    arena_init(&arena, 16384);
+    assert_int_equal(discovery_aggregated(builtin(&arena), true, &made), ERR_TOO_BIG);
 }
 
 int main(void)

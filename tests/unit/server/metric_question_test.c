@@ -33,15 +33,17 @@ static int teardown(void **cmocka_state)
 
 static void assert_path(const char *json, enum err expected, const char *path)
 {
-    static const char target[] = "{\"spec\":{\"selector\":{\"matchLabels\":{\"app\":\"web\"}}}}";
     AUTO(arena_deinit) struct arena arena = {0};
     AUTO(view_release) struct view *view = state_view(rig.state);
-    struct doc metric, scaled;
+    struct label_selector scaled;
+    struct error error;
+    struct doc metric;
     struct bytes found;
 
     arena_init(&arena, 1 << 20);
     assert_int_equal(doc_json_decode(bytes_of_string(json), &arena, &metric, NULL), ERR_OK);
-    assert_int_equal(doc_json_decode(bytes_of_string(target), &arena, &scaled, NULL), ERR_OK);
+    assert_int_equal(
+        label_selector_parse(bytes_of_string("app=web"), &arena, &scaled, &error), ERR_OK);
     assert_int_equal(
         metric_question_path(view, bytes_of_string("one"), &scaled, &metric, &arena, &found),
         expected);

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Requests for custom resources: which version of the CRD applies.
+ *
+ * A request is routed with the state that this server has. If that leads nowhere, or if the request
+ * is for discovery, the server first catches up with the cluster, so a kind can be used on every
+ * server as soon as its CRD was created. Whenever the request reads a state, its kind becomes the
+ * one of that state.
+ *
+ * Owner    embedded in each exchange. It holds every CRD that it has used until its end, because
+ *          documents point into their schemas.
+ * Thread   the API I/O thread (front).
+ */
+#ifndef API_CUSTOM_EXCHANGE_CUSTOM_H
+#define API_CUSTOM_EXCHANGE_CUSTOM_H
+
+#include "schema/discovery.h"
+#include "state/change.h"
+
+struct exchange;
+
+struct exchange_custom {
+    struct object *definition; /* Of the route's kind; NULL if that is built in. */
+    struct exchange_custom_held *held;
+    void (*on_routed)(struct exchange *exchange);
+};
+
+/* Find the route, with the CRDs and APIServices that this server knows. */
+void exchange_custom_route(struct exchange *exchange);
+
+/* Catch up and route again where that may change the response; then call `on_routed`. */
+void exchange_custom_catch_up(struct exchange *exchange, void (*on_routed)(struct exchange *));
+
+/* exchange->view was read: take the kind from it. False: it has none, and 404 was sent. */
+bool exchange_custom_refresh(struct exchange *exchange);
+
+/* The resources of exchange->view, or of this server's state if there is none. */
+MUST_USE enum err exchange_custom_discover(struct exchange *exchange, struct discovery *discovery);
+
+/* Whether `change` replaces the spec of the CRD of a watch, or deletes the CRD. */
+bool exchange_custom_ends_watch(const struct exchange *exchange, const struct change *change);
+
+void exchange_custom_deinit(struct exchange *exchange);
+
+#endif

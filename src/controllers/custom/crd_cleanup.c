@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The CRD controller. It deletes the objects of a CustomResourceDefinition that is being deleted,
+ * and then removes its finalizer. It also rewrites a CRD whose names were in conflict, which
+ * accepts them if they have become free (writer/custom/crd_status.h).
+ */
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/registry.h"
+#include "writer/custom/crd_status.h"
+
+enum { DELETED_MAX = 500 };
+
+static bool is_being_deleted(const struct object *object)
+{
+    return object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+static bool has_conflict(const struct object *definition)
+{
+    return !bytes_are_equal(object_peek_value(definition, "spec", "names"),
+        object_peek_value(definition, "status", "acceptedNames"));
+}
+
+static void touch_conflicts(
+    const struct object *changed, const struct view *view, struct reactor_touch *touch)
+{
+    struct bytes group = object_peek_text(changed, "spec", "group");
+    const struct object *definition;
+    struct registry_walk walk;
+
+    registry_walk_init(&walk, view, group);
+    while ((definition = view_list_next(&walk.list)) != NULL) {
+        if (bytes_are_equal(object_peek_text(definition, "spec", "group"), group) &&
+            has_conflict(definition)) {
+            reactor_touch(touch, object_key_encoded(definition));
+        }
+    }
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    const struct object *before = change->before, *after = change->after;
+
+    if (kind->custom != NULL) {
+        const struct object *definition =
+            after != NULL ? NULL
+                          : registry_definition(
+                                view, bytes_of_string(kind->group), bytes_of_string(kind->plural));
+
+        if (definition != NULL && is_being_deleted(definition)) {
+            reactor_touch(touch, object_key_encoded(definition));
+        }
+        return;
+    }
+    if (kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION) {
+        return;
+    }
+    if (after != NULL && (is_being_deleted(after) || has_conflict(after))) {
+        reactor_touch(touch, change_key(change));
+    }
+    if (before != NULL &&
+        (after == NULL || !bytes_are_equal(object_peek_value(before, "status", "acceptedNames"),
+                              object_peek_value(after, "status", "acceptedNames")))) {
+        touch_conflicts(before, view, touch);
+    }
+}
+
+/* Delete the next objects of `kind`. `out_left` counts all that there are. */
+static enum err delete_objects(const struct reactor_input *input, const struct schema_kind *kind,
+    struct reaction *reaction, uint64_t *out_left)
+{
+    struct object_key_range range;
+    const struct object *object;
+    struct view_list list;
+    size_t size = 0;
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->group), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, input->view, &range, bytes_of(NULL, 0), 0);
+    }
+    *out_left = err == ERR_OK ? list.left : 0;
+    while (err == ERR_OK && reaction->decisions_count < DELETED_MAX &&
+           size <= REACTION_BATCH_SIZE_MAX && (object = view_list_next(&list)) != NULL) {
+        struct object_key key = lookup_key(object);
+        struct doc doc;
+
+        if (!is_being_deleted(object)) {
+            size += object_body(object).size;
+            err = object_doc_reference(object, input->arena, &doc);
+            err = err == ERR_OK ? reaction_decide(reaction, DECISION_DELETE,
+                                      registry_kind_of(input->view, &key), doc)
+                                : err;
+        }
+    }
+    return err;
+}
+
+static enum err remove_finalizer(struct doc *definition, struct arena *arena)
+{
+    struct doc *metadata = tree_member(definition, "metadata");
+    const struct doc *old = tree_at(metadata, "finalizers");
+    struct doc finalizers = doc_array();
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    for (uint32_t i = 0; i < tree_count(old); i++) {
+        if (!text_is(doc_bytes(&old->elements[i]), CRD_STATUS_FINALIZER)) {
+            tree_append(&tree, &finalizers, old->elements[i]);
+        }
+    }
+    tree_set(&tree, metadata, "finalizers", finalizers);
+    return tree.err;
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    const struct object *object = NULL;
+    const struct schema_kind *kind;
+    struct object_key key, objects = {0};
+    uint64_t left = 0;
+    struct doc doc;
+    enum err err = object_key_decode(input->key, &key);
+
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &doc, &object);
+    }
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    if (is_being_deleted(object)) {
+        objects.group = tree_text(tree_at(&doc, "spec"), "group");
+        objects.resource = tree_text(tree_at(&doc, "spec.names"), "plural");
+        kind = registry_kind_of(input->view, &objects);
+        if (kind != NULL && kind->custom != NULL) {
+            err = delete_objects(input, kind, out_reaction, &left);
+        }
+        if (err != ERR_OK || left > 0) {
+            /* Objects that finalizers hold are only marked, which triggers nothing. */
+            out_reaction->again_ms = out_reaction->decisions_count > 0 ? input->now_ms : 0;
+            return err;
+        }
+        err = remove_finalizer(&doc, input->arena);
+    }
+    return err == ERR_OK ? reaction_decide(out_reaction, DECISION_UPDATE,
+                               builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION), doc)
+                         : err;
+}
+
+const struct reactor crd_cleanup_reactor = {
+    .name = "crd-controller", .version = 1, .on_change = on_change, .react = react};

@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/custom/crd_status.h"
+
+#include "base/text.h"
+#include "state/object_custom.h"
+#include "state/registry/registry.h"
+
+#define APPROVAL "api-approved.kubernetes.io"
+
+/* -- Conditions -------------------------------------------------------------------------------- */
+
+struct condition {
+    const char *type, *reason;
+    struct bytes message;
+    bool is_true;
+};
+
+static const struct doc *find_condition(const struct doc *status, const char *type)
+{
+    const struct doc *all = tree_at(status, "conditions");
+
+    for (uint32_t i = 0; i < tree_count(all); i++) {
+        if (text_is(tree_text(&all->elements[i], "type"), type)) {
+            return &all->elements[i];
+        }
+    }
+    return NULL;
+}
+
+static void set_condition(struct writing *writing, struct doc *status, struct condition condition)
+{
+    struct tree *tree = &writing->tree;
+    const char *value = condition.is_true ? "True" : "False";
+    const struct doc *old = find_condition(status, condition.type);
+    const struct doc *before = tree_at(status, "conditions");
+    struct doc all = before != NULL ? tree_shallow(tree, before) : doc_array();
+    struct doc made = doc_object();
+
+    tree_set(tree, &made, "type", doc_text(condition.type));
+    tree_set(tree, &made, "status", doc_text(value));
+    tree_set_some(tree, &made, "lastTransitionTime",
+        text_is(tree_text(old, "status"), value) ? tree_text(old, "lastTransitionTime")
+                                                 : writing->now);
+    tree_set(tree, &made, "reason", doc_text(condition.reason));
+    tree_set_some(tree, &made, "message", condition.message);
+    if (old != NULL && tree->err == ERR_OK) {
+        all.elements[old - before->elements] = made;
+    } else {
+        tree_append(tree, &all, made);
+    }
+    tree_set(tree, status, "conditions", all);
+}
+
+static bool ends_with(struct bytes text, const char *suffix)
+{
+    size_t size = strlen(suffix);
+
+    return text.size >= size && memcmp(text.base + text.size - size, suffix, size) == 0;
+}
+
+/* Groups of the Kubernetes project carry the link to their API review. */
+static void set_approval(struct writing *writing, const struct doc *object, struct doc *status)
+{
+    struct bytes value = tree_text(tree_at(object, "metadata.annotations"), APPROVAL);
+    struct bytes group = text_format(
+        writing->source.arena, ".%.*s", TEXT_OF(tree_text(tree_at(object, "spec"), "group")));
+    bool is_approved = !text_begins(value, "unapproved");
+
+    if (value.size == 0 || group.size == 0 ||
+        !(ends_with(group, ".k8s.io") || ends_with(group, ".kubernetes.io"))) {
+        return;
+    }
+    set_condition(writing, status,
+        (struct condition){.type = "KubernetesAPIApprovalPolicyConformant",
+            .reason = is_approved ? "ApprovedAnnotation" : "UnapprovedAnnotation",
+            .message =
+                is_approved
+                    ? text_format(writing->source.arena, "approved in %.*s", TEXT_OF(value))
+                    : text_format(writing->source.arena, "not approved: \"%.*s\"", TEXT_OF(value)),
+            .is_true = is_approved});
+}
+
+/* -- Names ------------------------------------------------------------------------------------- */
+
+/* Whether another CRD of the group has accepted `name`, for a kind or else for a resource. */
+static bool is_taken(const struct admission *admission, struct bytes name, bool is_kind)
+{
+    const struct doc *spec = tree_at(admission->object, "spec");
+    struct bytes plural = tree_text(tree_at(spec, "names"), "plural");
+    const struct registry_entry *entry;
+    struct registry_walk walk;
+
+    registry_walk_init(&walk, admission->writing->source.view, tree_text(spec, "group"));
+    while ((entry = registry_walk_next(&walk)) != NULL) {
+        const struct schema_kind *other = entry->storage;
+
+        if (!text_is(plural, other->plural) &&
+            (is_kind ? text_is(name, other->kind) || text_is(name, other->custom->list_kind)
+                     : text_is(name, other->plural) || text_is(name, other->singular) ||
+                           schema_list_has(other->short_names, name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first name of `wanted`, one or a list, that is new and taken; empty if there is none. */
+static struct bytes find_conflict(const struct admission *admission, const struct doc *wanted,
+    const struct doc *accepted, bool is_kind)
+{
+    bool is_list = wanted != NULL && wanted->type == DOC_ARRAY;
+
+    for (uint32_t i = 0; i < (is_list ? wanted->count : wanted != NULL); i++) {
+        const struct doc *name = is_list ? &wanted->elements[i] : wanted;
+
+        if (!(is_list ? tree_has(accepted, name) : doc_is_equal(accepted, name)) &&
+            is_taken(admission, doc_bytes(name), is_kind)) {
+            return doc_bytes(name);
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Accept each name that is free. Returns whether all are. */
+static bool accept_names(const struct admission *admission, struct doc *status)
+{
+    static const struct {
+        const char *field, *conflict;
+        bool is_kind, is_always_set;
+    } names[] = {{"plural", "PluralConflict", false, true}, {"singular", "SingularConflict"},
+        {"shortNames", "ShortNamesConflict"}, {"kind", "KindConflict", true, true},
+        {"listKind", "ListKindConflict", true}, {"categories"}};
+    struct writing *writing = admission->writing;
+    const struct doc *wanted = tree_at(admission->object, "spec.names");
+    const struct doc *before = tree_at(admission->old, "status.acceptedNames");
+    struct condition condition = {.type = "NamesAccepted",
+        .reason = "NoConflicts",
+        .message = bytes_of_string("no conflicts found"),
+        .is_true = true};
+    struct doc accepted = doc_object();
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const struct doc *name = tree_at(wanted, names[i].field),
+                         *old = tree_at(before, names[i].field);
+        struct bytes conflict = names[i].conflict == NULL
+                                    ? bytes_of(NULL, 0)
+                                    : find_conflict(admission, name, old, names[i].is_kind);
+
+        if (conflict.size > 0) {
+            condition.is_true = false;
+            condition.reason = names[i].conflict;
+            condition.message =
+                text_format(writing->source.arena, "\"%.*s\" is already in use", TEXT_OF(conflict));
+            name = old;
+        }
+        if (name != NULL || names[i].is_always_set) {
+            tree_set(
+                &writing->tree, &accepted, names[i].field, name != NULL ? *name : doc_text(""));
+        }
+    }
+    tree_set(&writing->tree, status, "acceptedNames", accepted);
+    set_condition(writing, status, condition);
+    return condition.is_true;
+}
+
+/* -- Stored versions --------------------------------------------------------------------------- */
+
+static const struct doc *find_version(const struct doc *object, const struct doc *name)
+{
+    const struct doc *versions = tree_at(object, "spec.versions");
+
+    for (uint32_t i = 0; i < tree_count(versions); i++) {
+        const struct doc *version = &versions->elements[i];
+
+        if (name != NULL ? doc_is_equal(tree_at(version, "name"), name)
+                         : tree_is_true(version, "storage")) {
+            return version;
+        }
+    }
+    return NULL;
+}
+
+static bool is_in_use(const struct admission *admission, struct bytes version)
+{
+    const struct doc *spec = tree_at(admission->object, "spec");
+    struct object_key_range range;
+    const struct object *object;
+    struct view_list list;
+
+    if (object_key_range_of(tree_text(spec, "group"), tree_text(tree_at(spec, "names"), "plural"),
+            bytes_of(NULL, 0), &range) != ERR_OK ||
+        view_list_init(&list, admission->writing->source.view, &range, bytes_of(NULL, 0), 0) !=
+            ERR_OK) {
+        return true;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        if (bytes_are_equal(object_custom_version(object), version)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Add the storage version. Unlike in Kubernetes, a version in which no object is stored may leave
+ * the spec without a manual edit of this list. */
+static void set_stored_versions(const struct admission *admission, struct doc *status)
+{
+    struct tree *tree = &admission->writing->tree;
+    const struct doc *old = tree_at(status, "storedVersions");
+    const struct doc *storage = tree_at(find_version(admission->object, NULL), "name");
+    const struct doc *was_storage = tree_at(find_version(admission->old, NULL), "name");
+    struct doc stored = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(old); i++) {
+        const struct doc *name = &old->elements[i];
+
+        if (find_version(admission->object, name) != NULL ||
+            find_version(admission->old, name) == NULL || is_in_use(admission, doc_bytes(name))) {
+            tree_append(tree, &stored, *name);
+        }
+    }
+    if (storage != NULL && !doc_is_equal(storage, was_storage) && !tree_has(&stored, storage)) {
+        tree_append(tree, &stored, *storage);
+    }
+    tree_set(tree, status, "storedVersions", stored);
+}
+
+/* -- The whole status -------------------------------------------------------------------------- */
+
+enum err crd_status_admit(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    const struct doc *spec = tree_at(admission->object, "spec");
+    struct bytes group = tree_text(spec, "group"),
+                 plural = tree_text(tree_at(spec, "names"), "plural");
+    struct doc status = tree_shallow(&writing->tree, tree_at(admission->object, "status"));
+    bool is_established = text_is(
+        tree_text(find_condition(tree_at(admission->old, "status"), "Established"), "status"),
+        "True");
+
+    if (group.size > 0 && plural.size > 0 && registry_entry_is_reserved(group, plural)) {
+        writing->failure = failure_forbidden(writing->source.arena, admission->kind,
+            tree_text(tree_at(admission->object, "metadata"), "name"),
+            bytes_of_string("this resource is built in, or its group is reserved"));
+        return ERR_FORBIDDEN;
+    }
+    set_approval(writing, admission->object, &status);
+    is_established = accept_names(admission, &status) || is_established;
+    set_condition(writing, &status,
+        (struct condition){.type = "Established",
+            .reason = is_established ? "InitialNamesAccepted" : "NotAccepted",
+            .message = bytes_of_string(is_established ? "the initial names have been accepted"
+                                                      : "not all names are accepted"),
+            .is_true = is_established});
+    set_stored_versions(admission, &status);
+    tree_set(&writing->tree, admission->object, "status", status);
+    return writing->tree.err;
+}
+
+void crd_status_begin_deletion(struct writing *writing, struct doc *object)
+{
+    struct tree *tree = &writing->tree;
+    const struct doc *old = tree_at(object, "metadata.finalizers");
+    struct doc finalizers = old != NULL ? tree_shallow(tree, old) : doc_array();
+    struct doc metadata = tree_shallow(tree, tree_at(object, "metadata"));
+    struct doc status = tree_shallow(tree, tree_at(object, "status"));
+    struct doc finalizer = doc_text(CRD_STATUS_FINALIZER);
+
+    if (tree_at(&metadata, "deletionTimestamp") != NULL) {
+        return;
+    }
+    if (!tree_has(&finalizers, &finalizer)) {
+        tree_append(tree, &finalizers, finalizer);
+    }
+    tree_set(tree, &metadata, "finalizers", finalizers);
+    set_condition(writing, &status,
+        (struct condition){.type = "Terminating",
+            .reason = "InstanceDeletionInProgress",
+            .message = bytes_of_string("CustomResource deletion is in progress"),
+            .is_true = true});
+    *object = tree_shallow(tree, object);
+    tree_set(tree, object, "metadata", metadata);
+    tree_set(tree, object, "status", status);
+}

@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/custom/custom_writing.h"
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "state/level.h"
+#include "state/object_peek.h"
+#include "state/registry/registry.h"
+#include "writer/metadata.h"
+
+static enum err refuse(const struct admission *admission, struct bytes why)
+{
+    admission->writing->failure = failure_forbidden(admission->writing->source.arena,
+        admission->kind, metadata_told_name(admission->object), why);
+    return ERR_FORBIDDEN;
+}
+
+static enum err list_resource(
+    struct view_list *list, const struct view *view, struct bytes group, struct bytes resource)
+{
+    struct object_key_range range;
+    enum err err = object_key_range_of(group, resource, bytes_of(NULL, 0), &range);
+
+    return err == ERR_OK ? view_list_init(list, view, &range, bytes_of(NULL, 0), 0) : err;
+}
+
+/* -- The cluster level ------------------------------------------------------------------------- */
+
+enum err custom_writing_check_level(const struct admission *admission)
+{
+    const struct writing_source *source = &admission->writing->source;
+    unsigned level = admission->kind->level;
+    struct bytes lagging = bytes_of_string("");
+    const struct object *object;
+    struct view_list list;
+    enum err err;
+
+    if (admission->old != NULL || view_level(source->view) >= level) {
+        return ERR_OK;
+    }
+    err = list_resource(
+        &list, source->view, bytes_of_string(LEVEL_GROUP), bytes_of_string(LEVEL_RESOURCE));
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct level_record record = level_of(object);
+        struct object_key key;
+
+        err = object_key_decode(object_key_encoded(object), &key);
+        if (err == ERR_OK && record.level < level && !text_is(key.name, LEVEL_CLUSTER)) {
+            lagging = text_format(source->arena, "%.*s; server %.*s runs %.*s", TEXT_OF(lagging),
+                TEXT_OF(key.name), TEXT_OF(record.version));
+        }
+    }
+    return err != ERR_OK ? err
+                         : refuse(admission, text_format(source->arena,
+                                                 "all servers must run reckon %s or newer%.*s",
+                                                 level_version(level), TEXT_OF(lagging)));
+}
+
+/* -- Custom resources -------------------------------------------------------------------------- */
+
+/* Whether the command itself writes the CRD, as an undelete does. */
+static bool writes_definition(const struct writing *writing, struct bytes name)
+{
+    for (uint32_t i = 0; i < writing->count; i++) {
+        const struct object_key *key = &writing->operations[i].key;
+
+        if (text_is(key->resource, CRD_RESOURCE) && bytes_are_equal(key->name, name)) {
+            return writing->operations[i].kind != OPERATION_DELETE;
+        }
+    }
+    return false;
+}
+
+enum err custom_writing_admit(const struct admission *admission)
+{
+    const struct schema_kind *kind = admission->kind;
+    struct writing *writing = admission->writing;
+    struct object_key key = object_key_of(CRD_GROUP, CRD_RESOURCE, "", "");
+    const struct object *definition = registry_definition(
+        writing->source.view, bytes_of_string(kind->group), bytes_of_string(kind->plural));
+
+    key.name = text_format(writing->source.arena, "%s.%s", kind->plural, kind->group);
+    if (key.name.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    if (definition == NULL) {
+        return writes_definition(writing, key.name)
+                   ? ERR_OK
+                   : refuse(admission,
+                         bytes_of_string("its custom resource definition does not exist"));
+    }
+    if (admission->old == NULL && object_peek_has(definition, "metadata", "deletionTimestamp") &&
+        !writes_definition(writing, key.name)) {
+        return refuse(admission,
+            bytes_of_string("create not allowed while custom resource definition is terminating"));
+    }
+    return ERR_OK;
+}
+
+/* -- The end of a CRD -------------------------------------------------------------------------- */
+
+/* There are some only if a client removed the CRD's finalizer. */
+static enum err drop_objects(struct writing *writing, const struct doc *spec)
+{
+    const struct object *object;
+    struct view_list list;
+    enum err err = list_resource(&list, writing->source.view, tree_text(spec, "group"),
+        tree_text(tree_at(spec, "names"), "plural"));
+
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct operation operation = {.kind = OPERATION_DELETE,
+            .uid = object_uid(object),
+            .is_expecting = true,
+            .expected_revision = object_revision(object)};
+
+        err = object_key_decode(object_key_encoded(object), &operation.key);
+        err = err == ERR_OK ? writing_add(writing, &operation) : err;
+    }
+    return err;
+}
+
+/* A CRD without schemas that serves nothing. */
+static struct doc tombstone_of(struct tree *tree, const struct doc *doc)
+{
+    const struct doc *from = tree_at(doc, "spec"), *given = tree_at(from, "versions");
+    struct doc names = tree_shallow(tree, tree_at(doc, "status.acceptedNames"));
+    struct doc made = doc_object(), spec = doc_object(), status = doc_object();
+    struct doc versions = doc_array(), conditions = doc_array(), established = doc_object();
+
+    for (uint32_t i = 0; i < tree_count(given); i++) {
+        struct doc version = doc_object();
+
+        tree_set_some(tree, &version, "name", tree_text(&given->elements[i], "name"));
+        tree_set(tree, &version, "storage", doc_bool(tree_is_true(&given->elements[i], "storage")));
+        tree_append(tree, &versions, version);
+    }
+    tree_set_some(tree, &spec, "group", tree_text(from, "group"));
+    tree_set(tree, &spec, "names", names);
+    tree_set_some(tree, &spec, "scope", tree_text(from, "scope"));
+    tree_set(tree, &spec, "versions", versions);
+    tree_set(tree, &established, "type", doc_text("Established"));
+    tree_set(tree, &established, "status", doc_text("True"));
+    tree_append(tree, &conditions, established);
+    tree_set(tree, &status, "acceptedNames", names);
+    tree_set(tree, &status, "conditions", conditions);
+    tree_set(tree, &made, "spec", spec);
+    tree_set(tree, &made, "status", status);
+    return made;
+}
+
+static enum err put_tombstone(
+    struct writing *writing, const struct object *definition, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = object_key_of(REGISTRY_TOMBSTONE_GROUP, REGISTRY_TOMBSTONES, "", ""),
+        .is_expecting = true};
+    struct doc tombstone = tombstone_of(&writing->tree, doc);
+    const struct object *before;
+    enum err err = writing->tree.err;
+
+    operation.key.name = tree_text(tree_at(doc, "metadata"), "name");
+    before = view_get(writing->source.view, &operation.key);
+    operation.uid = object_uid(before != NULL ? before : definition);
+    operation.expected_revision = before != NULL ? object_revision(before) : 0;
+    if (err == ERR_OK) {
+        err = doc_msgpack_encode(&tombstone, DOC_WALK_AS_IS, &body);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    operation.payload = bytes_of(arena_copy(writing->source.arena, buffer_bytes(&body)), body.size);
+    return operation.payload.base == NULL ? ERR_NO_MEMORY : writing_add(writing, &operation);
+}
+
+enum err custom_writing_drop_definition(
+    struct writing *writing, const struct object *definition, const struct doc *doc)
+{
+    const struct doc *spec = tree_at(doc, "spec");
+    enum err err;
+
+    if (registry_definition(writing->source.view, tree_text(spec, "group"),
+            tree_text(tree_at(spec, "names"), "plural")) != definition) {
+        return ERR_OK; /* It was never established. */
+    }
+    err = drop_objects(writing, spec);
+    return err == ERR_OK ? put_tombstone(writing, definition, doc) : err;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What ties a custom resource to its CustomResourceDefinition (CRD) in a command: no object is
+ * written against an outdated CRD, and none outlives its CRD.
+ *
+ * Owner    operations belong to the arena of the writing.
+ * Thread   any: functions of their input.
+ */
+#ifndef WRITER_CUSTOM_CUSTOM_WRITING_H
+#define WRITER_CUSTOM_CUSTOM_WRITING_H
+
+#include "writer/admission/admission_rules.h"
+
+/* Refuse a new object whose kind needs a cluster level that was not reached, naming the servers
+ * that lag. ERR_FORBIDDEN. */
+MUST_USE enum err custom_writing_check_level(const struct admission *admission);
+
+/* Make the command depend on the CRD of a custom resource. ERR_FORBIDDEN for a new object whose CRD
+ * is missing or being deleted. */
+MUST_USE enum err custom_writing_admit(const struct admission *admission);
+
+/* The command deletes `definition`, whose document is `doc`: delete the objects that it still has,
+ * and write its tombstone (state/registry/registry.h). Errors as writing_add(). */
+MUST_USE enum err custom_writing_drop_definition(
+    struct writing *writing, const struct object *definition, const struct doc *doc);
+
+#endif
