@@ -233,7 +233,10 @@ class Tables:
         if field.type == "OBJECT":
             field.target = kind
         for word in words[2:]:
-            if re.fullmatch(r"#(\d+\.)?\d+", word):
+            if re.fullmatch(r"#[1-9]\.[1-9]\.\d+", word):
+                first, second, number = map(int, word[1:].split("."))
+                field.numbers = (first + 16 * second, number)
+            elif re.fullmatch(r"#(\d\.)?\d+", word):
                 field.numbers = tuple(map(int, ("0." + word[1:]).split(".")[-2:]))
             else:
                 self.attribute(field, *word.partition("=")[::2])

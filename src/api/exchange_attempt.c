@@ -34,6 +34,8 @@ bool exchange_try_again(struct exchange *exchange)
     exchange->managers = attempt->managers;
     exchange->applied_namespace = attempt->applied_namespace;
     exchange->patch = attempt->patch;
+    exchange->admission = (struct admission_report){0};
+    exchange->is_admitted = false;
     arena_release(&exchange->arena, attempt->mark);
     exchange_read(exchange, false, attempt->on_step);
     return true;

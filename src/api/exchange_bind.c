@@ -2,6 +2,7 @@
 #include "api/exchange_special.h"
 #include "api/exchange_write_impl.h"
 
+#include "api/admission/exchange_admission.h"
 #include "api/answer.h"
 #include "base/text.h"
 #include "base/timestamp.h"
@@ -57,15 +58,17 @@ static bool check_pod(struct exchange *exchange, const struct doc *binding)
 
 static bool assign(struct exchange *exchange)
 {
-    const struct doc *binding = &exchange->options;
-    const struct doc *annotations = tree_at(binding, "metadata.annotations");
+    struct doc admitted = exchange->options;
+    const struct doc *binding = &admitted, *annotations;
     struct pod_condition scheduled = {.type = "PodScheduled", .is_true = true};
     char now[TIMESTAMP_SIZE + 1];
     struct tree tree;
 
-    if (!check_pod(exchange, binding)) {
+    if (!exchange_admit(exchange, ADMISSION_CREATE, &admitted, NULL) ||
+        !check_pod(exchange, binding)) {
         return false;
     }
+    annotations = tree_at(binding, "metadata.annotations");
     timestamp_write(env_wall_ms(exchange->shared->env), now);
     scheduled.now = bytes_of_string(now);
     tree_init(&tree, &exchange->arena);

@@ -247,7 +247,11 @@ static void on_write_done(struct core_write *write)
 {
     struct exchange *exchange = LIST_ITEM(write, struct exchange, write);
 
-    if (exchange_stop_waiting(exchange)) {
+    if (!exchange_stop_waiting(exchange)) {
+        return;
+    }
+    if (write->result != ERR_STALE || exchange->attempt.on_step == NULL ||
+        !exchange_try_again(exchange)) {
         exchange->on_step(exchange);
     }
 }

@@ -6,6 +6,7 @@
 #include "api/answer.h"
 #include "base/text.h"
 #include "writer/admission/admission_rules.h"
+#include "writer/admission/dynamic/admission_chain.h"
 
 static struct bytes name_of(const struct exchange *exchange)
 {
@@ -78,7 +79,7 @@ static bool is_known_here(const struct exchange *exchange)
     return !exchange->is_dry_run && exchange->attempt.count == 0 &&
            !exchange_is_account_secret(exchange) &&
            (key.name.size == 0 || view_get(view, &key) != NULL) &&
-           !admission_rules_need_newest(exchange->route.kind) &&
+           !admission_rules_need_newest(exchange->route.kind) && !admission_chain_has_rules(view) &&
            !admission_quota_is_kept(view, key.name);
 }
 

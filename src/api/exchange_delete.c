@@ -2,6 +2,7 @@
 #include "api/exchange_special.h"
 #include "api/exchange_write_impl.h"
 
+#include "api/admission/exchange_admission.h"
 #include "api/answer.h"
 #include "api/eviction.h"
 #include "base/text.h"
@@ -308,7 +309,7 @@ static void delete_found(struct exchange *exchange, const struct object *object,
         err = exchange_unseal(exchange, object, &exchange->arena, &exchange->doc);
     }
     if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+        exchange_fail_writing(exchange, &writing, err, exchange->route.name);
     } else if (exchange->is_dry_run || writing.count == 0) {
         answer_deleted(exchange);
     } else {
@@ -355,12 +356,28 @@ void exchange_delete_object(struct exchange *exchange)
     exchange_try(exchange, on_object_read);
 }
 
+static bool take_eviction_options(struct exchange *exchange, const struct doc *eviction)
+{
+    const struct doc *options = tree_at(eviction, "deleteOptions");
+
+    exchange->options = options != NULL ? *options : doc_object();
+    return exchange_take_delete_options(exchange, &exchange->options);
+}
+
+/* exchange->doc is the Eviction. */
+static void on_eviction_attempt(struct exchange *exchange)
+{
+    if (exchange_admit(exchange, ADMISSION_CREATE, &exchange->doc, NULL) &&
+        take_eviction_options(exchange, &exchange->doc)) {
+        on_object_read(exchange);
+    }
+}
+
 /* POST pods/NAME/eviction: a deletion that would respect a promise of availability. */
 void exchange_evict_pod(struct exchange *exchange)
 {
     const struct schema_kind *kind = schema_kind_find(
         bytes_of_string("policy"), bytes_of_string("v1"), bytes_of_string("Eviction"));
-    const struct doc *options;
     struct tree tree;
     struct doc raw;
     struct doc eviction;
@@ -383,11 +400,10 @@ void exchange_evict_pod(struct exchange *exchange)
             failure_bad(&exchange->arena, "name in URL does not match name in Eviction object"));
         return;
     }
-    options = tree_at(&eviction, "deleteOptions");
-    exchange->options = options != NULL ? *options : doc_object();
+    exchange->doc = eviction;
     exchange->is_eviction = true;
-    if (exchange_take_delete_options(exchange, &exchange->options)) {
-        exchange_try(exchange, on_object_read);
+    if (take_eviction_options(exchange, &eviction)) {
+        exchange_try(exchange, on_eviction_attempt);
     }
 }
 
@@ -475,7 +491,7 @@ static void on_collection_read(struct exchange *exchange)
                                     "too many objects to delete in one request; nothing was "
                                     "deleted; select fewer with a label selector"));
     } else if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+        exchange_fail_writing(exchange, &writing, err, exchange->route.name);
     } else if (exchange->is_dry_run || writing.count == 0) {
         answer_collection(exchange);
     } else {

@@ -25,6 +25,7 @@
 #include "schema/label_selector.h"
 #include "schema/removal.h"
 #include "schema/tree.h"
+#include "writer/admission/dynamic/admission_request.h"
 #include "writer/failure.h"
 
 #define EXCHANGE_MAJOR "1"
@@ -131,6 +132,8 @@ struct exchange {
     exchange_step_fn on_step;
     exchange_step_fn on_unread; /* Answers where a read fails; NULL: with the error. */
     struct exchange_attempt attempt;
+    struct admission_report admission; /* Of this attempt. */
+    bool is_admitted;                  /* This attempt has passed exchange_admit(). */
     bool is_joint;         /* The command writes more than the object that was asked for. */
     struct doc doc;        /* What is being written. */
     struct doc asked;      /* Of what a subresource took a part; null: of nothing. */

@@ -5,6 +5,7 @@
  */
 #include "api/exchange_node.h"
 
+#include "api/admission/exchange_admission.h"
 #include "api/exchange_access.h"
 #include "api/exchange_parameters.h"
 #include "api/exchange_special.h"
@@ -377,6 +378,16 @@ static bool check_output_options(struct exchange *exchange, const struct schema_
     return exchange_judge(exchange, kind, &issues, exchange->route.name);
 }
 
+static void on_connect_attempt(struct exchange *exchange)
+{
+    struct doc options = exchange->options;
+
+    if (exchange_admit(exchange, ADMISSION_CONNECT, &options, NULL)) {
+        exchange->options = options;
+        on_state_read(exchange);
+    }
+}
+
 /* GET pods/NAME/log; GET or POST pods/NAME/exec, attach and portforward. */
 void exchange_ask_node(struct exchange *exchange)
 {
@@ -389,5 +400,5 @@ void exchange_ask_node(struct exchange *exchange)
         (!service->is_stream && !check_output_options(exchange, kind))) {
         return;
     }
-    exchange_read(exchange, false, on_state_read);
+    exchange_try(exchange, service->is_stream ? on_connect_attempt : on_state_read);
 }

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 
+#include "api/admission/exchange_admission.h"
 #include "api/exchange_node.h"
 #include "api/exchange_special.h"
 #include "base/text.h"
@@ -170,6 +171,9 @@ static void on_pod_read(struct exchange *exchange)
     struct doc pod;
     enum err err;
 
+    if (!exchange_admit_proxy(exchange)) {
+        return;
+    }
     if (!read_place(exchange->route.name, false, &place)) {
         fail_place(exchange);
         return;
@@ -196,7 +200,7 @@ static void on_pod_read(struct exchange *exchange)
 
 void exchange_proxy_pod(struct exchange *exchange)
 {
-    exchange_read(exchange, false, on_pod_read);
+    exchange_try(exchange, on_pod_read);
 }
 
 /* -- Services ---------------------------------------------------------------------------------- */
@@ -273,6 +277,9 @@ static void on_service_read(struct exchange *exchange)
     int64_t port;
     enum err err;
 
+    if (!exchange_admit_proxy(exchange)) {
+        return;
+    }
     if (!read_place(exchange->route.name, true, &place)) {
         fail_place(exchange);
         return;
@@ -320,7 +327,7 @@ const char *exchange_find_service(
 
 void exchange_proxy_service(struct exchange *exchange)
 {
-    exchange_read(exchange, false, on_service_read);
+    exchange_try(exchange, on_service_read);
 }
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
@@ -332,6 +339,9 @@ static void on_node_read(struct exchange *exchange)
     struct bytes host;
     const char *colon;
 
+    if (!exchange_admit_proxy(exchange)) {
+        return;
+    }
     if (!read_place(exchange->route.name, false, &place)) {
         fail_place(exchange);
         return;
@@ -355,5 +365,5 @@ static void on_node_read(struct exchange *exchange)
 
 void exchange_proxy_node(struct exchange *exchange)
 {
-    exchange_read(exchange, false, on_node_read);
+    exchange_try(exchange, on_node_read);
 }

@@ -2,6 +2,7 @@
 #include "api/exchange_special.h"
 #include "api/exchange_write_impl.h"
 
+#include "api/admission/exchange_admission.h"
 #include "api/answer.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -153,6 +154,20 @@ static bool check_wanted(struct exchange *exchange, const struct doc *scale)
     return true;
 }
 
+static bool admit_scale(struct exchange *exchange, struct doc *scale)
+{
+    struct tree tree;
+    struct doc old;
+
+    tree_init(&tree, &exchange->arena);
+    old = scale_of(&tree, exchange->route.kind, &exchange->doc);
+    if (tree.err != ERR_OK) {
+        exchange_fail_err(exchange, tree.err);
+        return false;
+    }
+    return exchange_admit(exchange, ADMISSION_UPDATE, scale, &old);
+}
+
 static bool change_replicas(struct exchange *exchange)
 {
     const struct schema_kind *kind = exchange->route.kind;
@@ -162,7 +177,8 @@ static bool change_replicas(struct exchange *exchange)
     struct tree tree;
     int64_t wanted;
 
-    if (!read_wanted(exchange, &scale) || !check_wanted(exchange, &scale)) {
+    if (!read_wanted(exchange, &scale) || !check_wanted(exchange, &scale) ||
+        !admit_scale(exchange, &scale)) {
         return false;
     }
     wanted = tree_int(doc_get(&scale, bytes_of_string("spec")), "replicas");

@@ -22,10 +22,15 @@ static const struct seal_key *find_key(void *data, const uint8_t id[SEAL_ID_SIZE
                : seal_keys_find(&exchange->shared->seal_keys, exchange->shared->window.view, id);
 }
 
+struct secret_keys exchange_secret_keys(struct exchange *exchange)
+{
+    return (struct secret_keys){.find = find_key, .data = exchange};
+}
+
 static enum err open_part(struct exchange *exchange, const struct object *object,
     enum secret_part part, struct arena *arena, struct doc *doc)
 {
-    struct secret_keys keys = {.find = find_key, .data = exchange};
+    struct secret_keys keys = exchange_secret_keys(exchange);
     enum err err = secret_has(exchange->route.kind)
                        ? secret_open_part(&keys, part, object_uid(object), doc, arena, doc)
                        : ERR_OK;
@@ -55,7 +60,7 @@ enum err exchange_unseal(
 enum err exchange_open_secret(
     struct exchange *exchange, const struct object *object, struct doc *out_doc)
 {
-    struct secret_keys keys = {.find = find_key, .data = exchange};
+    struct secret_keys keys = exchange_secret_keys(exchange);
     struct arena *arena = &exchange->arena;
     enum err err = object_doc_of(object, builtin_kind(KIND_SECRET), 0, arena, out_doc);
 

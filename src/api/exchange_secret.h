@@ -10,6 +10,7 @@
 #define API_EXCHANGE_SECRET_H
 
 #include "api/exchange.h"
+#include "writer/secret.h"
 
 /* The document of an object of the route's kind. As object_doc_of(), and ERR_UNAVAILABLE: its key
  * is not at hand; ERR_GONE: the same of a watch, which cannot go on. */
@@ -32,5 +33,8 @@ MUST_USE enum err exchange_expose(struct exchange *exchange, struct object *obje
 /* The key to seal with what is secret in an object of the route's kind; NULL: nothing is, or the
  * cluster does not seal. ERR_UNAVAILABLE: it is not at hand. */
 MUST_USE enum err exchange_find_seal(struct exchange *exchange, const struct seal_key **out_key);
+
+/* The keys with which this request can decrypt Secrets. */
+struct secret_keys exchange_secret_keys(struct exchange *exchange);
 
 #endif

@@ -3,6 +3,7 @@
 #include "api/exchange_special.h"
 #include "api/exchange_write_impl.h"
 
+#include "api/admission/exchange_admission.h"
 #include "api/answer.h"
 #include "api/node_rights.h"
 #include "base/auto.h"
@@ -281,6 +282,18 @@ static void on_state_read(struct exchange *exchange)
     answer_token(exchange, &token);
 }
 
+static void on_attempt(struct exchange *exchange)
+{
+    struct doc request = exchange->options;
+
+    if (exchange_admit(exchange, ADMISSION_CREATE, &request, NULL)) {
+        exchange->options = request;
+        if (check_expiry(exchange, token_kind())) {
+            on_state_read(exchange);
+        }
+    }
+}
+
 /* POST serviceaccounts/NAME/token */
 void exchange_request_token(struct exchange *exchange)
 {
@@ -311,6 +324,6 @@ void exchange_request_token(struct exchange *exchange)
         return;
     }
     if (check_expiry(exchange, kind)) {
-        exchange_read(exchange, false, on_state_read);
+        exchange_try(exchange, on_attempt);
     }
 }

@@ -2,6 +2,7 @@
 /* From an exchange to its command (writer/writing.h), and what became of that. */
 #include "api/exchange_write_impl.h"
 
+#include "api/admission/exchange_admission.h"
 #include "writer/metadata.h"
 
 enum { SALT_SIZE = 16 };
@@ -21,7 +22,10 @@ bool exchange_begin_writing(struct exchange *exchange, struct writing *out_writi
         .on_chance_wanted = fill_chance,
         .data = exchange,
         .arena = &exchange->arena,
-        .external_ips = exchange->shared->external_ips};
+        .external_ips = exchange->shared->external_ips,
+        .caller = exchange_admission_caller(exchange),
+        .report = &exchange->admission,
+        .secret_keys = exchange_secret_keys(exchange)};
     enum err err = exchange_find_seal(exchange, &source.seal);
 
     if (err != ERR_OK) {

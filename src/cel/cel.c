@@ -83,6 +83,11 @@ uint64_t cel_program_cost(const struct cel_program *program)
     return program->cost;
 }
 
+uint32_t cel_program_depth(const struct cel_program *program)
+{
+    return program->root->height + 1;
+}
+
 bool cel_program_uses(const struct cel_program *program, size_t index)
 {
     CHECK(index < program->variables_count);

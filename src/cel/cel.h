@@ -33,6 +33,9 @@ struct cel_variable {
 struct cel_environment {
     const struct cel_variable *variables;
     size_t count;
+    /* The type of the initializer `name{...}`, of kind CEL_OBJECT, or NULL if there is none. Its
+     * value is a map. May be NULL. */
+    const struct cel_type *(*find_type)(struct bytes name);
     bool is_unchecked; /* Leave type errors and unknown names to the evaluation. */
 };
 
@@ -53,13 +56,17 @@ const struct cel_type *cel_program_type(const struct cel_program *program);
  */
 uint64_t cel_program_cost(const struct cel_program *program);
 
+/* The height of its syntax tree, which bounds the recursion of an evaluation. */
+uint32_t cel_program_depth(const struct cel_program *program);
+
 /* Does the expression read variable `index`? A transition rule is one that reads `oldSelf`. */
 bool cel_program_uses(const struct cel_program *program, size_t index);
 
 struct cel_evaluation {
     /* One for each variable. NULL is optional.none() if its type is optional, else unbound. */
     const struct doc *const *values;
-    struct arena *arena; /* For the result and intermediate values. */
+    const struct cel_host *host; /* If set, it is asked instead of `values`. */
+    struct arena *arena;         /* For the result and intermediate values. */
     uint64_t cost_max;
     uint64_t cost; /* Set by cel_evaluate(), also if it fails. */
 };

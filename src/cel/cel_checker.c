@@ -364,6 +364,34 @@ static const struct cel_type *check_entries(
     return common != NULL ? common : cel_type_parameter(checker->compiler);
 }
 
+static const struct cel_type *check_initializer(struct checker *checker, struct cel_node *node)
+{
+    const struct cel_environment *environment = checker->compiler->environment;
+    const struct cel_type *type =
+        environment->find_type == NULL ? NULL : environment->find_type(node->name);
+
+    if (type == NULL) {
+        cel_reject(checker->compiler, ERR_INVALID, node->offset, "undeclared reference to '%.*s'",
+            TEXT_OF(node->name));
+        return DYN;
+    }
+    for (size_t i = 0; i < node->count; i += 2) {
+        struct cel_node *field = node->children[i], *value = node->children[i + 1];
+        const struct cel_type *wanted = type->field(type, cel_bytes(field->value));
+        const struct cel_type *given = check(checker, value);
+
+        check(checker, field);
+        given = value->is_optional_entry ? unwrap(checker, value, given) : given;
+        if (wanted == NULL) {
+            cel_reject(checker->compiler, ERR_INVALID, field->offset, "undefined field '%.*s'",
+                TEXT_OF(field->name));
+        } else if (!fits(checker, given, wanted)) {
+            reject_type(checker, value, "the field does not accept a value of type", given);
+        }
+    }
+    return type;
+}
+
 static const struct cel_type *check_conditional(struct checker *checker, struct cel_node *node)
 {
     const struct cel_type *result = cel_type_parameter(checker->compiler);
@@ -462,11 +490,22 @@ static const struct cel_type *infer(struct checker *checker, struct cel_node *no
     case CEL_NODE_SELECT:
         type = resolve_selection(checker, node);
         return type != NULL ? type : check_member(checker, node);
+    case CEL_NODE_HAS:
+        if (resolve_selection(checker, node) == NULL) {
+            return check_member(checker, node);
+        }
+        /* A variable with a dotted name is always present. */
+        node->kind = CEL_NODE_LITERAL;
+        node->value = cel_bool(true);
+        return cel_type_of(CEL_BOOL);
     case CEL_NODE_CALL:
         return check_call(checker, node);
     case CEL_NODE_LIST:
         return wrap(checker, CEL_LIST, check_entries(checker, node, 0, 1));
     case CEL_NODE_MAP:
+        if (node->is_initializer) {
+            return check_initializer(checker, node);
+        }
         type = check_entries(checker, node, 0, 2);
         return cel_type_make(checker->compiler, CEL_MAP, type, check_entries(checker, node, 1, 2));
     case CEL_NODE_AND:

@@ -32,9 +32,13 @@ static struct cel_value evaluate_condition(struct evaluator *evaluator, const st
 static struct cel_value read_variable(struct evaluator *evaluator, const struct cel_node *node)
 {
     const struct cel_type *type = evaluator->program->variable_types[node->slot];
-    const struct doc *doc = evaluator->values[node->slot];
     struct cel_context *context = &evaluator->context;
+    const struct doc *doc;
 
+    if (context->host != NULL) {
+        return context->host->read(context->host->data, context, node->slot);
+    }
+    doc = evaluator->values[node->slot];
     if (type->kind == CEL_OPTIONAL) {
         return doc == NULL ? cel_none()
                            : cel_some(context, cel_value_of_doc(context, doc, type->element));
@@ -208,13 +212,15 @@ static struct cel_value quantify(
 
     for (size_t i = 0; i < range.count; i++) {
         struct arena_mark mark = arena_mark(evaluator->context.arena);
+        uint64_t pins = evaluator->context.pins;
         struct cel_value value;
 
         if (!bind_locals(evaluator, node, range, i)) {
             return cel_aborted();
         }
         value = evaluate_condition(evaluator, node->children[1]);
-        if (value.kind == CEL_BOOL || result.kind == CEL_ERROR) {
+        if ((value.kind == CEL_BOOL || result.kind == CEL_ERROR) &&
+            pins == evaluator->context.pins) {
             arena_release(evaluator->context.arena, mark);
         }
         if (node->macro != CEL_MACRO_EXISTS_ONE) {
@@ -379,6 +385,7 @@ enum err cel_evaluate(const struct cel_program *program, struct cel_evaluation *
     struct cel_value value;
 
     context->arena = evaluation->arena;
+    context->host = evaluation->host;
     context->cost_left = evaluation->cost_max;
     context->steps_left =
         cel_cost_add(STEPS_MIN, cel_cost_multiply(evaluation->cost_max, STEPS_PER_COST));

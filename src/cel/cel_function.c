@@ -9,7 +9,7 @@
 static const struct cel_overload *const tables[] = {cel_operator_overloads,
     cel_conversion_overloads, cel_string_overloads, cel_format_overloads, cel_list_overloads,
     cel_time_overloads, cel_network_overloads, cel_url_overloads, cel_quantity_overloads,
-    cel_semver_overloads, cel_named_format_overloads};
+    cel_semver_overloads, cel_named_format_overloads, cel_admission_overloads};
 
 size_t cel_function_find(
     struct bytes name, bool is_member, const struct cel_overload **out_overloads, size_t count_max)
@@ -168,6 +168,11 @@ enum cel_kind cel_signature_kind(char letter)
         ['c'] = CEL_CIDR,
         ['f'] = CEL_FORMAT,
         ['v'] = CEL_SEMVER,
+        ['A'] = CEL_AUTHORIZER,
+        ['P'] = CEL_PATH_CHECK,
+        ['G'] = CEL_GROUP_CHECK,
+        ['R'] = CEL_RESOURCE_CHECK,
+        ['E'] = CEL_DECISION,
         ['L'] = CEL_LIST,
         ['M'] = CEL_MAP,
         ['O'] = CEL_OPTIONAL};

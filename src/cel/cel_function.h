@@ -6,6 +6,7 @@
  *
  *     b bool    i int       u uint   d double  s string  y bytes   t timestamp  D duration
  *     T type    q quantity  U URL    p IP      c CIDR    f format  v semver     * dyn
+ *     A authorizer    P path check    G group check    R resource check    E decision
  *     Lx list of x    Mxy map from x to y    Ox optional x    K, V type parameters
  *
  * Owner    nobody: constants.
@@ -61,7 +62,7 @@ struct cel_overload {
 extern const struct cel_overload cel_operator_overloads[], cel_conversion_overloads[],
     cel_string_overloads[], cel_format_overloads[], cel_list_overloads[], cel_time_overloads[],
     cel_network_overloads[], cel_url_overloads[], cel_quantity_overloads[], cel_semver_overloads[],
-    cel_named_format_overloads[];
+    cel_named_format_overloads[], cel_admission_overloads[];
 
 /* Write up to `count_max` overloads of a function or method; returns how many. */
 size_t cel_function_find(

@@ -71,6 +71,7 @@ struct cel_node {
     uint32_t slot;  /* Of a variable, a local, or the first local of a macro. */
     uint32_t overloads_count;
     bool is_member;         /* a.f() */
+    bool is_initializer;    /* T{a: b}: a map with literal keys, whose `name` is T. */
     bool is_absolute;       /* .a */
     bool is_optional;       /* a.?b, a[?b] */
     bool is_optional_entry; /* [?a], {?b: a}: set on the element or value. */

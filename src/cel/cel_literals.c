@@ -159,7 +159,7 @@ static void visit(struct cel_compiler *compiler, struct cel_node *node, bool may
         return;
     }
     if (node->kind == CEL_NODE_LIST || node->kind == CEL_NODE_MAP) {
-        if (!may_mix) {
+        if (!may_mix && !node->is_initializer) {
             check_homogeneous(compiler, node);
         }
         fold_container(compiler, node);

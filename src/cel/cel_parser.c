@@ -325,11 +325,69 @@ static struct cel_node *parse_selection(struct parser *parser, struct cel_node *
     return node;
 }
 
+/* The dotted name that `node` spells; empty if it is no such name. */
+static struct bytes type_name(struct parser *parser, const struct cel_node *node)
+{
+    struct bytes outer;
+
+    if (node->kind == CEL_NODE_NAME) {
+        return node->name;
+    }
+    if (node->kind != CEL_NODE_SELECT || node->is_optional) {
+        return bytes_of(NULL, 0);
+    }
+    outer = type_name(parser, node->children[0]);
+    if (outer.size == 0 || !cel_step(&parser->compiler->context, outer.size + node->name.size)) {
+        return bytes_of(NULL, 0);
+    }
+    return text_format(
+        parser->compiler->context.arena, "%.*s.%.*s", TEXT_OF(outer), TEXT_OF(node->name));
+}
+
+/* At the opening brace. */
+static struct cel_node *parse_initializer(struct parser *parser, const struct cel_node *type)
+{
+    struct cel_node *node = make(parser, CEL_NODE_MAP);
+
+    if (node == NULL) {
+        return NULL;
+    }
+    node->is_initializer = true;
+    node->name = type_name(parser, type);
+    if (node->name.size == 0) {
+        return reject(parser, parser->token.offset, "unexpected input after the expression");
+    }
+    advance(parser);
+    while (node != NULL && !is_at(parser, "}")) {
+        bool is_optional = take(parser, "?");
+        struct cel_node *field = make(parser, CEL_NODE_LITERAL);
+
+        if (field == NULL || parser->token.kind != CEL_TOKEN_NAME) {
+            return reject(parser, parser->token.offset, "expected a field name");
+        }
+        field->value = cel_text(CEL_STRING, unescape(parser, field->name));
+        advance(parser);
+        node = add(parser, node, field);
+        node = expect(parser, ":") ? add(parser, node, parse_expression(parser)) : NULL;
+        if (node != NULL) {
+            node->children[node->count - 1]->is_optional_entry = is_optional;
+        }
+        if (!take(parser, ",")) {
+            break;
+        }
+    }
+    return expect(parser, "}") ? node : NULL;
+}
+
 static struct cel_node *parse_suffixes(struct parser *parser, struct cel_node *node)
 {
     while (node != NULL) {
         if (take(parser, ".")) {
             node = parse_selection(parser, node);
+            continue;
+        }
+        if (is_at(parser, "{")) {
+            node = parse_initializer(parser, node);
             continue;
         }
         if (!is_at(parser, "[")) {

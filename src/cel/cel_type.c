@@ -29,6 +29,11 @@ static const struct cel_type plain_types[CEL_OBJECT] = {
     SCALAR(CEL_CIDR),
     SCALAR(CEL_FORMAT),
     SCALAR(CEL_SEMVER),
+    SCALAR(CEL_AUTHORIZER),
+    SCALAR(CEL_PATH_CHECK),
+    SCALAR(CEL_GROUP_CHECK),
+    SCALAR(CEL_RESOURCE_CHECK),
+    SCALAR(CEL_DECISION),
 };
 
 static const char *const names[CEL_KIND_COUNT] = {
@@ -52,6 +57,11 @@ static const char *const names[CEL_KIND_COUNT] = {
     [CEL_CIDR] = "net.CIDR",
     [CEL_FORMAT] = "kubernetes.NamedFormat",
     [CEL_SEMVER] = "kubernetes.Semver",
+    [CEL_AUTHORIZER] = "kubernetes.authorization.Authorizer",
+    [CEL_PATH_CHECK] = "kubernetes.authorization.PathCheck",
+    [CEL_GROUP_CHECK] = "kubernetes.authorization.GroupCheck",
+    [CEL_RESOURCE_CHECK] = "kubernetes.authorization.ResourceCheck",
+    [CEL_DECISION] = "kubernetes.authorization.Decision",
     [CEL_OBJECT] = "object",
     [CEL_PARAMETER] = "dyn",
     [CEL_ERROR] = "error",

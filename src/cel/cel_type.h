@@ -35,6 +35,11 @@ enum cel_kind {
     CEL_CIDR,
     CEL_FORMAT,
     CEL_SEMVER,
+    CEL_AUTHORIZER,
+    CEL_PATH_CHECK,
+    CEL_GROUP_CHECK,
+    CEL_RESOURCE_CHECK,
+    CEL_DECISION,
     CEL_OBJECT,
     CEL_PARAMETER, /* Private to the type checker. */
     CEL_ERROR,     /* Private to the evaluator. */
@@ -56,7 +61,10 @@ struct cel_type {
     const struct cel_type *key;     /* Of a map. */
     const struct cel_type *element; /* Of a list, a map or an optional. */
     cel_field_fn field;             /* Of an object. */
-    void *context;                  /* For `field`. */
+    union {                         /* For `field`. */
+        void *context;
+        const void *table;
+    };
 };
 
 /* The plain type of `kind`: of unbounded size, with elements of type dyn. Not for CEL_OBJECT. */

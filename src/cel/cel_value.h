@@ -36,7 +36,28 @@ struct cel_value {
     const struct cel_type *type; /* Of `doc` or of an unordered list; else NULL. */
 };
 
+struct cel_context;
+
+/* What an authorizer or one of its checks has been told so far; the `opaque` of their values. */
+struct cel_access {
+    struct bytes account_namespace, account; /* Empty: the user of the request. */
+    struct bytes path;
+    struct bytes group, resource, subresource, namespace, name;
+    struct bytes verb;
+};
+
+/* The evaluation's link to its caller, for variables that are no documents. */
+struct cel_host {
+    /* The value of variable `index`. It lives in context->arena, which the host keeps from being
+     * rolled back by counting up context->pins. */
+    struct cel_value (*read)(void *data, struct cel_context *context, size_t index);
+    bool (*is_allowed)(void *data, const struct cel_access *access);
+    void *data;
+};
+
 struct cel_context {
+    const struct cel_host *host; /* May be NULL. */
+    uint64_t pins;
     struct arena *arena;
     uint64_t cost_left;  /* In the units of Kubernetes. */
     uint64_t steps_left; /* Bounds the work that those units do not count. */
@@ -152,6 +173,11 @@ struct cel_value cel_entry(
 /* Look up a key of a map or a property of an object. A property that is null is absent. */
 bool cel_find(struct cel_context *context, struct cel_value map, struct cel_value key,
     struct cel_value *out_value);
+
+/* `value` as a document in the context's arena. ERR_INVALID if it has no JSON form; ERR_TOO_DEEP,
+ * ERR_TOO_BIG, ERR_QUOTA at a limit. */
+MUST_USE enum err cel_value_to_doc(
+    struct cel_context *context, struct cel_value value, struct doc *out_doc);
 
 /* -- Comparing --------------------------------------------------------------------------------- */
 

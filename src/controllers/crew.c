@@ -129,7 +129,8 @@ static enum err propose(struct station *station, struct task *task,
 
 static bool is_conflict(enum err result)
 {
-    return result == ERR_CONFLICT || result == ERR_NOT_FOUND || result == ERR_EXISTS;
+    return result == ERR_CONFLICT || result == ERR_NOT_FOUND || result == ERR_EXISTS ||
+           result == ERR_STALE;
 }
 
 /* The entry that a look tells of: the last one that it made, else the last that led to it. */

@@ -35,7 +35,8 @@ static void tell_refusal(const struct writing *writing, const struct decision *d
     if (out_refusal == NULL) {
         return;
     }
-    if (err == ERR_FORBIDDEN && failure->code == 403 && failure->causes_count == 0) {
+    if (err == ERR_FORBIDDEN &&
+        (writing->is_denied || (failure->code == 403 && failure->causes_count == 0))) {
         out_refusal->why = failure->message;
     } else if (err == ERR_INVALID && writing->issues.count > 0 &&
                issues_status(&writing->issues, decision->schema, metadata_told_name(&decision->doc),
@@ -109,7 +110,8 @@ static enum err update(
     return err;
 }
 
-static enum err remove_object(struct writing *writing, const struct decision *decision)
+static enum err remove_object(
+    struct writing *writing, const struct decision *decision, struct decision_refusal *out_refusal)
 {
     struct removal_options options = {.grace_seconds = decision->grace_seconds < 0
                                                            ? REMOVAL_GRACE_DEFAULT
@@ -124,9 +126,11 @@ static enum err remove_object(struct writing *writing, const struct decision *de
     if (err == ERR_OK) {
         err = object_doc_of(object, decision->schema, 0, writing->source.arena, &doc);
     }
-    return err == ERR_OK
-               ? writing_remove(writing, decision->schema, object, &options, &doc, &outcome)
-               : err;
+    if (err == ERR_OK) {
+        err = writing_remove(writing, decision->schema, object, &options, &doc, &outcome);
+        tell_refusal(writing, decision, err, out_refusal);
+    }
+    return err;
 }
 
 /* New objects of the same kind before the decision at `place`. */
@@ -160,7 +164,7 @@ enum err decision_encode(const struct writing_source *source, const struct decis
             err = update(&writing, &decisions[i], out_refusal);
             break;
         case DECISION_DELETE:
-            err = remove_object(&writing, &decisions[i]);
+            err = remove_object(&writing, &decisions[i], out_refusal);
             break;
         }
     }

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "controllers/controller_user.h"
 #include "state/command.h"
 
 enum { SALT_SIZE = 16, BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE };
@@ -15,13 +16,17 @@ static void on_chance_wanted(void *data, void *base, size_t size)
 static enum err command(struct reconcile *reconcile, uint32_t first, uint32_t count, uint32_t place)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+    struct controller_user user;
     const struct writing_source source = {.view = reconcile->input.view,
         .now_ms = reconcile->input.now_ms,
         .on_chance_wanted = on_chance_wanted,
         .data = &reconcile->seeded_random,
-        .arena = reconcile->input.arena};
+        .arena = reconcile->input.arena,
+        .caller = controller_user_init(&user, reconcile->reactor->name),
+        .report = &reconcile->report};
     enum err err;
 
+    reconcile->report = (struct admission_report){0};
     seeded_random_begin(&reconcile->seeded_random, reconcile->seed, 1 + place);
     err = decision_encode(
         &source, &reconcile->reaction->decisions[first], count, &body, &reconcile->refusal);

@@ -40,7 +40,8 @@ struct reconcile {
     void *data;
     /* Results. */
     uint32_t decisions_count;
-    bool is_refused; /* Something was rejected, and the controller was told. */
+    bool is_refused;                /* Something was rejected, and the controller was told. */
+    struct admission_report report; /* Of the command that on_command() is receiving. */
     /* Private. */
     struct seeded_random seeded_random;
     struct decision_refusal refusal;

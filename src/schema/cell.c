@@ -226,8 +226,9 @@ static struct doc listed_in_containers(
     struct tree *tree, const struct doc *object, const char *name)
 {
     const struct doc *job = tree_at(object, "spec.jobTemplate");
+    const struct doc *spec = tree_at(job != NULL ? job : object, "spec");
     const struct doc *containers =
-        tree_at(job != NULL ? job : object, "spec.template.spec.containers");
+        tree_at(spec != NULL ? spec : object, "template.spec.containers");
     AUTO(buffer_deinit) struct buffer text = {0};
 
     buffer_init(&text, CELL_SIZE_MAX);
@@ -279,6 +280,15 @@ struct doc cell_selector(struct tree *tree, const struct doc *object, int64_t no
 {
     (void)now;
     return cell_of_selector(tree, tree_at(object, "spec.selector"));
+}
+
+struct doc cell_template_labels(struct tree *tree, const struct doc *object, int64_t now)
+{
+    struct doc selector = doc_object();
+
+    (void)now;
+    tree_fill(tree, &selector, "matchLabels", tree_at(object, "template.metadata.labels"));
+    return cell_of_selector(tree, &selector);
 }
 
 /* -- Bindings ---------------------------------------------------------------------------------- */

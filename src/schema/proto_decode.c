@@ -306,6 +306,16 @@ static enum err add_field(struct decoder *decoder, const struct schema_field *fi
                                         : ERR_MALFORMED;
 }
 
+/* The next embedded message on the way from the message `outer` to `field`; 0 if there is none. Two
+ * levels are the low and the high half of schema_field.outer. */
+static unsigned next_outer(const struct schema_field *field, unsigned outer)
+{
+    if (outer == 0) {
+        return field->outer % 16;
+    }
+    return field->outer > 16 && field->outer % 16 == outer ? field->outer : 0;
+}
+
 /* The field with that number in the message itself (outer 0) or in the one that is its field
  * `outer`; the first field of an inner message where the number is that one's. Fields come in the
  * order of their numbers: the search goes on behind `*place`, where the last one was found. */
@@ -315,11 +325,13 @@ static const struct schema_field *find_field(
     for (uint16_t i = 0; i < object->numbered_count; i++) {
         uint16_t at = (uint16_t)(*place + i);
         const struct schema_field *field;
+        unsigned next;
 
         at = at < object->numbered_count ? at : (uint16_t)(at - object->numbered_count);
         field = &object->fields[object->numbered[at]];
-        if (outer == 0 && field->outer != 0 ? field->outer == number
-                                            : field->outer == outer && field->number == number) {
+        next = next_outer(field, outer);
+        if (next != 0 ? (next > 16 ? next / 16 : next) == number
+                      : field->outer == outer && field->number == number) {
             *place = at;
             return field;
         }
@@ -346,7 +358,7 @@ static enum err read_message(struct decoder *decoder, const struct schema_struct
             err = add_field(decoder, field, &item, doc);
         } else {
             err = item.wire == PROTOBUF_BYTES
-                      ? read_message(decoder, object, field->outer, item.bytes, doc)
+                      ? read_message(decoder, object, next_outer(field, outer), item.bytes, doc)
                       : ERR_MALFORMED;
         }
     }

@@ -258,11 +258,28 @@ static void put_field(
     UNREACHABLE();
 }
 
+/* Go from the embedded message `outer` to `next` (schema_field.outer). `sizes` are those that the
+ * writer had when each of the two levels began. */
+static void change_outer(
+    struct protobuf_writer *writer, unsigned outer, unsigned next, size_t sizes[2])
+{
+    if (outer > 16) {
+        protobuf_put_head(writer, outer / 16, writer->size - sizes[1]);
+    }
+    if (outer % 16 != next % 16) {
+        if (outer != 0) {
+            protobuf_put_head(writer, outer % 16, writer->size - sizes[0]);
+        }
+        sizes[0] = writer->size;
+    }
+    sizes[1] = writer->size;
+}
+
 static void put_message(
     struct encoder *encoder, const struct schema_struct *object, const struct doc *doc)
 {
     const struct doc *values[SCHEMA_FIELDS_MAX] = {NULL};
-    size_t size = encoder->writer->size;
+    size_t sizes[2] = {0};
     unsigned outer = 0;
 
     if (doc != NULL && doc->type != DOC_OBJECT) {
@@ -278,16 +295,13 @@ static void put_message(
     for (uint16_t i = object->numbered_count; i-- > 0;) {
         const struct schema_field *field = &object->fields[object->numbered[i]];
         if (field->outer != outer) {
-            if (outer != 0) {
-                protobuf_put_head(encoder->writer, outer, encoder->writer->size - size);
-            }
+            change_outer(encoder->writer, outer, field->outer, sizes);
             outer = field->outer;
-            size = encoder->writer->size;
         }
         put_field(encoder, field, values[object->numbered[i]]);
     }
     if (outer != 0) {
-        protobuf_put_head(encoder->writer, outer, encoder->writer->size - size);
+        change_outer(encoder->writer, outer, 0, sizes);
     }
 }
 

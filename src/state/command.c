@@ -100,8 +100,8 @@ enum err command_encode(const struct operation *operations, uint32_t count, stru
 
 void command_reader_init(struct command_reader *reader, struct bytes body)
 {
-    reader->has_origin = reader->is_stripped = false;
-    reader->origin = bytes_of(NULL, 0);
+    reader->has_origin = reader->is_stripped = reader->refuses_guards = false;
+    reader->origin = reader->guards = bytes_of(NULL, 0);
     pack_reader_init(&reader->pack, body);
     if (body.size > COMMAND_WHOLE_MAX) {
         pack_reader_fail(&reader->pack, ERR_TOO_BIG);
@@ -192,6 +192,10 @@ enum err command_reader_end(struct command_reader *reader)
     if (reader->left > 0) {
         pack_reader_fail(&reader->pack, ERR_MALFORMED);
     }
+    if (!reader->refuses_guards && pack_reader_next(&reader->pack) == PACK_ARRAY &&
+        reader->guards.size == 0 && reader->origin.size == 0) {
+        reader->guards = pack_read_value(&reader->pack);
+    }
     if (reader->has_origin) {
         if (pack_reader_next(&reader->pack) != PACK_MAP) {
             pack_reader_fail(&reader->pack, ERR_MALFORMED);
@@ -215,5 +219,8 @@ enum err command_strip(struct command_reader *reader, struct buffer *out)
         write_operation(&writer, &operation);
     }
     err = command_reader_end(reader);
+    if (reader->guards.size > 0) {
+        pack_write_raw(&writer, reader->guards);
+    }
     return err == ERR_OK ? pack_writer_result(&writer) : err;
 }

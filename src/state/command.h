@@ -39,6 +39,8 @@ struct command_reader {
     uint32_t left;       /* Operations still to come. */
     bool has_origin;     /* A map stands behind them (origin.h). */
     bool is_stripped;    /* Nil stands where there were payloads. */
+    bool refuses_guards; /* The cluster's level does not allow them; set after init. */
+    struct bytes guards; /* Encoded (guard.h), as command_reader_end() found them; empty: none. */
     struct bytes origin; /* That map, as command_reader_end() found it. */
 };
 
@@ -63,11 +65,11 @@ void command_reader_init_stripped(struct command_reader *reader, struct bytes op
 bool command_reader_next(struct command_reader *reader, struct operation *out_operation);
 
 /* After the last operation: ERR_MALFORMED where the body was none, bytes are left, or an origin is
- * missing; ERR_TOO_DEEP, ERR_TOO_BIG. What an origin says is not looked at. */
+ * missing; ERR_TOO_DEEP, ERR_TOO_BIG. What guards and an origin say is not looked at. */
 MUST_USE enum err command_reader_end(struct command_reader *reader);
 
-/* Append the operations that `reader` begins without their payloads: what is left of a body that is
- * purged (log/purge.h). Errors as command_reader_end() and command_encode(). */
+/* Append the operations that `reader` begins without their payloads, and the guards: what is left
+ * of a body that is purged (log/purge.h). Errors as command_reader_end() and command_encode(). */
 MUST_USE enum err command_strip(struct command_reader *reader, struct buffer *out);
 
 #endif

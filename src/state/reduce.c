@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "state/delta.h"
+#include "state/guard.h"
 
 /* Is what the operation expects true of `before`? */
 static enum err check_expectation(const struct operation *operation, const struct object *before)
@@ -123,6 +124,13 @@ static enum err check_whole(const struct object_map *map, const struct change_li
     return count > OBJECT_MAP_COUNT_MAX ? ERR_TOO_MANY : ERR_OK;
 }
 
+static bool is_at_revision(const void *map, struct bytes key, uint64_t revision)
+{
+    const struct object *object = object_map_get(map, key);
+
+    return (object == NULL ? 0 : object_revision(object)) == revision;
+}
+
 enum err reduce_command(const struct object_map *map, uint64_t first_revision,
     struct command_reader *reader, struct change_list *changes, uint32_t *out_failed)
 {
@@ -147,6 +155,9 @@ enum err reduce_command(const struct object_map *map, uint64_t first_revision,
         }
     }
     err = command_reader_end(reader);
+    if (err == ERR_OK) {
+        err = guard_test(reader->guards, is_at_revision, map);
+    }
     if (err == ERR_OK && outcome == ERR_OK) {
         failed = count;
         outcome = check_whole(map, changes);

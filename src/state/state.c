@@ -100,6 +100,7 @@ enum err state_apply(struct state *state, const struct state_entry *entry,
     } else {
         command_reader_init(&reader, entry->body);
     }
+    reader.refuses_guards = state->level < LEVEL_EXTENSIONS;
     err = reduce_command(&state->map, entry->first_revision, &reader, changes, out_failed);
     for (uint32_t i = 0; i < changes->count; i++) {
         commit_change(state, &changes->items[i]);
@@ -122,6 +123,7 @@ enum err state_hear(struct state *state, struct bytes body, struct object **out_
         return ERR_MALFORMED;
     }
     command_reader_init(&reader, body);
+    reader.refuses_guards = true;
     err = reduce_command(&state->map, operation.expected_revision, &reader, &changes, &failed);
     if (err == ERR_OK) {
         err = object_heartbeat_check(changes.items[0].after, changes.items[0].before);

@@ -16,11 +16,14 @@
 #include "state/object_heartbeat.h"
 #include "state/object_peek.h"
 #include "writer/admission/admission_rules.h"
+#include "writer/admission/dynamic/admission_chain.h"
+#include "writer/admission/dynamic/admission_write.h"
 #include "writer/custom/crd_status.h"
 #include "writer/custom/custom_writing.h"
 #include "writer/metadata.h"
 #include "writer/part.h"
 #include "writer/secret.h"
+#include "writer/writing_guard.h"
 
 enum {
     SALT_SIZE = 16,
@@ -149,13 +152,21 @@ enum err writing_encode(struct writing *writing, struct buffer *out_body)
     if (err != ERR_OK || writing->count == 0) {
         return err;
     }
+    err = writing_guard_epoch(writing);
+    if (err != ERR_OK) {
+        return err;
+    }
     salt = buffer_reserve(out_body, SALT_SIZE);
     if (salt == NULL) {
         return ERR_NO_MEMORY;
     }
     fill_chance(writing, salt, SALT_SIZE);
     buffer_commit(out_body, SALT_SIZE);
-    return command_encode(writing->operations, writing->count, out_body);
+    err = command_encode(writing->operations, writing->count, out_body);
+    /* A heartbeat is not logged, and can have no guards. */
+    return err == ERR_OK && (!writing->is_heartbeat || writing->source.caller.is_controller)
+               ? guard_encode(writing->guards, writing->guards_count, out_body)
+               : err;
 }
 
 /* -- Creation ---------------------------------------------------------------------------------- */
@@ -316,7 +327,9 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
     const struct writing_past *past, struct doc *object)
 {
     struct admission admission = {.writing = writing, .kind = kind, .object = object};
+    bool is_named = tree_text(tree_at(object, "metadata"), "name").size > 0;
     uint32_t first = writing->count;
+    struct admission_chain chain;
     uint8_t *uid = NULL;
     enum err err = begin_object(writing, kind, past, object, &uid);
 
@@ -327,10 +340,19 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
         err = field_manager_note(&writing->tree, kind, &writing->field_manager, NULL, object);
     }
     if (err == ERR_OK) {
+        err = admission_write_mutate_new(&chain, &admission, is_named);
+    }
+    if (err == ERR_OK) {
         err = admission_rules_apply(&admission);
     }
     if (err == ERR_OK) {
         err = validate(writing, kind, object, NULL);
+    }
+    if (err == ERR_OK) {
+        err = admission_rules_judge(&admission);
+    }
+    if (err == ERR_OK) {
+        err = admission_chain_validate(&chain);
     }
     if (err == ERR_OK) {
         err = writing_put(writing, kind, NULL, uid, object);
@@ -481,6 +503,23 @@ static enum err check_change(struct writing *writing, const struct writing_chang
     return err;
 }
 
+/* Policies and webhooks can change no more than the writer could. */
+static enum err mutate_change(struct admission_chain *chain, const struct admission *admission,
+    const struct writing_change *change, const struct doc *held)
+{
+    struct writing *writing = admission->writing;
+    enum err err = admission_write_mutate_change(chain, admission, change->part);
+
+    if (err != ERR_OK || chain->changes == 0) {
+        return err;
+    }
+    if (!change->is_whole) {
+        part_merge(&writing->tree, change->kind, change->part, change->old, admission->object);
+    }
+    keep_metadata(writing, change, held, admission->object);
+    return writing->tree.err;
+}
+
 /* Fill in what was not said, and check what was. */
 static enum err complete_change(
     struct writing *writing, const struct writing_change *change, struct doc *object)
@@ -489,6 +528,7 @@ static enum err complete_change(
         .writing = writing, .kind = change->kind, .old = change->old, .object = object};
     struct field_manager field_manager = writing->field_manager;
     struct doc held = *change->old; /* Against which the object is held. */
+    struct admission_chain chain;
     enum err err = ERR_OK;
 
     if (change->is_whole && change->kind->builtin == KIND_POD) {
@@ -504,12 +544,18 @@ static enum err complete_change(
         err = field_manager_note(&writing->tree, change->kind, &field_manager, change->old, object);
     }
     if (err == ERR_OK) {
+        err = mutate_change(&chain, &admission, change, &held);
+    }
+    if (err == ERR_OK) {
         err = admission_rules_apply(&admission);
     }
     if (err == ERR_OK) {
         err = check_change(writing, change, &held, object);
     }
-    return err == ERR_OK ? admission_rules_judge(&admission) : err;
+    if (err == ERR_OK) {
+        err = admission_rules_judge(&admission);
+    }
+    return err == ERR_OK ? admission_chain_validate(&chain) : err;
 }
 
 enum err writing_change(
@@ -557,6 +603,11 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct removal_options *options, struct doc *object,
     enum removal_outcome *out_outcome)
 {
+    enum err err = admission_write_delete(writing, kind, options, object);
+
+    if (err != ERR_OK) {
+        return err;
+    }
     if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         crd_status_begin_deletion(writing, object);
     }

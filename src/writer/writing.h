@@ -2,7 +2,10 @@
 /*
  * A command under construction: the steps of writing an object.
  *
- *   a document ──▶ defaults ──▶ field manager ──▶ admission ──▶ validation ──▶ operations
+ *   a document ──▶ defaults ──▶ field manager ──▶ mutation ──▶ validation ──▶ operations
+ *
+ * Mutation and validation each have built-in steps, followed by policies and webhooks
+ * (admission/dynamic/admission_chain.h).
  *
  * Every writer of objects uses this: the API for its clients, controllers, and the code that
  * creates the bootstrap objects. The same rules apply to all of them. What a kind needs beyond its
@@ -24,10 +27,16 @@
 #include "schema/removal.h"
 #include "security/seal.h"
 #include "state/command.h"
+#include "state/guard.h"
 #include "state/view.h"
 #include "writer/admission/admission_quota.h"
+#include "writer/admission/dynamic/admission_request.h"
 #include "writer/failure.h"
 #include "writer/field_manager.h"
+#include "writer/secret.h"
+
+struct admission_answer;
+struct webhook_cache;
 
 /* A server's settings for admission_external_ips.h. */
 struct writing_external_ips {
@@ -44,6 +53,10 @@ struct writing_source {
     struct arena *arena;
     const struct seal_key *seal; /* For what is secret (secret.h); NULL: it stays as it is given. */
     struct writing_external_ips external_ips;
+    struct admission_caller caller;
+    struct admission_report *report;     /* Is added to; may be NULL. */
+    struct webhook_cache *webhook_cache; /* May be NULL. */
+    struct secret_keys secret_keys;      /* To show Secrets to policies; zeroed: there are none. */
 };
 
 struct writing {
@@ -53,6 +66,11 @@ struct writing {
     struct bytes now; /* RFC 3339. */
     struct operation *operations;
     uint32_t count, capacity;
+    struct guard *guards;
+    uint32_t guards_count;
+    bool is_admitted;                       /* Some write was subject to policies and webhooks. */
+    bool is_denied;                         /* After ERR_FORBIDDEN: by a policy or webhook. */
+    struct admission_answer *answers;       /* Cached by admission_authorizer.c. */
     struct issues issues;                   /* After ERR_INVALID: what is wrong with the object. */
     struct failure failure;                 /* After ERR_FORBIDDEN: why it is refused. */
     struct admission_quota admission_quota; /* What it takes of quotas. */
@@ -64,6 +82,7 @@ void writing_init(struct writing *writing, const struct writing_source *source);
 /* Create `object` of `kind`, which schema_decode() made and nobody shares, in the namespace that it
  * names; it becomes what is stored. Without a name it gets one that begins with generateName.
  * Its operation comes before those that belong to it. ERR_INVALID, ERR_FORBIDDEN: see above;
+ * ERR_PENDING: a webhook has yet to respond;
  * ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT. Whether there is one of that name already shows when the
  * command takes effect. */
 MUST_USE enum err writing_create(
@@ -103,6 +122,16 @@ MUST_USE enum err writing_remove(struct writing *writing, const struct schema_ki
     const struct object *before, const struct removal_options *options, struct doc *object,
     enum removal_outcome *out_outcome);
 
+/* Pass a request that is no plain write of its object, such as an eviction, through policies and
+ * webhooks. What it goes on to write needs source.caller.is_admitted. Errors as above. */
+MUST_USE enum err writing_admit(struct writing *writing, const struct admission_request *request);
+
+/* Have the command fail with ERR_STALE unless the object `key` is at `revision` (0: does not exist)
+ * when it takes effect. The key's texts must live as long as the writing. Does nothing below
+ * LEVEL_EXTENSIONS. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err writing_guard(
+    struct writing *writing, const struct object_key *key, uint64_t revision);
+
 /* -- For admission ----------------------------------------------------------------------------- */
 
 /* Put `object` in the place of `before`, which stands in the view, or, where that is NULL, as a new
@@ -124,7 +153,8 @@ struct bytes writing_name(struct writing *writing, struct bytes prefix);
 
 /* -- The command ------------------------------------------------------------------------------- */
 
-/* Append its body, salt and operations; nothing where there are none. ERR_TOO_BIG, ERR_NO_MEMORY.
+/* Append its body, salt, operations and guards; nothing where there are none. ERR_TOO_BIG,
+ * ERR_NO_MEMORY.
  */
 MUST_USE enum err writing_encode(struct writing *writing, struct buffer *out_body);
 

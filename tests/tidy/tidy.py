@@ -34,7 +34,7 @@ MAY_INCLUDE = {
     "security": ["base", "schema"],
     "log": ["base", "security/tls"],
     "state": ["base", "schema", "crd"],
-    "writer": ["base", "schema", "cel", "crd", "security/seal", "state"],
+    "writer": ["base", "schema", "cel", "crd", "security/seal", "security/rbac", "state"],
     "api": ["base", "schema", "crd", "security", "writer", "history/diff", "history/rollback",
             "history/fork", "history/query/query", "state/view", "state/command", "state/change",
             "state/object", "state/level", "state/origin", "state/when", "state/fork",

@@ -9,6 +9,7 @@
 #include "log/entry.h"
 #include "log/purge.h"
 #include "state/command.h"
+#include "state/guard.h"
 
 enum { COMMANDS_MAX = 1 << 16 /* Whose ids are remembered: retries come soon. */ };
 
@@ -139,6 +140,15 @@ static enum err judge(
                : ERR_OK;
 }
 
+/* A guard holds unless the log is certain that it does not. */
+static bool may_hold(const void *data, struct bytes key, uint64_t revision)
+{
+    const struct operation expectation = {
+        .kind = OPERATION_PUT, .is_expecting = true, .expected_revision = revision};
+
+    return judge(data, key, &expectation) == ERR_OK;
+}
+
 /* The first failure, then what holds of all operations, as reduce_command() has it. */
 static enum err judge_all(const struct log_outcome *outcome, const struct command_body *body)
 {
@@ -155,6 +165,9 @@ static enum err judge_all(const struct log_outcome *outcome, const struct comman
         }
     }
     err = command_reader_end(&reader);
+    if (err == ERR_OK) {
+        err = guard_test(reader.guards, may_hold, outcome);
+    }
     return err != ERR_OK ? err : first;
 }
 

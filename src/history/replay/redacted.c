@@ -214,6 +214,17 @@ bool redacted_spare(struct operation *operation, const struct object *before)
     return true;
 }
 
+/* The guards stay, so that the entry has the outcome that it had. */
+static enum err encode_again(const struct command_reader *reader,
+    const struct operation *operations, uint32_t count, struct buffer *out)
+{
+    enum err err = command_encode(operations, count, out);
+
+    return err == ERR_OK && reader->guards.size > 0
+               ? buffer_append(out, reader->guards.base, reader->guards.size)
+               : err;
+}
+
 enum err redacted_body(const struct state *state, struct command_reader *reader, struct buffer *out)
 {
     struct operation *operations = NULL;
@@ -223,7 +234,7 @@ enum err redacted_body(const struct state *state, struct command_reader *reader,
     for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
         redacted_stand_in(&operations[i], state_get(state, &operations[i].key));
     }
-    err = err == ERR_OK ? command_encode(operations, count, out) : err;
+    err = err == ERR_OK ? encode_again(reader, operations, count, out) : err;
     free(operations);
     return err;
 }
@@ -239,7 +250,9 @@ enum err redacted_soften(
     for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
         is_any |= redacted_spare(&operations[i], state_get(state, &operations[i].key));
     }
-    err = err != ERR_OK ? err : is_any ? command_encode(operations, count, out) : ERR_NOT_FOUND;
+    err = err != ERR_OK ? err
+          : is_any      ? encode_again(reader, operations, count, out)
+                        : ERR_NOT_FOUND;
     free(operations);
     return err;
 }

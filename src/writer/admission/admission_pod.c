@@ -416,18 +416,32 @@ enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admis
     if (err == ERR_OK) {
         err = fill_account(tree, admission, pod, spec, out_failure);
     }
-    if (err == ERR_OK) {
-        err = check_limits(tree, &limits, pod, out_failure);
-    }
-    if (err == ERR_OK) {
-        err = admission_pod_check_security(tree, admission, pod, out_failure);
-    }
     if (err != ERR_OK) {
         return err;
     }
     tolerate(tree, spec, "node.kubernetes.io/not-ready");
     tolerate(tree, spec, "node.kubernetes.io/unreachable");
-    fill_affinity(tree, pod, spec);
-    fill_status(tree, pod, admission->now);
     return tree->err;
+}
+
+void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now)
+{
+    struct doc *spec = tree_object_in(tree, pod, "spec");
+
+    if (spec != NULL) {
+        fill_affinity(tree, pod, spec);
+        fill_status(tree, pod, now);
+    }
+}
+
+enum err admission_pod_check(struct tree *tree, const struct admission_pod *admission,
+    const struct doc *pod, struct failure *out_failure)
+{
+    struct doc limits;
+    enum err err = admission_limits_read(admission->view, admission->namespace, tree, &limits);
+
+    if (err == ERR_OK) {
+        err = check_limits(tree, &limits, pod, out_failure);
+    }
+    return err == ERR_OK ? admission_pod_check_security(tree, admission, pod, out_failure) : err;
 }

@@ -23,7 +23,6 @@ struct admission_pod {
     const struct view *view; /* Where the service account is looked up. */
     struct bytes namespace;
     struct bytes suffix; /* Five letters for the name of the token's volume. */
-    struct bytes now;    /* RFC 3339. */
 };
 
 /*
@@ -33,11 +32,15 @@ struct admission_pod {
 MUST_USE enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admission,
     struct doc *pod, struct failure *out_failure);
 
-/*
- * Check the pod against the Pod Security Standard that its namespace enforces. `admission` needs
- * the view and namespace. ERR_FORBIDDEN as above. For a new pod, admission_pod_fill() does this
- * itself.
- */
+/* After all mutation: merge matchLabelKeys into the selectors, and set the first status. */
+void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now);
+
+/* Check a new pod against the LimitRanges and the Pod Security Standard of its namespace.
+ * `admission` needs the view and namespace. ERR_FORBIDDEN as above. */
+MUST_USE enum err admission_pod_check(struct tree *tree, const struct admission_pod *admission,
+    const struct doc *pod, struct failure *out_failure);
+
+/* The same for the Pod Security Standard alone. */
 MUST_USE enum err admission_pod_check_security(struct tree *tree,
     const struct admission_pod *admission, const struct doc *pod, struct failure *out_failure);
 

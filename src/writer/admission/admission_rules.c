@@ -45,19 +45,36 @@ static enum err check_containers(const struct admission *admission)
     return ERR_FORBIDDEN;
 }
 
-static enum err admit_pod(const struct admission *admission)
+static enum err fill_pod(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
     struct admission_pod pod = {.view = writing->source.view,
         .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace"),
-        .suffix = writing_name(writing, bytes_of(NULL, 0)),
-        .now = writing->now};
+        .suffix = writing_name(writing, bytes_of(NULL, 0))};
     enum err err = check_containers(admission);
 
     if (err != ERR_OK) {
         return err;
     }
     return admission_pod_fill(&writing->tree, &pod, admission->object, &writing->failure);
+}
+
+static enum err admit_pod(const struct admission *admission)
+{
+    admission_pod_prepare(&admission->writing->tree, admission->object, admission->writing->now);
+    return admission->writing->tree.err;
+}
+
+static enum err judge_new_pod(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    struct admission_pod pod = {.view = writing->source.view,
+        .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace")};
+    enum err err = check_containers(admission);
+
+    return err == ERR_OK
+               ? admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure)
+               : err;
 }
 
 /* A pod whose containers change, or that gets others, keeps to the standard of its namespace. */
@@ -111,14 +128,6 @@ static enum err judge_claim_change(const struct admission *admission)
             tree_text(tree_at(admission->object, "metadata"), "name"), bytes_of_string(refusal));
         return ERR_FORBIDDEN;
     }
-    return err == ERR_OK ? judge_claim(admission) : err;
-}
-
-/* A new one gets the default class first. */
-static enum err admit_claim(const struct admission *admission)
-{
-    enum err err = admission_volume_claim(admission);
-
     return err == ERR_OK ? judge_claim(admission) : err;
 }
 
@@ -242,14 +251,34 @@ static const struct rule {
     {KIND_CUSTOM_RESOURCE_DEFINITION, crd_status_admit, crd_status_admit, NULL, true},
     {KIND_JOB, admit_job, NULL, NULL, false},
     {KIND_NAMESPACE, admit_namespace, NULL, NULL, false},
-    {KIND_NODE, admit_node, NULL, NULL, false},
     {KIND_PERSISTENT_VOLUME, admission_volume, admission_volume_change, NULL, false},
-    {KIND_PERSISTENT_VOLUME_CLAIM, admit_claim, NULL, judge_claim_change, true},
+    {KIND_PERSISTENT_VOLUME_CLAIM, NULL, NULL, judge_claim_change, true},
     {KIND_POD, admit_pod, NULL, judge_pod, true},
     {KIND_PRIORITY_CLASS, judge_priority_class, NULL, judge_priority_class, true},
     {KIND_SERVICE, admit_service, admit_service, NULL, true},
     {KIND_VOLUME_ATTRIBUTES_CLASS, admission_volume_class, NULL, NULL, false},
 };
+
+/* For new objects: before mutating policies and webhooks, and after validation. */
+static const struct creation {
+    enum builtin kind;
+    enum err (*fill)(const struct admission *admission);
+    enum err (*judge)(const struct admission *admission);
+} creations[] = {
+    {KIND_NODE, admit_node, NULL},
+    {KIND_PERSISTENT_VOLUME_CLAIM, admission_volume_claim, judge_claim},
+    {KIND_POD, fill_pod, judge_new_pod},
+};
+
+static const struct creation *creation_of(const struct schema_kind *kind)
+{
+    for (size_t i = 0; i < sizeof creations / sizeof creations[0]; i++) {
+        if (creations[i].kind == kind->builtin) {
+            return &creations[i];
+        }
+    }
+    return NULL;
+}
 
 static const struct rule *rule_of(const struct schema_kind *kind)
 {
@@ -259,6 +288,13 @@ static const struct rule *rule_of(const struct schema_kind *kind)
         }
     }
     return NULL;
+}
+
+enum err admission_rules_fill(const struct admission *admission)
+{
+    const struct creation *creation = creation_of(admission->kind);
+
+    return creation == NULL ? ERR_OK : creation->fill(admission);
 }
 
 enum err admission_rules_apply(const struct admission *admission)
@@ -275,7 +311,7 @@ enum err admission_rules_apply(const struct admission *admission)
             return err;
         }
     }
-    if (rule == NULL || (admission->old != NULL && rule->change == NULL)) {
+    if (rule == NULL || (admission->old != NULL ? rule->change : rule->create) == NULL) {
         return ERR_OK;
     }
     return admission->old == NULL ? rule->create(admission) : rule->change(admission);
@@ -284,7 +320,11 @@ enum err admission_rules_apply(const struct admission *admission)
 enum err admission_rules_judge(const struct admission *admission)
 {
     const struct rule *rule = rule_of(admission->kind);
+    const struct creation *creation = creation_of(admission->kind);
 
+    if (admission->old == NULL) {
+        return creation == NULL || creation->judge == NULL ? ERR_OK : creation->judge(admission);
+    }
     return rule == NULL || rule->judge == NULL ? ERR_OK : rule->judge(admission);
 }
 

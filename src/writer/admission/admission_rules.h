@@ -4,7 +4,7 @@
  *
  * A kind's function fills in values that depend on other objects (such as a pod's service account),
  * may reject the object, and adds related operations to the same command with writing_add() and
- * writing_put(). It runs after defaulting and before validation, for every writer.
+ * writing_put(). It runs for every writer.
  *
  * Owner    filled-in values belong to the arena of the writing.
  * Thread   any: functions of their input.
@@ -21,13 +21,18 @@ struct admission {
     struct doc *object;    /* Has its defaults; to be changed in place. */
 };
 
+/* The changes to a new object that policies and webhooks get to see. May be repeated. Errors as
+ * below. */
+MUST_USE enum err admission_rules_fill(const struct admission *admission);
+
 /*
- * Returns ERR_OK for kinds without a row. ERR_INVALID: writing->issues say why; ERR_FORBIDDEN:
- * writing->failure does. Allocation failures are also returned.
+ * The last step before validation. Returns ERR_OK for kinds without a row. ERR_INVALID:
+ * writing->issues say why; ERR_FORBIDDEN: writing->failure does. Allocation failures are also
+ * returned.
  */
 MUST_USE enum err admission_rules_apply(const struct admission *admission);
 
-/* Whether a change that passed validation is admitted. Errors as above. */
+/* Whether an object that passed validation is admitted. Errors as above. */
 MUST_USE enum err admission_rules_judge(const struct admission *admission);
 
 /*

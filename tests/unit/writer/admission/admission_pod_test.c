@@ -48,12 +48,17 @@ static enum err fill(struct fixture *fixture, const char *text)
 {
     struct admission_pod admission = {.view = fixture->view,
         .namespace = bytes_of_string("one"),
-        .suffix = bytes_of_string("abcde"),
-        .now = bytes_of_string("2026-01-02T03:04:05Z")};
+        .suffix = bytes_of_string("abcde")};
+    enum err err;
 
     assert_int_equal(
         doc_json_decode(bytes_of_string(text), &fixture->arena, &fixture->pod, NULL), ERR_OK);
-    return admission_pod_fill(&fixture->tree, &admission, &fixture->pod, &fixture->failure);
+    err = admission_pod_fill(&fixture->tree, &admission, &fixture->pod, &fixture->failure);
+    if (err != ERR_OK) {
+        return err;
+    }
+    admission_pod_prepare(&fixture->tree, &fixture->pod, bytes_of_string("2026-01-02T03:04:05Z"));
+    return admission_pod_check(&fixture->tree, &admission, &fixture->pod, &fixture->failure);
 }
 
 static void assert_text(const struct fixture *fixture, const char *path, const char *expected)

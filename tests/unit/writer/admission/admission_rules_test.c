@@ -57,6 +57,7 @@ static struct doc admit(enum builtin kind, const char *yaml, const struct doc *o
 
     writing_init(&writing, &(struct writing_source){
                                .view = view, .on_chance_wanted = fill_chance, .arena = &rig.arena});
+    assert_int_equal(old == NULL ? admission_rules_fill(&admission) : ERR_OK, ERR_OK);
     assert_int_equal(admission_rules_apply(&admission), ERR_OK);
     return object;
 }

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The user as which a controller appears to admission policies and webhooks: the one that its
+ * counterpart in Kubernetes has.
+ */
+#ifndef CONTROLLERS_CONTROLLER_USER_H
+#define CONTROLLERS_CONTROLLER_USER_H
+
+#include "writer/admission/dynamic/admission_request.h"
+
+#define CONTROLLER_USER_MAX 128
+
+/* Storage for the texts of a caller. */
+struct controller_user {
+    char name[CONTROLLER_USER_MAX];
+    struct bytes groups[3];
+};
+
+/* The caller for the controller `name`; it points into `user`. */
+struct admission_caller controller_user_init(struct controller_user *user, const char *name);
+
+#endif

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Columns of admission policies and their bindings. */
+#include "base/text.h"
+#include "schema/cell.h"
+
+struct doc cell_policy_size(struct tree *tree, const struct doc *object, int64_t now)
+{
+    (void)tree;
+    (void)now;
+    return doc_int((int64_t)tree_count(tree_at(object, "spec.validations")) +
+                   tree_count(tree_at(object, "spec.mutations")));
+}
+
+struct doc cell_policy_param_kind(struct tree *tree, const struct doc *object, int64_t now)
+{
+    const struct doc *kind = tree_at(object, "spec.paramKind");
+
+    (void)now;
+    return kind == NULL ? doc_text("<unset>")
+                        : tree_format(tree, "%.*s/%.*s", TEXT_OF(tree_text(kind, "apiVersion")),
+                              TEXT_OF(tree_text(kind, "kind")));
+}
+
+struct doc cell_policy_param_ref(struct tree *tree, const struct doc *object, int64_t now)
+{
+    const struct doc *reference = tree_at(object, "spec.paramRef");
+    struct bytes namespace = tree_text(reference, "namespace");
+
+    (void)now;
+    if (reference == NULL) {
+        return doc_text("<unset>");
+    }
+    if (tree_at(reference, "selector") != NULL) {
+        return cell_of_selector(tree, tree_at(reference, "selector"));
+    }
+    return tree_format(tree, "%.*s/%.*s",
+        TEXT_OF(namespace.size > 0 ? namespace : bytes_of_string("*")),
+        TEXT_OF(tree_text(reference, "name")));
+}

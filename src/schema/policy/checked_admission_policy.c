@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Admission policies and their bindings, except for compiling their expressions. */
+#include <stdio.h>
+
+#include "base/text.h"
+#include "schema/checked.h"
+
+enum { ANNOTATIONS_MAX = 20, VALUE_EXPRESSION_MAX = 5 << 10, KIND_MAX = 63 };
+
+static void require_expression(
+    struct issues *issues, const struct doc *value, const char *name, const struct location *at)
+{
+    struct location field = location_field(at, name);
+
+    if (text_trim(tree_text(value, name)).size == 0) {
+        issues_required(issues, &field,
+            text_is(field.name, "expression") ? "expression is not specified"
+                                              : "valueExpression is not specified");
+    }
+}
+
+/* -- Matching ---------------------------------------------------------------------------------- */
+
+void checked_named_rule(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *names = tree_at(value, "resourceNames");
+    struct location list = location_field(at, "resourceNames");
+    struct places seen = places_make(&validation->tree, tree_count(names));
+
+    for (uint32_t i = 0; i < tree_count(names); i++) {
+        places_add(&seen, doc_bytes(&names->elements[i]), i);
+    }
+    for (uint32_t i = 0; i < tree_count(names); i++) {
+        struct location element = location_index(&list, i);
+        struct bytes name = doc_bytes(&names->elements[i]);
+
+        checked_syntax(validation, SCHEMA_FORMAT_path_segment, name, &element);
+        if (places_first(&seen, name) < i) {
+            issues_duplicate(validation->issues, &element, &names->elements[i]);
+        }
+    }
+    checked_admission_rule(validation, value, at);
+}
+
+void checked_policy_constraints(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location rules = location_field(at, "resourceRules");
+
+    if (value != NULL && tree_count(tree_at(value, "resourceRules")) == 0) {
+        issues_required(validation->issues, &rules, "");
+    }
+}
+
+/* A deletion has no object that could be changed. */
+static void forbid_deletions(
+    struct issues *issues, const struct doc *spec, const char *name, const struct location *at)
+{
+    static const char *const allowed[] = {"*", "CONNECT", "CREATE", "UPDATE", NULL};
+    const struct doc *rules = tree_at(tree_at(spec, name), "resourceRules");
+    struct location match = location_field(at, name);
+    struct location list = location_field(&match, "resourceRules");
+
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        const struct doc *operations = tree_at(&rules->elements[i], "operations");
+        struct location rule = location_index(&list, i);
+        struct location field = location_field(&rule, "operations");
+
+        for (uint32_t k = 0; k < tree_count(operations); k++) {
+            struct location element = location_index(&field, k);
+
+            if (text_is(doc_bytes(&operations->elements[k]), "DELETE")) {
+                issues_unsupported(issues, &element, bytes_of_string("DELETE"), allowed);
+            }
+        }
+    }
+}
+
+/* -- Parameters -------------------------------------------------------------------------------- */
+
+/* A DNS label by RFC 1035, in any case. */
+static bool is_identifier(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.base[i];
+        bool is_letter = (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
+        bool is_inner = (byte >= '0' && byte <= '9') || (byte == '-' && i + 1 < text.size);
+
+        if (!is_letter && (i == 0 || !is_inner)) {
+            return false;
+        }
+    }
+    return text.size > 0 && text.size <= KIND_MAX;
+}
+
+void checked_param_kind(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location at_version = location_field(at, "apiVersion");
+    struct location at_kind = location_field(at, "kind");
+    struct bytes whole = tree_text(value, "apiVersion"), version = whole, group = {0};
+    struct bytes kind = tree_text(value, "kind");
+
+    if (whole.size > 0 && memchr(whole.base, '/', whole.size) != NULL) {
+        (void)text_next(&version, '/', &group);
+    }
+    if (whole.size == 0) {
+        issues_required(validation->issues, &at_version, "");
+    } else if (version.size == 0) {
+        issues_invalid_text(validation->issues, &at_version, whole, "version must be specified");
+    } else {
+        if (group.size > 0) {
+            checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain, group, &at_version);
+        }
+        checked_syntax(validation, SCHEMA_FORMAT_dns_label, version, &at_version);
+    }
+    if (kind.size == 0) {
+        issues_required(validation->issues, &at_kind, "");
+    } else if (!is_identifier(kind)) {
+        issues_invalid_text(validation->issues, &at_kind, kind,
+            "may have mixed case, but should otherwise match a DNS-1035 label");
+    }
+}
+
+void checked_param_ref(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location name = location_field(at, "name"), selector = location_field(at, "selector");
+    bool has_name = tree_text(value, "name").size > 0;
+
+    if (has_name && tree_at(value, "selector") != NULL) {
+        issues_forbidden(validation->issues, &name, "name and selector are mutually exclusive");
+        issues_forbidden(validation->issues, &selector, "name and selector are mutually exclusive");
+    } else if (!has_name && tree_at(value, "selector") == NULL) {
+        issues_required(validation->issues, at, "one of name or selector must be specified");
+    }
+}
+
+/* -- Expressions ------------------------------------------------------------------------------- */
+
+static bool is_cel_identifier(struct bytes name)
+{
+    static const char *const reserved[] = {"as", "break", "const", "continue", "else", "false",
+        "for", "function", "if", "import", "in", "let", "loop", "namespace", "null", "package",
+        "return", "true", "var", "void", "while", NULL};
+
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t byte = name.base[i];
+
+        if (byte != '_' && ((byte | 0x20) < 'a' || (byte | 0x20) > 'z') &&
+            (i == 0 || byte < '0' || byte > '9')) {
+            return false;
+        }
+    }
+    return !schema_list_has(reserved, name);
+}
+
+void checked_policy_variable(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location field = location_field(at, "name");
+    struct bytes name = tree_text(value, "name");
+
+    if (text_trim(name).size == 0) {
+        issues_required(validation->issues, &field, "name is not specified");
+    } else if (!is_cel_identifier(name)) {
+        issues_invalid_text(validation->issues, &field, name, "must be a valid CEL identifier");
+    }
+    require_expression(validation->issues, value, "expression", at);
+}
+
+void checked_policy_validation(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location at_message = location_field(at, "message");
+    struct location at_computed = location_field(at, "messageExpression");
+    struct bytes message = tree_text(value, "message"), trimmed = message;
+    struct bytes computed = tree_text(value, "messageExpression");
+
+    while (trimmed.size > 0 && trimmed.base[trimmed.size - 1] == '\n') {
+        trimmed.size--;
+    }
+    trimmed = text_trim(trimmed);
+    require_expression(validation->issues, value, "expression", at);
+    if (computed.size > 0 && text_trim(computed).size == 0) {
+        issues_invalid_text(
+            validation->issues, &at_computed, computed, "must be non-empty if specified");
+    }
+    if (message.size > 0 && trimmed.size == 0) {
+        issues_invalid_text(
+            validation->issues, &at_message, message, "must be non-empty if specified");
+    } else if (trimmed.size > 0 && memchr(trimmed.base, '\n', trimmed.size) != NULL) {
+        issues_invalid_text(
+            validation->issues, &at_message, message, "must not contain line breaks");
+    }
+}
+
+static void check_annotations(
+    struct validation *validation, const struct doc *list, const struct location *at)
+{
+    struct bytes policy = tree_text(tree_at(validation->object, "metadata"), "name");
+    struct places keys = places_make(&validation->tree, tree_count(list));
+
+    if (tree_count(list) > ANNOTATIONS_MAX) {
+        issues_invalid_whole(validation->issues, at, "must not have more than 20 auditAnnotations");
+    }
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        places_add(&keys, tree_text(&list->elements[i], "key"), i);
+    }
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        const struct doc *annotation = &list->elements[i];
+        struct doc key = doc_string(tree_text(annotation, "key"));
+        struct location element = location_index(at, i);
+        struct location at_key = location_field(&element, "key");
+        struct location at_value = location_field(&element, "valueExpression");
+
+        checked_syntax(validation, SCHEMA_FORMAT_qualified_name,
+            text_format(
+                validation->issues->arena, "%.*s/%.*s", TEXT_OF(policy), TEXT_OF(doc_bytes(&key))),
+            &at_key);
+        require_expression(validation->issues, annotation, "valueExpression", &element);
+        if (tree_text(annotation, "valueExpression").size > VALUE_EXPRESSION_MAX) {
+            issues_required(validation->issues, &at_value, "must not exceed 5120 bytes in length");
+        }
+        if (places_first(&keys, doc_bytes(&key)) < i) {
+            issues_duplicate(validation->issues, &at_key, &key);
+        }
+    }
+}
+
+void checked_validating_policy(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char detail[] = "validations or auditAnnotations must contain at least one item";
+    const struct doc *annotations = tree_at(value, "auditAnnotations");
+    struct location at_validations = location_field(at, "validations");
+    struct location at_annotations = location_field(at, "auditAnnotations");
+
+    if (tree_count(tree_at(value, "validations")) == 0 && tree_count(annotations) == 0) {
+        issues_required(validation->issues, &at_validations, detail);
+        issues_required(validation->issues, &at_annotations, detail);
+    }
+    check_annotations(validation, annotations, &at_annotations);
+}
+
+void checked_validation_actions(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const actions[] = {"Audit", "Deny", "Warn", NULL};
+    const struct doc deny = doc_text("Deny"), warn = doc_text("Warn");
+    struct places seen = places_make(&validation->tree, tree_count(value));
+
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        places_add(&seen, doc_bytes(&value->elements[i]), i);
+    }
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        struct location element = location_index(at, i);
+        struct bytes action = doc_bytes(&value->elements[i]);
+
+        if (!schema_list_has(actions, action)) {
+            issues_unsupported(validation->issues, &element, action, actions);
+        }
+        if (places_first(&seen, action) < i) {
+            issues_duplicate(validation->issues, &element, &value->elements[i]);
+        }
+    }
+    if (tree_has(value, &deny) && tree_has(value, &warn)) {
+        issues_invalid(validation->issues, at, value,
+            "must not contain both Deny and Warn (repeating the same validation failure "
+            "information in the API response and headers serves no purpose)");
+    }
+    if (tree_count(value) == 0) {
+        issues_required(validation->issues, at, "at least one validation action is required");
+    }
+}
+
+/* -- Mutations --------------------------------------------------------------------------------- */
+
+void checked_policy_mutation(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const types[] = {"ApplyConfiguration", "JSONPatch"};
+    static const char *const fields[] = {"applyConfiguration", "jsonPatch"};
+
+    for (size_t i = 0; i < 2; i++) {
+        struct location own = location_field(at, fields[i]);
+        struct location other = location_field(at, fields[1 - i]);
+        struct location expression = location_field(&own, "expression");
+        const struct doc *patch = tree_at(value, fields[i]);
+        char detail[64];
+
+        if (!text_is(tree_text(value, "patchType"), types[i])) {
+            continue;
+        }
+        if (patch == NULL) {
+            (void)snprintf(
+                detail, sizeof detail, "must be specified when patchType is %s", types[i]);
+            issues_required(validation->issues, &own, detail);
+        } else if (text_trim(tree_text(patch, "expression")).size == 0) {
+            issues_required(validation->issues, &expression, "");
+        }
+        if (tree_at(value, fields[1 - i]) != NULL) {
+            (void)snprintf(
+                detail, sizeof detail, "must not be specified when patchType is %s", types[i]);
+            issues_invalid_text(validation->issues, &other,
+                bytes_of_string(i == 0 ? "{jsonPatch}" : "{applyConfiguration}"), detail);
+        }
+    }
+}
+
+void checked_mutating_policy(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location mutations = location_field(at, "mutations");
+
+    forbid_deletions(validation->issues, value, "matchConstraints", at);
+    if (tree_count(tree_at(value, "mutations")) == 0) {
+        issues_required(validation->issues, &mutations, "mutations must contain at least one item");
+    }
+}
+
+void checked_mutating_binding(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    forbid_deletions(validation->issues, value, "matchResources", at);
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/dynamic/admission_chain.h"
+
+#include "state/level.h"
+
+bool admission_chain_has_rules(const struct view *view)
+{
+    /* With its terminating zero, the group is the prefix of its keys. */
+    const struct bytes prefix = bytes_of(ADMISSION_GROUP, sizeof ADMISSION_GROUP);
+    struct object_map_cursor cursor;
+    const struct object *first;
+    struct bytes key;
+
+    object_map_seek(&cursor, view_map(view), prefix);
+    first = object_map_next(&cursor);
+    key = first == NULL ? bytes_of(NULL, 0) : object_key_encoded(first);
+    return key.size > prefix.size && memcmp(key.base, prefix.base, prefix.size) == 0;
+}
+
+/* A broken rule must never keep anybody from repairing or suspending it. */
+static bool is_exempt(const struct schema_kind *resource)
+{
+    return strcmp(resource->group, ADMISSION_GROUP) == 0 ||
+           strcmp(resource->group, LEVEL_GROUP) == 0;
+}
+
+void admission_chain_init(
+    struct admission_chain *chain, struct writing *writing, const struct admission_request *request)
+{
+    const struct admission_caller *caller = &writing->source.caller;
+
+    *chain = (struct admission_chain){.writing = writing, .request = *request};
+    if (caller->user.size > 0 && !is_exempt(request->resource)) {
+        writing->is_admitted = true;
+        chain->is_active = !caller->is_admitted && admission_chain_has_rules(writing->source.view);
+    }
+}
+
+static enum err conclude(struct admission_chain *chain, enum err err)
+{
+    chain->writing->is_denied = err == ERR_FORBIDDEN;
+    return chain->writing->tree.err != ERR_OK ? chain->writing->tree.err : err;
+}
+
+static enum err mutate_round(struct admission_chain *chain)
+{
+    enum err err = ERR_OK;
+
+    return conclude(chain, err);
+}
+
+/* Built-in mutation also applies to what the first round added, such as a sidecar. */
+static enum err fill_again(
+    struct admission_chain *chain, admission_chain_fill_fn on_fill, void *data)
+{
+    struct doc before;
+    enum err err = doc_copy(chain->request.object, chain->writing->source.arena, &before);
+
+    if (err == ERR_OK) {
+        err = on_fill(data);
+    }
+    if (err == ERR_OK && !doc_is_equal(&before, chain->request.object)) {
+        chain->changes++;
+    }
+    chain->subject.resource = NULL;
+    return err;
+}
+
+enum err admission_chain_mutate(
+    struct admission_chain *chain, admission_chain_fill_fn on_fill, void *data)
+{
+    enum err err = chain->is_active ? mutate_round(chain) : ERR_OK;
+
+    if (err != ERR_OK || chain->changes == 0) {
+        return err;
+    }
+    chain->round = 1;
+    if (on_fill != NULL) {
+        err = fill_again(chain, on_fill, data);
+    }
+    return err == ERR_OK ? mutate_round(chain) : err;
+}
+
+enum err admission_chain_validate(struct admission_chain *chain)
+{
+    enum err err = ERR_OK;
+
+    if (!chain->is_active) {
+        return ERR_OK;
+    }
+    chain->subject.resource = NULL; /* The server has completed the object since. */
+    for (struct admission_mutation *mutation = chain->first_mutation; mutation != NULL;
+         mutation = mutation->next) {
+        mutation->name = chain->request.name;
+    }
+    return conclude(chain, err);
+}

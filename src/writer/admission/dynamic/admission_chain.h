@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Dynamic admission of one request: the policies and webhooks that the view holds, in their order.
+ *
+ *   mutating policies ──▶ mutating webhooks ──▶ once more if any changed the object
+ *   validating policies ──▶ validating webhooks
+ *
+ * writing.c runs the built-in steps before, between and after the two phases.
+ *
+ * Owner    the caller's storage; all results belong to the arena of the writing.
+ * Thread   any but the core thread, because the first use of a rule compiles it.
+ * Errors   ERR_FORBIDDEN: writing->failure says why. ERR_PENDING: a webhook has yet to respond.
+ *          ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT.
+ */
+#ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_CHAIN_H
+#define WRITER_ADMISSION_DYNAMIC_ADMISSION_CHAIN_H
+
+#include "writer/writing.h"
+
+/* The request as a rule sees it, in the version that the rule matched. */
+struct admission_subject {
+    const struct schema_kind *resource;
+    const struct schema_kind *kind; /* Of the objects; NULL for the options of a CONNECT. */
+    struct doc object, old;         /* With apiVersion and kind, Secrets decrypted; or null. */
+    struct doc request;             /* An AdmissionRequest without uid, object and oldObject. */
+};
+
+struct admission_invocation;
+
+struct admission_chain {
+    struct writing *writing;
+    struct admission_request request;
+    bool is_active;   /* The request is not exempt, and the view has rules. */
+    unsigned round;   /* Of mutation: 0, or 1 during reinvocation. */
+    uint32_t changes; /* How often the object has been changed. */
+    /* Private. */
+    struct admission_invocation *invocations;
+    struct admission_subject subject; /* The last one; no resource: there is none. */
+    struct admission_mutation *first_mutation;
+    struct doc namespace;
+    bool has_namespace;
+};
+
+/* Built-in mutation of request.object, which runs again before the second round. */
+typedef enum err (*admission_chain_fill_fn)(void *data);
+
+/* Whether the view has any policy, binding or webhook configuration. */
+bool admission_chain_has_rules(const struct view *view);
+
+/* Unless the request is exempt, the command guards the rules from here on. */
+void admission_chain_init(struct admission_chain *chain, struct writing *writing,
+    const struct admission_request *request);
+
+/* The two phases; they do nothing unless the chain is active. `on_fill` may be NULL. */
+MUST_USE enum err admission_chain_mutate(
+    struct admission_chain *chain, admission_chain_fill_fn on_fill, void *data);
+MUST_USE enum err admission_chain_validate(struct admission_chain *chain);
+
+/* -- For policies and webhooks (admission_chain_rule.c, admission_chain_subject.c) --------------
+ */
+
+/* Walk the objects of a resource of ADMISSION_GROUP, in the order of their names. */
+void admission_chain_list(
+    const struct view *view, const char *resource, struct view_list *out_list);
+
+/* Whether the policy or webhook configuration `rule` is suspended. Call it for a rule that matches:
+ * the request gets a warning and an audit annotation. */
+bool admission_chain_is_suspended(struct admission_chain *chain, const struct object *rule);
+
+/* Whether a mutating rule runs in this round: in the second only if admission_chain_note_call() was
+ * called for it and the object has changed since. The two pointers identify it. */
+bool admission_chain_is_due(
+    const struct admission_chain *chain, const void *rule, const void *part);
+
+/* A rule with reinvocationPolicy IfNeeded has run, and its changes have been applied. */
+void admission_chain_note_call(struct admission_chain *chain, const void *rule, const void *part);
+
+/* The request in the version `resource`, as admission_match_test() returned it. */
+MUST_USE enum err admission_chain_subject(struct admission_chain *chain,
+    const struct schema_kind *resource, struct admission_subject *out_subject);
+
+/* The Namespace that the request is in; null if there is none. */
+MUST_USE enum err admission_chain_namespace(
+    struct admission_chain *chain, const struct doc **out_namespace);
+
+/* Make `patched`, a changed subject->object, the object of the request: decode it, apply defaults,
+ * convert it back, and report the paths that `by` changed. ERR_MALFORMED, with `error`: it is no
+ * object of its kind, or changes what must stay. */
+MUST_USE enum err admission_chain_replace(struct admission_chain *chain,
+    const struct admission_subject *subject, const struct doc *patched, bool is_webhook,
+    struct bytes by, struct error *error);
+
+void admission_chain_warn(struct admission_chain *chain, struct bytes text);
+
+/* Add an audit annotation. A key keeps its first value. Both texts must outlive the arena's use. */
+void admission_chain_annotate(struct admission_chain *chain, struct bytes key, struct bytes value);
+
+#endif

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What policies and webhooks have in common: suspension, reinvocation, warnings, annotations. */
+#include "writer/admission/dynamic/admission_chain.h"
+
+#include "base/check.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "state/level.h"
+#include "state/object_doc.h"
+
+struct admission_invocation {
+    const void *rule, *part;
+    uint32_t changes; /* Of the chain, after the call. */
+    struct admission_invocation *next;
+};
+
+static void list_resource(
+    const struct view *view, const char *group, const char *resource, struct view_list *out_list)
+{
+    struct object_key_range range;
+    enum err err = object_key_range_of(
+        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+
+    CHECK(err == ERR_OK);
+    err = view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0);
+    CHECK(err == ERR_OK);
+}
+
+void admission_chain_list(const struct view *view, const char *resource, struct view_list *out_list)
+{
+    list_resource(view, ADMISSION_GROUP, resource, out_list);
+}
+
+/* Times in the form of RFC 3339, in UTC, compare as their texts do. */
+static bool covers(const struct doc *suspension, const struct object_key *rule, struct bytes now)
+{
+    struct bytes name = tree_text(suspension, "rule"), resource = tree_text(suspension, "resource");
+
+    return (text_is(name, "*") || bytes_are_equal(name, rule->name)) &&
+           (resource.size == 0 || bytes_are_equal(resource, rule->resource)) &&
+           bytes_compare(now, tree_text(suspension, "expirationTimestamp")) < 0;
+}
+
+static void report_suspension(
+    struct admission_chain *chain, const struct doc *suspension, const struct object_key *rule)
+{
+    struct arena *arena = chain->writing->source.arena;
+    struct admission_report *report = chain->writing->source.report;
+    struct bytes key = text_format(
+        arena, "suspended.reckon.dev/%.*s/%.*s", TEXT_OF(rule->resource), TEXT_OF(rule->name));
+    struct bytes text = text_format(arena, "suspended until %.*s: %.*s",
+        TEXT_OF(tree_text(suspension, "expirationTimestamp")),
+        TEXT_OF(tree_text(suspension, "reason")));
+
+    if (report == NULL || doc_get(&report->annotations, key) == NULL) {
+        admission_chain_annotate(chain, key, text);
+        admission_chain_warn(
+            chain, text_format(arena, "skipped %.*s/%.*s, which is %.*s", TEXT_OF(rule->resource),
+                       TEXT_OF(rule->name), TEXT_OF(text)));
+    }
+}
+
+bool admission_chain_is_suspended(struct admission_chain *chain, const struct object *rule)
+{
+    struct writing *writing = chain->writing;
+    const struct object *object;
+    struct object_key key;
+    struct view_list list;
+
+    if (object_key_decode(object_key_encoded(rule), &key) != ERR_OK) {
+        return false;
+    }
+    list_resource(writing->source.view, LEVEL_GROUP, ADMISSION_SUSPENSIONS, &list);
+    while (writing->tree.err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct doc suspension;
+
+        writing->tree.err = object_doc_of(
+            object, builtin_kind(KIND_ADMISSION_SUSPENSION), 0, writing->source.arena, &suspension);
+        if (writing->tree.err == ERR_OK && covers(&suspension, &key, writing->now)) {
+            report_suspension(chain, &suspension, &key);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool admission_chain_is_due(const struct admission_chain *chain, const void *rule, const void *part)
+{
+    for (const struct admission_invocation *invocation = chain->invocations;
+         chain->round > 0 && invocation != NULL; invocation = invocation->next) {
+        if (invocation->rule == rule && invocation->part == part) {
+            return invocation->changes < chain->changes;
+        }
+    }
+    return chain->round == 0;
+}
+
+void admission_chain_note_call(struct admission_chain *chain, const void *rule, const void *part)
+{
+    struct admission_invocation *invocation =
+        arena_alloc(chain->writing->source.arena, sizeof *invocation);
+
+    if (invocation == NULL) {
+        chain->writing->tree.err = ERR_NO_MEMORY;
+        return;
+    }
+    *invocation = (struct admission_invocation){
+        .rule = rule, .part = part, .changes = chain->changes, .next = chain->invocations};
+    chain->invocations = invocation;
+}
+
+void admission_chain_warn(struct admission_chain *chain, struct bytes text)
+{
+    const struct writing_source *source = &chain->writing->source;
+
+    if (source->caller.on_warning != NULL) {
+        source->caller.on_warning(source->data, text);
+    }
+}
+
+void admission_chain_annotate(struct admission_chain *chain, struct bytes key, struct bytes value)
+{
+    struct admission_report *report = chain->writing->source.report;
+
+    if (report == NULL || doc_get(&report->annotations, key) != NULL) {
+        return;
+    }
+    if (report->annotations.type != DOC_OBJECT) {
+        report->annotations = doc_object();
+    }
+    tree_set_bytes(&chain->writing->tree, &report->annotations, key, doc_string(value));
+}

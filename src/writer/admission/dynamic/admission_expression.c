@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/dynamic/admission_expression.h"
+
+#include "base/text.h"
+#include "writer/admission/dynamic/admission_authorizer.h"
+#include "writer/admission/dynamic/admission_types.h"
+
+enum slot { OBJECT, OLD_OBJECT, REQUEST, NAMESPACE, PARAMS, AUTHORIZER, REQUEST_RESOURCE, NAMED };
+
+enum {
+    SCOPE_MEMORY_MAX = 64 << 20,
+    DEPTH_MAX = 2 * CEL_DEPTH_MAX, /* Of an expression and the variables that it is evaluating. */
+    DOC_STEPS_MAX = 1000000
+};
+
+/* -- Compiling --------------------------------------------------------------------------------- */
+
+enum err admission_environment_init(struct admission_environment *environment,
+    const struct cel_type *object, const struct cel_type *params, size_t variables_max,
+    struct arena *arena)
+{
+    struct cel_variable *all = arena_alloc_array(arena, NAMED + variables_max, sizeof *all);
+
+    if (all == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    all[OBJECT] = (struct cel_variable){"object", object};
+    all[OLD_OBJECT] = (struct cel_variable){"oldObject", object};
+    all[REQUEST] = (struct cel_variable){"request", &admission_types_request};
+    all[NAMESPACE] = (struct cel_variable){"namespaceObject", &admission_types_namespace};
+    all[PARAMS] = (struct cel_variable){params != NULL ? "params" : "", params};
+    all[AUTHORIZER] = (struct cel_variable){"", cel_type_of(CEL_AUTHORIZER)};
+    all[REQUEST_RESOURCE] = (struct cel_variable){"", cel_type_of(CEL_RESOURCE_CHECK)};
+    *environment = (struct admission_environment){.arena = arena, .variables = all, .count = NAMED};
+    return ERR_OK;
+}
+
+void admission_environment_add(struct admission_environment *environment, struct bytes name,
+    const struct admission_expression *expression)
+{
+    struct bytes qualified = text_format(environment->arena, "variables.%.*s", TEXT_OF(name));
+    const struct cel_type *type =
+        expression->program != NULL ? cel_program_type(expression->program) : cel_type_of(CEL_DYN);
+
+    /* As in Kubernetes, a variable keeps the type of an object only at run time. */
+    environment->variables[environment->count++] =
+        (struct cel_variable){.name = qualified.size > 0 ? (const char *)qualified.base : "",
+            .type = type->kind == CEL_OBJECT ? cel_type_of(CEL_DYN) : type};
+}
+
+static bool has_type(const struct cel_type *type, enum admission_result result)
+{
+    switch (result) {
+    case ADMISSION_RESULT_BOOL:
+        return type->kind == CEL_BOOL;
+    case ADMISSION_RESULT_MESSAGE:
+        return type->kind == CEL_STRING;
+    case ADMISSION_RESULT_ANNOTATION:
+        return type->kind == CEL_STRING || type->kind == CEL_NULL;
+    case ADMISSION_RESULT_OBJECT:
+        return type == &admission_types_object;
+    case ADMISSION_RESULT_PATCH:
+        return type->kind == CEL_LIST && type->element == &admission_types_patch;
+    default:
+        return true;
+    }
+}
+
+/* cel-go quotes the line of an error and points at its column. */
+static struct bytes explain(struct arena *arena, struct bytes source, const struct error *error)
+{
+    static const char prefix[] = "ERROR: <input>:";
+    struct bytes rest = bytes_of_string(error->text), number, text = {0};
+    uint64_t line = 0, column = 0;
+    uint8_t *dots;
+
+    if (text_begins(rest, prefix)) {
+        rest = bytes_of(rest.base + strlen(prefix), rest.size - strlen(prefix));
+        (void)(text_next(&rest, ':', &number) && text_read_uint(number, &line) &&
+               text_next(&rest, ':', &number) && text_read_uint(number, &column));
+    }
+    while (line > 0 && text_next(&source, '\n', &text)) {
+        line--;
+    }
+    dots = column == 0 ? NULL : arena_alloc_text(arena, column);
+    if (dots == NULL) {
+        return text_format(arena, "compilation failed: %s", error->text);
+    }
+    memset(dots, '.', column - 1);
+    return text_format(arena, "compilation failed: %s\n | %.*s\n | %.*s^", error->text,
+        TEXT_OF(text), (int)column - 1, dots);
+}
+
+void admission_expression_init(struct admission_expression *expression,
+    struct admission_environment *environment, struct bytes source, enum admission_result result)
+{
+    static const char *const expected[] = {
+        "", "bool", "string", "one of [string null_type]", "Object", "list(JSONPatch)"};
+    const struct cel_environment cel = {.variables = environment->variables,
+        .count = environment->count,
+        .find_type = environment->has_initializers ? admission_types_find : NULL};
+    bool has_authorizer = result != ADMISSION_RESULT_MESSAGE;
+    char type[CEL_TYPE_TEXT_MAX];
+    struct error error;
+
+    *expression = (struct admission_expression){.source = source};
+    environment->variables[AUTHORIZER].name = has_authorizer ? "authorizer" : "";
+    environment->variables[REQUEST_RESOURCE].name =
+        has_authorizer ? "authorizer.requestResource" : "";
+    if (cel_compile(source, &cel, &expression->program, &error) != ERR_OK) {
+        expression->failure = explain(environment->arena, source, &error);
+    } else if (!has_type(cel_program_type(expression->program), result)) {
+        cel_type_write(cel_program_type(expression->program), type);
+        expression->failure = text_format(
+            environment->arena, "must evaluate to %s but got %s", expected[result], type);
+        cel_program_destroy(&expression->program);
+    }
+}
+
+void admission_expression_deinit(struct admission_expression *expression)
+{
+    cel_program_destroy(&expression->program);
+}
+
+void admission_expression_check(
+    const struct admission_expression *expression, const struct location *at, struct issues *issues)
+{
+    if (expression->program == NULL && text_trim(expression->source).size > 0) {
+        issues_invalid_text(issues, at, expression->source,
+            expression->failure.size > 0 ? (const char *)expression->failure.base : "");
+    }
+}
+
+/* -- Evaluating -------------------------------------------------------------------------------- */
+
+static enum err run(const struct admission_expression *expression, struct admission_scope *scope,
+    struct cel_value *out_value, struct error *error);
+
+static struct cel_value read_named(
+    struct admission_scope *scope, struct cel_context *context, size_t index)
+{
+    const struct admission_expression *expression = &scope->variables[index];
+    struct bytes name = tree_text(&scope->variable_list->elements[index], "name");
+    struct cel_value *value = &scope->values[index];
+    struct error error;
+
+    if (value->kind != CEL_DYN) {
+        return *value;
+    }
+    if (expression->program == NULL) {
+        *value = cel_text(CEL_ERROR,
+            text_format(&scope->arena, "composited variable \"%.*s\" fails to compile: %.*s",
+                TEXT_OF(name), TEXT_OF(expression->failure)));
+    } else if (run(expression, scope, value, &error) != ERR_OK) {
+        *value = cel_text(CEL_ERROR,
+            text_format(&scope->arena, "composited variable \"%.*s\" fails to evaluate: %s",
+                TEXT_OF(name), error.text));
+    }
+    context->pins++;
+    return scope->is_over_budget ? cel_abort(context, ERR_QUOTA, "cost budget exceeded") : *value;
+}
+
+static struct cel_value read_authorizer(
+    const struct admission_scope *scope, struct cel_context *context, bool has_resource)
+{
+    const struct admission_request *request = &scope->chain->request;
+    struct cel_access access = {0};
+
+    if (has_resource) {
+        access.group = bytes_of_string(request->resource->group);
+        access.resource = bytes_of_string(request->resource->plural);
+        access.subresource = tree_text(&scope->subject->request, "subResource");
+        access.namespace = tree_text(&scope->subject->request, "namespace");
+        access.name = request->name;
+    }
+    return cel_opaque(
+        context, has_resource ? CEL_RESOURCE_CHECK : CEL_AUTHORIZER, &access, sizeof access);
+}
+
+static struct cel_value read_variable(void *data, struct cel_context *context, size_t index)
+{
+    struct admission_scope *scope = data;
+    const struct admission_subject *subject = scope->subject;
+    const struct doc *docs[] = {
+        &subject->object, &subject->old, &subject->request, NULL, scope->params};
+
+    if (index >= NAMED) {
+        return read_named(scope, context, index - NAMED);
+    }
+    if (index >= AUTHORIZER) {
+        return read_authorizer(scope, context, index == REQUEST_RESOURCE);
+    }
+    if (index == NAMESPACE && admission_chain_namespace(scope->chain, &docs[index]) != ERR_OK) {
+        return cel_error("the namespace cannot be read");
+    }
+    return docs[index] == NULL ? (struct cel_value){.kind = CEL_NULL}
+                               : cel_value_of_doc(context, docs[index], cel_type_of(CEL_DYN));
+}
+
+static bool is_allowed(void *data, const struct cel_access *access)
+{
+    const struct admission_scope *scope = data;
+
+    return admission_authorizer_allows(scope->chain->writing, access);
+}
+
+static enum err run(const struct admission_expression *expression, struct admission_scope *scope,
+    struct cel_value *out_value, struct error *error)
+{
+    const struct cel_host host = {.read = read_variable, .is_allowed = is_allowed, .data = scope};
+    struct cel_evaluation evaluation = {
+        .host = &host, .arena = &scope->arena, .cost_max = CEL_COST_MAX};
+    uint32_t depth = cel_program_depth(expression->program);
+    enum err err;
+
+    if (scope->depth + depth > DEPTH_MAX) {
+        return error_set(
+            error, ERR_TOO_DEEP, "variables are nested more than %d levels deep", DEPTH_MAX);
+    }
+    scope->depth += depth;
+    err = cel_evaluate(expression->program, &evaluation, out_value, error);
+    scope->depth -= depth;
+    /* Work that the cost does not count must also come to an end. */
+    evaluation.cost = err == ERR_QUOTA ? CEL_COST_MAX : evaluation.cost;
+    scope->is_over_budget = scope->is_over_budget || evaluation.cost > scope->budget;
+    scope->budget -= scope->is_over_budget ? scope->budget : evaluation.cost;
+    return err;
+}
+
+static bool begin(struct admission_scope *scope)
+{
+    size_t count = tree_count(scope->variable_list);
+
+    if (scope->arena.size_max == 0) {
+        arena_init(&scope->arena, SCOPE_MEMORY_MAX);
+    }
+    if (scope->values == NULL && count > 0) {
+        scope->values = arena_alloc_array(&scope->arena, count, sizeof *scope->values);
+        for (size_t i = 0; scope->values != NULL && i < count; i++) {
+            scope->values[i] = (struct cel_value){.kind = CEL_DYN};
+        }
+    }
+    return scope->values != NULL || count == 0;
+}
+
+void admission_scope_deinit(struct admission_scope *scope)
+{
+    arena_deinit(&scope->arena);
+    scope->values = NULL;
+}
+
+enum err admission_expression_evaluate(const struct admission_expression *expression,
+    struct admission_scope *scope, struct cel_value *out_value, struct bytes *out_why)
+{
+    struct arena *arena = scope->chain->writing->source.arena;
+    struct error error;
+    enum err err;
+
+    if (expression->program == NULL) {
+        *out_why = text_format(arena, "compilation error: %.*s", TEXT_OF(expression->failure));
+        return ERR_INVALID;
+    }
+    err = begin(scope) ? run(expression, scope, out_value, &error)
+                       : error_set(&error, ERR_NO_MEMORY, "out of memory");
+    if (scope->is_over_budget) {
+        *out_why = bytes_of_string("validation failed due to running out of cost budget, no "
+                                   "further validation rules will be run");
+    } else if (err != ERR_OK) {
+        *out_why = text_format(arena, "expression '%.*s' resulted in error: %s",
+            TEXT_OF(expression->source), error.text);
+    }
+    return err != ERR_OK || scope->is_over_budget ? ERR_INVALID : ERR_OK;
+}
+
+enum err admission_expression_evaluate_doc(const struct admission_expression *expression,
+    struct admission_scope *scope, struct doc *out_doc, struct bytes *out_why)
+{
+    struct arena *arena = scope->chain->writing->source.arena;
+    struct cel_context context = {.arena = &scope->arena, .steps_left = DOC_STEPS_MAX};
+    struct cel_value value;
+    struct doc doc;
+    enum err err = admission_expression_evaluate(expression, scope, &value, out_why);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = cel_value_to_doc(&context, value, &doc);
+    if (err == ERR_OK) {
+        err = doc_copy(&doc, arena, out_doc);
+    }
+    if (err != ERR_OK) {
+        *out_why = text_format(arena, "the result of expression '%.*s' has no JSON form: %s",
+            TEXT_OF(expression->source), err_text(err));
+    }
+    return err == ERR_OK ? ERR_OK : ERR_INVALID;
+}

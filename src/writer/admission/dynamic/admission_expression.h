@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * One CEL expression of a policy or webhook, with the variables that admission gives it.
+ *
+ * Owner    init/deinit; an expression borrows its source and the arena of its environment.
+ * Thread   any; a compiled expression is immutable.
+ * Limit    CEL_COST_MAX for each evaluation, and the budget of the scope for all of them.
+ */
+#ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_EXPRESSION_H
+#define WRITER_ADMISSION_DYNAMIC_ADMISSION_EXPRESSION_H
+
+#include "cel/cel.h"
+#include "writer/admission/dynamic/admission_chain.h"
+
+enum admission_result {
+    ADMISSION_RESULT_ANY,
+    ADMISSION_RESULT_BOOL,
+    ADMISSION_RESULT_MESSAGE,    /* A string; the expression has no authorizer. */
+    ADMISSION_RESULT_ANNOTATION, /* A string or null. */
+    ADMISSION_RESULT_OBJECT,
+    ADMISSION_RESULT_PATCH
+};
+
+/* What expressions are compiled with. */
+struct admission_environment {
+    struct arena *arena;
+    struct cel_variable *variables;
+    size_t count;
+    bool has_initializers;
+};
+
+struct admission_expression {
+    struct bytes source;
+    struct cel_program *program; /* NULL if it did not compile. */
+    struct bytes failure;        /* Then: why. */
+};
+
+/* `params` is NULL if there are none. There is room for `variables_max` named expressions.
+ * ERR_NO_MEMORY. */
+MUST_USE enum err admission_environment_init(struct admission_environment *environment,
+    const struct cel_type *object, const struct cel_type *params, size_t variables_max,
+    struct arena *arena);
+
+/* Let later expressions read `expression` as `variables.NAME`. */
+void admission_environment_add(struct admission_environment *environment, struct bytes name,
+    const struct admission_expression *expression);
+
+void admission_expression_init(struct admission_expression *expression,
+    struct admission_environment *environment, struct bytes source, enum admission_result result);
+
+void admission_expression_deinit(struct admission_expression *expression);
+
+/* Add an issue if the expression is not blank and did not compile. `at` is its field. */
+void admission_expression_check(const struct admission_expression *expression,
+    const struct location *at, struct issues *issues);
+
+/* What expressions are evaluated in: one rule, with one binding and parameter object. The caller
+ * sets the public fields and zeroes the rest. */
+struct admission_scope {
+    struct admission_chain *chain;
+    const struct admission_subject *subject;
+    const struct doc *params; /* May be NULL. */
+    /* Those that were added to the environment, in order, and their list in the policy. */
+    const struct admission_expression *variables;
+    const struct doc *variable_list;
+    uint64_t budget; /* Cost that is left. */
+    bool is_over_budget;
+    /* Private. */
+    struct arena arena;
+    struct cel_value *values; /* Of the variables; CEL_DYN until one is evaluated. */
+    uint32_t depth;
+};
+
+void admission_scope_deinit(struct admission_scope *scope);
+
+/* The value lives as long as the scope. ERR_INVALID: `out_why`, in the arena of the writing, has
+ * Kubernetes' words for the failure. */
+MUST_USE enum err admission_expression_evaluate(const struct admission_expression *expression,
+    struct admission_scope *scope, struct cel_value *out_value, struct bytes *out_why);
+
+/* The same for a result that is needed as a document, which belongs to the arena of the writing. */
+MUST_USE enum err admission_expression_evaluate_doc(const struct admission_expression *expression,
+    struct admission_scope *scope, struct doc *out_doc, struct bytes *out_why);
+
+#endif

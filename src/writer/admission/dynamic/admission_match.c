@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/dynamic/admission_match.h"
+
+#include "base/text.h"
+#include "schema/builtin.h"
+
+static enum err read_selector(
+    const struct doc *selector, struct arena *arena, struct label_selector *out_selector)
+{
+    *out_selector = (struct label_selector){0};
+    return selector == NULL ? ERR_OK : label_selector_read(selector, arena, out_selector);
+}
+
+enum err admission_match_read(const struct doc *source, bool is_webhook, struct arena *arena,
+    struct admission_match *out_match)
+{
+    struct admission_match match = {
+        .rules = is_webhook ? tree_at(source, "rules") : tree_at(source, "resourceRules"),
+        .excluded = tree_at(source, "excludeResourceRules"),
+        .is_equivalent = !text_is(tree_text(source, "matchPolicy"), "Exact")};
+    enum err err = read_selector(tree_at(source, "namespaceSelector"), arena, &match.namespaces);
+
+    match.is_unrestricted = !is_webhook && tree_count(match.rules) == 0;
+    if (err == ERR_OK) {
+        err = read_selector(tree_at(source, "objectSelector"), arena, &match.objects);
+    }
+    if (err == ERR_OK) {
+        *out_match = match;
+    }
+    return err;
+}
+
+/* -- Rules ------------------------------------------------------------------------------------- */
+
+static bool is_word_or_any(struct bytes pattern, const char *word)
+{
+    return text_is(pattern, "*") || text_is(pattern, word);
+}
+
+static bool has_word(const struct doc *patterns, const char *word)
+{
+    for (uint32_t i = 0; i < tree_count(patterns); i++) {
+        if (is_word_or_any(doc_bytes(&patterns->elements[i]), word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_resource(const struct doc *patterns, const struct admission_request *request)
+{
+    for (uint32_t i = 0; i < tree_count(patterns); i++) {
+        struct bytes subresource = doc_bytes(&patterns->elements[i]), resource;
+
+        if (text_next(&subresource, '/', &resource) &&
+            is_word_or_any(resource, request->resource->plural) &&
+            is_word_or_any(
+                subresource, request->subresource != NULL ? request->subresource->name : "")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* All of a rule except its groups and versions. */
+static bool fits(const struct doc *rule, const struct admission_request *request)
+{
+    static const char *const operations[] = {"CREATE", "UPDATE", "DELETE", "CONNECT"};
+    const struct doc *names = tree_at(rule, "resourceNames");
+    const struct doc name = doc_string(request->name);
+
+    return has_resource(tree_at(rule, "resources"), request) &&
+           has_word(tree_at(rule, "operations"), operations[request->operation]) &&
+           !text_is(tree_text(rule, "scope"),
+               request->resource->is_namespaced ? "Cluster" : "Namespaced") &&
+           (tree_count(names) == 0 || tree_has(names, &name));
+}
+
+static bool names_version(const struct doc *rule, const struct schema_kind *kind)
+{
+    return has_word(tree_at(rule, "apiGroups"), kind->group) &&
+           has_word(tree_at(rule, "apiVersions"), kind->version);
+}
+
+/* Another version of the same objects that `rule` names; NULL if there is none. */
+static const struct schema_kind *find_equivalent(
+    const struct schema_kind *resource, const struct doc *rule)
+{
+    const struct schema_custom *custom = resource->custom;
+    size_t count = custom != NULL ? custom->version_count : 0;
+    const struct schema_kind *kinds = custom != NULL ? custom->versions : schema_kinds(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (kinds[i].builtin == resource->builtin && names_version(rule, &kinds[i])) {
+            return &kinds[i];
+        }
+    }
+    return NULL;
+}
+
+/* An exact match of any rule is preferred. */
+static const struct schema_kind *find_version(
+    const struct admission_chain *chain, const struct doc *rules, bool is_equivalent)
+{
+    const struct schema_kind *equivalent = NULL;
+
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        if (!fits(&rules->elements[i], &chain->request)) {
+            continue;
+        }
+        if (names_version(&rules->elements[i], chain->request.resource)) {
+            return chain->request.resource;
+        }
+        if (is_equivalent && equivalent == NULL) {
+            equivalent = find_equivalent(chain->request.resource, &rules->elements[i]);
+        }
+    }
+    return equivalent;
+}
+
+/* -- Selectors --------------------------------------------------------------------------------- */
+
+/* The options of a CONNECT have no metadata, and match only an empty selector. */
+static bool selects(const struct label_selector *selector, const struct doc *object)
+{
+    return tree_at(object, "metadata") != NULL &&
+           label_selector_matches(selector, tree_at(object, "metadata.labels"));
+}
+
+static enum err select_namespace(
+    const struct label_selector *selector, struct admission_chain *chain, bool *out_is_match)
+{
+    const struct admission_request *request = &chain->request;
+    const struct doc *namespace =
+        request->object != NULL && request->subresource == NULL ? request->object : request->old;
+    enum err err = ERR_OK;
+
+    if (selector->count == 0 ||
+        (!request->resource->is_namespaced && request->resource->builtin != KIND_NAMESPACE)) {
+        *out_is_match = true;
+        return ERR_OK;
+    }
+    if (request->resource->is_namespaced) {
+        err = admission_chain_namespace(chain, &namespace);
+    }
+    *out_is_match = label_selector_matches(selector, tree_at(namespace, "metadata.labels"));
+    return err;
+}
+
+enum err admission_match_test(const struct admission_match *match, struct admission_chain *chain,
+    const struct schema_kind **out_resource)
+{
+    const struct admission_request *request = &chain->request;
+    const struct schema_kind *resource =
+        match->is_unrestricted ? request->resource
+                               : find_version(chain, match->rules, match->is_equivalent);
+    bool is_match = resource != NULL &&
+                    find_version(chain, match->excluded, match->is_equivalent) == NULL &&
+                    (match->objects.count == 0 || selects(&match->objects, request->object) ||
+                        selects(&match->objects, request->old));
+    enum err err = is_match ? select_namespace(&match->namespaces, chain, &is_match) : ERR_OK;
+
+    *out_resource = is_match ? resource : NULL;
+    return err;
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The attributes of an admission request, and what dynamic admission reports about it.
+ *
+ * Owner    texts and documents are borrowed for the life of the writing.
+ */
+#ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_REQUEST_H
+#define WRITER_ADMISSION_DYNAMIC_ADMISSION_REQUEST_H
+
+#include "schema/removal.h"
+#include "schema/schema.h"
+
+#define ADMISSION_GROUP "admissionregistration.k8s.io"
+#define ADMISSION_SUSPENSIONS "admissionsuspensions" /* A resource of the group reckon.dev. */
+
+struct rbac_user; /* security/rbac.h */
+struct rbac_action;
+
+enum admission_operation {
+    ADMISSION_CREATE,
+    ADMISSION_UPDATE,
+    ADMISSION_DELETE,
+    ADMISSION_CONNECT
+};
+
+/* Who writes. Without a user it is the server itself, whose writes skip policies and webhooks. */
+struct admission_caller {
+    struct bytes user;
+    struct bytes uid;
+    const struct bytes *groups;
+    unsigned groups_count;
+    struct doc extra;                 /* An object of lists, or null. */
+    struct bytes field_manager;       /* The request's options; may be empty. */
+    struct bytes field_validation;    /* The same. */
+    const struct doc *delete_options; /* May be NULL. */
+    bool is_dry_run;
+    bool is_controller; /* Its updates are presented as the requests that Kubernetes would make. */
+    bool is_admitted; /* The request has passed writing_admit(); what it writes is only guarded. */
+    /* Both get writing_source.data. NULL: the RBAC rules of the view decide; warnings are dropped.
+     */
+    bool (*is_allowed)(void *data, const struct rbac_user *user, const struct rbac_action *action);
+    void (*on_warning)(void *data, struct bytes text);
+};
+
+struct admission_request {
+    enum admission_operation operation;
+    const struct schema_kind *resource;           /* As the URL names it. */
+    const struct schema_subresource *subresource; /* NULL: none. */
+    const struct schema_kind *kind;        /* Of the objects; NULL for the options of a CONNECT. */
+    struct bytes namespace;                /* Empty for a cluster-scoped resource. */
+    struct bytes name;                     /* Empty while it is yet to be generated. */
+    struct doc *object;                    /* Replaced by mutations; NULL for a DELETE. */
+    const struct doc *old;                 /* NULL for a CREATE or CONNECT. */
+    const struct removal_options *removal; /* Of a DELETE. */
+};
+
+/* One change of an object by a mutating policy or webhook. */
+struct admission_mutation {
+    bool is_webhook;
+    struct bytes by; /* The name of the policy or webhook. */
+    const struct schema_kind *resource;
+    struct bytes namespace, name; /* Of the object; a generated name is filled in. */
+    struct doc paths;             /* An array of JSON pointers (RFC 6901), without values. */
+    struct admission_mutation *next;
+};
+
+/* What belongs in the log with the command. A zeroed one is empty; the rest is in the arena. */
+struct admission_report {
+    struct doc annotations; /* Audit annotations: an object of strings, or null. */
+    struct admission_mutation *first_mutation, *last_mutation;
+};
+
+#endif

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/dynamic/admission_write.h"
+
+#include "base/text.h"
+#include "base/uuid.h"
+#include "schema/builtin.h"
+#include "state/object_heartbeat.h"
+#include "writer/metadata.h"
+
+static struct admission_request request_of(
+    enum admission_operation operation, const struct schema_kind *kind, const struct doc *object)
+{
+    const struct doc *metadata = tree_at(object, "metadata");
+
+    return (struct admission_request){.operation = operation,
+        .resource = kind,
+        .kind = kind,
+        .namespace = kind->is_namespaced ? tree_text(metadata, "namespace") : bytes_of(NULL, 0),
+        .name = tree_text(metadata, "name")};
+}
+
+static enum err run_both(struct admission_chain *chain)
+{
+    enum err err = admission_chain_mutate(chain, NULL, NULL);
+
+    return err == ERR_OK ? admission_chain_validate(chain) : err;
+}
+
+enum err writing_admit(struct writing *writing, const struct admission_request *request)
+{
+    struct admission_chain chain;
+
+    admission_chain_init(&chain, writing, request);
+    return run_both(&chain);
+}
+
+/* -- Creation ---------------------------------------------------------------------------------- */
+
+static enum err fill_again(void *admission)
+{
+    return admission_rules_fill(admission);
+}
+
+static void hide_identity(struct tree *tree, struct doc *object, bool is_named)
+{
+    struct doc metadata = tree_shallow(tree, tree_at(object, "metadata"));
+
+    (void)doc_object_remove(&metadata, bytes_of_string("uid"));
+    (void)doc_object_remove(&metadata, bytes_of_string("generation"));
+    (void)doc_object_remove(&metadata, bytes_of_string("creationTimestamp"));
+    if (!is_named) {
+        (void)doc_object_remove(&metadata, bytes_of_string("name"));
+    }
+    tree_set(tree, object, "metadata", metadata);
+}
+
+/* Give `object` what the server had decided in `before`. A rule may have named it. */
+static void restore_identity(
+    const struct admission *admission, const struct doc *before, struct doc *object)
+{
+    struct writing *writing = admission->writing;
+    const struct doc *from = tree_at(before, "metadata"), *now = tree_at(object, "metadata");
+    const struct doc *status = doc_get(before, bytes_of_string("status"));
+    struct bytes prefix = tree_text(now, "generateName");
+    uint8_t uid[UUID_SIZE] = {0};
+    struct metadata metadata = {.name = tree_text(now, "name"),
+        .namespace = tree_text(from, "namespace"),
+        .uid = uid,
+        .generation = tree_int(from, "generation"),
+        .created = tree_text(from, "creationTimestamp")};
+
+    (void)uuid_read(tree_text(from, "uid"), uid);
+    if (metadata.name.size == 0 && prefix.size > 0) {
+        metadata.name = bytes_are_equal(prefix, tree_text(from, "generateName"))
+                            ? tree_text(from, "name")
+                            : writing_name(writing, prefix);
+    }
+    metadata_set(&writing->tree, object, &metadata);
+    if (schema_subresource_find(admission->kind, bytes_of_string("status")) == NULL) {
+        return;
+    }
+    if (status != NULL) {
+        tree_set(&writing->tree, object, "status", *status);
+    } else {
+        (void)doc_object_remove(object, bytes_of_string("status"));
+    }
+}
+
+enum err admission_write_mutate_new(
+    struct admission_chain *chain, const struct admission *admission, bool is_named)
+{
+    struct writing *writing = admission->writing;
+    struct admission_request request =
+        request_of(ADMISSION_CREATE, admission->kind, admission->object);
+    struct admission again = *admission;
+    struct doc before;
+    enum err err = admission_rules_fill(admission);
+
+    request.object = admission->object;
+    admission_chain_init(chain, writing, &request);
+    if (err != ERR_OK || !chain->is_active) {
+        return err;
+    }
+    before = tree_shallow(&writing->tree, admission->object);
+    hide_identity(&writing->tree, admission->object, is_named);
+    chain->request.name = is_named ? request.name : bytes_of(NULL, 0);
+    err = admission_chain_mutate(chain, fill_again, &again);
+    restore_identity(admission, &before, admission->object);
+    chain->request.name = tree_text(tree_at(admission->object, "metadata"), "name");
+    return err != ERR_OK ? err : writing->tree.err;
+}
+
+/* -- Changes by controllers -------------------------------------------------------------------- */
+
+static bool is_beside_status(const struct doc_member *member, void *context)
+{
+    (void)context;
+    return !text_is(doc_key(member), "status");
+}
+
+static bool is_alike_beside_status(struct tree *tree, const struct doc *a, const struct doc *b)
+{
+    struct doc left = tree_filter(tree, a, is_beside_status, NULL);
+    struct doc right = tree_filter(tree, b, is_beside_status, NULL);
+
+    return managed_fields_are_alike(tree, &left, &right);
+}
+
+static bool is_changed(const struct admission *admission, const char *path)
+{
+    return !doc_is_equal(tree_at(admission->old, path), tree_at(admission->object, path));
+}
+
+/* The subresource through which Kubernetes' controller makes this change; NULL for none. */
+static const char *part_of_controller(const struct admission *admission)
+{
+    struct writing *writing = admission->writing;
+    enum builtin kind = admission->kind->builtin;
+
+    if (kind == KIND_POD && is_changed(admission, "spec.nodeName")) {
+        return "binding";
+    }
+    if (kind == KIND_NAMESPACE && is_changed(admission, "spec.finalizers")) {
+        return "finalize";
+    }
+    if (is_alike_beside_status(&writing->tree, admission->old, admission->object)) {
+        return "status";
+    }
+    return text_is(writing->source.caller.user,
+               "system:serviceaccount:kube-system:horizontal-pod-autoscaler")
+               ? "scale"
+               : NULL;
+}
+
+/* A new object with the name, namespace, uid and revision of `object`. */
+static struct doc reference_to(struct tree *tree, const struct doc *object)
+{
+    static const char *const fields[] = {"name", "namespace", "uid", "resourceVersion"};
+    struct doc reference = doc_object(), metadata = doc_object();
+
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        tree_set_some(
+            tree, &metadata, fields[i], tree_text(tree_at(object, "metadata"), fields[i]));
+    }
+    tree_set(tree, &reference, "metadata", metadata);
+    return reference;
+}
+
+/* The annotations that rules give to the Binding go to the pod. */
+static enum err admit_binding(struct admission_chain *chain, struct doc *pod)
+{
+    struct tree *tree = &chain->writing->tree;
+    struct doc binding = reference_to(tree, pod), target = doc_object();
+    struct doc metadata = tree_shallow(tree, tree_at(pod, "metadata"));
+    struct doc annotations = tree_shallow(tree, tree_at(&metadata, "annotations"));
+    const struct doc *added;
+    enum err err;
+
+    tree_set(tree, &target, "kind", doc_text("Node"));
+    tree_set_some(tree, &target, "name", tree_text(tree_at(pod, "spec"), "nodeName"));
+    tree_set(tree, &binding, "target", target);
+    chain->request.operation = ADMISSION_CREATE;
+    chain->request.kind = builtin_kind(KIND_BINDING);
+    chain->request.object = &binding;
+    chain->request.old = NULL;
+    err = run_both(chain);
+    chain->request.object = NULL;
+    added = tree_at(&binding, "metadata.annotations");
+    for (uint32_t i = 0; i < tree_count(added); i++) {
+        tree_set_bytes(tree, &annotations, doc_key(&added->members[i]), added->members[i].value);
+    }
+    if (tree_count(added) > 0) {
+        tree_set(tree, &metadata, "annotations", annotations);
+        tree_set(tree, pod, "metadata", metadata);
+    }
+    return err;
+}
+
+static struct doc scale_of(struct tree *tree, const char *path, const struct doc *object)
+{
+    const struct doc *wanted = tree_at(object, path);
+    struct doc scale = reference_to(tree, object), spec = doc_object(), status = doc_object();
+
+    if (wanted != NULL && wanted->integer != 0) {
+        tree_set(tree, &spec, "replicas", *wanted);
+    }
+    tree_set(tree, &status, "replicas", doc_int(tree_int(tree_at(object, "status"), "replicas")));
+    tree_set(tree, &scale, "spec", spec);
+    tree_set(tree, &scale, "status", status);
+    return scale;
+}
+
+static enum err admit_scale(struct admission_chain *chain, const struct admission *admission)
+{
+    const struct schema_custom *custom = admission->kind->custom;
+    const char *path = custom != NULL ? custom->spec_replicas_path : "spec.replicas";
+    struct tree *tree = &chain->writing->tree;
+    struct doc old = scale_of(tree, path, admission->old);
+    struct doc scale = scale_of(tree, path, admission->object), copy;
+    struct doc *field = &copy;
+    struct bytes rest = bytes_of_string(path), name;
+    enum err err;
+
+    chain->request.kind = builtin_kind(KIND_SCALE);
+    chain->request.object = &scale;
+    chain->request.old = &old;
+    err = run_both(chain);
+    chain->request.object = NULL;
+    chain->request.old = NULL;
+    if (err != ERR_OK || chain->changes == 0) {
+        return err;
+    }
+    err = doc_copy(admission->object, tree->arena, &copy);
+    while (err == ERR_OK && field != NULL && text_next(&rest, '.', &name)) {
+        field = tree_member_bytes(field, name);
+    }
+    if (err == ERR_OK && field != NULL) {
+        *field = doc_int(tree_int(tree_at(&scale, "spec"), "replicas"));
+        *admission->object = copy;
+    }
+    return err;
+}
+
+/* -- Changes and deletions --------------------------------------------------------------------- */
+
+/* Heartbeats are not logged, and a controller's update that changes nothing is no request. */
+static bool is_exempt_change(const struct admission *admission, struct bytes namespace)
+{
+    struct writing *writing = admission->writing;
+    const struct object_key key = {.group = bytes_of_string(admission->kind->stored_group),
+        .resource = bytes_of_string(admission->kind->plural),
+        .namespace = namespace,
+        .name = tree_text(tree_at(admission->old, "metadata"), "name")};
+
+    if (writing->source.caller.is_controller &&
+        managed_fields_are_alike(&writing->tree, admission->object, admission->old)) {
+        return true;
+    }
+    return object_heartbeat_has(admission->kind, namespace) &&
+           object_heartbeat_is(&writing->tree, &key, admission->object, admission->old);
+}
+
+enum err admission_write_mutate_change(
+    struct admission_chain *chain, const struct admission *admission, const char *part)
+{
+    struct admission_request request =
+        request_of(ADMISSION_UPDATE, admission->kind, admission->old);
+    bool is_controller = admission->writing->source.caller.is_controller;
+    enum err err;
+
+    request.object = admission->object;
+    request.old = admission->old;
+    admission_chain_init(chain, admission->writing, &request);
+    if (!chain->is_active || is_exempt_change(admission, request.namespace)) {
+        chain->is_active = false;
+        return ERR_OK;
+    }
+    part = is_controller ? part_of_controller(admission) : part;
+    if (part != NULL) {
+        chain->request.subresource =
+            schema_subresource_find(admission->kind, bytes_of_string(part));
+    }
+    if (!is_controller || chain->request.subresource == NULL ||
+        (strcmp(part, "binding") != 0 && strcmp(part, "scale") != 0)) {
+        return admission_chain_mutate(chain, NULL, NULL);
+    }
+    err = strcmp(part, "binding") == 0 ? admit_binding(chain, admission->object)
+                                       : admit_scale(chain, admission);
+    chain->is_active = false;
+    return err;
+}
+
+enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,
+    const struct removal_options *options, const struct doc *object)
+{
+    struct admission_request request = request_of(ADMISSION_DELETE, kind, object);
+
+    request.old = object;
+    request.removal = options;
+    return writing_admit(writing, &request);
+}

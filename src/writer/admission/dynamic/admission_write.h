@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How the writes of writing.c appear to policies and webhooks: as the requests that Kubernetes'
+ * clients and controllers would make.
+ *
+ * Errors   as in admission_chain.h. The chain is initialized if the result is ERR_OK.
+ */
+#ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_WRITE_H
+#define WRITER_ADMISSION_DYNAMIC_ADMISSION_WRITE_H
+
+#include "writer/admission/admission_rules.h"
+#include "writer/admission/dynamic/admission_chain.h"
+
+/* All mutation of a new object, built-in and dynamic. Rules see it without its uid and creation
+ * time, and without its name unless it `is_named` by the writer. */
+MUST_USE enum err admission_write_mutate_new(
+    struct admission_chain *chain, const struct admission *admission, bool is_named);
+
+/* Dynamic mutation of a change through the subresource `part`, which may be NULL. The caller
+ * restores the server's metadata if chain->changes is not 0. */
+MUST_USE enum err admission_write_mutate_change(
+    struct admission_chain *chain, const struct admission *admission, const char *part);
+
+/* Both phases for the deletion of `object`. */
+MUST_USE enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,
+    const struct removal_options *options, const struct doc *object);
+
+#endif
