@@ -113,6 +113,7 @@ struct core_read_past {
     struct object_key_range range; /* Its objects are wanted, */
     struct object_key_bytes key;   /* or of them this one alone, unless it is empty, */
     struct object_key_range keys;  /* and these, */
+    struct bytes definition;       /* and the CRD with this encoded key; empty: none, */
     struct bytes namespace;        /* and this Namespace; empty: none. Stays until the answer. */
     struct fork_choice *fork;      /* What a fork of the state begins with is wanted, which gets
                                       its revision and time; NULL: the state itself. */
@@ -147,6 +148,7 @@ struct core_inquiry {
     struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
     struct bytes proof; /* What stands there below /record/log/; empty: the question. */
     struct query_question question; /* Its texts stay until the answer. */
+    const struct view *types;       /* As in history_query; stays until the answer. */
     unsigned flags;                 /* QUERY_*: what the asker may have in any case. */
     uint64_t now_ms;                /* Wall time. */
     const struct seal_keys *roots;  /* Which open the keys of Secrets; NULL: none. */

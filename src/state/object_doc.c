@@ -152,7 +152,7 @@ enum err object_doc_of(const struct object *object, const struct schema_kind *ki
     if (flags & OBJECT_DOC_METADATA) {
         return read_doc(object, kind, flags, arena, out_doc);
     }
-    if (kind->custom != NULL) {
+    if (kind->custom != NULL && !(flags & OBJECT_DOC_AS_WRITTEN)) {
         return read_custom(object, kind, flags, arena, out_doc);
     }
     if (!form_is_other(kind)) {

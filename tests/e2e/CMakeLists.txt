@@ -45,8 +45,10 @@ e2e_test(browse browse)
 foreach(name full_disk state_quota recover)
     e2e_test(${name} ${name})
 endforeach()
+e2e_test(custom_resources custom/custom_resources)
+e2e_test(custom_history custom/custom_history)
 
 # These also run without --full.
-foreach(name kubectl_3 rollout_1 transcript_calm history rollback services recover)
+foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)
     set_property(TEST e2e/${name} APPEND PROPERTY LABELS core)
 endforeach()

@@ -15,20 +15,23 @@ struct exchange_custom_held {
     struct object *definition;
 };
 
-static void hold(struct exchange *exchange, struct object *definition)
+void exchange_custom_hold(struct exchange *exchange, struct object *definition)
 {
     struct exchange_custom *custom = &exchange->custom;
-    struct exchange_custom_held *held;
+    struct exchange_custom_held *held = malloc(sizeof *held);
 
-    if (custom->definition == definition) {
-        return;
-    }
-    held = malloc(sizeof *held);
     CHECK(held != NULL);
     *held =
         (struct exchange_custom_held){.next = custom->held, .definition = object_ref(definition)};
     custom->held = held;
-    custom->definition = definition;
+}
+
+static void hold(struct exchange *exchange, struct object *definition)
+{
+    if (exchange->custom.definition != definition) {
+        exchange_custom_hold(exchange, definition);
+        exchange->custom.definition = definition;
+    }
 }
 
 void exchange_custom_deinit(struct exchange *exchange)
@@ -96,7 +99,8 @@ static void on_caught_up(struct exchange *exchange)
 
 void exchange_custom_catch_up(struct exchange *exchange, void (*on_routed)(struct exchange *))
 {
-    if (exchange->past.is_asked || !depends_on_definitions(&exchange->route)) {
+    if (!depends_on_definitions(&exchange->route) ||
+        (exchange->past.is_asked && !exchange_past_has_own_types(exchange))) {
         on_routed(exchange);
         return;
     }
@@ -113,7 +117,7 @@ bool exchange_custom_refresh(struct exchange *exchange)
     struct object *definition;
     struct bytes plural;
 
-    if (route->kind == NULL || route->kind->custom == NULL ||
+    if (exchange->custom.definition == NULL || route->kind->custom == NULL ||
         (!exchange->past.is_asked &&
             view_stat(exchange->view)->revision < object_revision(exchange->custom.definition))) {
         return true;

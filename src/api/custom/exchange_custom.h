@@ -40,6 +40,9 @@ MUST_USE enum err exchange_custom_discover(struct exchange *exchange, struct dis
 /* Whether `change` replaces the spec of the CRD of a watch, or deletes the CRD. */
 bool exchange_custom_ends_watch(const struct exchange *exchange, const struct change *change);
 
+/* Keep a CRD or tombstone, and so its kinds, until the exchange ends. */
+void exchange_custom_hold(struct exchange *exchange, struct object *definition);
+
 void exchange_custom_deinit(struct exchange *exchange);
 
 #endif

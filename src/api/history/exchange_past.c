@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "schema/builtin.h"
+#include "state/registry/registry.h"
 
 enum { SEGMENTS = 2 }; /* "at" and WHEN. */
 
@@ -64,9 +65,8 @@ bool exchange_past_allow(struct exchange *exchange)
     struct exchange_past *past = &exchange->past;
     struct rbac_action action = {.verb = bytes_of_string("get"), .path = past->path};
 
-    /* Which resources there are is today's answer. */
     if (!past->is_asked || exchange->route.place != ROUTE_OBJECTS) {
-        return true;
+        return true; /* Discovery: exchange_past_has_own_types(). */
     }
     if (!exchange_may(exchange, &action)) {
         exchange_forbid(exchange, &action);
@@ -89,6 +89,28 @@ bool exchange_past_allow(struct exchange *exchange)
                 TEXT_OF(past->moment)));
     }
     return true;
+}
+
+static bool is_discovery(const struct route *route)
+{
+    return route->place == ROUTE_GROUPS || route->place == ROUTE_GROUP ||
+           route->place == ROUTE_RESOURCES ||
+           (route->place == ROUTE_NOWHERE && route->group.size > 0);
+}
+
+bool exchange_past_has_own_types(struct exchange *exchange)
+{
+    struct exchange_past *past = &exchange->past;
+    struct rbac_action action = {.verb = bytes_of_string("get"), .path = past->path};
+    const struct view *view = exchange->shared->window.view;
+    struct registry_walk definitions, tombstones;
+
+    registry_walk_init(&definitions, view, exchange->route.group);
+    registry_walk_tombstones(&tombstones, view, exchange->route.group);
+    return is_discovery(&exchange->route) &&
+           (registry_walk_next(&definitions) != NULL || registry_walk_next(&tombstones) != NULL) &&
+           exchange_may(exchange, &action) &&
+           when_parse(past->moment, env_wall_ms(exchange->shared->env), &past->when) == ERR_OK;
 }
 
 /* Answers 403 for the permission that would be needed: the one in all namespaces. */
@@ -154,7 +176,8 @@ void exchange_past_read_done(struct exchange *exchange)
         fail_past(exchange);
         return;
     }
-    if (!may_read_state(exchange)) {
+    if (!may_read_state(exchange) ||
+        (exchange->past.is_asked && !exchange_custom_refresh(exchange))) {
         return;
     }
     if (exchange->past.is_asked && exchange->route.kind != NULL) { /* Others say so themselves. */
@@ -182,6 +205,14 @@ enum err exchange_past_ask(struct exchange *exchange)
         .gone = exchange->past.gone,
         .namespace = route->namespace,
         .fork = exchange->forking};
+    if (is_discovery(route)) {
+        return object_key_range_of(bytes_of_string(CRD_GROUP), bytes_of_string(CRD_RESOURCE),
+            bytes_of(NULL, 0), &past_read->range);
+    }
+    if (route->kind != NULL && route->kind->custom != NULL) {
+        past_read->definition = text_format(&exchange->arena, "%s%c%s%c%c%s.%s", CRD_GROUP, 0,
+            CRD_RESOURCE, 0, 0, route->kind->plural, route->kind->group);
+    }
     if (route->kind == NULL) { /* Everything. */
         past_read->range.end = (struct object_key_bytes){.size = 1, .base = {UINT8_MAX}};
         return ERR_OK;

@@ -31,6 +31,10 @@ void exchange_past_find(struct exchange *exchange);
 /* Authorize the point-in-time request. False: it was denied and the response has been sent. */
 bool exchange_past_allow(struct exchange *exchange);
 
+/* Whether this is a discovery request that is answered with the CRDs of past.when. Users who may
+ * not read the past get today's. */
+bool exchange_past_has_own_types(struct exchange *exchange);
+
 /* As exchange_read() with the state as of past.when. */
 void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchange *exchange));
 

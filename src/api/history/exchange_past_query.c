@@ -10,6 +10,7 @@
 #include "api/history/past_access.h"
 #include "base/text.h"
 #include "state/fork.h"
+#include "state/registry/registry.h"
 
 #define ANSWER_MAX (64u << 20)
 
@@ -17,6 +18,7 @@
 
 /* The oldest revisions at which the user may see objects of one kind; NEVER: at none. */
 struct floors {
+    const struct schema_kind *kind;
     uint64_t everywhere;
     uint64_t in_namespace; /* Of the query. */
     uint64_t by_name;      /* For the object that the query names. */
@@ -26,7 +28,8 @@ struct floors {
 struct inquiry {
     struct core_inquiry core;
     struct query_subject subject;
-    struct floors *floors; /* For each of schema_kinds(). */
+    struct floors *floors; /* For each built-in and custom kind. */
+    size_t count;
 };
 
 /* -- Who may know what ------------------------------------------------------------------------- */
@@ -51,23 +54,48 @@ static uint64_t find_floor(struct exchange *exchange, const struct schema_kind *
                : NEVER;
 }
 
-static void find_floors(struct exchange *exchange, struct inquiry *inquiry)
+/* Only counts the kind while the inquiry has no floors. */
+static void add_floors(
+    struct exchange *exchange, struct inquiry *inquiry, const struct schema_kind *kind)
 {
     const struct query_subject *subject = &inquiry->subject;
     const struct bytes none = {0};
+    struct floors *floors;
+
+    if (inquiry->floors == NULL) {
+        inquiry->count++;
+        return;
+    }
+    floors = &inquiry->floors[inquiry->count++];
+    *floors = (struct floors){kind, find_floor(exchange, kind, none, none), NEVER, NEVER};
+    if (floors->everywhere == NEVER && subject->namespace.size > 0 && kind->is_namespaced) {
+        floors->in_namespace = find_floor(exchange, kind, subject->namespace, none);
+    }
+    if (subject->kind != NULL && subject->name.size > 0 &&
+        strcmp(subject->kind->stored_group, kind->stored_group) == 0 &&
+        strcmp(subject->kind->plural, kind->plural) == 0) {
+        floors->by_name = find_floor(exchange, kind, subject->namespace, subject->name);
+    }
+}
+
+static void find_floors(struct exchange *exchange, struct inquiry *inquiry)
+{
+    const struct registry_entry *entry;
+    struct registry_walk walk;
     size_t count;
     const struct schema_kind *kinds = schema_kinds(&count);
 
+    inquiry->count = 0;
     for (size_t i = 0; i < count; i++) {
-        struct floors *floors = &inquiry->floors[i];
-        *floors = (struct floors){find_floor(exchange, &kinds[i], none, none), NEVER, NEVER};
-        if (floors->everywhere == NEVER && subject->namespace.size > 0 && kinds[i].is_namespaced) {
-            floors->in_namespace = find_floor(exchange, &kinds[i], subject->namespace, none);
-        }
-        if (subject->kind != NULL && subject->name.size > 0 &&
-            subject->kind->builtin == kinds[i].builtin) {
-            floors->by_name = find_floor(exchange, &kinds[i], subject->namespace, subject->name);
-        }
+        add_floors(exchange, inquiry, &kinds[i]);
+    }
+    registry_walk_init(&walk, exchange->view, bytes_of(NULL, 0));
+    while ((entry = registry_walk_next(&walk)) != NULL) {
+        add_floors(exchange, inquiry, entry->storage);
+    }
+    registry_walk_tombstones(&walk, exchange->view, bytes_of(NULL, 0));
+    while ((entry = registry_walk_next(&walk)) != NULL) {
+        add_floors(exchange, inquiry, entry->storage);
     }
 }
 
@@ -78,16 +106,15 @@ static bool is_allowed(const struct core_inquiry *core, struct bytes encoded, ui
     bool is_named = bytes_are_equal(encoded, object_key_bytes_of(&inquiry->subject.key));
     bool is_here;
     struct object_key key;
-    size_t count;
-    const struct schema_kind *kinds = schema_kinds(&count);
 
     if (object_key_decode(encoded, &key) != ERR_OK) {
         return false;
     }
     is_here = bytes_are_equal(key.namespace, inquiry->subject.namespace);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < inquiry->count; i++) {
         const struct floors *floors = &inquiry->floors[i];
-        if (text_is(key.resource, kinds[i].plural) && text_is(key.group, kinds[i].group)) {
+        if (text_is(key.resource, floors->kind->plural) &&
+            text_is(key.group, floors->kind->group)) {
             return revision >= floors->everywhere ||
                    (is_here && revision >= floors->in_namespace) ||
                    (is_named && revision >= floors->by_name);
@@ -181,19 +208,23 @@ void exchange_tell(struct exchange *exchange)
     const struct rbac_action actors = knowing_actors();
     struct inquiry *inquiry = arena_alloc(&exchange->arena, sizeof *inquiry);
     struct error error = {0};
-    size_t count;
 
-    (void)schema_kinds(&count);
-    if (inquiry != NULL) {
-        *inquiry = (struct inquiry){
-            .floors = arena_alloc_array(&exchange->arena, count, sizeof(struct floors))};
+    if (inquiry == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return;
     }
-    if (inquiry == NULL || inquiry->floors == NULL) {
+    view_release(&exchange->view);
+    exchange->view = view_ref(exchange->shared->window.view);
+    *inquiry = (struct inquiry){.core.types = exchange->view};
+    find_floors(exchange, inquiry);
+    inquiry->floors = arena_alloc_array(&exchange->arena, inquiry->count, sizeof *inquiry->floors);
+    if (inquiry->floors == NULL) {
         exchange_fail_err(exchange, ERR_NO_MEMORY);
         return;
     }
     read_question(exchange, &inquiry->core.question);
-    if (query_question_resolve(&inquiry->core.question, &inquiry->subject, &error) != ERR_OK) {
+    if (query_question_resolve(
+            &inquiry->core.question, exchange->view, &inquiry->subject, &error) != ERR_OK) {
         exchange_fail(exchange, failure_bad(&exchange->arena, "%s", error.text));
         return;
     }

@@ -11,6 +11,7 @@
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/registry/registry.h"
 #include "writer/secret.h"
 
 /* The server writes a Service's IPAddress in the user's entry, and this cluster allocates its own.
@@ -404,7 +405,8 @@ bool exchange_plan_check(
             .resource = tree_text(object, "resource"),
             .namespace = tree_text(object, "namespace"),
             .name = tree_text(object, "name")};
-        struct rollback_scope scope = {.kind = object_doc_kind(&key), .name = key.name};
+        struct rollback_scope scope = {
+            .kind = registry_kind_of(exchange->view, &key), .name = key.name};
         bool is_conflict;
         enum err err = is_in_conflict(exchange, rollback, scope.kind, &key, &is_conflict);
 

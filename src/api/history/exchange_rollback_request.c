@@ -4,7 +4,9 @@
 
 #include "api/history/exchange_plan.h"
 #include "base/doc_json.h"
+#include "base/text.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 enum { OBJECTS_MAX = 1024 };
 
@@ -32,19 +34,43 @@ static bool read_when(
                "such as -15m");
 }
 
+/* `type` is a resource as users type it. The namespace is ignored if that is cluster-scoped. */
+static bool resolve_type(struct exchange *exchange, struct bytes type, struct object_key *key)
+{
+    const struct schema_kind *kind = registry_kind_named(exchange->shared->window.view, type);
+
+    if (kind == NULL) {
+        exchange_fail(exchange,
+            failure_bad(&exchange->arena, "unknown resource type \"%.*s\"", TEXT_OF(type)));
+        return false;
+    }
+    key->group = bytes_of_string(kind->stored_group);
+    key->resource = bytes_of_string(kind->plural);
+    key->namespace = kind->is_namespaced ? key->namespace : bytes_of(NULL, 0);
+    return true;
+}
+
 static bool read_object(
     struct exchange *exchange, const struct doc *given, struct rollback_scope *scope)
 {
-    struct bytes resource = tree_text(given, "resource");
+    const struct view *view = exchange->shared->window.view;
+    struct bytes resource = tree_text(given, "resource"), type = tree_text(given, "type");
     struct object_key key = {.group = tree_text(given, "group"),
         .resource = resource,
         .namespace = tree_text(given, "namespace"),
         .name = tree_text(given, "name")};
 
-    scope->kind = object_key_validate(&key) == ERR_OK ? object_doc_kind(&key) : NULL;
+    if (type.size > 0 && !resolve_type(exchange, type, &key)) {
+        return false;
+    }
+    scope->kind = object_key_validate(&key) == ERR_OK ? registry_kind_of(view, &key) : NULL;
     if (scope->kind == NULL || scope->kind->is_namespaced != (key.namespace.size > 0)) {
         return fail_request(exchange, "objects",
             "each needs a group, resource and name, and a namespace if it is namespaced");
+    }
+    if (scope->kind->custom != NULL) {
+        exchange_custom_hold(
+            exchange, registry_definition_or_tombstone(view, key.group, key.resource));
     }
     scope->namespace = key.namespace;
     scope->name = key.name;

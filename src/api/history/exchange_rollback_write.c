@@ -9,6 +9,7 @@
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 #include "writer/secret.h"
 
 /* Rewrite an object, with `claim_ref` as its spec.claimRef unless that is NULL. The entry then
@@ -24,7 +25,7 @@ static enum err rewrite(
     if (err != ERR_OK) {
         return err;
     }
-    kind = object_doc_kind(&key);
+    kind = registry_kind_of(writing->source.view, &key);
     err = object_doc_of(object, kind, 0, writing->source.arena, &doc);
     if (err == ERR_OK && claim_ref != NULL) {
         doc_path_set(&writing->tree, &doc, "spec claimRef", claim_ref);
@@ -104,6 +105,7 @@ static enum err write_step(
     struct writing_change change = {.kind = step->kind,
         .before = step->now,
         .old = &step->old,
+        .is_whole = step->cancels_deletion,
         .is_fence = step->verb == ROLLBACK_UNDELETE};
     enum removal_outcome outcome;
 

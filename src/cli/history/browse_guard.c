@@ -58,13 +58,15 @@ static bool is_of_api(const struct url *url)
     return false;
 }
 
-/* /apis/GROUP/VERSION/[namespaces/NS/]RESOURCE[/NAME] of a resource that only the server knows. */
+/* /apis/GROUP/VERSION[/[namespaces/NS/]RESOURCE[/NAME]] of a resource that only the server knows.
+ */
 static bool is_custom_read(const struct url *url)
 {
     unsigned count = url->segments_count;
     bool is_watch = false;
 
-    if (count < 4 || !text_is(url->segments[0], "apis") || text_is(url->segments[3], "watch") ||
+    if (count < 3 || !text_is(url->segments[0], "apis") ||
+        (count > 3 && text_is(url->segments[3], "watch")) ||
         memchr(url->segments[1].base, '.', url->segments[1].size) == NULL) {
         return false;
     }
@@ -78,6 +80,7 @@ static bool is_needed(const struct http_head *head, const struct url *url)
     static const bool may_be_read[] = {[ROUTE_VERSION] = true,
         [ROUTE_CORE_VERSIONS] = true,
         [ROUTE_GROUPS] = true,
+        [ROUTE_RESOURCES] = true,
         [ROUTE_RECORD] = true,
         [ROUTE_OBJECTS] = true};
     struct url present = *url;

@@ -17,7 +17,8 @@ enum err history_command_ask_offline(const char *dir, const struct query_questio
     AUTO(data_log_close) struct data_log data_log = {0};
     struct past_log log;
     AUTO(secret_reader_deinit) struct secret_reader reader = {0};
-    const struct history_query history_query = {
+    AUTO(view_release) struct view *types = NULL;
+    struct history_query history_query = {
         .log = &log, .flags = QUERY_ACTORS, .open = secret_reader_open, .data = &reader};
     struct error ignored = {0};
     enum err err = env_posix_create(&env);
@@ -33,6 +34,12 @@ enum err history_command_ask_offline(const char *dir, const struct query_questio
         .tail_count = data_log.tail_count};
     secret_reader_init(&reader, &log, NULL);
     (void)!seal_file_load(env, dir, &reader.keys, &ignored); /* Sizes need no key. */
+    err = query_read_types(&log, &types);
+    if (err != ERR_OK && err != ERR_NOT_FOUND) {
+        return error_set(
+            error, err, "cannot read the CustomResourceDefinitions: %s", err_text(err));
+    }
+    history_query.types = types;
     return query_question_answer(
         question, &history_query, env_wall_ms(env), arena, out_answer, error);
 }

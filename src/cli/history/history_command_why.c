@@ -78,12 +78,18 @@ static struct bytes all_of(struct history_writing *writing, const struct doc *st
 {
     const struct doc *who = doc_get(step, bytes_of_string("who"));
     struct bytes what = what_of(writing, step), with = tree_text(who, "with");
-    struct bytes reason = tree_text(who, "reason");
+    struct bytes reason = tree_text(who, "reason"), manager = tree_text(step, "manager");
     struct arena *arena = writing->tree.arena;
     const char *end = words_of_end(step);
 
     if (tree_text(who, "reactor").size == 0 && with.size > 0) {
         what = text_format(arena, "%.*s: %.*s", TEXT_OF(with), TEXT_OF(what));
+    }
+    if (manager.size > 0) {
+        what = text_format(arena, "%.*s (field manager %.*s)", TEXT_OF(what), TEXT_OF(manager));
+    }
+    if (tree_is_true(step, "inferred")) {
+        what = text_format(arena, "%.*s (inferred)", TEXT_OF(what));
     }
     if (reason.size > 0) {
         what = text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(what), TEXT_OF(reason));

@@ -22,6 +22,7 @@ enum { TAKEN_MAX = ENTRY_BODY_MAX / 2 /* Operations told in one entry. */ };
 
 struct redacting {
     struct console console;
+    struct view *types; /* Read only if the type is not built in. */
     struct query_subject subject;
     uint64_t revision;          /* Of the object as it is now; 0: there is none. */
     uint64_t last;              /* Revision of the cluster. */
@@ -34,6 +35,7 @@ static void release(struct redacting **redacting)
     if (*redacting != NULL) {
         redaction_deinit(&(*redacting)->redaction);
         buffer_deinit(&(*redacting)->body);
+        view_release(&(*redacting)->types);
         console_close(&(*redacting)->console);
         free(*redacting);
         *redacting = NULL;
@@ -42,8 +44,8 @@ static void release(struct redacting **redacting)
 
 /* -- What goes --------------------------------------------------------------------------------- */
 
-static enum err find_subject(
-    const struct arguments *arguments, struct query_subject *out_subject, struct error *error)
+static enum err find_subject(const struct arguments *arguments, const struct view *types,
+    struct query_subject *out_subject, struct error *error)
 {
     struct query_question question = {.name = bytes_of_string(arguments->operands[0]),
         .namespace =
@@ -51,10 +53,29 @@ static enum err find_subject(
     enum err err;
 
     (void)text_next(&question.name, '/', &question.type);
-    err = query_question_resolve(&question, out_subject, error);
+    err = query_question_resolve(&question, types, out_subject, error);
     return err == ERR_OK && (out_subject->kind == NULL || out_subject->name.size == 0)
                ? error_set(error, ERR_INVALID, "specify one object as TYPE/NAME")
                : err;
+}
+
+static bool is_builtin(const char *operand)
+{
+    struct bytes rest = bytes_of_string(operand), type;
+
+    return !text_next(&rest, '/', &type) || rest.size == 0 || schema_kind_named(type) != NULL;
+}
+
+static enum err read_types(struct redacting *redacting, struct error *error)
+{
+    AUTO(console_log_close) struct console_log log = {0};
+    enum err err = console_log_open(&redacting->console, &log, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = query_read_types(&log.log, &redacting->types);
+    return err == ERR_OK ? err : error_set(error, err, "cannot read the CRDs: %s", err_text(err));
 }
 
 static enum err on_object(void *data, const struct state_record *record, struct error *error)
@@ -273,6 +294,7 @@ static void print_plan(const struct redacting *redacting, const char *name)
 enum exit_code run_redact(const struct arguments *arguments)
 {
     AUTO(release) struct redacting *redacting = calloc(1, sizeof *redacting);
+    bool is_custom = !is_builtin(arguments->operands[0]);
     struct error error = {0};
     uint64_t to = 0;
     enum err err;
@@ -286,12 +308,16 @@ enum exit_code run_redact(const struct arguments *arguments)
         fprintf(stderr, "reckon redact: --to must be a revision, as shown by reckon history\n");
         return EXIT_CODE_USAGE;
     }
-    err = find_subject(arguments, &redacting->subject, &error);
+    if (is_custom && (console_open(&redacting->console, arguments, &error) != ERR_OK ||
+                         read_types(redacting, &error) != ERR_OK)) {
+        return console_fail(&redacting->console, "redact", &error);
+    }
+    err = find_subject(arguments, redacting->types, &redacting->subject, &error);
     if (err != ERR_OK) {
         fprintf(stderr, "reckon redact: %s\n", error.text);
         return EXIT_CODE_USAGE;
     }
-    err = console_open(&redacting->console, arguments, &error);
+    err = is_custom ? ERR_OK : console_open(&redacting->console, arguments, &error);
     if (err == ERR_OK) {
         err = find(redacting, to, &error);
     }

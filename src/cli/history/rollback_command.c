@@ -37,6 +37,7 @@ static enum err read_object(struct rollback *rollback, const char *typed, struct
     struct bytes name = bytes_of_string(typed), type;
     const struct schema_kind *kind;
     struct bytes namespace = {0};
+    bool is_namespaced;
     enum err err = ERR_OK;
 
     if (!text_next(&name, '/', &type) || name.size == 0) {
@@ -44,19 +45,20 @@ static enum err read_object(struct rollback *rollback, const char *typed, struct
             "\"%.200s\" is not TYPE/NAME, such as deploy/web or ns/shop", typed);
     }
     kind = schema_kind_named(type);
-    if (kind == NULL) {
-        return error_set(&rollback->error, ERR_INVALID, "unknown resource type \"%.*s\"",
-            type.size < 100 ? (int)type.size : 100, (const char *)type.base);
-    }
-    if (kind->is_namespaced && rollback->arguments->namespace != NULL) {
+    is_namespaced = kind == NULL || kind->is_namespaced;
+    if (is_namespaced && rollback->arguments->namespace != NULL) {
         namespace = bytes_of_string(rollback->arguments->namespace);
-    } else if (kind->is_namespaced) {
+    } else if (is_namespaced) {
         err =
             kubectl_call_namespace(&rollback->call, &rollback->arena, &namespace, &rollback->error);
     }
     *out_object = doc_object();
-    tree_set_some(tree, out_object, "group", bytes_of_string(kind->stored_group));
-    tree_set(tree, out_object, "resource", doc_text(kind->plural));
+    if (kind != NULL) {
+        tree_set_some(tree, out_object, "group", bytes_of_string(kind->stored_group));
+        tree_set(tree, out_object, "resource", doc_text(kind->plural));
+    } else {
+        tree_set(tree, out_object, "type", doc_string(type)); /* The server knows custom kinds. */
+    }
     tree_set_some(tree, out_object, "namespace", namespace);
     tree_set(tree, out_object, "name", doc_string(name));
     return err;

@@ -7,6 +7,23 @@
 #include "history/diff/diff_patch.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
+
+enum err query_read_types(const struct past_log *log, struct view **out_types)
+{
+    struct object_key_range definitions, tombstones;
+    const struct past_scope deleted = {.range = &tombstones};
+    const struct past_scope scope = {.range = &definitions, .also = &deleted};
+    const struct when now = {.time_ms = UINT64_MAX};
+    const struct bytes all = {0};
+    struct past_point point;
+
+    CHECK(object_key_range_of(bytes_of_string(CRD_GROUP), bytes_of_string(CRD_RESOURCE), all,
+              &definitions) == ERR_OK);
+    CHECK(object_key_range_of(bytes_of_string(REGISTRY_TOMBSTONE_GROUP),
+              bytes_of_string(REGISTRY_TOMBSTONES), all, &tombstones) == ERR_OK);
+    return past_view(log, &now, &scope, out_types, &point);
+}
 
 /* -- Who --------------------------------------------------------------------------------------- */
 
@@ -99,7 +116,21 @@ struct doc query_who(
 
 /* -- Objects ----------------------------------------------------------------------------------- */
 
-struct doc query_object(struct tree *tree, struct bytes key)
+/* A custom kind is named with its group if the word alone means another kind. */
+static struct bytes type_of(
+    const struct history_query *history_query, const struct schema_kind *kind, struct arena *arena)
+{
+    struct bytes word = bytes_of_string(kind->singular);
+    const struct schema_kind *found =
+        kind->custom == NULL ? kind : registry_kind_named(history_query->types, word);
+
+    return found != NULL && strcmp(found->group, kind->group) == 0
+               ? word
+               : text_format(arena, "%s.%s", kind->singular, kind->group);
+}
+
+struct doc query_object(
+    const struct history_query *history_query, struct tree *tree, struct bytes key)
 {
     const struct schema_kind *kind;
     struct object_key parts;
@@ -108,9 +139,9 @@ struct doc query_object(struct tree *tree, struct bytes key)
     if (object_key_decode(key, &parts) != ERR_OK) {
         return object;
     }
-    kind = object_doc_kind(&parts);
-    set_text(
-        tree, &object, "type", kind == NULL ? parts.resource : bytes_of_string(kind->singular));
+    kind = registry_kind_of(history_query->types, &parts);
+    set_text(tree, &object, "type",
+        kind == NULL ? parts.resource : type_of(history_query, kind, tree->arena));
     set_text(tree, &object, "group", parts.group);
     set_text(tree, &object, "resource", parts.resource);
     set_text(tree, &object, "namespace", parts.namespace);
@@ -122,7 +153,8 @@ bool query_is_shown(const struct history_query *history_query, const struct past
 {
     struct object_key key;
 
-    if (object_key_decode(change->key, &key) != ERR_OK || object_doc_kind(&key) == NULL ||
+    if (object_key_decode(change->key, &key) != ERR_OK ||
+        registry_kind_of(history_query->types, &key) == NULL ||
         (!(history_query->flags & QUERY_ALL) && past_scope_is_noise(&key))) {
         return false;
     }
@@ -134,8 +166,8 @@ static enum err open_object(const struct history_query *history_query,
     const struct schema_kind *kind, const struct object *object, struct arena *arena,
     struct doc *out_doc)
 {
-    return history_query->open == NULL
-               ? object_doc_of(object, kind, 0, arena, out_doc)
+    return history_query->open == NULL || kind->custom != NULL
+               ? object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, arena, out_doc)
                : history_query->open(history_query->data, kind, object, arena, out_doc);
 }
 
@@ -155,7 +187,7 @@ static enum err open_pair(const struct history_query *history_query, const struc
     if (err != ERR_OK) {
         return err;
     }
-    out_pair->kind = object_doc_kind(&key);
+    out_pair->kind = registry_kind_of(history_query->types, &key);
     CHECK(out_pair->kind != NULL); /* Others are not told of. */
     if (before != NULL) {
         err = open_object(history_query, out_pair->kind, before, arena, &out_pair->old);
@@ -235,7 +267,7 @@ enum err query_describe(const struct history_query *history_query, struct tree *
         return ERR_OK;
     }
     diff_put_metadata_last(&work, &diff);
-    tree_set(tree, &told, "object", query_object(tree, change->key));
+    tree_set(tree, &told, "object", query_object(history_query, tree, change->key));
     tree_set(tree, &told, "change",
         doc_text(is_change                ? "changed"
                  : change->before == NULL ? "created"

@@ -26,6 +26,7 @@ enum query_flag {
 /* The data source of a query, and what the user is allowed to see. */
 struct history_query {
     const struct past_log *log;
+    const struct view *types; /* Has today's CRDs and tombstones; NULL: built-in kinds only. */
     unsigned flags;
     /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
@@ -35,6 +36,9 @@ struct history_query {
     void *data;
 };
 
+/* Read `types` from the log, for a query without a server. Errors as past_view(). */
+MUST_USE enum err query_read_types(const struct past_log *log, struct view **out_types);
+
 /* -- Parts of results -------------------------------------------------------------------------- */
 
 /* Who made a change. */
@@ -42,7 +46,8 @@ struct doc query_who(
     const struct history_query *history_query, struct tree *tree, const struct past_change *change);
 
 /* "resource", "namespace", "name", and "type": as kubectl names it, "deployment". */
-struct doc query_object(struct tree *tree, struct bytes key);
+struct doc query_object(
+    const struct history_query *history_query, struct tree *tree, struct bytes key);
 
 /*
  * Diff two versions of an object; either may be NULL. `flags` are those of diff.h. Returns

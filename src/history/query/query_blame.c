@@ -5,6 +5,7 @@
 #include "schema/field_merge.h"
 #include "schema/places.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 enum { SCRATCH_MAX = 256 << 20, FLAGS = DIFF_LEAVES | DIFF_STATUS };
 
@@ -147,8 +148,10 @@ static enum err ask_managers(struct blaming *blaming)
     enum err err = past_oldest(blaming->history_query->log, &oldest);
 
     err = err == ERR_OK ? object_key_decode(object_key_encoded(blaming->object), &key) : err;
-    kind = err == ERR_OK ? object_doc_kind(&key) : NULL;
-    err = err == ERR_OK ? object_doc_of(blaming->object, kind, 0, tree->arena, &object) : err;
+    kind = err == ERR_OK ? registry_kind_of(blaming->history_query->types, &key) : NULL;
+    err = err == ERR_OK
+              ? object_doc_of(blaming->object, kind, OBJECT_DOC_AS_WRITTEN, tree->arena, &object)
+              : err;
     if (err != ERR_OK) {
         return err;
     }
@@ -181,7 +184,8 @@ static enum err find_unchanged(struct blaming *blaming, const struct past_scope 
     if (err != ERR_OK) {
         return err;
     }
-    object = object_doc_kind(&key) == NULL ? NULL : view_get(view, &key);
+    object =
+        registry_kind_of(blaming->history_query->types, &key) == NULL ? NULL : view_get(view, &key);
     if (object == NULL ||
         !query_is_shown(blaming->history_query,
             &(struct past_change){
@@ -216,7 +220,8 @@ static enum err make_answer(struct blaming *blaming, struct bytes key, struct do
     for (uint32_t i = 0; i < blaming->fields.count; i++) {
         tree_append(blaming->tree, &items, item_of(blaming, i));
     }
-    tree_set(blaming->tree, &answer, "object", query_object(blaming->tree, key));
+    tree_set(
+        blaming->tree, &answer, "object", query_object(blaming->history_query, blaming->tree, key));
     if (blaming->deleted.type != DOC_NULL) {
         tree_set(blaming->tree, &answer, "deleted", blaming->deleted);
     }

@@ -251,7 +251,7 @@ static enum err show(struct differing *differing, const struct item *item, struc
             tree_set(tree, &fields.elements[i], "who", item->who[i]);
         }
     }
-    tree_set(tree, &shown, "object", query_object(tree, item->key));
+    tree_set(tree, &shown, "object", query_object(differing->history_query, tree, item->key));
     tree_set(tree, &shown, "change",
         doc_text(then == NULL  ? "created"
                  : now == NULL ? "deleted"

@@ -10,6 +10,7 @@
 #include "history/query/query_history.h"
 #include "history/query/query_why.h"
 #include "schema/builtin.h"
+#include "state/registry/registry.h"
 #include "state/when.h"
 
 #define FIELD(name)                                                                                \
@@ -83,14 +84,14 @@ static enum err set_range(struct query_subject *subject, struct error *error)
     return ERR_OK;
 }
 
-enum err query_question_resolve(
-    const struct query_question *question, struct query_subject *out_subject, struct error *error)
+enum err query_question_resolve(const struct query_question *question, const struct view *types,
+    struct query_subject *out_subject, struct error *error)
 {
     struct query_subject *subject = out_subject;
 
     *subject = (struct query_subject){.namespace = question->namespace, .name = question->name};
     if (question->type.size > 0) {
-        subject->kind = schema_kind_named(question->type);
+        subject->kind = registry_kind_named(types, question->type);
         if (subject->kind == NULL || subject->kind->plural[0] == '\0') {
             return error_set(
                 error, ERR_INVALID, "unknown resource type \"%.*s\"", TEXT_OF(question->type));
@@ -196,7 +197,7 @@ enum err query_question_answer(const struct query_question *question,
     struct history_query asked = *history_query;
     struct query_subject subject;
     uint64_t from = 0, to = 0;
-    enum err err = query_question_resolve(question, &subject, error);
+    enum err err = query_question_resolve(question, history_query->types, &subject, error);
 
     asked.log = &log;
     asked.flags |= text_is(question->all, "true") ? QUERY_ALL : 0;

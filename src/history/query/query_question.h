@@ -60,8 +60,8 @@ struct query_subject {
 };
 
 /* ERR_INVALID says what is wrong. */
-MUST_USE enum err query_question_resolve(
-    const struct query_question *question, struct query_subject *out_subject, struct error *error);
+MUST_USE enum err query_question_resolve(const struct query_question *question,
+    const struct view *types, struct query_subject *out_subject, struct error *error);
 
 /*
  * Run the query. `history_query` holds the flags that the user is allowed in addition to the

@@ -4,19 +4,23 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "history/replay/command_body.h"
 #include "state/command.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/registry.h"
 
 enum { SCRATCH_MAX = 256 << 20, NOWHERE = -1 };
 
 /* What is to be looked at: a version of an object, or what an entry did to one. */
 struct target {
     struct object_key_bytes key;
-    uint64_t index; /* The entry; 0: the newest version up to */
-    uint64_t to;    /* this revision; 0: the last. */
-    int from;       /* Place of the step that led here. */
+    uint64_t index;   /* The entry; 0: the newest version up to */
+    uint64_t to;      /* this revision; 0: the last. */
+    int from;         /* Place of the step that led here. */
+    bool is_inferred; /* Wanted is the last change of the object's generation. */
 };
 
 struct tracing {
@@ -27,6 +31,7 @@ struct tracing {
     uint32_t count, next;
     struct doc steps;
     uint64_t index; /* Of the entry that is looked at; 0: any. */
+    bool is_inferred;
     bool is_found;
     bool is_hidden; /* It is there, but not for the asker. */
 };
@@ -34,6 +39,7 @@ struct tracing {
 /* -- Entries ----------------------------------------------------------------------------------- */
 
 struct lookup {
+    const struct view *types;
     uint64_t index;
     const struct object_key_bytes *wanted; /* The operation with this key, else the first on an
                                               object of the API, else the first; NULL: */
@@ -63,7 +69,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     command_body_read(&body, &reader);
     for (uint32_t i = 0; command_reader_next(&reader, &operation); i++) {
         struct object_key_bytes key;
-        bool is_of_api = object_doc_kind(&operation.key) != NULL;
+        bool is_of_api = registry_kind_of(lookup->types, &operation.key) != NULL;
         bool is_wanted;
         if (object_key_encode(&operation.key, &key) != ERR_OK) {
             return ERR_CANCELED;
@@ -86,6 +92,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 /* False: the entry is not kept, or has no such operation any more. */
 static bool look_up(const struct history_query *history_query, struct lookup *lookup)
 {
+    lookup->types = history_query->types;
     return past_log_read(history_query->log, lookup->index, on_entry, lookup) == ERR_CANCELED &&
            lookup->key.size > 0;
 }
@@ -124,8 +131,82 @@ static struct object_key_bytes about_of(
     return key;
 }
 
+/* An operator records no causes. It most likely acted on the custom resource that controls the
+ * object, or on the one whose status it wrote. False if this is no such write. */
+static bool infer_cause(
+    const struct tracing *tracing, const struct past_change *change, struct target *target)
+{
+    const struct view *types = tracing->history_query->types;
+    const struct object *object = change->after != NULL ? change->after : change->before;
+    const struct schema_kind *kind;
+    struct object_owner owner;
+    struct object_key key;
+
+    if (change->header->actor.command.size > 0 || /* kubectl */
+        object_key_decode(change->key, &key) != ERR_OK) {
+        return false;
+    }
+    kind = registry_kind_of(types, &key);
+    if (kind == NULL || kind->custom == NULL || change->origin == NULL ||
+        !text_is(change->origin->request.subresource, "status")) {
+        kind = object_peek_controller(object, &owner)
+                   ? registry_kind_referenced(types, owner.version, owner.kind)
+                   : NULL;
+        if (kind == NULL || kind->custom == NULL) {
+            return false;
+        }
+        key = (struct object_key){.group = bytes_of_string(kind->group),
+            .resource = bytes_of_string(kind->plural),
+            .namespace = kind->is_namespaced ? key.namespace : bytes_of(NULL, 0),
+            .name = owner.name};
+    }
+    target->is_inferred = target->to > 0 && object_key_encode(&key, &target->key) == ERR_OK;
+    return target->is_inferred;
+}
+
+static bool changes_generation(const struct past_change *change)
+{
+    return change->before == NULL || change->after == NULL ||
+           object_peek_int(change->before, "metadata", "generation") !=
+               object_peek_int(change->after, "metadata", "generation");
+}
+
+static struct doc managers_of(const struct object *object, struct arena *arena)
+{
+    struct bytes packed =
+        object == NULL ? bytes_of(NULL, 0) : object_peek_value(object, "metadata", "managedFields");
+    struct doc managers;
+
+    return packed.size > 0 && doc_msgpack_decode(packed, arena, &managers, NULL) == ERR_OK &&
+                   managers.type == DOC_ARRAY
+               ? managers
+               : doc_array();
+}
+
+/* Name the field manager whose entry is the newest of those that the change added or replaced. */
+static void set_manager(struct tracing *tracing, const struct past_change *change, struct doc *step)
+{
+    struct doc before = managers_of(change->before, &tracing->scratch);
+    struct doc after = managers_of(change->after, &tracing->scratch);
+    const struct doc *newest = NULL;
+
+    for (uint32_t i = 0; i < after.count; i++) {
+        const struct doc *entry = &after.elements[i];
+
+        if (!tree_has(&before, entry) &&
+            bytes_compare(tree_text(entry, "time"), tree_text(newest, "time")) >= 0) {
+            newest = entry;
+        }
+    }
+    if (newest != NULL) {
+        tree_set(tracing->tree, step, "manager",
+            tree_copy_text(tracing->tree, tree_text(newest, "manager")));
+    }
+}
+
 /* Why the chain ends with this change; NULL: it goes on. */
-static const char *follow(struct tracing *tracing, const struct past_change *change)
+static const char *follow(
+    struct tracing *tracing, const struct past_change *change, struct doc *step)
 {
     const struct causes *causes = &change->header->causes;
     const struct origin *origin = change->origin;
@@ -135,7 +216,12 @@ static const char *follow(struct tracing *tracing, const struct past_change *cha
     bool has_causes = false;
 
     if (past_who_asks(change->header)) {
-        return "request";
+        if (!infer_cause(tracing, change, &target)) {
+            return "request";
+        }
+        set_manager(tracing, change, step);
+        add_target(tracing, &target);
+        return NULL;
     }
     target.key = about_of(tracing->history_query, change);
     for (uint32_t i = causes->count; i > 0 && (is_all || i == causes->count); i--) {
@@ -170,11 +256,12 @@ static enum err on_change(void *data, const struct past_change *change)
     struct doc step;
     enum err err;
 
-    if (tracing->index != 0 && change->index != tracing->index) {
+    if ((tracing->index != 0 && change->index != tracing->index) ||
+        (tracing->is_inferred && !changes_generation(change))) {
         return ERR_OK;
     }
     /* What led to something is told, whatever it was. */
-    history_query.flags |= tracing->index != 0 ? QUERY_ALL : 0;
+    history_query.flags |= tracing->index != 0 || tracing->is_inferred ? QUERY_ALL : 0;
     if (!query_is_shown(&history_query, change)) {
         tracing->is_hidden = true;
         return ERR_OK;
@@ -183,7 +270,10 @@ static enum err on_change(void *data, const struct past_change *change)
     if (err != ERR_OK || step.type == DOC_NULL) {
         return err;
     }
-    end = follow(tracing, change);
+    end = follow(tracing, change, &step);
+    if (tracing->is_inferred) {
+        tree_set(tracing->tree, &step, "inferred", doc_bool(true));
+    }
     if (end != NULL) {
         tree_set(tracing->tree, &step, "end", doc_text(end));
     }
@@ -207,6 +297,7 @@ static enum err look(struct tracing *tracing)
     enum err err = ERR_NOT_FOUND;
 
     tracing->index = target->index;
+    tracing->is_inferred = target->is_inferred;
     tracing->is_found = tracing->is_hidden = false;
     if (target->index == 0) {
         err = past_changes(tracing->history_query->log, &walk);

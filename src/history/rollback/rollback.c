@@ -9,9 +9,6 @@
 #include "history/rollback/rollback_siblings.h"
 #include "schema/builtin.h"
 #include "schema/schema_validate.h"
-#include "state/object_doc.h"
-
-enum { RANKS = 3 };
 
 /* -- Steps ------------------------------------------------------------------------------------- */
 
@@ -277,8 +274,13 @@ static enum err undelete(struct rollback_planner *planner, const struct rollback
         .wanted = tree_shallow(planner->tree, &subject->was),
         .managers = managers_of(planner->tree, &subject->was, NULL),
         .keeps_uid = keeps_uid,
+        .keeps_status = subject->kind->custom != NULL || kind == KIND_CUSTOM_RESOURCE_DEFINITION,
+        .cancels_deletion = subject->now != NULL,
         .keeps_creation_time = keeps_uid && !planner->source->is_fork};
 
+    if (step.keeps_status) {
+        step.managers = managers_of(planner->tree, &subject->was, &subject->was);
+    }
     if (!prepare_undelete(planner, subject, &step)) {
         return kind == KIND_SECRET && subject->is_named ? refuse(planner, subject, step.why)
                                                         : skip(planner, subject, step.why);
@@ -393,12 +395,39 @@ static enum err delete_new(struct rollback_planner *planner, const struct rollba
     return add_step(planner, subject, (struct rollback_step){.verb = ROLLBACK_DELETE});
 }
 
+static bool can_cancel(const struct rollback_subject *subject)
+{
+    return rollback_custom_can_cancel(subject->kind, subject->then, subject->now);
+}
+
+/* An operator may not be able to recreate what it made, such as a generated password. An object
+ * that still exists is only saved from the garbage collector here; if it changed and has no
+ * controller, it is restored like any other. */
+static bool follows_custom_owner(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    struct object_owner owner;
+
+    return subject->then != NULL && subject->kind->builtin != KIND_POD &&
+           (subject->now == NULL || can_cancel(subject) ||
+               (rollback_is_same_uid(subject->then, subject->now) &&
+                   !rollback_is_terminating(subject->now) &&
+                   (planner->has_only_owned || object_peek_controller(subject->now, &owner)))) &&
+           !rollback_managers_is_redacted(&subject->was) &&
+           rollback_owner_is_custom_and_returns(planner->source, planner->scope, subject->then);
+}
+
 static enum err choose_step(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct object_owner owner;
 
-    if (object_peek_controller(subject->now != NULL ? subject->now : subject->then, &owner)) {
+    if (follows_custom_owner(planner, subject)) {
+        return subject->now == NULL || can_cancel(subject) ? undelete(planner, subject)
+                                                           : protect(planner, subject);
+    }
+    if (!planner->has_definition &&
+        object_peek_controller(subject->now != NULL ? subject->now : subject->then, &owner)) {
         if (comes_with_owner(planner, subject, &owner)) {
             return subject->now == NULL ? undelete(planner, subject) : protect(planner, subject);
         }
@@ -418,7 +447,7 @@ static enum err choose_step(
     if (rollback_managers_is_redacted(&subject->was)) {
         return refuse(planner, subject, bytes_of_string("that version was redacted"));
     }
-    if (subject->now == NULL) {
+    if (subject->now == NULL || can_cancel(subject)) {
         return undelete(planner, subject);
     }
     if (rollback_is_terminating(subject->now)) {
@@ -460,12 +489,12 @@ static enum err open_both(const struct rollback_planner *planner, struct rollbac
                                                  : err;
 }
 
-/* Plan one object. Its documents are freed again if the plan does not mention it. */
-static enum err plan_subject(struct rollback_planner *planner, struct rollback_subject *subject)
+enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback_subject *subject)
 {
     struct arena_mark mark = arena_mark(planner->source->arena);
     uint32_t count = planner->rollback->count + planner->rollback->consequences_count;
     const struct object *then = subject->then, *now = subject->now;
+    struct bytes obstacle;
     enum err err;
 
     if (then != NULL && rollback_is_terminating(then)) { /* It counts as deleted. */
@@ -487,6 +516,13 @@ static enum err plan_subject(struct rollback_planner *planner, struct rollback_s
     if (err != ERR_OK || rollback_excludes_object(subject)) {
         return err == ERR_OK ? ERR_OK : ERR_CORRUPT;
     }
+    obstacle = subject->kind->custom != NULL ? rollback_custom_prepare(planner, subject)
+                                             : bytes_of(NULL, 0);
+    if (obstacle.size > 0) {
+        return planner->has_only_owned ? ERR_OK
+               : subject->is_named     ? refuse(planner, subject, obstacle)
+                                       : skip(planner, subject, obstacle);
+    }
     err = open_both(planner, subject);
     if (err == ERR_OK) {
         err = plan_opened(planner, subject);
@@ -496,183 +532,4 @@ static enum err plan_subject(struct rollback_planner *planner, struct rollback_s
         arena_release(planner->source->arena, mark);
     }
     return err;
-}
-
-/* -- The whole scope --------------------------------------------------------------------------- */
-
-enum err rollback_plan_object(
-    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
-{
-    const struct rollback_source *source = planner->source;
-    struct rollback_subject subject = {.kind = kind,
-        .key = *key,
-        .then = view_get(source->then, key),
-        .after = source->after == NULL ? NULL : view_get(source->after, key),
-        .now = view_get(source->now, key),
-        .is_named = true};
-
-    if (subject.then == NULL && subject.now == NULL) {
-        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
-    }
-    return plan_subject(planner, &subject);
-}
-
-/* Plan all objects of a kind; an empty `namespace` means all namespaces. */
-static enum err plan_kind(
-    struct rollback_planner *planner, const struct schema_kind *kind, struct bytes namespace)
-{
-    const struct rollback_source *source = planner->source;
-    struct bytes first = bytes_of(NULL, 0);
-    struct object_key_range range;
-    struct view_list then, now;
-    const struct object *was, *is;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->stored_group), bytes_of_string(kind->plural), namespace, &range);
-
-    if (err == ERR_OK) {
-        err = view_list_init(&then, source->then, &range, first, 0);
-    }
-    if (err == ERR_OK) {
-        err = view_list_init(&now, source->now, &range, first, 0);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    was = view_list_next(&then);
-    is = view_list_next(&now);
-    while (err == ERR_OK && (was != NULL || is != NULL)) {
-        int order = was == NULL  ? 1
-                    : is == NULL ? -1
-                                 : bytes_compare(object_key_encoded(was), object_key_encoded(is));
-        struct rollback_subject subject = {
-            .kind = kind, .then = order <= 0 ? was : NULL, .now = order >= 0 ? is : NULL};
-        struct object_key key;
-        if (source->after != NULL) {
-            err = object_key_decode(
-                object_key_encoded(subject.now != NULL ? subject.now : subject.then), &key);
-            subject.after = err == ERR_OK ? view_get(source->after, &key) : NULL;
-        }
-        err = err == ERR_OK ? plan_subject(planner, &subject) : err;
-        was = order <= 0 ? view_list_next(&then) : was;
-        is = order >= 0 ? view_list_next(&now) : is;
-    }
-    return err;
-}
-
-/* Whether this is the storage version of a kind that users can write. */
-static bool is_stored(const struct schema_kind *kind)
-{
-    struct object_key key = {.group = bytes_of_string(kind->stored_group),
-        .resource = bytes_of_string(kind->plural),
-        .name = bytes_of_string("any")};
-
-    return key.resource.size > 0 && !text_is(key.group, "reckon.dev") && kind->list != NULL &&
-           object_doc_kind(&key) == kind;
-}
-
-static enum err plan_namespace(struct rollback_planner *planner, struct bytes namespace)
-{
-    size_t count;
-    const struct schema_kind *kinds = schema_kinds(&count);
-    enum err err = ERR_OK;
-
-    for (int rank = 0; rank < RANKS; rank++) {
-        for (size_t i = 0; err == ERR_OK && i < count; i++) {
-            if (rollback_rank(&kinds[i]) == rank && is_stored(&kinds[i]) &&
-                (kinds[i].is_namespaced || namespace.size == 0)) {
-                err = plan_kind(planner, &kinds[i], namespace);
-            }
-        }
-    }
-    return err;
-}
-
-/* Plan the dependents that come back with a recreated owner. */
-static enum err plan_dependents(struct rollback_planner *planner, struct bytes namespace)
-{
-    static const enum builtin kinds[] = {
-        KIND_PERSISTENT_VOLUME_CLAIM, KIND_CONTROLLER_REVISION, KIND_JOB, KIND_REPLICA_SET};
-    enum err err = ERR_OK;
-
-    planner->has_only_owned = true;
-    for (size_t i = 0; err == ERR_OK && i < sizeof kinds / sizeof kinds[0]; i++) {
-        err = plan_kind(planner, builtin_kind(kinds[i]), namespace);
-    }
-    planner->has_only_owned = false;
-    return err;
-}
-
-/* Plan a named object and its contents or dependents. */
-static enum err plan_named(struct rollback_planner *planner, const struct rollback_scope *scope)
-{
-    struct object_key key = {.group = bytes_of_string(scope->kind->stored_group),
-        .resource = bytes_of_string(scope->kind->plural),
-        .namespace = scope->namespace,
-        .name = scope->name};
-    const struct rollback *rollback = planner->rollback;
-    uint32_t count = rollback->count, refused = rollback->refused;
-    struct rollback_source whole = *planner->source;
-    struct rollback_planner rest = *planner;
-    enum err err = rollback_plan_object(planner, scope->kind, &key);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (rollback->count == count || rollback->steps[count].verb != ROLLBACK_UNDELETE) {
-        return scope->kind->builtin == KIND_NAMESPACE && rollback->refused == refused &&
-                       planner->source->after == NULL
-                   ? plan_namespace(planner, scope->name)
-                   : ERR_OK;
-    }
-    /* Controllers deleted its dependents later than `after`; they come back too. */
-    whole.after = NULL;
-    rest.source = &whole;
-    return scope->kind->builtin == KIND_NAMESPACE ? plan_namespace(&rest, scope->name)
-                                                  : plan_dependents(&rest, scope->namespace);
-}
-
-static enum err plan_scope(struct rollback_planner *planner)
-{
-    enum err err = ERR_OK;
-
-    if (planner->scope->kind == NULL) {
-        return plan_namespace(planner, bytes_of(NULL, 0));
-    }
-    for (int rank = 0; rank < RANKS; rank++) {
-        for (const struct rollback_scope *scope = planner->scope; err == ERR_OK && scope != NULL;
-             scope = scope->also) {
-            if (rollback_rank(scope->kind) == rank) {
-                err = plan_named(planner, scope);
-            }
-        }
-    }
-    return err;
-}
-
-static enum err open_stored(void *data, const struct schema_kind *kind, const struct object *object,
-    struct arena *arena, struct doc *out_doc)
-{
-    (void)data;
-    return object_doc_of(object, kind, 0, arena, out_doc);
-}
-
-enum err rollback_plan(struct rollback *rollback, const struct rollback_source *given,
-    const struct rollback_scope *scope, const struct rollback_options *options)
-{
-    struct rollback_source source = *given;
-    struct rollback_planner planner = {.rollback = rollback,
-        .source = &source,
-        .scope = scope,
-        .options = options,
-        .tree = &rollback->tree};
-    enum err err;
-
-    *rollback = (struct rollback){0};
-    tree_init(&rollback->tree, source.arena);
-    source.open = source.open != NULL ? source.open : open_stored;
-    err = plan_scope(&planner);
-    if (err == ERR_OK && scope->also != NULL) {
-        rollback_order(rollback);
-    }
-    return err == ERR_OK ? rollback_note_readers(rollback, &source, options->restarts) : err;
 }

@@ -76,9 +76,10 @@ struct rollback_step {
     bool keeps_uid;           /* These three apply to a recreated object. */
     bool keeps_creation_time; /* metadata.creationTimestamp. */
     bool keeps_status;
-    bool needs_token;   /* A token Secret for which the API server issues a new token. */
-    bool allocates;     /* A Service that needs a new ClusterIP or node port. */
-    bool needs_history; /* `volume` has changed after the source's volume history ends. */
+    bool cancels_deletion; /* `now` is terminating, and stays. */
+    bool needs_token;      /* A token Secret for which the API server issues a new token. */
+    bool allocates;        /* A Service that needs a new ClusterIP or node port. */
+    bool needs_history;    /* `volume` has changed after the source's volume history ends. */
     const struct schema_kind *kind;
     struct object_key key;
     const struct object *then;   /* NULL: it did not exist. */

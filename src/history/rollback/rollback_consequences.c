@@ -7,6 +7,7 @@
 #include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 /* What happens to the pods of one workload, or to one pod without a controller. */
 struct workload {
@@ -48,7 +49,8 @@ enum err rollback_consequences_add(
     if (object_key_decode(key, &consequence.key) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    consequence.kind = object_doc_kind(&consequence.key);
+    consequence.kind =
+        consequence.kind != NULL ? consequence.kind : object_doc_kind(&consequence.key);
     return rollback_add_consequence(plan, &consequence);
 }
 
@@ -171,10 +173,10 @@ static enum err examine(struct search *search, const struct object *object)
 {
     const struct rollback_outcome *outcome = search->outcome;
     const struct object_key key = lookup_key(object);
-    const struct schema_kind *kind = object_doc_kind(&key);
+    const struct schema_kind *kind = registry_kind_of(outcome->before, &key);
     const struct object *before = rollback_version_in(outcome->before, object);
     const struct object *after = rollback_version_in(outcome->settled, object);
-    struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS};
+    struct rollback_consequence consequence = {.effect = ROLLBACK_COLLECTS, .kind = kind};
 
     if (kind == NULL || kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
         return ERR_OK;

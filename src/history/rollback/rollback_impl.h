@@ -20,6 +20,7 @@ struct rollback_planner {
     const struct rollback_scope *scope;
     const struct rollback_options *options;
     struct tree *tree;
+    bool has_definition; /* These are the objects of a CRD that the plan recreates. */
     bool has_only_owned; /* Consider only the dependents of a recreated owner. */
 };
 
@@ -48,7 +49,11 @@ static inline bool rollback_is_equal(const struct doc *a, const struct doc *b)
     return a == NULL || b == NULL ? a == b : doc_is_equal(a, b);
 }
 
-/* rollback.c: add the step for one object, if it needs one. ERR_NOT_FOUND: no view has it. */
+/* rollback.c: plan one object. Its documents are freed again if the plan does not mention it. */
+MUST_USE enum err rollback_plan_subject(
+    struct rollback_planner *planner, struct rollback_subject *subject);
+
+/* rollback_scope.c: add the step for one object, if it needs one. ERR_NOT_FOUND: no view has it. */
 MUST_USE enum err rollback_plan_object(
     struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key);
 
@@ -81,6 +86,34 @@ void rollback_exclude_fields(struct rollback_planner *planner,
 /* Copy the annotations that controllers maintain from `from` to `object`; NULL removes them. */
 void rollback_copy_controller_annotations(
     struct tree *tree, const struct doc *from, struct doc *object);
+
+/* -- rollback_custom.c ------------------------------------------------------------------------- */
+
+/* Whether the CRD of the custom resource `key` is deleted or terminating now. */
+bool rollback_custom_needs_definition(
+    const struct rollback_source *source, const struct object_key *key);
+
+/* Whether the scope includes that CRD, and the target state has it. */
+bool rollback_custom_covers_definition(const struct rollback_source *source,
+    const struct rollback_scope *scope, const struct object_key *key);
+
+/* Whether `now` is a terminating CRD or custom resource whose deletion can be cancelled by going
+ * back to `then`. Either may be NULL. */
+bool rollback_custom_can_cancel(
+    const struct schema_kind *kind, const struct object *then, const struct object *now);
+
+/* Whether a deleted object comes back with the custom resource that owned it. */
+bool rollback_custom_follows_owner(const struct rollback_source *source,
+    const struct schema_kind *kind, const struct object_key *key);
+
+/* The kind whose schema the objects of a custom resource have after the plan so far. */
+const struct schema_kind *rollback_custom_kind(
+    const struct rollback_planner *planner, const struct schema_kind *named);
+
+/* Why the subject cannot be restored; empty if it can. Chooses its version if only a webhook could
+ * convert it. */
+struct bytes rollback_custom_prepare(
+    const struct rollback_planner *planner, struct rollback_subject *subject);
 
 /* -- Rules for single kinds. Those that return false leave a deleted object deleted. ----------- */
 

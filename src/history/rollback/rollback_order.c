@@ -68,7 +68,9 @@ void rollback_add_note(struct tree *tree, struct rollback_step *step, struct byt
 
 int rollback_rank(const struct schema_kind *kind)
 {
-    return kind->builtin == KIND_NAMESPACE ? 0 : kind->builtin == KIND_SERVICE_ACCOUNT ? 1 : 2;
+    return kind->builtin == KIND_NAMESPACE || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION ? 0
+           : kind->builtin == KIND_SERVICE_ACCOUNT                                             ? 1
+                                                                                               : 2;
 }
 
 static int compare(const void *a, const void *b)
@@ -76,7 +78,11 @@ static int compare(const void *a, const void *b)
     const struct rollback_step *left = a, *right = b;
     int order = rollback_rank(left->kind) - rollback_rank(right->kind);
 
-    if (order == 0 && left->kind != right->kind) { /* In the order of the table of kinds. */
+    order = order != 0 ? order : (left->kind->custom != NULL) - (right->kind->custom != NULL);
+    if (order == 0 && left->kind->custom != NULL) {
+        order = bytes_compare(left->key.group, right->key.group);
+        order = order != 0 ? order : bytes_compare(left->key.resource, right->key.resource);
+    } else if (order == 0 && left->kind != right->kind) { /* In the order of the table of kinds. */
         order = left->kind < right->kind ? -1 : 1;
     }
     order = order != 0 ? order : bytes_compare(left->key.namespace, right->key.namespace);

@@ -4,7 +4,9 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "history/rollback/doc_path.h"
+#include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
+#include "state/registry/registry.h"
 
 enum { OWNERS_DEEP = 4 };
 
@@ -40,30 +42,110 @@ static struct object_key key_of(
         .name = owner->name};
 }
 
-enum rollback_owner rollback_owner_judge(const struct rollback_source *source,
-    const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner)
+static const struct schema_kind *kind_of(
+    const struct rollback_source *source, const struct object_owner *owner)
 {
-    const struct schema_kind *kind = schema_kind_typed(owner->version, owner->kind);
-    struct object_key key;
-    const struct object *object;
-    bool returns;
+    const struct schema_kind *kind =
+        registry_kind_referenced(source->now, owner->version, owner->kind);
 
-    if (kind == NULL) {
-        return ROLLBACK_OWNER_THERE; /* As the garbage collector assumes. */
+    return kind != NULL ? kind
+                        : registry_kind_referenced(source->then, owner->version, owner->kind);
+}
+
+/* Whether the plan would bring back the object with this key, if it is missing. */
+static bool may_return(const struct rollback_source *source, const struct rollback_scope *scope,
+    const struct schema_kind *kind, const struct object_key *key)
+{
+    if (kind->custom != NULL && rollback_custom_needs_definition(source, key)) {
+        return rollback_custom_covers_definition(source, scope, key);
     }
-    key = key_of(kind, namespace, owner);
-    object = view_get(source->now, &key);
+    return rollback_scope_covers(scope, key);
+}
+
+static enum rollback_owner judge_directly(const struct rollback_source *source,
+    const struct rollback_scope *scope, const struct schema_kind *kind,
+    const struct object_key *key, const struct object_owner *owner)
+{
+    const struct object *object = view_get(source->now, key);
     /* Recreated pods and ServiceAccounts get new uids. */
-    returns = object == NULL && kind->builtin != KIND_POD &&
-              kind->builtin != KIND_SERVICE_ACCOUNT && rollback_scope_covers(scope, &key);
-    object = returns ? view_get(source->then, &key) : object;
-    if (returns && object != NULL && object_peek_has(object, "metadata", "deletionTimestamp")) {
+    bool returns =
+        (object == NULL || rollback_custom_can_cancel(kind, view_get(source->then, key), object)) &&
+        kind->builtin != KIND_POD && kind->builtin != KIND_SERVICE_ACCOUNT &&
+        may_return(source, scope, kind, key);
+
+    object = returns ? view_get(source->then, key) : object;
+    if (returns && object != NULL && rollback_is_terminating(object)) {
         return ROLLBACK_OWNER_GONE; /* It was already being deleted. */
     }
     if (object == NULL || memcmp(object_uid(object), owner->uid, OBJECT_UID_SIZE) != 0) {
         return ROLLBACK_OWNER_GONE;
     }
     return returns ? ROLLBACK_OWNER_RETURNS : ROLLBACK_OWNER_THERE;
+}
+
+/* The version in the target state of an owner that is deleted and may come back; else NULL. */
+static const struct object *deleted_owner(const struct rollback_source *source,
+    const struct schema_kind *kind, const struct object_key *key, const struct object_owner *owner)
+{
+    const struct object *then = view_get(source->then, key);
+
+    return then != NULL && view_get(source->now, key) == NULL && !rollback_is_terminating(then) &&
+                   memcmp(object_uid(then), owner->uid, OBJECT_UID_SIZE) == 0 &&
+                   rollback_custom_follows_owner(source, kind, key)
+               ? then
+               : NULL;
+}
+
+bool rollback_owner_is_custom_and_returns(const struct rollback_source *source,
+    const struct rollback_scope *scope, const struct object *object)
+{
+    struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
+    struct object_key key;
+
+    /* Upwards along controllers: a custom resource may control one that controls the object. */
+    for (int depth = 0; object != NULL && depth < OWNERS_DEEP; depth++) {
+        uint32_t count = object_peek_owners(object, owners);
+
+        if (count == 0 || object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
+            return false;
+        }
+        object = NULL;
+        for (uint32_t i = 0; i < count; i++) {
+            const struct schema_kind *kind = kind_of(source, &owners[i]);
+            struct object_key above;
+
+            if (kind == NULL || kind->custom == NULL) {
+                continue;
+            }
+            above = key_of(kind, key.namespace, &owners[i]);
+            if (judge_directly(source, scope, kind, &above, &owners[i]) == ROLLBACK_OWNER_RETURNS) {
+                return true;
+            }
+            if (object == NULL || owners[i].is_controller) {
+                object = deleted_owner(source, kind, &above, &owners[i]);
+            }
+        }
+    }
+    return false;
+}
+
+enum rollback_owner rollback_owner_judge(const struct rollback_source *source,
+    const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner)
+{
+    const struct schema_kind *kind = kind_of(source, owner);
+    enum rollback_owner verdict;
+    struct object_key key;
+
+    if (kind == NULL) {
+        return ROLLBACK_OWNER_THERE; /* As the garbage collector assumes. */
+    }
+    key = key_of(kind, namespace, owner);
+    verdict = judge_directly(source, scope, kind, &key, owner);
+    return verdict == ROLLBACK_OWNER_GONE && kind->builtin != KIND_SERVICE_ACCOUNT &&
+                   rollback_owner_is_custom_and_returns(
+                       source, scope, deleted_owner(source, kind, &key, owner))
+               ? ROLLBACK_OWNER_RETURNS
+               : verdict;
 }
 
 bool rollback_owner_left(const struct rollback_source *source, const struct rollback_scope *scope,

@@ -24,6 +24,11 @@ bool rollback_scope_covers(const struct rollback_scope *scope, const struct obje
 enum rollback_owner rollback_owner_judge(const struct rollback_source *source,
     const struct rollback_scope *scope, struct bytes namespace, const struct object_owner *owner);
 
+/* Whether the plan recreates a custom resource that owns `object`, directly or through other custom
+ * resources. False for NULL. */
+bool rollback_owner_is_custom_and_returns(const struct rollback_source *source,
+    const struct rollback_scope *scope, const struct object *object);
+
 /* Whether the plan recreates an owner of the existing `object`. The garbage collector may already
  * have decided to delete the object. */
 bool rollback_owner_left(const struct rollback_source *source, const struct rollback_scope *scope,

@@ -13,6 +13,7 @@
 #include "controllers/roster.h"
 #include "controllers/seeded_random.h"
 #include "history/rollback/rollback_impl.h"
+#include "state/registry/registry.h"
 #include "state/state.h"
 
 enum {
@@ -179,7 +180,8 @@ static void wake_autoscalers(
         simulation->has_failed |=
             doc_msgpack_decode(object_peek_value(autoscaler, "spec", "scaleTargetRef"), &arena,
                 &target, NULL) == ERR_NO_MEMORY;
-        kind = schema_kind_typed(tree_text(&target, "apiVersion"), tree_text(&target, "kind"));
+        kind = registry_kind_referenced(simulation->outcome.planned,
+            tree_text(&target, "apiVersion"), tree_text(&target, "kind"));
         if (kind == NULL) {
             continue;
         }

@@ -14,6 +14,7 @@
 #include "schema/builtin.h"
 #include "schema/hollow_pod.h"
 #include "state/object_doc.h"
+#include "state/registry/registry.h"
 
 /* After this time an unscheduled pod counts as ready too: the cluster may get room for it. */
 enum { SCHEDULING_SECONDS = 3600, MS_PER_S = 1000 };
@@ -101,7 +102,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (err != ERR_OK || object == NULL) {
         return err;
     }
-    kind = object_doc_kind(&key);
+    kind = registry_kind_of(input->view, &key);
     tree_init(&tree, input->arena);
     if (rollback_is_terminating(object)) {
         return finish_deletion(&tree, kind, doc, out_reaction);

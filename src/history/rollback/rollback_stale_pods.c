@@ -142,6 +142,9 @@ static enum err restart(struct search *search, const struct object *object)
         }
     }
     step.kind = object_doc_kind(&step.key);
+    if (step.kind == NULL) {
+        return err; /* A custom resource has no known way to restart its pods. */
+    }
     if (err == ERR_OK) {
         err = search->source->open(
             search->source->data, step.kind, object, rollback->tree.arena, &step.old);

@@ -52,7 +52,9 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     struct reading *reading = LIST_ITEM(job, struct reading, job);
     struct core_read_past *asked = reading->asked;
     struct object_key_bytes namespace;
-    struct past_scope keys = {.range = &asked->keys};
+    struct past_scope definition = {.key = asked->definition};
+    struct past_scope keys = {
+        .range = &asked->keys, .also = asked->definition.size > 0 ? &definition : NULL};
     struct past_scope named = {.also = &keys};
     struct past_scope scope = {
         .key = object_key_bytes_of(&asked->key), .range = &asked->range, .also = &keys};

@@ -38,6 +38,7 @@ static enum err tell(struct past_job *job, const struct past_log *log)
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct answering answering = {.asked = asked};
     const struct history_query history_query = {.log = log,
+        .types = asked->types,
         .flags = asked->flags,
         .open = open_object,
         .is_allowed = is_allowed,

@@ -87,22 +87,37 @@ export function record(verb, parameters) {
   return `/record/${verb}?${new URLSearchParams(said)}`;
 }
 
-let groups;
+const versions = new Map(); // Of resources that are still served.
+
+// The preferred version of a resource. The resources of a group of CRDs may each have their own,
+// and a deleted CRD has one only in the past.
+async function versionOf({ group, resource }, moment, signal) {
+  const id = `${resource}.${group}`;
+
+  for (const prefix of versions.has(id) ? [] : new Set(["", moment])) {
+    const { groups } = await ask(`${prefix}/apis`, { signal });
+    for (const { version } of groups.find(({ name }) => name === group)?.versions ?? []) {
+      const { resources } = await ask(`${prefix}/apis/${group}/${version}`, { signal });
+      if (resources.some(({ name }) => name === resource)) {
+        return prefix === "" ? versions.set(id, version).get(id) : version;
+      }
+    }
+  }
+  return versions.get(id) ?? "v1";
+}
 
 // Where an object of the record is served: {group, resource, namespace, name}; without a name the
 // list of its like. `at` is a moment.
 export async function pathOf(object, at, signal) {
+  const moment = at === undefined ? "" : `/at/${encodeURIComponent(at)}`;
   let root = "/api/v1";
 
   if (object.group) {
-    groups ??= (await ask("/apis", { signal })).groups;
-    const group = groups.find(({ name }) => name === object.group);
-    root = `/apis/${group?.preferredVersion.groupVersion ?? `${object.group}/v1`}`;
+    root = `/apis/${object.group}/${object.version ?? await versionOf(object, moment, signal)}`;
   }
   const parts = [
     ...(object.namespace ? ["namespaces", object.namespace] : []), object.resource,
     ...(object.name ? [object.name] : [])];
 
-  return `${at === undefined ? "" : `/at/${encodeURIComponent(at)}`}${root}/` +
-    parts.map(encodeURIComponent).join("/");
+  return `${moment}${root}/` + parts.map(encodeURIComponent).join("/");
 }

@@ -21,9 +21,10 @@ async function readKinds(signal) {
   const answers = await Promise.all(["/api", "/apis"].map((path) => ask(path, { accept: KINDS, signal })));
 
   return answers.flatMap(({ items = [] }) => items).flatMap(({ metadata, versions }) =>
-    versions[0].resources.filter(({ verbs }) => verbs.includes("list")).map((one) => ({
-      group: metadata.name, resource: one.resource, kind: one.responseKind.kind, isNamespaced: one.scope === "Namespaced",
-    }))).sort((a, b) => a.kind.localeCompare(b.kind));
+    versions.flatMap(({ version, resources = [] }) => resources.filter(({ verbs }) => verbs.includes("list")).map((one) => ({
+      group: metadata.name, version, resource: one.resource, kind: one.responseKind.kind, isNamespaced: one.scope === "Namespaced",
+      type: one.responseKind.group ? `${one.resource}.${metadata.name}` : one.resource, // Only custom kinds name their group.
+    }))).filter((one, at, all) => all.findIndex(({ resource }) => resource === one.resource) === at)).sort((a, b) => a.kind.localeCompare(b.kind));
 }
 
 const idOf = ({ group = "", resource }) => `${resource}.${group}`;
@@ -151,7 +152,7 @@ class Cluster {
       ],
       onopen: (row) => {
         const { name, namespace } = row.object.metadata;
-        location.hash = address("object", { type: kind.resource, name, namespace });
+        location.hash = address("object", { type: kind.type, name, namespace });
       },
       onend: () => token && readOn().catch(tell),
     });

@@ -29,7 +29,7 @@ function drawStep(step, at) {
     },
     h("span", {}, h("b", {}, actor(who)), " ", h("span", { class: "quiet" }, who.reactor ? "" : who.with, " "), time(who.time)),
     h("span", {}, h("span", { class: "object" }, nameOf(object)), " ", sentence(step)),
-    h("span", { class: "quiet" }, ENDS[step.end] ?? `Entry ${who.entry}`)));
+    h("span", { class: "quiet" }, ENDS[step.end] ?? `Entry ${who.entry}`, step.inferred ? " (inferred)" : "")));
 }
 
 const middle = (at) => at * (HEIGHT + GAP) + HEIGHT / 2;

@@ -49,16 +49,16 @@ static void a_subject_is_named_as_for_kubectl(void **cmocka_state)
     struct object_key key;
 
     (void)cmocka_state;
-    assert_int_equal(query_question_resolve(&object, &subject, &error), ERR_OK);
+    assert_int_equal(query_question_resolve(&object, NULL, &subject, &error), ERR_OK);
     assert_int_equal(object_key_decode(subject.scope.key, &key), ERR_OK);
     assert_true(text_is(key.group, "apps") && text_is(key.resource, "deployments"));
     assert_true(text_is(key.namespace, "shop") && text_is(key.name, "web"));
-    assert_int_equal(query_question_resolve(&namespace, &subject, &error), ERR_OK);
+    assert_int_equal(query_question_resolve(&namespace, NULL, &subject, &error), ERR_OK);
     assert_true(text_is(subject.scope.namespace, "shop") && subject.scope.key.size == 0);
-    assert_int_equal(query_question_resolve(&itself, &subject, &error), ERR_OK);
+    assert_int_equal(query_question_resolve(&itself, NULL, &subject, &error), ERR_OK);
     assert_int_equal(object_key_decode(subject.scope.key, &key), ERR_OK);
     assert_true(text_is(key.resource, "namespaces") && key.namespace.size == 0);
-    assert_int_equal(query_question_resolve(&several, &subject, &error), ERR_OK);
+    assert_int_equal(query_question_resolve(&several, NULL, &subject, &error), ERR_OK);
     assert_ptr_equal(subject.scope.range, &subject.range);
 }
 

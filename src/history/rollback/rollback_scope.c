@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which objects a rollback plans: those of its scope, and what comes back with them.
+ */
+#include "history/rollback/rollback_impl.h"
+
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/registry/registry.h"
+
+enum { RANKS = 3 };
+
+enum err rollback_plan_object(
+    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
+{
+    const struct rollback_source *source = planner->source;
+    struct rollback_subject subject = {.kind = kind,
+        .key = *key,
+        .then = view_get(source->then, key),
+        .after = source->after == NULL ? NULL : view_get(source->after, key),
+        .now = view_get(source->now, key),
+        .is_named = true};
+
+    if (subject.then == NULL && subject.now == NULL) {
+        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
+    }
+    return rollback_plan_subject(planner, &subject);
+}
+
+/* Plan all objects of a kind; an empty `namespace` means all namespaces. */
+static enum err plan_kind(
+    struct rollback_planner *planner, const struct schema_kind *kind, struct bytes namespace)
+{
+    const struct rollback_source *source = planner->source;
+    struct bytes first = bytes_of(NULL, 0);
+    struct object_key_range range;
+    struct view_list then, now;
+    const struct object *was, *is;
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->stored_group), bytes_of_string(kind->plural), namespace, &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&then, source->then, &range, first, 0);
+    }
+    if (err == ERR_OK) {
+        err = view_list_init(&now, source->now, &range, first, 0);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    was = view_list_next(&then);
+    is = view_list_next(&now);
+    while (err == ERR_OK && (was != NULL || is != NULL)) {
+        int order = was == NULL  ? 1
+                    : is == NULL ? -1
+                                 : bytes_compare(object_key_encoded(was), object_key_encoded(is));
+        struct rollback_subject subject = {
+            .kind = kind, .then = order <= 0 ? was : NULL, .now = order >= 0 ? is : NULL};
+        struct object_key key;
+        if (source->after != NULL) {
+            err = object_key_decode(
+                object_key_encoded(subject.now != NULL ? subject.now : subject.then), &key);
+            subject.after = err == ERR_OK ? view_get(source->after, &key) : NULL;
+        }
+        err = err == ERR_OK ? rollback_plan_subject(planner, &subject) : err;
+        was = order <= 0 ? view_list_next(&then) : was;
+        is = order >= 0 ? view_list_next(&now) : is;
+    }
+    return err;
+}
+
+/* Whether this is the storage version of a kind that users can write. */
+static bool is_stored(const struct schema_kind *kind)
+{
+    struct object_key key = {.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .name = bytes_of_string("any")};
+
+    return key.resource.size > 0 && !text_is(key.group, "reckon.dev") && kind->list != NULL &&
+           object_doc_kind(&key) == kind;
+}
+
+/* Saves compiling the schemas of CRDs without objects. */
+static bool has_objects(const struct view *view, const struct object_key *key)
+{
+    struct object_key_range range;
+    struct view_list list;
+
+    return object_key_range_of(key->group, key->resource, key->namespace, &range) == ERR_OK &&
+           view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK && list.left > 0;
+}
+
+/* The custom kinds that exist now, and then those that only the target state has. */
+static enum err plan_custom_kinds(struct rollback_planner *planner, struct bytes namespace)
+{
+    const struct rollback_source *source = planner->source;
+    const struct view *views[] = {source->now, source->then};
+    const struct registry_entry *entry;
+    struct registry_walk walk;
+    enum err err = ERR_OK;
+
+    for (int i = 0; i < 2; i++) {
+        registry_walk_init(&walk, views[i], bytes_of(NULL, 0));
+        while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
+            struct object_key key =
+                object_key_of(entry->storage->group, entry->storage->plural, "", "");
+            struct rollback_planner own = *planner;
+            const struct schema_kind *kind;
+
+            key.namespace = namespace;
+            if ((i == 1 && registry_definition(source->now, key.group, key.resource) != NULL) ||
+                !(has_objects(source->then, &key) || has_objects(source->now, &key))) {
+                continue;
+            }
+            own.has_definition = !planner->has_only_owned &&
+                                 rollback_custom_needs_definition(source, &key) &&
+                                 rollback_custom_covers_definition(source, planner->scope, &key);
+            kind = rollback_custom_kind(&own, entry->storage);
+            err = kind == NULL ? ERR_CORRUPT : plan_kind(&own, kind, namespace);
+        }
+    }
+    return err;
+}
+
+static enum err plan_namespace(struct rollback_planner *planner, struct bytes namespace)
+{
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+    enum err err = ERR_OK;
+
+    for (int rank = 0; rank < RANKS; rank++) {
+        for (size_t i = 0; err == ERR_OK && i < count; i++) {
+            if (rollback_rank(&kinds[i]) == rank && is_stored(&kinds[i]) &&
+                (kinds[i].is_namespaced || namespace.size == 0)) {
+                err = plan_kind(planner, &kinds[i], namespace);
+            }
+        }
+    }
+    return err == ERR_OK ? plan_custom_kinds(planner, namespace) : err;
+}
+
+/* Plan what comes back with a recreated CRD or custom resource, which may own anything. */
+static enum err plan_custom_dependents(
+    struct rollback_planner *planner, const struct rollback_scope *scope, const struct doc *wanted)
+{
+    const struct doc *spec = tree_at(wanted, "spec");
+    struct object_key key = {
+        .group = tree_text(spec, "group"), .resource = tree_text(tree_at(spec, "names"), "plural")};
+    const struct schema_kind *kind =
+        scope->kind->custom == NULL &&
+                registry_definition(planner->source->then, key.group, key.resource) != NULL
+            ? registry_kind_of(planner->source->then, &key)
+            : NULL;
+    struct rollback_planner own = *planner;
+    enum err err = ERR_OK;
+
+    if (kind != NULL) {
+        own.has_definition = true;
+        err = plan_kind(&own, kind, bytes_of(NULL, 0));
+    }
+    own.has_definition = false;
+    own.has_only_owned = true;
+    return err == ERR_OK ? plan_namespace(&own, scope->namespace) : err;
+}
+
+/* Plan the dependents that come back with a recreated owner. */
+static enum err plan_dependents(struct rollback_planner *planner, struct bytes namespace)
+{
+    static const enum builtin kinds[] = {
+        KIND_PERSISTENT_VOLUME_CLAIM, KIND_CONTROLLER_REVISION, KIND_JOB, KIND_REPLICA_SET};
+    enum err err = ERR_OK;
+
+    planner->has_only_owned = true;
+    for (size_t i = 0; err == ERR_OK && i < sizeof kinds / sizeof kinds[0]; i++) {
+        err = plan_kind(planner, builtin_kind(kinds[i]), namespace);
+    }
+    planner->has_only_owned = false;
+    return err;
+}
+
+static bool is_custom(const struct schema_kind *kind)
+{
+    return kind != NULL &&
+           (kind->custom != NULL || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION);
+}
+
+/* Plan a named object and its contents or dependents. */
+static enum err plan_named(struct rollback_planner *planner, const struct rollback_scope *scope)
+{
+    struct object_key key = {.group = bytes_of_string(scope->kind->stored_group),
+        .resource = bytes_of_string(scope->kind->plural),
+        .namespace = scope->namespace,
+        .name = scope->name};
+    const struct rollback *rollback = planner->rollback;
+    uint32_t count = rollback->count, refused = rollback->refused;
+    struct rollback_source whole = *planner->source;
+    struct rollback_planner rest = *planner;
+    const struct schema_kind *kind = rollback_custom_kind(planner, scope->kind);
+    enum err err = kind == NULL ? ERR_NOT_FOUND : rollback_plan_object(planner, kind, &key);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (rollback->count == count || rollback->steps[count].verb != ROLLBACK_UNDELETE) {
+        return scope->kind->builtin == KIND_NAMESPACE && rollback->refused == refused &&
+                       planner->source->after == NULL
+                   ? plan_namespace(planner, scope->name)
+                   : ERR_OK;
+    }
+    /* Controllers deleted its dependents later than `after`; they come back too. */
+    whole.after = NULL;
+    rest.source = &whole;
+    if (is_custom(kind)) {
+        const struct doc wanted = rollback->steps[count].wanted;
+
+        return plan_custom_dependents(&rest, scope, &wanted);
+    }
+    return scope->kind->builtin == KIND_NAMESPACE ? plan_namespace(&rest, scope->name)
+                                                  : plan_dependents(&rest, scope->namespace);
+}
+
+static enum err plan_scope(struct rollback_planner *planner)
+{
+    enum err err = ERR_OK;
+
+    if (planner->scope->kind == NULL) {
+        return plan_namespace(planner, bytes_of(NULL, 0));
+    }
+    for (int rank = 0; rank < RANKS; rank++) {
+        for (const struct rollback_scope *scope = planner->scope; err == ERR_OK && scope != NULL;
+             scope = scope->also) {
+            if (rollback_rank(scope->kind) == rank) {
+                err = plan_named(planner, scope);
+            }
+        }
+    }
+    return err;
+}
+
+static enum err open_stored(void *data, const struct schema_kind *kind, const struct object *object,
+    struct arena *arena, struct doc *out_doc)
+{
+    (void)data;
+    return object_doc_of(object, kind, 0, arena, out_doc);
+}
+
+enum err rollback_plan(struct rollback *rollback, const struct rollback_source *given,
+    const struct rollback_scope *scope, const struct rollback_options *options)
+{
+    struct rollback_source source = *given;
+    struct rollback_planner planner = {.rollback = rollback,
+        .source = &source,
+        .scope = scope,
+        .options = options,
+        .tree = &rollback->tree};
+    enum err err;
+
+    *rollback = (struct rollback){0};
+    tree_init(&rollback->tree, source.arena);
+    source.open = source.open != NULL ? source.open : open_stored;
+    err = plan_scope(&planner);
+    if (err == ERR_OK && (scope->also != NULL || is_custom(scope->kind))) {
+        rollback_order(rollback);
+    }
+    return err == ERR_OK ? rollback_note_readers(rollback, &source, options->restarts) : err;
+}

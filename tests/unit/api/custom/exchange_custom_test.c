@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "state/command.h"
+#include "state/level.h"
+#include "support/api_rig.h"
+#include "support/custom_rig.h"
+
+#define CRDS "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+#define WIDGETS "/apis/example.com/v1/namespaces/one/widgets"
+#define WIDGET "{apiVersion: example.com/v1, kind: Widget, metadata: {name: a}}"
+
+static struct api_rig rig;
+
+static void put_level(const char *name, const char *version, unsigned level)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1}, salt[16];
+    AUTO(buffer_deinit) struct buffer record = {.size_max = 256};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1024};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", name),
+        .uid = uid};
+
+    assert_int_equal(
+        level_encode(&(struct level_record){bytes_of_string(version), level}, &record), ERR_OK);
+    operation.payload = buffer_bytes(&record);
+    assert_int_equal(buffer_append(&body, salt, sizeof salt), ERR_OK);
+    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
+    api_rig_apply(&rig, buffer_bytes(&body));
+}
+
+static int set_up(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    api_rig_make_namespace(&rig, "one");
+    put_level(LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_deinit(&rig);
+    return 0;
+}
+
+static void expect_as(const char *method, const char *path, const char *type, const char *body,
+    unsigned code, const char *text)
+{
+    AUTO(api_answer_deinit) struct api_answer answer = {0};
+    char header[128];
+
+    (void)snprintf(header, sizeof header, "Content-Type: application/%s\r\n", type);
+    api_rig_request(&rig, method, path, header, bytes_of_string(body), &answer);
+    if (answer.code != code ||
+        memmem(answer.text.base, answer.text.size, text, strlen(text)) == NULL) {
+        fail_msg("%s %s: %.*s", method, path, TEXT_OF(buffer_bytes(&answer.text)));
+    }
+}
+
+static void expect(
+    const char *method, const char *path, const char *body, unsigned code, const char *text)
+{
+    expect_as(method, path, "yaml", body, code, text);
+}
+
+static void a_crd_is_refused_while_a_server_lags(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_level(LEVEL_CLUSTER, "0.2.0", LEVEL_FORKS);
+    put_level("1", "0.3.0", LEVEL_EXTENSIONS);
+    put_level("2", "0.2.0", LEVEL_FORKS);
+    expect("POST", CRDS, CUSTOM_RIG_WIDGETS, 403, "0.3.0 or newer; server 2 runs 0.2.0\"");
+}
+
+static void discovery_is_served_without_a_leader(void **cmocka_state)
+{
+    (void)cmocka_state;
+    expect("GET", "/apis/example.com/v1", "", 404, "not found");
+    expect("POST", CRDS, CUSTOM_RIG_WIDGETS, 201, "Established");
+    rig.read_refusal = ERR_NO_LEADER;
+    expect("GET", "/apis", "", 200, "example.com/v1");
+    expect("GET", "/apis/example.com/v1", "", 200, "\"shortNames\":[\"wg\"]");
+    expect("GET", "/apis/example.com/v2", "", 404, "not found");
+}
+
+static void custom_resources_have_no_protobuf_and_no_strategic_merge(void **cmocka_state)
+{
+    (void)cmocka_state;
+    expect("POST", CRDS, CUSTOM_RIG_WIDGETS, 201, "Established");
+    expect("POST", WIDGETS, "{apiVersion: example.com/v1, metadata: {name: a}}", 400,
+        "'Kind' is missing");
+    expect_as("POST", WIDGETS, "vnd.kubernetes.protobuf", "k8s", 415, "application/yaml\"");
+    expect("POST", WIDGETS, WIDGET, 201, "\"generation\":1");
+    expect_as("PATCH", WIDGETS "/a", "strategic-merge-patch+json", "{}", 415, "merge-patch+json");
+    expect_as("PATCH", WIDGETS "/a", "merge-patch+json", "{\"spec\":{\"size\":1}}", 200,
+        "\"generation\":2");
+    expect("GET", WIDGETS "/a/status", "", 404, "not found");
+    expect("DELETE", WIDGETS, "", 200, "\"items\":[{\"kind\":\"Widget\"");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_crd_is_refused_while_a_server_lags, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(discovery_is_served_without_a_leader, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            custom_resources_have_no_protobuf_and_no_strategic_merge, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

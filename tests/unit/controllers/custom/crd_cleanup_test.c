@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "support/custom_rig.h"
+
+static void fill(struct crew_rig *rig, const char *finalizers)
+{
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_WIDGETS), ERR_OK);
+    for (unsigned i = 0; i < 600; i++) {
+        char yaml[256];
+
+        (void)snprintf(
+            yaml, sizeof yaml, CUSTOM_RIG_WIDGET("name: w%u, finalizers: [%s]", ""), i, finalizers);
+        assert_int_equal(custom_rig_write(rig, yaml), ERR_OK);
+    }
+    assert_int_equal(custom_rig_delete(rig, CUSTOM_RIG_WIDGETS), ERR_OK);
+    crew_rig_settle(rig);
+    crew_rig_wait(rig, 1000);
+}
+
+static void a_crd_goes_after_its_objects(void **cmocka_state)
+{
+    struct crew_rig *rig = *cmocka_state;
+
+    fill(rig, "");
+    assert_int_equal(custom_rig_count(rig, "widgets"), 0);
+    assert_int_equal(crew_rig_count(rig, "customresourcedefinitions"), 0);
+    assert_int_equal(rig->failures, 0);
+}
+
+static void a_crd_waits_for_the_finalizers_of_its_objects(void **cmocka_state)
+{
+    struct crew_rig *rig = *cmocka_state;
+
+    fill(rig, "a.b/c");
+    for (unsigned i = 0; i < 600; i++) {
+        char yaml[256];
+
+        assert_int_equal(crew_rig_count(rig, "customresourcedefinitions"), 1);
+        (void)snprintf(yaml, sizeof yaml, CUSTOM_RIG_WIDGET("name: w%u", ""), i);
+        assert_int_equal(custom_rig_write(rig, yaml), ERR_OK);
+        assert_int_equal(custom_rig_count(rig, "widgets"), 599 - i); /* All were marked. */
+    }
+    crew_rig_settle(rig);
+    assert_int_equal(crew_rig_count(rig, "customresourcedefinitions"), 0);
+}
+
+static void names_are_accepted_when_they_become_free(void **cmocka_state)
+{
+    struct crew_rig *rig = *cmocka_state;
+    struct doc crd;
+
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_WIDGETS), ERR_OK);
+    assert_int_equal(
+        custom_rig_write(rig, CUSTOM_RIG_CRD("others", "Widget", "", CUSTOM_RIG_V1)), ERR_OK);
+    crew_rig_settle(rig);
+    crd = crew_rig_get(rig, "customresourcedefinitions", "others.example.com");
+    assert_string_equal(crew_rig_text(rig, &crd, "status.conditions.1.reason"), "NotAccepted");
+    assert_int_equal(custom_rig_delete(rig, CUSTOM_RIG_WIDGETS), ERR_OK);
+    crew_rig_settle(rig);
+    crd = crew_rig_get(rig, "customresourcedefinitions", "others.example.com");
+    assert_string_equal(
+        crew_rig_text(rig, &crd, "status.conditions.1.reason"), "InitialNamesAccepted");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_crd_goes_after_its_objects, custom_rig_setup, custom_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_crd_waits_for_the_finalizers_of_its_objects, custom_rig_setup, custom_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            names_are_accepted_when_they_become_free, custom_rig_setup, custom_rig_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

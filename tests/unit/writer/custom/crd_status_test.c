@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "support/custom_rig.h"
+
+#define TWO                                                                                        \
+    CUSTOM_RIG_CRD("widgets", "Widget", "",                                                        \
+        CUSTOM_RIG_VERSION("v1", "false", "") "," CUSTOM_RIG_VERSION("v2", "true", ""))
+#define SECOND CUSTOM_RIG_CRD("widgets", "Widget", "", CUSTOM_RIG_VERSION("v2", "true", ""))
+
+static const char *text_of(struct crew_rig *rig, const char *name, const char *path)
+{
+    struct doc crd = crew_rig_get(rig, "customresourcedefinitions", name);
+
+    return crew_rig_text(rig, &crd, path);
+}
+
+static void an_established_crd_keeps_its_names_if_new_ones_are_taken(void **cmocka_state)
+{
+    struct crew_rig *rig = *cmocka_state;
+
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_WIDGETS), ERR_OK);
+    assert_int_equal(custom_rig_write(rig,
+                         CUSTOM_RIG_CRD("gadgets", "Gadget", ", shortNames: [gg]", CUSTOM_RIG_V1)),
+        ERR_OK);
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_CRD("gadgets", "Gadget",
+                                               ", shortNames: [widget]", CUSTOM_RIG_V1)),
+        ERR_OK);
+    assert_string_equal(
+        text_of(rig, "gadgets.example.com", "status.conditions.0.reason"), "ShortNamesConflict");
+    assert_string_equal(text_of(rig, "gadgets.example.com", "status.conditions.1.status"), "True");
+    assert_string_equal(
+        text_of(rig, "gadgets.example.com", "status.acceptedNames.shortNames.0"), "gg");
+}
+
+static void a_version_can_go_once_no_object_is_stored_in_it(void **cmocka_state)
+{
+    struct crew_rig *rig = *cmocka_state;
+
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_WIDGETS), ERR_OK);
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_WIDGET("name: a", "")), ERR_OK);
+    assert_int_equal(custom_rig_write(rig, TWO), ERR_OK);
+    assert_string_equal(text_of(rig, "widgets.example.com", "status.storedVersions.1"), "v2");
+    assert_int_equal(custom_rig_write(rig, SECOND), ERR_INVALID);
+    assert_int_equal(custom_rig_write(rig, CUSTOM_RIG_WIDGET("name: a", "size: 1")), ERR_OK);
+    assert_int_equal(custom_rig_write(rig, SECOND), ERR_OK);
+    assert_string_equal(text_of(rig, "widgets.example.com", "status.storedVersions.0"), "v2");
+    assert_string_equal(text_of(rig, "widgets.example.com", "status.storedVersions.1"), "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_established_crd_keeps_its_names_if_new_ones_are_taken,
+            custom_rig_setup, custom_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_version_can_go_once_no_object_is_stored_in_it, custom_rig_setup, custom_rig_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
