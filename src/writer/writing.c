@@ -605,6 +605,9 @@ enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
 {
     enum err err = admission_write_delete(writing, kind, options, object);
 
+    if (err == ERR_OK && kind->custom != NULL) {
+        err = custom_writing_guard(writing, kind); /* An undelete may have saved its CRD. */
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -72,30 +72,43 @@ static bool writes_definition(const struct writing *writing, struct bytes name)
     return false;
 }
 
+enum err custom_writing_guard(struct writing *writing, const struct schema_kind *kind)
+{
+    const struct object *definition = registry_definition(
+        writing->source.view, bytes_of_string(kind->group), bytes_of_string(kind->plural));
+    struct object_key key;
+    enum err err;
+
+    if (definition == NULL) {
+        return ERR_OK;
+    }
+    err = object_key_decode(object_key_encoded(definition), &key);
+    return err == ERR_OK ? writing_guard(writing, &key, object_revision(definition)) : err;
+}
+
 enum err custom_writing_admit(const struct admission *admission)
 {
     const struct schema_kind *kind = admission->kind;
     struct writing *writing = admission->writing;
-    struct object_key key = object_key_of(CRD_GROUP, CRD_RESOURCE, "", "");
+    struct bytes name = text_format(writing->source.arena, "%s.%s", kind->plural, kind->group);
     const struct object *definition = registry_definition(
         writing->source.view, bytes_of_string(kind->group), bytes_of_string(kind->plural));
 
-    key.name = text_format(writing->source.arena, "%s.%s", kind->plural, kind->group);
-    if (key.name.size == 0) {
+    if (name.size == 0) {
         return ERR_NO_MEMORY;
     }
     if (definition == NULL) {
-        return writes_definition(writing, key.name)
+        return writes_definition(writing, name)
                    ? ERR_OK
                    : refuse(admission,
                          bytes_of_string("its custom resource definition does not exist"));
     }
     if (admission->old == NULL && object_peek_has(definition, "metadata", "deletionTimestamp") &&
-        !writes_definition(writing, key.name)) {
+        !writes_definition(writing, name)) {
         return refuse(admission,
             bytes_of_string("create not allowed while custom resource definition is terminating"));
     }
-    return ERR_OK;
+    return custom_writing_guard(writing, kind);
 }
 
 /* -- The end of a CRD -------------------------------------------------------------------------- */

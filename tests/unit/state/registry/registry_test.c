@@ -101,6 +101,24 @@ static void cached_json_follows_the_defaults_of_the_crd(void **cmocka_state)
     assert_false(shows(rig, "storedVersion"));
 }
 
+static void the_stored_forms_of_level_6_are_read(void **cmocka_state)
+{
+    struct crew_rig *rig = *cmocka_state;
+    AUTO(view_release) struct view *view = NULL;
+    uint8_t command[4096] = {0}; /* After the salt. */
+    FILE *file;
+    size_t size;
+
+    file = fopen(TESTS_DIR "/golden/body-custom.bin", "rb");
+    assert_non_null(file);
+    size = fread(command + 16, 1, sizeof command - 16, file);
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(crew_rig_apply(rig, bytes_of(command, 16 + size)), ERR_OK);
+    assert_true(shows(rig, "\"spec\":{\"size\":7}"));
+    view = state_view(rig->state);
+    assert_string_equal(registry_kind_named(view, TEXT("gadget"))->plural, "gadgets");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +130,8 @@ int main(void)
             a_malformed_or_reserved_crd_defines_nothing, custom_rig_setup, custom_rig_teardown),
         cmocka_unit_test_setup_teardown(
             cached_json_follows_the_defaults_of_the_crd, custom_rig_setup, custom_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            the_stored_forms_of_level_6_are_read, custom_rig_setup, custom_rig_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
