@@ -2,6 +2,7 @@
 /* Kubernetes' URL library (RFC 3986, as leniently as Go reads it). A URL value is its text. */
 #include "cel/cel_function.h"
 
+#include "base/ip.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -59,6 +60,15 @@ static bool is_encoded(struct bytes text, const char *allowed)
     return true;
 }
 
+/* An address, and possibly a zone (RFC 6874). */
+static bool is_ipv6_literal(struct bytes text)
+{
+    struct bytes address = take_until(&text, "%");
+    struct ip ip;
+
+    return ip_read(address, &ip) && memchr(address.base, ':', address.size) != NULL;
+}
+
 static bool read_authority(struct bytes text, struct bytes parts[PART_COUNT])
 {
     const uint8_t *at = memrchr(text.base, '@', text.size), *colon, *bracket;
@@ -81,6 +91,9 @@ static bool read_authority(struct bytes text, struct bytes parts[PART_COUNT])
             return false;
         }
         name = bytes_of(name.base + 1, name.size - 2);
+        if (!is_ipv6_literal(name)) {
+            return false;
+        }
     }
     parts[HOST] = host;
     parts[HOSTNAME] = name;
