@@ -8,19 +8,26 @@
 #define PROTOBUF_V3 "application/com.github.proto-openapi.spec.v3"
 #define YEAR_MS (365 * 86400000ULL)
 
-/* `text` as it stands, or 304 where the client has it. */
-static void answer_cached(
-    struct exchange *exchange, struct bytes text, const char *hash, const char *content_type)
+/* The body has been written, unless `err` says otherwise. */
+static void answer_written(struct exchange *exchange, enum err err, const char *content_type)
 {
-    if (exchange_is_cached(exchange, hash)) {
-        exchange_answer_body(exchange, 304, NULL);
-        return;
-    }
-    if (buffer_append(&exchange->reply.body, text.base, text.size) != ERR_OK) {
-        exchange_fail_err(exchange, ERR_NO_MEMORY);
+    if (err != ERR_OK) {
+        buffer_clear(&exchange->reply.body);
+        exchange_fail_err(exchange, err);
         return;
     }
     exchange_answer_body(exchange, 200, content_type);
+}
+
+/* Answer 304 if the client has the document with this hash. */
+static bool answer_if_cached(struct exchange *exchange, const char *hash)
+{
+    bool is_cached = exchange_is_cached(exchange, hash);
+
+    if (is_cached) {
+        exchange_answer_body(exchange, 304, NULL);
+    }
+    return is_cached;
 }
 
 /* Place in `types` of the form that the client accepts: JSON is the first, all others are protobuf.
@@ -35,24 +42,31 @@ static int choose_form(struct exchange *exchange, const char *const *types)
     return chosen;
 }
 
-static void answer_v2(struct exchange *exchange)
+static void answer_v2(struct exchange *exchange, struct openapi_store *store)
 {
     static const char *const types[] = {
         "application/json", PROTOBUF_V2 "@v1.0+protobuf", PROTOBUF_V2 ".v1.0+protobuf", NULL};
     int chosen = choose_form(exchange, types);
+    struct openapi_selection all = {store->fragments.items, store->fragments.count};
+    char hash[OPENAPI_FRAGMENTS_HASH_SIZE + 1];
     const struct openapi_whole *whole;
     enum err err;
 
     if (chosen < 0) {
         return;
     }
-    err = openapi_store_whole(&exchange->shared->openapi, chosen > 0, &whole);
+    err = openapi_store_whole(store, chosen > 0, &whole);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;
     }
-    answer_cached(exchange, buffer_bytes(&whole->bytes), whole->hash,
-        chosen > 0 ? "application/octet-stream" : "application/json");
+    openapi_fragments_hash(all, whole->hash, hash);
+    if (!answer_if_cached(exchange, hash)) {
+        answer_written(exchange,
+            openapi_fragments_join(all, chosen > 0 ? OPENAPI_V2_PROTOBUF : OPENAPI_V2_JSON,
+                buffer_bytes(&whole->bytes), &exchange->reply.body),
+            chosen > 0 ? "application/octet-stream" : "application/json");
+    }
 }
 
 /* What is asked for by its hash never changes: clients need not ask again. */
@@ -65,76 +79,73 @@ static void let_keep(struct exchange *exchange)
     exchange_add_header(exchange, "Expires", bytes_of_string(date));
 }
 
-static void answer_binary(struct exchange *exchange, struct openapi_document *document)
+static enum err write_builtin(struct openapi_document *document, bool is_binary, struct buffer *out)
 {
-    enum err err = openapi_store_fill_binary(document);
+    const struct buffer *body = is_binary ? &document->binary : &document->text;
+    enum err err = is_binary ? openapi_store_fill_binary(document) : ERR_OK;
 
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-        return;
-    }
-    answer_cached(
-        exchange, buffer_bytes(&document->binary), document->hash, PROTOBUF_V3 ".v1.0+protobuf");
+    return err == ERR_OK ? buffer_append(out, body->base, body->size) : err;
 }
 
 /* The document is another one by now. */
-static void answer_moved(struct exchange *exchange, const struct openapi_document *document)
+static void answer_moved(struct exchange *exchange, const char *hash)
 {
-    (void)exchange_is_cached(exchange, document->hash);
+    (void)exchange_is_cached(exchange, hash);
     exchange_add_header(exchange, "Location",
-        text_format(&exchange->arena, "%.*s?hash=%s", TEXT_OF(exchange->url.path), document->hash));
+        text_format(&exchange->arena, "%.*s?hash=%s", TEXT_OF(exchange->url.path), hash));
     exchange_answer_body(exchange, 301, "application/json");
 }
 
-static void answer_document(struct exchange *exchange, struct openapi_document *document)
+static void answer_document(struct exchange *exchange, struct openapi_store *store)
 {
     static const char *const types[] = {
         "application/json", PROTOBUF_V3 "@v1.0+protobuf", PROTOBUF_V3 ".v1.0+protobuf", NULL};
+    struct openapi_document *builtin = openapi_store_find(store, exchange->route.document);
+    struct openapi_selection custom = openapi_store_find_custom(store, exchange->route.document);
     struct bytes asked = url_parameter(&exchange->url, "hash");
+    char custom_hash[OPENAPI_FRAGMENTS_HASH_SIZE + 1];
+    const char *hash = builtin != NULL ? builtin->hash : custom_hash;
+    struct buffer *body = &exchange->reply.body;
     int chosen;
 
-    if (asked.size > 0 && !text_is(asked, document->hash)) {
-        answer_moved(exchange, document);
+    if (builtin == NULL && custom.count == 0) {
+        exchange_answer_body(exchange, 404, NULL);
+        return;
+    }
+    openapi_fragments_hash(custom, store->custom_base.hash, custom_hash);
+    if (asked.size > 0 && !text_is(asked, hash)) {
+        answer_moved(exchange, hash);
         return;
     }
     chosen = choose_form(exchange, types);
     if (chosen >= 0 && asked.size > 0) {
         let_keep(exchange);
     }
-    if (chosen > 0) {
-        answer_binary(exchange, document);
-    } else if (chosen == 0) {
-        answer_cached(exchange, buffer_bytes(&document->text), document->hash, "application/json");
+    if (chosen >= 0 && !answer_if_cached(exchange, hash)) {
+        answer_written(exchange,
+            builtin != NULL ? write_builtin(builtin, chosen > 0, body)
+                            : openapi_store_write_custom(store, custom, chosen > 0, body),
+            chosen > 0 ? PROTOBUF_V3 ".v1.0+protobuf" : "application/json");
     }
 }
 
 void exchange_answer_openapi(struct exchange *exchange)
 {
     struct openapi_store *store = &exchange->shared->openapi;
-    struct openapi_document *document;
-    enum err err;
+    enum err err = openapi_fragments_update(
+        &store->fragments, exchange->view != NULL ? exchange->view : exchange->shared->window.view);
 
-    if (exchange->route.place == ROUTE_OPENAPI_V2) {
-        answer_v2(exchange);
-        return;
+    if (err == ERR_OK && exchange->route.place != ROUTE_OPENAPI_V2) {
+        err = openapi_store_fill(store);
     }
-    err = openapi_store_fill(store);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
-        return;
+    } else if (exchange->route.place == ROUTE_OPENAPI_V2) {
+        answer_v2(exchange, store);
+    } else if (exchange->route.place == ROUTE_OPENAPI_V3) {
+        answer_written(exchange, openapi_store_write_index(store, &exchange->reply.body),
+            "text/plain; charset=utf-8"); /* As Kubernetes. */
+    } else {
+        answer_document(exchange, store);
     }
-    if (exchange->route.place == ROUTE_OPENAPI_V3) {
-        if (buffer_append(&exchange->reply.body, store->index.base, store->index.size) != ERR_OK) {
-            exchange_fail_err(exchange, ERR_NO_MEMORY);
-            return;
-        }
-        exchange_answer_body(exchange, 200, "text/plain; charset=utf-8"); /* As Kubernetes. */
-        return;
-    }
-    document = openapi_store_find(store, exchange->route.document);
-    if (document == NULL) {
-        exchange_answer_body(exchange, 404, NULL);
-        return;
-    }
-    answer_document(exchange, document);
 }

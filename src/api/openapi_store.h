@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The OpenAPI documents as they are sent: made once, when somebody first asks.
+ * The OpenAPI documents as they are sent. Those of built-in kinds are made once, when somebody
+ * first asks; those with custom kinds are joined from fragments for each request.
  *
  * Owner    the caller's storage; a zeroed store is empty.
  * Thread   one at a time.
@@ -9,6 +10,7 @@
 #ifndef API_OPENAPI_STORE_H
 #define API_OPENAPI_STORE_H
 
+#include "api/custom/openapi_fragments.h"
 #include "base/buffer.h"
 
 #define OPENAPI_STORE_WORK_MAX (256u << 20)
@@ -30,8 +32,9 @@ struct openapi_whole {
 struct openapi_store {
     struct openapi_document *documents;
     size_t count;
-    struct buffer index; /* JSON. */
     struct openapi_whole whole_text, whole_binary;
+    struct openapi_document custom_base; /* What each document of custom kinds begins with. */
+    struct openapi_fragments fragments;
 };
 
 /* Make what is not there yet. ERR_NO_MEMORY, ERR_TOO_BIG. */
@@ -44,6 +47,17 @@ MUST_USE enum err openapi_store_fill_binary(struct openapi_document *document);
  * Errors as above. */
 MUST_USE enum err openapi_store_whole(
     struct openapi_store *store, bool is_binary, const struct openapi_whole **out_whole);
+
+/* Append the index of OpenAPI v3, with the group versions of the fragments. The store is filled.
+ * Errors as above. */
+MUST_USE enum err openapi_store_write_index(struct openapi_store *store, struct buffer *out);
+
+/* The fragments of a group version that only CRDs serve; empty where there are none. */
+struct openapi_selection openapi_store_find_custom(struct openapi_store *store, struct bytes path);
+
+/* Append their document as protobuf or as JSON. The store is filled. Errors as above. */
+MUST_USE enum err openapi_store_write_custom(struct openapi_store *store,
+    struct openapi_selection selection, bool is_binary, struct buffer *out);
 
 /* Accepts a zeroed store. */
 void openapi_store_deinit(struct openapi_store *store);

@@ -7,6 +7,11 @@
 
 /* -- Names ------------------------------------------------------------------------------------- */
 
+static int upper(uint8_t c)
+{
+    return c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c;
+}
+
 /* "rbac.authorization.k8s.io" as "rbacAuthorization"; the core group is "core". */
 static struct bytes group_word(struct tree *tree, const char *group)
 {
@@ -22,7 +27,7 @@ static struct bytes group_word(struct tree *tree, const char *group)
     while (text_next(&rest, '.', &part)) {
         word = word.size == 0 || part.size == 0
                    ? part
-                   : text_format(tree->arena, "%.*s%c%.*s", TEXT_OF(word), part.base[0] & ~0x20,
+                   : text_format(tree->arena, "%.*s%c%.*s", TEXT_OF(word), upper(part.base[0]),
                          (int)part.size - 1, (const char *)part.base + 1);
     }
     return word;
@@ -32,7 +37,7 @@ static struct bytes group_word(struct tree *tree, const char *group)
 static struct bytes capital(struct tree *tree, struct bytes word)
 {
     return word.size == 0 ? word
-                          : text_format(tree->arena, "%c%.*s", word.base[0] & ~0x20,
+                          : text_format(tree->arena, "%c%.*s", upper(word.base[0]),
                                 (int)word.size - 1, (const char *)word.base + 1);
 }
 
@@ -46,6 +51,25 @@ struct bytes openapi_paths_tag(struct tree *tree, const char *group, const char 
 {
     return text_format(tree->arena, "%.*s%s%s", TEXT_OF(group_word(tree, group)),
         version[0] == '\0' ? "" : "_", version);
+}
+
+struct bytes openapi_paths_model(struct tree *tree, const struct schema_kind *kind, bool is_list)
+{
+    struct bytes rest = bytes_of_string(kind->group), part, name;
+
+    if (kind->custom == NULL) {
+        return bytes_of_string(is_list ? kind->list->name : kind->object->name);
+    }
+    name = text_format(
+        tree->arena, "%s.%s", kind->version, is_list ? kind->custom->list_kind : kind->kind);
+    while (name.size > 0 && text_next(&rest, '.', &part)) {
+        name = text_format(tree->arena, "%.*s.%.*s", TEXT_OF(part), TEXT_OF(name));
+    }
+    if (name.size == 0) {
+        tree->err = ERR_NO_MEMORY;
+        return bytes_of_string("");
+    }
+    return name;
 }
 
 /* -- Parameters -------------------------------------------------------------------------------- */
@@ -164,6 +188,10 @@ static const char *const list_types[] = {"application/json", "application/yaml",
 static const char *const patch_types[] = {"application/json-patch+json",
     "application/merge-patch+json", "application/strategic-merge-patch+json",
     "application/apply-patch+yaml", NULL};
+/* Custom resources have no protobuf form and no strategic merge patch. */
+static const char *const custom_types[] = {"application/json", "application/yaml", NULL};
+static const char *const custom_patch_types[] = {"application/json-patch+json",
+    "application/merge-patch+json", "application/apply-patch+yaml", NULL};
 static const char *const any_type[] = {"*/*", NULL};
 static const char *const log_types[] = {"text/plain", "application/json", "application/yaml",
     "application/vnd.kubernetes.protobuf", NULL};
@@ -283,7 +311,7 @@ static struct doc begin_operation(struct tree *tree, const struct place *place, 
     const char *action, struct doc parameters)
 {
     const struct schema_subresource *below = place->subresource;
-    bool is_own = below == NULL || below->version[0] == '\0';
+    bool is_own = below == NULL || below->version[0] == '\0' || place->kind->custom != NULL;
     struct doc made = doc_object(), tags = doc_array(), gvk = doc_object();
 
     tree_append(
@@ -293,7 +321,8 @@ static struct doc begin_operation(struct tree *tree, const struct place *place, 
     tree_set(tree, &made, "parameters", parameters);
     tree_set(tree, &made, "x-kubernetes-action", doc_text(action));
     tree_set(tree, &gvk, "group", doc_text(is_own ? place->kind->group : below->group));
-    tree_set(tree, &gvk, "kind", doc_text(below == NULL ? place->kind->kind : below->kind));
+    tree_set(tree, &gvk, "kind",
+        doc_text(below == NULL || place->kind->custom != NULL ? place->kind->kind : below->kind));
     tree_set(tree, &gvk, "version", doc_text(is_own ? place->kind->version : below->version));
     tree_set(tree, &made, "x-kubernetes-group-version-kind", gvk);
     return made;
@@ -303,16 +332,18 @@ static struct doc answered(struct tree *tree, const struct place *place,
     const struct operation *operation, const struct schema_kind *exchanged)
 {
     bool is_delete = strcmp(operation->method, "delete") == 0;
+    bool is_list = strcmp(operation->verb, "list") == 0 && exchanged->list != NULL;
+    const char *const *types = place->kind->custom != NULL ? custom_types
+                               : is_list                   ? list_types
+                                                           : object_types;
 
     if (is_subresource(place, "log")) {
         return media(tree, log_types, NULL);
     }
     if (is_delete && (operation->is_collection || !place->kind->is_returned)) {
-        return media(tree, object_types, META "Status");
+        return media(tree, types, META "Status");
     }
-    return strcmp(operation->verb, "list") == 0 && exchanged->list != NULL
-               ? media(tree, list_types, exchanged->list->name)
-               : media(tree, object_types, exchanged->object->name);
+    return media(tree, types, (const char *)openapi_paths_model(tree, exchanged, is_list).base);
 }
 
 static struct doc make_operation(
@@ -324,6 +355,8 @@ static struct doc make_operation(
     bool is_delete = strcmp(operation->method, "delete") == 0;
     const char *middle = is_delete && operation->is_collection ? "collection" : "";
     const char *below = place->subresource == NULL ? "" : place->subresource->name;
+    bool is_custom = place->kind->custom != NULL;
+    const char *const *body_types = is_custom ? custom_types : any_type;
     struct doc parameters = doc_array(), made;
 
     for (size_t i = 0; i < 2 && operation->options[i] != NULL; i++) {
@@ -336,13 +369,15 @@ static struct doc make_operation(
     made = begin_operation(tree, place, operation_id(tree, place, operation->name, middle, below),
         operation->action, parameters);
     if (strcmp(operation->method, "patch") == 0) {
-        tree_set(tree, &made, "requestBody", request_body(tree, patch_types, META "Patch", true));
+        tree_set(tree, &made, "requestBody",
+            request_body(tree, is_custom ? custom_patch_types : patch_types, META "Patch", true));
     } else if (is_delete) {
-        tree_set(
-            tree, &made, "requestBody", request_body(tree, any_type, META "DeleteOptions", false));
+        tree_set(tree, &made, "requestBody",
+            request_body(tree, body_types, META "DeleteOptions", false));
     } else if (strcmp(operation->method, "get") != 0) {
         tree_set(tree, &made, "requestBody",
-            request_body(tree, any_type, exchanged->object->name, true));
+            request_body(tree, body_types,
+                (const char *)openapi_paths_model(tree, exchanged, false).base, true));
     }
     tree_set(tree, &made, "responses",
         responses(tree, operation->codes, answered(tree, place, operation, exchanged)));
@@ -476,7 +511,8 @@ void openapi_paths_add_kind(struct tree *tree, const struct schema_kind *kind, s
 {
     struct place all = {.kind = kind};
     struct place place = {.kind = kind, .has_namespace = kind->is_namespaced};
-    bool is_watched = schema_list_has(kind->verbs, bytes_of_string("watch"));
+    bool is_watched =
+        kind->custom == NULL && schema_list_has(kind->verbs, bytes_of_string("watch"));
 
     if (kind->is_namespaced) {
         add_path(tree, &all, true, paths);

@@ -33,6 +33,9 @@ void openapi_paths_add_plain(
 struct doc openapi_paths_info(struct tree *tree);
 struct doc openapi_paths_token(struct tree *tree);
 
+/* The name of the definition of a kind or of its list: "com.example.v1.Thing". It is terminated. */
+struct bytes openapi_paths_model(struct tree *tree, const struct schema_kind *kind, bool is_list);
+
 /* A group version as names of operations have it: "AppsV1", "CoreV1"; without `version` the group
  * alone. And as tags do: "apps_v1", "core". Empty where there is no memory. */
 struct bytes openapi_paths_name(struct tree *tree, const char *group, const char *version);

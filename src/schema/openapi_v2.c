@@ -149,53 +149,50 @@ static void put_plain_schema(struct part *part, const struct doc *schema)
     }
 }
 
-/* What elements of a list or values of a map are; these may be lists again. */
-static void put_element(struct part *part, const struct doc *schema, const char *name, int field)
+static void put_named_schema(struct part *part, struct bytes name, const struct doc *schema);
+
+/* Recurses along the schema, which is a document. */
+static void put_schema(struct part *part, const struct doc *schema)
 {
-    const struct doc *element = tree_at(schema, name);
-    AUTO(part_deinit) struct part wrapper, below;
+    static const struct {
+        const char *name;
+        int field;
+    } elements[] = {{"additionalProperties", SCHEMA_ADDITIONAL}, {"items", SCHEMA_ITEMS}};
+    const struct doc *properties = tree_at(schema, "properties");
+    AUTO(part_deinit) struct part list;
 
-    part_init(&wrapper);
-    part_init(&below);
-    if (element != NULL) {
-        put_plain_schema(&below, element);
-        put_element(&below, element, "items", SCHEMA_ITEMS);
-        put_part(&wrapper, 1, &below);
-        put_part(part, field, &wrapper);
-    }
-}
-
-static void put_property(struct part *part, const struct doc_member *property)
-{
-    AUTO(part_deinit) struct part named, schema;
-
-    part_init(&named);
-    part_init(&schema);
-    put_plain_schema(&schema, &property->value);
-    put_element(&schema, &property->value, "additionalProperties", SCHEMA_ADDITIONAL);
-    put_element(&schema, &property->value, "items", SCHEMA_ITEMS);
-    put_bytes(&named, NAMED_NAME, doc_key(property));
-    put_part(&named, NAMED_VALUE, &schema);
-    put_part(part, 1, &named);
-}
-
-static void put_definition(struct part *part, struct bytes name, const struct doc *definition)
-{
-    const struct doc *properties = tree_at(definition, "properties");
-    AUTO(part_deinit) struct part named, schema, list;
-
-    part_init(&named);
-    part_init(&schema);
     part_init(&list);
-    put_plain_schema(&schema, definition);
+    put_plain_schema(part, schema);
+    for (size_t i = 0; i < sizeof elements / sizeof elements[0]; i++) {
+        const struct doc *element = tree_at(schema, elements[i].name);
+        AUTO(part_deinit) struct part wrapper, below;
+
+        part_init(&wrapper);
+        part_init(&below);
+        if (element != NULL && element->type == DOC_OBJECT) {
+            put_schema(&below, element);
+            put_part(&wrapper, 1, &below);
+            put_part(part, elements[i].field, &wrapper);
+        }
+    }
     for (uint32_t i = 0; i < tree_count(properties); i++) {
-        put_property(&list, &properties->members[i]);
+        put_named_schema(&list, doc_key(&properties->members[i]), &properties->members[i].value);
     }
     if (tree_count(properties) > 0) {
-        put_part(&schema, SCHEMA_PROPERTIES, &list);
+        put_part(part, SCHEMA_PROPERTIES, &list);
     }
+}
+
+/* An entry of the definitions or of an object's properties. */
+static void put_named_schema(struct part *part, struct bytes name, const struct doc *schema)
+{
+    AUTO(part_deinit) struct part named, value;
+
+    part_init(&named);
+    part_init(&value);
+    put_schema(&value, schema);
     put_bytes(&named, NAMED_NAME, name);
-    put_part(&named, NAMED_VALUE, &schema);
+    put_part(&named, NAMED_VALUE, &value);
     put_part(part, DEFINITIONS_ENTRY, &named);
 }
 
@@ -220,7 +217,7 @@ static void put_definitions(struct part *document)
             definitions.err = tree.err;
             break;
         }
-        put_definition(&definitions, bytes_of_string(structs[i]->name), &definition);
+        put_named_schema(&definitions, bytes_of_string(structs[i]->name), &definition);
     }
     arena_reset(&arena);
     tree_init(&tree, &arena);
@@ -228,7 +225,7 @@ static void put_definitions(struct part *document)
         openapi_v3_add_named_type(&tree, type, REFERENCES, &named);
     }
     for (uint32_t i = 0; tree.err == ERR_OK && i < named.count; i++) {
-        put_definition(&definitions, doc_key(&named.members[i]), &named.members[i].value);
+        put_named_schema(&definitions, doc_key(&named.members[i]), &named.members[i].value);
     }
     definitions.err = definitions.err == ERR_OK ? tree.err : definitions.err;
     put_part(document, DOCUMENT_DEFINITIONS, &definitions);
@@ -268,7 +265,9 @@ static void put_patch(struct part *item, const struct schema_kind *kind)
     arena_init(&arena, 4096);
     tree_init(&tree, &arena);
     for (size_t i = 0; types[i] != NULL; i++) {
-        put_text(&operation, OPERATION_CONSUMES, types[i]);
+        if (kind->custom == NULL || strstr(types[i], "strategic") == NULL) {
+            put_text(&operation, OPERATION_CONSUMES, types[i]);
+        }
     }
     for (size_t i = 0; queries[i] != NULL; i++) {
         put_query(&operation, queries[i]);
@@ -325,6 +324,24 @@ enum err openapi_v2_write(struct buffer *buffer)
     }
     put_part(&document, DOCUMENT_PATHS, &paths);
     put_definitions(&document);
+    return document.err == ERR_OK ? buffer_append(buffer, document.bytes.base, document.bytes.size)
+                                  : document.err;
+}
+
+enum err openapi_v2_write_custom(
+    const struct schema_kind *kind, const struct doc *schemas, struct buffer *buffer)
+{
+    AUTO(part_deinit) struct part document, paths, definitions;
+
+    part_init(&document);
+    part_init(&paths);
+    part_init(&definitions);
+    put_path(&paths, kind);
+    put_part(&document, DOCUMENT_PATHS, &paths);
+    for (uint32_t i = 0; i < schemas->count; i++) {
+        put_named_schema(&definitions, doc_key(&schemas->members[i]), &schemas->members[i].value);
+    }
+    put_part(&document, DOCUMENT_DEFINITIONS, &definitions);
     return document.err == ERR_OK ? buffer_append(buffer, document.bytes.base, document.bytes.size)
                                   : document.err;
 }

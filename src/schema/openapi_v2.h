@@ -12,9 +12,15 @@
 #define SCHEMA_OPENAPI_V2_H
 
 #include "base/buffer.h"
+#include "schema/schema.h"
 
 /* Append the document, some hundred kilobytes. ERR_TOO_BIG, ERR_NO_MEMORY; the buffer then ends in
  * a part of it. */
 MUST_USE enum err openapi_v2_write(struct buffer *buffer);
+
+/* Append the path of a custom kind and the definitions `schemas`, an object. Protobuf readers merge
+ * this into the document that precedes it. Errors as above. */
+MUST_USE enum err openapi_v2_write_custom(
+    const struct schema_kind *kind, const struct doc *schemas, struct buffer *buffer);
 
 #endif

@@ -232,18 +232,26 @@ static void set_security(struct tree *tree, struct doc *made)
     tree_set(tree, made, "security", list);
 }
 
+static struct doc convert_paths(struct maker *maker, const struct doc *source)
+{
+    struct doc paths = doc_object();
+
+    for (uint32_t i = 0; maker->tree.err == ERR_OK && i < source->count; i++) {
+        tree_set_bytes(&maker->tree, &paths, doc_key(&source->members[i]),
+            convert_path(maker, &source->members[i].value));
+    }
+    return paths;
+}
+
 enum err openapi_v2_json_document(struct arena *arena, struct doc *out_doc)
 {
     struct maker maker = {.parameters = doc_object()};
     struct tree *tree = &maker.tree;
-    struct doc made = doc_object(), paths = doc_object(), source;
+    struct doc made = doc_object(), paths, source;
 
     tree_init(tree, arena);
     source = all_paths(tree);
-    for (uint32_t i = 0; tree->err == ERR_OK && i < source.count; i++) {
-        tree_set_bytes(tree, &paths, doc_key(&source.members[i]),
-            convert_path(&maker, &source.members[i].value));
-    }
+    paths = convert_paths(&maker, &source);
     if (tree->err != ERR_OK) {
         return tree->err;
     }
@@ -257,4 +265,13 @@ enum err openapi_v2_json_document(struct arena *arena, struct doc *out_doc)
         *out_doc = made;
     }
     return tree->err;
+}
+
+struct doc openapi_v2_json_paths(struct tree *tree, const struct doc *source)
+{
+    struct maker maker = {.tree = *tree, .parameters = doc_object()};
+    struct doc paths = convert_paths(&maker, source);
+
+    *tree = maker.tree;
+    return paths;
 }

@@ -484,30 +484,57 @@ struct doc openapi_v3_paths(struct tree *tree, struct bytes place)
     return paths;
 }
 
+/* `references` has the "$ref" of each definition that is needed. */
+static enum err make_document(
+    struct tree *tree, struct doc paths, const struct doc *references, struct doc *out_doc)
+{
+    struct doc made = doc_object(), components = doc_object(), schemes = doc_object();
+
+    if (tree->err != ERR_OK) {
+        return tree->err;
+    }
+    tree_set(tree, &schemes, OPENAPI_TOKEN, openapi_paths_token(tree));
+    tree_set(
+        tree, &components, "schemas", openapi_v3_definitions(tree, references, OPENAPI_SCHEMAS));
+    tree_set(tree, &components, "securitySchemes", schemes);
+    tree_set(tree, &made, "openapi", doc_text("3.0.0"));
+    tree_set(tree, &made, "info", openapi_paths_info(tree));
+    tree_set(tree, &made, "paths", paths);
+    tree_set(tree, &made, "components", components);
+    if (tree->err == ERR_OK) {
+        *out_doc = made;
+    }
+    return tree->err;
+}
+
 enum err openapi_v3_document(struct bytes place, struct arena *arena, struct doc *out_doc)
 {
-    struct doc made = doc_object(), components = doc_object(), schemes = doc_object(), paths;
     struct tree tree;
+    struct doc paths;
 
     tree_init(&tree, arena);
     paths = openapi_v3_paths(&tree, place);
     if (tree.err == ERR_OK && paths.count == 0) {
         return ERR_NOT_FOUND;
     }
-    if (tree.err != ERR_OK) {
-        return tree.err;
+    return make_document(&tree, paths, &paths, out_doc);
+}
+
+enum err openapi_v3_custom_base(struct arena *arena, struct doc *out_doc)
+{
+    static const char *const names[] = {META "DeleteOptions", META "ListMeta", META "ObjectMeta",
+        META "Patch", META "Status", "io.k8s.api.autoscaling.v1.Scale"};
+    struct doc references = doc_object();
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct doc reference = doc_object();
+
+        tree_set(&tree, &reference, "$ref", tree_format(&tree, OPENAPI_SCHEMAS "%s", names[i]));
+        tree_set(&tree, &references, names[i], reference);
     }
-    tree_set(&tree, &schemes, OPENAPI_TOKEN, openapi_paths_token(&tree));
-    tree_set(&tree, &components, "schemas", openapi_v3_definitions(&tree, &paths, OPENAPI_SCHEMAS));
-    tree_set(&tree, &components, "securitySchemes", schemes);
-    tree_set(&tree, &made, "openapi", doc_text("3.0.0"));
-    tree_set(&tree, &made, "info", openapi_paths_info(&tree));
-    tree_set(&tree, &made, "paths", paths);
-    tree_set(&tree, &made, "components", components);
-    if (tree.err == ERR_OK) {
-        *out_doc = made;
-    }
-    return tree.err;
+    return make_document(&tree, doc_object(), &references, out_doc);
 }
 
 enum err openapi_v3_index(

@@ -21,7 +21,12 @@ struct doc openapi_v3_places(struct tree *tree);
 /* The document of one of them. ERR_NOT_FOUND; ERR_TOO_BIG, ERR_NO_MEMORY by the arena. */
 MUST_USE enum err openapi_v3_document(struct bytes place, struct arena *arena, struct doc *out_doc);
 
-/* Its paths alone; empty where there is no such document. Failures stick in the tree. */
+/* A document without paths that has the built-in definitions to which custom kinds refer. Errors of
+ * the arena as above. */
+MUST_USE enum err openapi_v3_custom_base(struct arena *arena, struct doc *out_doc);
+
+/* The paths of a document alone; empty where there is no such document. Failures stick in the tree.
+ */
 struct doc openapi_v3_paths(struct tree *tree, struct bytes place);
 
 /* One line of the index: the path of a document below /openapi/v3/, and the hash of its bytes. */

@@ -3,21 +3,25 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/doc_number.h"
 #include "schema/tree.h"
 
-enum { TEXT_MAX = 1 << 20 };
+enum { TEXT_MAX = 16 << 20 };
 
 /* -- The messages ------------------------------------------------------------------------------ */
 
 enum form {
     TEXT,
     TRUTH,
+    INTEGER,
+    NUMBER,
+    VALUE, /* Any{yaml=2}. */
     TEXTS,
     VALUES, /* Any{yaml=2} of each element. */
     DEFAULT,
     ONE,
     MANY,
-    WITHIN /* In field 1 of a message of its own. */
+    WITHIN /* In field 1 of a message of its own; a boolean in field 2. */
 };
 
 struct message;
@@ -39,16 +43,41 @@ struct message {
     bool is_choice;               /* Stands as {itself=1, reference=2{_ref=1}}. */
 };
 
-static const struct message schema;
+static const struct member link_members[] = {
+    {"description", 1, TEXT, NULL},
+    {"url", 2, TEXT, NULL},
+    {NULL, 0, TEXT, NULL},
+};
+
+static const struct message link = {.members = link_members};
+static const struct message schema, plain_schema;
 static const struct message schemas = {.value = &schema, .named = 1};
 
 static const struct member schema_members[] = {
+    {"nullable", 1, TRUTH, NULL},
+    {"externalDocs", 6, ONE, &link},
+    {"example", 7, VALUE, NULL},
+    {"title", 9, TEXT, NULL},
+    {"multipleOf", 10, NUMBER, NULL},
+    {"maximum", 11, NUMBER, NULL},
+    {"exclusiveMaximum", 12, TRUTH, NULL},
+    {"minimum", 13, NUMBER, NULL},
+    {"exclusiveMinimum", 14, TRUTH, NULL},
+    {"maxLength", 15, INTEGER, NULL},
+    {"minLength", 16, INTEGER, NULL},
+    {"pattern", 17, TEXT, NULL},
+    {"maxItems", 18, INTEGER, NULL},
+    {"minItems", 19, INTEGER, NULL},
     {"uniqueItems", 20, TRUTH, NULL},
+    {"maxProperties", 21, INTEGER, NULL},
+    {"minProperties", 22, INTEGER, NULL},
     {"required", 23, TEXTS, NULL},
     {"enum", 24, VALUES, NULL},
     {"type", 25, TEXT, NULL},
     {"allOf", 26, MANY, &schema},
     {"oneOf", 27, MANY, &schema},
+    {"anyOf", 28, MANY, &schema},
+    {"not", 29, ONE, &plain_schema},
     {"items", 30, WITHIN, &schema},
     {"properties", 31, ONE, &schemas},
     {"additionalProperties", 32, WITHIN, &schema},
@@ -60,6 +89,7 @@ static const struct member schema_members[] = {
 
 static const struct message schema = {
     .members = schema_members, .extensions = 36, .is_choice = true};
+static const struct message plain_schema = {.members = schema_members, .extensions = 36};
 
 static const struct member media_type_members[] = {
     {"schema", 1, ONE, &schema},
@@ -187,24 +217,30 @@ static void put_value(struct encoder *encoder, unsigned number, const struct doc
     protobuf_put_head(encoder->writer, number, encoder->writer->size - size);
 }
 
-/* DefaultType{number=1, boolean=2, string=3}, empty for an object: as gnostic reads them. Numbers
- * are zeros in our documents. */
+static void put_number(struct encoder *encoder, unsigned number, const struct doc *value)
+{
+    uint8_t bytes[DOC_NUMBER_IEEE_SIZE];
+
+    doc_number_write_ieee(value, bytes);
+    protobuf_put_fixed64(encoder->writer, number, bytes);
+}
+
+/* DefaultType{number=1, boolean=2, string=3}, empty for a container: as gnostic reads them. */
 static void put_default(struct encoder *encoder, unsigned number, const struct doc *value)
 {
-    static const uint8_t zero[8] = {0};
     size_t size = encoder->writer->size;
 
     if (value->type == DOC_BOOL) {
         protobuf_put_integer(encoder->writer, 2, value->boolean);
     } else if (value->type == DOC_STRING) {
         protobuf_put_bytes(encoder->writer, 3, doc_bytes(value));
-    } else if (value->type == DOC_INT && value->integer == 0) {
-        protobuf_put_fixed64(encoder->writer, 1, zero);
+    } else if (doc_number_is(value)) {
+        put_number(encoder, 1, value);
     }
     protobuf_put_head(encoder->writer, number, encoder->writer->size - size);
 }
 
-/* Recurses along what openapi_v3.c builds. */
+/* Recurses along the document. */
 static void put_message(
     struct encoder *encoder, const struct message *message, unsigned number, const struct doc *doc);
 
@@ -220,6 +256,15 @@ static void put_member(
     case TRUTH:
         protobuf_put_integer(encoder->writer, member->number, value->boolean);
         return;
+    case INTEGER:
+        protobuf_put_integer(encoder->writer, member->number, (uint64_t)value->integer);
+        return;
+    case NUMBER:
+        put_number(encoder, member->number, value);
+        return;
+    case VALUE:
+        put_value(encoder, member->number, value);
+        return;
     case DEFAULT:
         put_default(encoder, member->number, value);
         return;
@@ -227,7 +272,11 @@ static void put_member(
         put_message(encoder, member->message, member->number, value);
         return;
     case WITHIN:
-        put_message(encoder, member->message, 1, value);
+        if (value->type == DOC_BOOL) {
+            protobuf_put_integer(encoder->writer, 2, value->boolean);
+        } else {
+            put_message(encoder, member->message, 1, value);
+        }
         protobuf_put_head(encoder->writer, member->number, encoder->writer->size - size);
         return;
     case TEXTS:
@@ -262,7 +311,7 @@ static void put_named(
     struct encoder *encoder, const struct message *message, const struct doc_member *one)
 {
     struct bytes key = doc_key(one);
-    bool is_extension = key.size > 2 && memcmp(key.base, "x-", 2) == 0;
+    bool is_extension = message->extensions != 0 && key.size > 2 && memcmp(key.base, "x-", 2) == 0;
     unsigned number = is_extension ? message->extensions : message->named;
     size_t size = encoder->writer->size;
 

@@ -14,15 +14,15 @@ static void documents_are_made_once_and_found(void **cmocka_state)
 {
     struct openapi_store store = {0};
     struct openapi_document *document;
-    const uint8_t *index;
+    const uint8_t *first;
     struct arena arena;
     struct doc doc;
     (void)cmocka_state;
 
     assert_int_equal(openapi_store_fill(&store), ERR_OK);
-    index = store.index.base;
+    first = store.documents[0].text.base;
     assert_int_equal(openapi_store_fill(&store), ERR_OK);
-    assert_ptr_equal(store.index.base, index);
+    assert_ptr_equal(store.documents[0].text.base, first);
     document = openapi_store_find(&store, bytes_of_string("api/v1"));
     assert_non_null(document);
     assert_string_equal(document->path, "api/v1");

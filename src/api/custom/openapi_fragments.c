@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/custom/openapi_fragments.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_json.h"
+#include "base/doc_msgpack.h"
+#include "base/sha256.h"
+#include "base/text.h"
+#include "crd/crd_openapi.h"
+#include "schema/openapi_paths.h"
+#include "schema/openapi_v2.h"
+#include "schema/openapi_v2_json.h"
+#include "state/object_peek.h"
+#include "state/registry/registry.h"
+
+enum { PLACE_SIZE_MAX = 324 }; /* "apis/", a subdomain, "/", a label. */
+
+enum section { SECTION_PATHS, SECTION_DEFINITIONS, SECTION_COUNT };
+
+struct text {
+    uint8_t *base; /* NULL until it is rendered. */
+    /* In JSON the members of each section, without braces. Protobuf has only the first. */
+    size_t sizes[SECTION_COUNT];
+};
+
+struct openapi_fragment {
+    struct object *definition;      /* A reference. */
+    const struct schema_kind *kind; /* Lives as long as that. */
+    uint8_t hash[SHA256_SIZE];      /* Of all that the texts depend on. */
+    struct text texts[OPENAPI_FORM_COUNT];
+    char place[PLACE_SIZE_MAX];
+};
+
+/* -- Following a view -------------------------------------------------------------------------- */
+
+static int compare(const void *a, const void *b)
+{
+    const struct openapi_fragment *left = a, *right = b;
+    int order = strcmp(left->place, right->place);
+
+    return order != 0 ? order : strcmp(left->kind->plural, right->kind->plural);
+}
+
+/* Count the served versions, and describe them if `out_items` is not NULL. */
+static size_t collect(const struct view *view, struct openapi_fragment *out_items)
+{
+    struct registry_walk walk;
+    size_t count = 0;
+
+    registry_walk_init(&walk, view, bytes_of(NULL, 0));
+    for (const struct registry_entry *entry; (entry = registry_walk_next(&walk)) != NULL;) {
+        for (uint32_t i = 0; i < entry->count; i++) {
+            const struct schema_kind *kind = &entry->versions[i];
+
+            if (kind->custom->is_served && out_items != NULL) {
+                out_items[count].definition = object_ref(walk.object);
+                out_items[count].kind = kind;
+                (void)snprintf(out_items[count].place, PLACE_SIZE_MAX, "apis/%s/%s", kind->group,
+                    kind->version);
+            }
+            count += kind->custom->is_served ? 1 : 0;
+        }
+    }
+    return count;
+}
+
+/* Compute the hash of `fragment`, and take the texts of `old`, which may be NULL, if they still
+ * hold. A change of the status alone leaves them valid. */
+static void inherit(struct openapi_fragment *fragment, struct openapi_fragment *old)
+{
+    if (old != NULL && old->definition == fragment->definition) {
+        memcpy(fragment->hash, old->hash, SHA256_SIZE);
+    } else {
+        const struct bytes parts[] = {bytes_of_string(fragment->place),
+            object_peek_value(fragment->definition, "spec", "versions"),
+            object_peek_value(fragment->definition, "spec", "scope"),
+            object_peek_value(fragment->definition, "status", "acceptedNames")};
+
+        sha256_of_parts(parts, sizeof parts / sizeof parts[0], fragment->hash);
+    }
+    if (old != NULL && memcmp(old->hash, fragment->hash, SHA256_SIZE) == 0) {
+        memcpy(fragment->texts, old->texts, sizeof old->texts);
+        memset(old->texts, 0, sizeof old->texts);
+    }
+}
+
+enum err openapi_fragments_update(struct openapi_fragments *fragments, const struct view *view)
+{
+    size_t count = collect(view, NULL);
+    struct openapi_fragment *items = calloc(count + 1, sizeof *items);
+
+    if (items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    CHECK(collect(view, items) == count);
+    qsort(items, count, sizeof *items, compare);
+    for (size_t i = 0; i < count; i++) {
+        inherit(&items[i], fragments->count == 0 ? NULL
+                                                 : bsearch(&items[i], fragments->items,
+                                                       fragments->count, sizeof *items, compare));
+    }
+    openapi_fragments_deinit(fragments);
+    *fragments = (struct openapi_fragments){.items = items, .count = count};
+    return ERR_OK;
+}
+
+void openapi_fragments_deinit(struct openapi_fragments *fragments)
+{
+    for (size_t i = 0; i < fragments->count; i++) {
+        for (int form = 0; form < OPENAPI_FORM_COUNT; form++) {
+            free(fragments->items[i].texts[form].base);
+        }
+        object_unref(fragments->items[i].definition);
+    }
+    free(fragments->items);
+    *fragments = (struct openapi_fragments){0};
+}
+
+struct openapi_selection openapi_fragments_next(
+    struct openapi_selection *rest, const char **out_place)
+{
+    struct openapi_selection first = {.items = rest->items, .count = 1};
+
+    CHECK(rest->count > 0);
+    while (first.count < rest->count &&
+           strcmp(rest->items[first.count].place, first.items[0].place) == 0) {
+        first.count++;
+    }
+    *rest = (struct openapi_selection){rest->items + first.count, rest->count - first.count};
+    *out_place = first.items[0].place;
+    return first;
+}
+
+void openapi_fragments_hash(struct openapi_selection selection, const char *base_hash,
+    char out_hash[OPENAPI_FRAGMENTS_HASH_SIZE + 1])
+{
+    uint8_t hash[SHA256_SIZE];
+
+    sha256_of(bytes_of_string(base_hash), hash);
+    for (size_t i = 0; i < selection.count; i++) {
+        const struct bytes parts[] = {
+            bytes_of(hash, sizeof hash), bytes_of(selection.items[i].hash, SHA256_SIZE)};
+
+        sha256_of_parts(parts, 2, hash);
+    }
+    text_write_hex(bytes_of(hash, sizeof hash), out_hash);
+    out_hash[OPENAPI_FRAGMENTS_HASH_SIZE] = '\0';
+}
+
+/* -- Rendering --------------------------------------------------------------------------------- */
+
+/* Append the JSON of the members of `object`, which has some. */
+static enum err write_members(const struct doc *object, struct buffer *buffer, size_t *out_size)
+{
+    size_t start = buffer->size;
+    enum err err = doc_json_encode(object, DOC_JSON_COMPACT, buffer);
+
+    if (err == ERR_OK) {
+        *out_size = buffer->size - start - strlen("{}");
+        memmove(buffer->base + start, buffer->base + start + 1, *out_size);
+        buffer->size = start + *out_size;
+    }
+    return err;
+}
+
+static enum err write_fragment(const struct openapi_fragment *fragment, enum openapi_form form,
+    struct buffer *buffer, size_t out_sizes[SECTION_COUNT])
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = OPENAPI_FRAGMENTS_WORK_MAX};
+    const struct schema_kind *kind = fragment->kind;
+    struct doc versions, definitions, paths = doc_object();
+    struct tree tree = {.arena = &arena};
+    enum err err = doc_msgpack_decode(
+        object_peek_value(fragment->definition, "spec", "versions"), &arena, &versions, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    definitions = crd_openapi_definitions(&tree, kind,
+        &versions.elements[kind - registry_entry_of(fragment->definition)->versions],
+        form != OPENAPI_V3_JSON);
+    if (form == OPENAPI_V2_PROTOBUF) {
+        err = tree.err != ERR_OK ? tree.err : openapi_v2_write_custom(kind, &definitions, buffer);
+        out_sizes[0] = buffer->size;
+        return err;
+    }
+    openapi_paths_add_kind(&tree, kind, &paths);
+    if (form == OPENAPI_V2_JSON) {
+        paths = openapi_v2_json_paths(&tree, &paths);
+    }
+    err = tree.err != ERR_OK ? tree.err : write_members(&paths, buffer, &out_sizes[SECTION_PATHS]);
+    return err != ERR_OK ? err
+                         : write_members(&definitions, buffer, &out_sizes[SECTION_DEFINITIONS]);
+}
+
+/* Only a lack of memory is an error: one CRD that cannot be rendered must not hide the others. */
+static enum err render(struct openapi_fragment *fragment, enum openapi_form form)
+{
+    AUTO(buffer_deinit) struct buffer buffer = {0};
+    struct text text = {0};
+    enum err err;
+
+    if (fragment->texts[form].base != NULL) {
+        return ERR_OK;
+    }
+    buffer_init(&buffer, OPENAPI_FRAGMENTS_WORK_MAX);
+    err = write_fragment(fragment, form, &buffer, text.sizes);
+    if (err == ERR_NO_MEMORY) {
+        return err;
+    }
+    if (err != ERR_OK) {
+        text = (struct text){0};
+        buffer.size = 0;
+    }
+    text.base = malloc(buffer.size + 1); /* The buffer has room to spare. */
+    if (text.base == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (buffer.size > 0) {
+        memcpy(text.base, buffer.base, buffer.size);
+    }
+    fragment->texts[form] = text;
+    return ERR_OK;
+}
+
+/* -- Joining ----------------------------------------------------------------------------------- */
+
+/* Append one section of all fragments, in JSON each with a comma after it. */
+static enum err append_section(struct openapi_selection selection, enum openapi_form form,
+    enum section section, struct buffer *out)
+{
+    for (size_t i = 0; i < selection.count; i++) {
+        const struct text *text = &selection.items[i].texts[form];
+        enum err err = render(&selection.items[i], form);
+
+        if (err == ERR_OK && text->sizes[section] > 0) {
+            err = buffer_append(
+                out, text->base + (section == 0 ? 0 : text->sizes[0]), text->sizes[section]);
+        }
+        if (err == ERR_OK && text->sizes[section] > 0 && form != OPENAPI_V2_PROTOBUF) {
+            err = buffer_append(out, ",", 1);
+        }
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err openapi_fragments_join(struct openapi_selection selection, enum openapi_form form,
+    struct bytes base, struct buffer *out)
+{
+    /* The first occurrence of each is the one at the top of the document. */
+    const char *const openings[SECTION_COUNT] = {
+        "\"paths\":{", form == OPENAPI_V3_JSON ? "\"schemas\":{" : "\"definitions\":{"};
+    enum err err;
+
+    if (form == OPENAPI_V2_PROTOBUF) {
+        err = buffer_append(out, base.base, base.size);
+        return err != ERR_OK ? err : append_section(selection, form, 0, out);
+    }
+    for (enum section section = 0; section < SECTION_COUNT; section++) {
+        const uint8_t *found =
+            memmem(base.base, base.size, openings[section], strlen(openings[section]));
+        size_t size;
+
+        CHECK(found != NULL);
+        size = (size_t)(found - base.base) + strlen(openings[section]);
+        err = buffer_append(out, base.base, size);
+        err = err != ERR_OK ? err : append_section(selection, form, section, out);
+        if (err != ERR_OK) {
+            return err;
+        }
+        base = bytes_of(base.base + size, base.size - size);
+        if (base.base[0] == '}' && out->base[out->size - 1] == ',') {
+            out->size--;
+        }
+    }
+    return buffer_append(out, base.base, base.size);
+}

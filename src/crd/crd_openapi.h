@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The OpenAPI definitions of a custom kind and its list, as Kubernetes publishes them.
+ *
+ * OpenAPI v2 cannot express nullable values or logical junctors, and kubectl validates objects
+ * against it. Whatever it cannot express is left open, so that no valid object is refused.
+ *
+ * Owner    the result belongs to the tree's arena and shares parts of `version`.
+ * Thread   any: a pure function.
+ */
+#ifndef CRD_CRD_OPENAPI_H
+#define CRD_CRD_OPENAPI_H
+
+#include "schema/schema.h"
+#include "schema/tree.h"
+
+/* The two definitions by their names. `version` is the element of spec.versions for `kind`, of
+ * which only the names are used. Failures stick in the tree. */
+struct doc crd_openapi_definitions(
+    struct tree *tree, const struct schema_kind *kind, const struct doc *version, bool is_v2);
+
+#endif
