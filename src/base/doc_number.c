@@ -5,11 +5,28 @@
 
 #include "base/check.h"
 
+#define TWO_TO_THE_53 0x1p53
 #define TWO_TO_THE_63 0x1p63
 
 bool doc_number_is(const struct doc *doc)
 {
     return doc != NULL && (doc->type == DOC_INT || doc->type == DOC_UINT || doc->type == DOC_FLOAT);
+}
+
+/* Beyond 2^53 several integers round to `value`; JSON has the one with the fewest digits. */
+static int64_t shortest_integer(double value)
+{
+    int64_t exact = (int64_t)value;
+
+    for (int64_t unit = 10000; (value >= TWO_TO_THE_53 || value <= -TWO_TO_THE_53) && unit > 1;
+         unit /= 10) {
+        __int128 rounded = ((__int128)exact + (exact < 0 ? -unit : unit) / 2) / unit * unit;
+
+        if (rounded >= INT64_MIN && rounded <= INT64_MAX && (double)(int64_t)rounded == value) {
+            return (int64_t)rounded;
+        }
+    }
+    return exact;
 }
 
 struct doc doc_number_canonical(const struct doc *number)
@@ -20,9 +37,16 @@ struct doc doc_number_canonical(const struct doc *number)
         return *number;
     }
     if (value >= -TWO_TO_THE_63 && value < TWO_TO_THE_63 && (double)(int64_t)value == value) {
-        return doc_int((int64_t)value);
+        return doc_int(shortest_integer(value));
     }
     return doc_float(value);
+}
+
+struct doc doc_number_rounded(const struct doc *number)
+{
+    struct doc real = doc_float(doc_number_value(number));
+
+    return doc_number_canonical(&real);
 }
 
 double doc_number_value(const struct doc *number)

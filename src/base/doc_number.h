@@ -17,6 +17,9 @@ bool doc_number_is(const struct doc *doc);
 /* DOC_INT if the value is whole and fits, else DOC_FLOAT. Go's JSON codec leaves numbers so. */
 struct doc doc_number_canonical(const struct doc *number);
 
+/* The same after rounding to a double, which changes integers beyond 2^53. */
+struct doc doc_number_rounded(const struct doc *number);
+
 /* The nearest double. */
 double doc_number_value(const struct doc *number);
 

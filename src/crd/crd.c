@@ -6,9 +6,11 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_msgpack.h"
+#include "base/once.h"
 #include "base/sha256.h"
 #include "base/text.h"
 #include "crd/crd_fields.h"
+#include "crd/crd_schema.h"
 #include "schema/builtin.h"
 #include "schema/version_order.h"
 
@@ -19,6 +21,8 @@ struct shared_schema {
     struct bytes packed; /* MessagePack, without documentation. */
     const struct schema_struct *object, *list;
     uint64_t stamp;
+    struct once compiled;       /* struct crd_schema, from the first validation on. */
+    struct shared_schema *next; /* Of the same CRD. */
 };
 
 struct version {
@@ -31,6 +35,7 @@ struct crd {
     struct schema_kind *kinds;
     struct version *versions;
     size_t count; /* Of both. */
+    struct shared_schema *schemas;
 };
 
 struct compiler {
@@ -59,7 +64,22 @@ static const struct schema_column age_column = {.name = "Age",
 static void validate(const struct schema_kind *kind, const struct doc *object,
     const struct doc *old, struct issues *issues)
 {
-    (void)kind, (void)object, (void)old, (void)issues;
+    struct shared_schema *schema = ((const struct version *)kind->custom)->schema;
+    struct crd_schema *compiled = once_get(&schema->compiled);
+
+    if (compiled == NULL) {
+        enum err err = crd_schema_create(schema->packed, &compiled);
+
+        if (err != ERR_OK) {
+            issues->err = err;
+            return;
+        }
+        if (!once_offer(&schema->compiled, compiled)) {
+            crd_schema_destroy(&compiled);
+            compiled = once_get(&schema->compiled);
+        }
+    }
+    crd_schema_validate(compiled, kind, object, old, issues);
 }
 
 /* -- Schemas ----------------------------------------------------------------------------------- */
@@ -102,15 +122,18 @@ static struct shared_schema *compile_schema(struct compiler *compiler, const str
     if (tree->err == ERR_OK) {
         tree->err = doc_msgpack_encode(&root, DOC_WALK_CANONICAL, &packed);
     }
-    for (size_t i = 0; tree->err == ERR_OK && i < compiler->crd->count; i++) {
-        if (bytes_are_equal(compiler->crd->versions[i].schema->packed, buffer_bytes(&packed))) {
-            return compiler->crd->versions[i].schema;
+    for (schema = compiler->crd->schemas; tree->err == ERR_OK && schema != NULL;
+         schema = schema->next) {
+        if (bytes_are_equal(schema->packed, buffer_bytes(&packed))) {
+            return schema;
         }
     }
     schema = crd_fields_allocate(tree, 1, sizeof *schema);
     if (schema == NULL) {
         return NULL;
     }
+    schema->next = compiler->crd->schemas;
+    compiler->crd->schemas = schema;
     sha256_of(buffer_bytes(&packed), hash);
     schema->stamp = bytes_get_u64(hash) | 1;
     schema->packed = bytes_of(crd_fields_string(tree, buffer_bytes(&packed)), packed.size);
@@ -380,6 +403,11 @@ void crd_destroy(struct crd **crd)
 {
     if (*crd == NULL) {
         return;
+    }
+    for (struct shared_schema *schema = (*crd)->schemas; schema != NULL; schema = schema->next) {
+        struct crd_schema *compiled = once_get(&schema->compiled);
+
+        crd_schema_destroy(&compiled);
     }
     arena_deinit(&(*crd)->arena);
     free(*crd);

@@ -25,7 +25,7 @@
 #define CRD_NODES_MAX 100000    /* Schemas in all versions, nested ones included. */
 #define CRD_DEPTH_MAX 60        /* Schemas in one another. */
 #define CRD_PROPERTIES_MAX 4096 /* Of one object. */
-#define CRD_RULES_MAX 4096      /* CEL rules of one version. */
+#define CRD_RULES_MAX 4096      /* CEL rules in all distinct schemas. */
 #define CRD_VERSIONS_MAX 255
 #define CRD_COLUMNS_MAX 254 /* Of one version. */
 #define CRD_SELECTABLE_FIELDS_MAX 8

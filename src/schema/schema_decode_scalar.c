@@ -199,7 +199,7 @@ enum err schema_scalar(struct tree *tree, enum schema_type type, const struct do
     case SCHEMA_STRINGS:
         return decode_strings(doc, out_value, error);
     case SCHEMA_NUMBER:
-        *out_value = doc_number_canonical(doc);
+        *out_value = doc_number_rounded(doc);
         return ERR_OK;
     default:
         *out_value = *doc;

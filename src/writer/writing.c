@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/uuid.h"
+#include "crd/crd_validate.h"
 #include "schema/builtin.h"
 #include "schema/form.h"
 #include "schema/generation.h"
@@ -298,10 +299,19 @@ static enum err judge(const struct writing *writing)
     return issues->err != ERR_OK ? issues->err : issues->count > 0 ? ERR_INVALID : ERR_OK;
 }
 
+static void find_issues(const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old, struct issues *issues)
+{
+    schema_validate(kind, object, old, issues);
+    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        crd_validate(object, old, issues);
+    }
+}
+
 static enum err validate(struct writing *writing, const struct schema_kind *kind,
     const struct doc *object, const struct doc *old)
 {
-    schema_validate(kind, object, old, &writing->issues);
+    find_issues(kind, object, old, &writing->issues);
     return judge(writing);
 }
 
@@ -464,9 +474,9 @@ static enum err excuse(struct writing *writing, const struct writing_change *cha
     }
     issues_init(&before, arena);
     issues_init(&now, arena);
-    schema_validate(change->kind, &filled, &old, &now);
+    find_issues(change->kind, &filled, &old, &now);
     if (change->is_whole) {
-        schema_validate(change->kind, &old, &old, &before);
+        find_issues(change->kind, &old, &old, &before);
     }
     writing->issues = now;
     writing->issues.count = 0;

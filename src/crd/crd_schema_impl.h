@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The nodes of a compiled schema, for the files of src/crd.
+ */
+#ifndef CRD_CRD_SCHEMA_IMPL_H
+#define CRD_CRD_SCHEMA_IMPL_H
+
+#include "base/once.h"
+#include "cel/cel.h"
+#include "crd/crd_format.h"
+#include "crd/crd_schema.h"
+#include "schema/places.h"
+
+/* Kubernetes' largest request, which bounds what a schema leaves unbounded in cost estimates. */
+#define CRD_REQUEST_SIZE_MAX (3u << 20)
+
+enum crd_type {
+    CRD_ANY,
+    CRD_OBJECT,
+    CRD_ARRAY,
+    CRD_STRING,
+    CRD_INTEGER,
+    CRD_NUMBER,
+    CRD_BOOLEAN,
+    CRD_INT_OR_STRING
+};
+
+/* What a node or one below it has, so that a pass can skip the rest. */
+enum crd_feature {
+    CRD_HAS_RESOURCES = 1 << 0, /* Embedded ones. */
+    CRD_HAS_UNIQUE_LISTS = 1 << 1,
+    CRD_HAS_RULES = 1 << 2,
+    CRD_HAS_TRANSITIONS = 1 << 3 /* Rules that may read oldSelf. */
+};
+
+enum crd_junctor { CRD_ANY_OF, CRD_ONE_OF, CRD_ALL_OF, CRD_NOT, CRD_JUNCTOR_COUNT };
+
+struct crd_range {
+    int64_t min, max; /* Inclusive. */
+};
+
+/* Keywords that most nodes lack. */
+struct crd_constraints {
+    struct crd_range length, items, properties;
+    const struct doc *minimum, *maximum, *multiple_of; /* Numbers, or NULL. */
+    struct doc choices;                                /* enum, as an array. */
+    struct bytes pattern;
+    struct bytes format_name;        /* Empty unless the format applies to the type. */
+    const struct crd_format *format; /* Of a string, or NULL. */
+    struct once regex, format_regex; /* struct cel_regex. */
+    struct crd_node *branches[CRD_JUNCTOR_COUNT];
+    uint32_t branch_counts[CRD_JUNCTOR_COUNT];
+    bool is_minimum_exclusive, is_maximum_exclusive;
+    bool forbids_others; /* additionalProperties: false. */
+};
+
+struct crd_node {
+    struct cel_type cel;                 /* If has_cel_type. */
+    const struct cel_type *metadata_cel; /* Of a resource; else NULL. */
+    const struct doc *source;
+    const struct doc *properties;        /* An object, or NULL. */
+    struct crd_node *children;           /* One for each property. */
+    struct crd_node *items, *values;     /* items and additionalProperties, or NULL. */
+    struct crd_constraints *constraints; /* May be NULL. */
+    const struct doc *required, *rules;  /* Arrays, or NULL. */
+    const char *const *keys;             /* Of a list of type map; else NULL. */
+    struct once programs;                /* struct crd_rule, one for each rule. */
+    uint32_t size_min;                   /* Bytes of the shortest value in JSON. */
+    uint8_t type;                        /* enum crd_type. */
+    uint8_t features;                    /* enum crd_feature. */
+    bool has_cel_type;
+    bool is_nullable, is_embedded, is_set;
+};
+
+struct crd_schema {
+    struct arena arena;
+    struct doc source;
+    struct crd_node root;
+};
+
+/* Compile `source`, which must outlive the result. Errors as for crd_schema_create(). */
+MUST_USE enum err crd_schema_borrow(const struct doc *source, struct crd_schema **out_schema);
+
+/* The node of a declared property; NULL if there is none. */
+struct crd_node *crd_schema_property(const struct crd_node *node, struct bytes name);
+
+/* The value of a keyword if it has that type; else NULL. */
+const struct doc *crd_schema_keyword(
+    const struct doc *source, const char *name, enum doc_type type);
+
+/* `at` as text in the arena; empty for NULL. */
+struct bytes crd_schema_path(struct arena *arena, const struct location *at);
+
+/* `at`, or "<nil>" for NULL, which is how Kubernetes names the root. */
+const struct location *crd_schema_shown(const struct location *at);
+
+/* `text` without white space at its ends. */
+struct bytes crd_schema_trim(struct bytes text);
+
+/* -- Validation -------------------------------------------------------------------------------- */
+
+/* The validation of one object, or of all defaults of a schema. */
+struct crd_check {
+    struct issues *issues;
+    struct tree tree; /* In the arena of the issues. */
+    int64_t steps_left, cost_left;
+};
+
+struct crd_check crd_schema_begin(struct issues *issues);
+
+/* Report what failed or ran out in `check`. */
+void crd_schema_end(struct crd_check *check, const struct location *at);
+
+/* A value, what it replaces (NULL if nothing), and its place (NULL for the root). */
+struct crd_value {
+    const struct doc *now, *old;
+    const struct location *at;
+};
+
+/* Finds the old items that correspond to the items of a list. */
+struct crd_correlation {
+    const char *const *keys;
+    const struct doc *old; /* NULL if nothing corresponds. */
+    struct places places;
+};
+
+struct crd_correlation crd_schema_correlate(const struct crd_node *list, const struct doc *old);
+
+/* NULL if `item`, which is at `index`, has no old counterpart. */
+const struct doc *crd_schema_old_item(struct crd_check *check, struct crd_correlation *correlation,
+    const struct doc *item, uint32_t index);
+
+/* The OpenAPI keywords. Messages name values relative to `value.at`. */
+void crd_schema_check_values(
+    struct crd_check *check, struct crd_node *node, struct crd_value value);
+
+/* apiVersion, kind and metadata of embedded resources. */
+void crd_schema_check_resources(
+    struct crd_check *check, const struct crd_node *node, struct crd_value value);
+
+/* x-kubernetes-validations. With `is_ratcheting`, unchanged values pass all but transition rules.
+ */
+void crd_schema_check_rules(
+    struct crd_check *check, struct crd_node *node, struct crd_value value, bool is_ratcheting);
+
+/* -- Rules ------------------------------------------------------------------------------------- */
+
+struct crd_rule {
+    struct cel_type optional;              /* The type of oldSelf with optionalOldSelf. */
+    struct cel_program *program, *message; /* NULL if there is none, or it does not compile. */
+    bool is_transition;
+};
+
+/* Compile the rule `source` of `node` into `rule`, which stays where it is. On failure `program`
+ * tells whether the rule or its messageExpression failed. Errors of cel_compile(). */
+MUST_USE enum err crd_schema_compile_rule(const struct crd_node *node, const struct doc *source,
+    struct crd_rule *rule, struct error *error);
+
+void crd_schema_rule_deinit(struct crd_rule *rule);
+
+/* Follow a path such as ".a.b['c.d']" through the schema `source`. Returns the schema at its end
+ * and sets `out_path` to "a.b[c.d]" in the arena. NULL if it leads nowhere; `out_path` says why. */
+const struct doc *crd_schema_follow(
+    const struct doc *source, struct bytes path, struct arena *arena, struct bytes *out_path);
+
+#endif

@@ -1,0 +1,629 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "crd/crd_validate.h"
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "crd/crd.h"
+#include "crd/crd_validate_impl.h"
+#include "schema/checked.h"
+#include "schema/webhook/webhook_config.h"
+
+#define APPROVAL "api-approved.kubernetes.io"
+#define APPROVAL_HELP ", see https://github.com/kubernetes/enhancements/pull/1111"
+
+enum { WARNING_SIZE_MAX = 256 };
+
+/* The parts of a version that Kubernetes moves to the spec if all versions agree on them. */
+enum part { PART_SCHEMA, PART_SUBRESOURCES, PART_COLUMNS, PART_SELECTABLES, PART_COUNT };
+
+static const char *const part_names[] = {[PART_SCHEMA] = "schema",
+    [PART_SUBRESOURCES] = "subresources",
+    [PART_COLUMNS] = "additionalPrinterColumns",
+    [PART_SELECTABLES] = "selectableFields"};
+
+struct definition {
+    struct crd_review review;
+    struct issues *issues;
+    const struct doc *spec, *old; /* `old` is the whole object, or NULL. */
+    const struct doc *versions;   /* May be NULL. */
+    bool is_common[PART_COUNT];
+    struct location at; /* spec. */
+};
+
+static bool is_established(const struct doc *object)
+{
+    const struct doc *conditions = tree_at(object, "status.conditions");
+
+    for (uint32_t i = 0; i < tree_count(conditions); i++) {
+        if (text_is(tree_text(&conditions->elements[i], "type"), "Established")) {
+            return text_is(tree_text(&conditions->elements[i], "status"), "True");
+        }
+    }
+    return false;
+}
+
+static const struct doc *version_named(const struct doc *versions, struct bytes name)
+{
+    for (uint32_t i = 0; i < tree_count(versions); i++) {
+        if (bytes_are_equal(tree_text(&versions->elements[i], "name"), name)) {
+            return &versions->elements[i];
+        }
+    }
+    return NULL;
+}
+
+/* -- Names ------------------------------------------------------------------------------------- */
+
+static void check_label(
+    struct issues *issues, struct bytes text, bool is_kind, const struct location *at)
+{
+    const char *complaint = crd_format_label_error(text, is_kind);
+    struct doc shown = doc_string(text);
+
+    if (complaint != NULL) {
+        issues_add(issues, ISSUE_INVALID, at, &shown, "%s%s",
+            is_kind ? "may have mixed case, but should otherwise match: " : "", complaint);
+    }
+}
+
+static void check_labels(
+    struct issues *issues, const struct doc *names, const char *key, const struct location *above)
+{
+    const struct doc *labels = tree_at(names, key);
+    struct location at = location_field(above, key);
+
+    for (uint32_t i = 0; i < tree_count(labels); i++) {
+        struct location index = location_index(&at, i);
+
+        check_label(issues, doc_bytes(&labels->elements[i]), false, &index);
+    }
+}
+
+static void check_names(
+    struct issues *issues, const struct doc *names, bool are_required, const struct location *above)
+{
+    static const char *const keys[] = {"plural", "singular", "kind", "listKind"};
+    struct bytes kind = tree_text(names, "kind");
+    struct location at;
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        at = location_field(above, keys[i]);
+        if (tree_text(names, keys[i]).size > 0) {
+            check_label(issues, tree_text(names, keys[i]), i >= 2, &at);
+        } else if (are_required) {
+            issues_required(issues, &at, "");
+        }
+    }
+    check_labels(issues, names, "shortNames", above);
+    if (kind.size > 0 && bytes_are_equal(kind, tree_text(names, "listKind"))) {
+        at = location_field(above, "listKind");
+        issues_invalid_text(issues, &at, kind, "kind and listKind may not be the same");
+    }
+    check_labels(issues, names, "categories", above);
+}
+
+static void check_object_name(struct issues *issues, const struct doc *object)
+{
+    struct location at = location_field(NULL, "metadata.name");
+    struct bytes name = tree_text(tree_at(object, "metadata"), "name");
+    struct bytes wanted = text_format(issues->arena, "%.*s.%.*s",
+        TEXT_OF(tree_text(tree_at(object, "spec.names"), "plural")),
+        TEXT_OF(tree_text(tree_at(object, "spec"), "group")));
+
+    if (name.size > 0 && !bytes_are_equal(name, wanted)) {
+        issues_invalid_text(issues, &at, name, "must be spec.names.plural+\".\"+spec.group");
+    }
+}
+
+static void check_group(const struct definition *definition)
+{
+    const char *complaints[SYNTAX_COMPLAINTS_MAX];
+    struct location at = location_field(&definition->at, "group");
+    struct bytes group = tree_text(definition->spec, "group");
+
+    if (group.size == 0) {
+        issues_required(definition->issues, &at, "");
+    } else if (syntax_check(SCHEMA_FORMAT_dns_subdomain, group, complaints) > 0) {
+        issues_invalid_text(definition->issues, &at, group, complaints[0]);
+    } else if (memchr(group.base, '.', group.size) == NULL) {
+        issues_invalid_text(
+            definition->issues, &at, group, "should be a domain with at least one dot");
+    }
+}
+
+static void check_choice(struct issues *issues, const struct doc *object, const char *key,
+    const char *const *values, const struct location *above)
+{
+    struct location at = location_field(above, key);
+    struct bytes value = tree_text(object, key);
+
+    if (value.size == 0) {
+        issues_required(issues, &at, "");
+    } else if (!schema_list_has(values, value)) {
+        issues_unsupported(issues, &at, value, values);
+    }
+}
+
+/* -- Parts of a version ------------------------------------------------------------------------ */
+
+static void check_schema(
+    struct definition *definition, const struct doc *version, const struct location *above)
+{
+    const struct doc *old =
+        version_named(tree_at(definition->old, "spec.versions"), tree_text(version, "name"));
+    const struct doc *schema = tree_at(version, "schema.openAPIV3Schema");
+    bool has_status = tree_at(version, "subresources.status") != NULL;
+    struct location at = location_field(above, "openAPIV3Schema");
+
+    for (uint32_t i = 0; definition->is_common[PART_SCHEMA] && i < definition->versions->count;
+         i++) {
+        has_status |= tree_at(&definition->versions->elements[i], "subresources.status") != NULL;
+    }
+    if (schema != NULL && (!doc_is_equal(schema, tree_at(old, "schema.openAPIV3Schema")) ||
+                              (has_status && tree_at(old, "subresources.status") == NULL))) {
+        crd_validate_schema(&definition->review, schema, has_status, &at);
+    }
+}
+
+/* False after an issue. */
+static bool check_path(struct issues *issues, struct bytes path, const struct location *at)
+{
+    if (path.size == 0) {
+        issues_required(issues, at, "");
+    } else if (path.base[0] != '.') {
+        issues_invalid_text(issues, at, path, "must be a simple json path starting with .");
+    }
+    return text_begins(path, ".");
+}
+
+static void check_scale(
+    struct issues *issues, const struct doc *scale, const struct location *above)
+{
+    static const struct {
+        const char *key, *where;
+        bool allows_spec, allows_status;
+    } paths[] = {{"specReplicasPath", ".spec", true, false},
+        {"statusReplicasPath", ".status", false, true},
+        {"labelSelectorPath", "either .spec or .status", true, true}};
+    struct location at_scale = location_field(above, "scale");
+
+    for (size_t i = 0; scale != NULL && i < sizeof paths / sizeof paths[0]; i++) {
+        struct location at = location_field(&at_scale, paths[i].key);
+        struct bytes path = tree_text(scale, paths[i].key);
+        bool is_optional = paths[i].allows_spec && paths[i].allows_status;
+
+        if ((path.size > 0 || !is_optional) && check_path(issues, path, &at) &&
+            !(paths[i].allows_spec && text_begins(path, ".spec.")) &&
+            !(paths[i].allows_status && text_begins(path, ".status."))) {
+            issues_add(issues, ISSUE_INVALID, &at, tree_at(scale, paths[i].key),
+                "should be a json path under %s", paths[i].where);
+        }
+    }
+}
+
+static void check_column(
+    struct issues *issues, const struct doc *column, const struct location *above)
+{
+    static const char *const types[] = {"boolean", "date", "integer", "number", "string", NULL};
+    static const char *const formats[] = {
+        "", "byte", "date", "date-time", "double", "float", "int32", "int64", "password", NULL};
+    struct bytes type = tree_text(column, "type"), format = tree_text(column, "format");
+    struct location at = location_field(above, "name");
+
+    if (tree_text(column, "name").size == 0) {
+        issues_required(issues, &at, "");
+    }
+    at = location_field(above, "type");
+    if (!schema_list_has(types, type)) {
+        issues_add(issues, type.size == 0 ? ISSUE_REQUIRED : ISSUE_INVALID, &at,
+            type.size == 0 ? NULL : tree_at(column, "type"),
+            "must be one of boolean,date,integer,number,string");
+    }
+    at = location_field(above, "format");
+    if (!schema_list_has(formats, format)) {
+        issues_invalid_text(issues, &at, format,
+            "must be one of byte,date,date-time,double,float,int32,int64,password");
+    }
+    at = location_field(above, "JSONPath");
+    (void)check_path(issues, tree_text(column, "jsonPath"), &at);
+}
+
+static void check_selectable(
+    struct issues *issues, const struct doc *version, uint32_t index, const struct location *above)
+{
+    static const char *const types[] = {"boolean", "integer", "string", NULL};
+    const struct doc *fields = tree_at(version, "selectableFields"), *found = NULL;
+    const struct doc *shown = tree_at(&fields->elements[index], "jsonPath");
+    struct bytes path = doc_bytes(shown), why = bytes_of_string("array notation is not allowed");
+    struct location at = location_field(above, "jsonPath");
+
+    if (path.size == 0) {
+        issues_required(issues, &at, "");
+        return;
+    }
+    if (memchr(path.base, '[', path.size) == NULL) {
+        found = crd_schema_follow(
+            tree_at(version, "schema.openAPIV3Schema"), path, issues->arena, &why);
+    }
+    if (found == NULL) {
+        issues_add(issues, ISSUE_INVALID, &at, shown, "is an invalid path: %.*s", TEXT_OF(why));
+        return;
+    }
+    if (text_is(path, ".metadata") || text_begins(path, ".metadata.")) {
+        issues_invalid(issues, &at, shown, "must not point to fields in metadata");
+    }
+    if (!schema_list_has(types, tree_text(found, "type"))) {
+        issues_invalid(issues, &at, shown,
+            "must point to a field of type string, boolean or integer. Enum string fields and "
+            "strings with formats are allowed.");
+    }
+    for (uint32_t i = 0; i < index; i++) {
+        if (doc_is_equal(&fields->elements[i], &fields->elements[index])) {
+            issues_duplicate(issues, &at, shown);
+            return;
+        }
+    }
+}
+
+static void check_part(struct definition *definition, const struct doc *version, enum part part,
+    const struct location *above)
+{
+    const struct doc *value = tree_at(version, part_names[part]);
+    bool is_moved = part == PART_SCHEMA && definition->is_common[part];
+    struct location at = location_field(above, is_moved ? "validation" : part_names[part]);
+    uint32_t count_max = part == PART_COLUMNS ? CRD_COLUMNS_MAX : CRD_SELECTABLE_FIELDS_MAX;
+
+    if (part == PART_SCHEMA) {
+        check_schema(definition, version, &at);
+    } else if (part == PART_SUBRESOURCES) {
+        check_scale(definition->issues, tree_at(value, "scale"), &at);
+    } else if (tree_count(value) > count_max) {
+        issues_too_many(definition->issues, &at, value->count, count_max);
+    } else {
+        for (uint32_t i = 0; i < tree_count(value); i++) {
+            struct location index = location_index(&at, i);
+
+            if (part == PART_COLUMNS) {
+                check_column(definition->issues, &value->elements[i], &index);
+            } else {
+                check_selectable(definition->issues, version, i, &index);
+            }
+        }
+    }
+}
+
+/* -- Versions ---------------------------------------------------------------------------------- */
+
+/* The text goes into an HTTP header. */
+static void check_warning(
+    struct issues *issues, const struct doc *version, const struct location *above)
+{
+    const struct doc *warning = tree_at(version, "deprecationWarning");
+    struct location at = location_field(above, "deprecationWarning");
+
+    if (warning == NULL) {
+        return;
+    }
+    if (!tree_is_true(version, "deprecated")) {
+        issues_invalid(issues, &at, warning, "can only be set for deprecated versions");
+        return;
+    }
+    if (warning->count == 0 || warning->count > WARNING_SIZE_MAX) {
+        issues_invalid(issues, &at, warning,
+            warning->count == 0 ? "must not be an empty string" : "must be <= 256 characters long");
+    }
+    for (size_t i = 0, size = 0; i < warning->count; i += size) {
+        uint32_t code = utf8_decode(bytes_of(warning->text + i, warning->count - i), &size);
+
+        if (code < ' ' || (code >= 0x7f && code <= 0xa0)) {
+            issues_add(issues, ISSUE_INVALID, &at, warning,
+                "must only contain printable UTF-8 characters; non-printable character found at "
+                "index %zu",
+                i);
+            return;
+        }
+    }
+}
+
+/* Kubernetes shows the versions with the field names of its Go type. The large parts are null. */
+static void report_versions(const struct definition *definition, const char *detail)
+{
+    static const char *const parts[] = {
+        "Schema", "Subresources", "AdditionalPrinterColumns", "SelectableFields"};
+    struct location at = location_field(&definition->at, "versions");
+    struct tree tree = {.arena = definition->issues->arena};
+    struct doc list = definition->versions == NULL ? doc_null() : doc_array();
+
+    for (uint32_t i = 0; i < tree_count(definition->versions); i++) {
+        const struct doc *version = &definition->versions->elements[i];
+        const struct doc *warning = tree_at(version, "deprecationWarning");
+        struct doc shown = doc_object();
+
+        tree_set(&tree, &shown, "Name", doc_string(tree_text(version, "name")));
+        tree_set(&tree, &shown, "Served", doc_bool(tree_is_true(version, "served")));
+        tree_set(&tree, &shown, "Storage", doc_bool(tree_is_true(version, "storage")));
+        tree_set(&tree, &shown, "Deprecated", doc_bool(tree_is_true(version, "deprecated")));
+        tree_set(&tree, &shown, "DeprecationWarning", warning == NULL ? doc_null() : *warning);
+        for (size_t k = 0; k < PART_COUNT; k++) {
+            tree_set(&tree, &shown, parts[k], doc_null());
+        }
+        tree_append(&tree, &list, shown);
+    }
+    issues_invalid_form(definition->issues, &at, &list, detail);
+}
+
+static void find_common_parts(struct definition *definition)
+{
+    const struct doc *versions = definition->versions;
+
+    for (int part = 0; part < PART_COUNT && tree_count(versions) > 0; part++) {
+        definition->is_common[part] =
+            part != PART_SELECTABLES || definition->is_common[PART_SCHEMA];
+        for (uint32_t i = 1; definition->is_common[part] && i < versions->count; i++) {
+            definition->is_common[part] =
+                doc_is_equal(tree_at(&versions->elements[0], part_names[part]),
+                    tree_at(&versions->elements[i], part_names[part]));
+        }
+    }
+}
+
+static void check_versions(struct definition *definition)
+{
+    struct location at_versions = location_field(&definition->at, "versions");
+    uint32_t storage_count = 0;
+    bool are_unique = true;
+
+    for (uint32_t i = 0; i < tree_count(definition->versions); i++) {
+        const struct doc *version = &definition->versions->elements[i];
+        struct location at = location_index(&at_versions, i);
+        struct location at_schema = location_field(&at, "schema.openAPIV3Schema");
+        struct location at_name = location_field(&at, "name");
+
+        storage_count += tree_is_true(version, "storage") ? 1 : 0;
+        are_unique &= version_named(definition->versions, tree_text(version, "name")) == version;
+        if (tree_at(version, "schema.openAPIV3Schema") == NULL) {
+            issues_required(definition->issues, &at_schema, "");
+        }
+        check_label(definition->issues, tree_text(version, "name"), false, &at_name);
+        check_warning(definition->issues, version, &at);
+        for (enum part part = 0; part < PART_COUNT; part++) {
+            if (!definition->is_common[part]) {
+                check_part(definition, version, part, &at);
+            }
+        }
+    }
+    if (!are_unique) {
+        report_versions(definition, "must contain unique version names");
+    }
+    if (storage_count != 1) {
+        report_versions(definition, "must have exactly one version marked as storage version");
+    }
+}
+
+static void check_stored_versions(struct issues *issues, const struct doc *object)
+{
+    const struct doc *stored = tree_at(object, "status.storedVersions");
+    const struct doc *versions = tree_at(object, "spec.versions");
+    struct location at = location_field(NULL, "status.storedVersions");
+
+    if (tree_count(stored) == 0) {
+        issues_invalid(issues, &at, NULL, "must have at least one stored version");
+        return;
+    }
+    if (stored->count > CRD_VERSIONS_MAX) {
+        issues_too_many(issues, &at, stored->count, CRD_VERSIONS_MAX);
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(versions); i++) {
+        const struct doc *name = tree_at(&versions->elements[i], "name");
+
+        if (tree_is_true(&versions->elements[i], "storage") && !tree_has(stored, name)) {
+            issues_add(issues, ISSUE_INVALID, &at, stored, "must have the storage version %.*s",
+                TEXT_OF(doc_bytes(name)));
+        }
+    }
+    for (uint32_t i = 0; i < stored->count; i++) {
+        struct location index = location_index(&at, i);
+        struct bytes name = doc_bytes(&stored->elements[i]);
+
+        if (version_named(versions, name) == NULL) {
+            issues_add(issues, ISSUE_INVALID, &index, &stored->elements[i],
+                "missing from spec.versions; %.*s was previously a storage version, and must "
+                "remain in spec.versions until a storage migration ensures no data remains "
+                "persisted in %.*s and removes %.*s from status.storedVersions",
+                TEXT_OF(name), TEXT_OF(name), TEXT_OF(name));
+        }
+    }
+}
+
+/* -- Conversion -------------------------------------------------------------------------------- */
+
+/* Whether a client configuration has a CA bundle without any PEM certificate. */
+static bool has_placeholder_bundle(const struct doc *config)
+{
+    static const char begin[] = "-----BEGIN CERTIFICATE-----";
+    AUTO(buffer_deinit) struct buffer pem = {0};
+    struct bytes bundle = tree_text(config, "caBundle");
+
+    buffer_init(&pem, CRD_SIZE_MAX);
+    return bundle.size > 0 && base64_decode(bundle, &pem) == ERR_OK && pem.size > 0 &&
+           memmem(pem.base, pem.size, begin, sizeof begin - 1) == NULL;
+}
+
+static void check_webhook(
+    const struct definition *definition, const struct doc *webhook, const struct location *above)
+{
+    const struct doc *config = tree_at(webhook, "clientConfig");
+    const struct doc *versions = tree_at(webhook, "conversionReviewVersions");
+    struct validation validation = {
+        .issues = definition->issues, .tree = {.arena = definition->issues->arena}};
+    struct location at = location_field(above, "webhookClientConfig");
+    struct location at_bundle = location_field(&at, "caBundle");
+
+    if (config == NULL) {
+        issues_required(definition->issues, &at, "required when strategy is set to Webhook");
+    } else {
+        checked_webhook_client(&validation, config, &at);
+    }
+    /* Manifests have placeholders for an injector to replace, but must not undo its work. */
+    if (is_established(definition->old) && has_placeholder_bundle(config) &&
+        !has_placeholder_bundle(tree_at(definition->old, "spec.conversion.webhook.clientConfig"))) {
+        issues_invalid(definition->issues, &at_bundle, tree_at(config, "caBundle"),
+            "unable to load root certificates: unable to parse bytes as PEM block");
+    }
+    at = location_field(above, "conversionReviewVersions");
+    if (versions == NULL) {
+        issues_required(definition->issues, &at, "");
+    }
+    checked_review_versions(&validation, versions, &at);
+    if (validation.tree.err != ERR_OK) {
+        definition->issues->err = validation.tree.err;
+    }
+}
+
+static void check_conversion(const struct definition *definition)
+{
+    static const char *const strategies[] = {"None", "Webhook", NULL};
+    static const char *const settings[][2] = {{"clientConfig", "webhookClientConfig"},
+        {"conversionReviewVersions", "conversionReviewVersions"}};
+    const struct doc *conversion = tree_at(definition->spec, "conversion");
+    struct location at = location_field(&definition->at, "conversion");
+
+    check_choice(definition->issues, conversion, "strategy", strategies, &at);
+    if (text_is(tree_text(conversion, "strategy"), "Webhook")) {
+        check_webhook(definition, tree_at(conversion, "webhook"), &at);
+        return;
+    }
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        struct location below = location_field(&at, settings[i][1]);
+
+        if (tree_at(tree_at(conversion, "webhook"), settings[i][0]) != NULL) {
+            issues_forbidden(definition->issues, &below,
+                "should not be set when strategy is not set to Webhook");
+        }
+    }
+}
+
+/* -- Definitions ------------------------------------------------------------------------------- */
+
+static bool is_within_limits(const struct definition *definition)
+{
+    AUTO(buffer_deinit) struct buffer packed = {0};
+    struct location at = location_field(&definition->at, "versions");
+    enum err err;
+
+    if (tree_count(definition->versions) > CRD_VERSIONS_MAX) {
+        issues_too_many(definition->issues, &at, definition->versions->count, CRD_VERSIONS_MAX);
+        return false;
+    }
+    buffer_init(&packed, CRD_SIZE_MAX);
+    err = doc_msgpack_encode(definition->spec, DOC_WALK_AS_IS, &packed);
+    if (err == ERR_TOO_BIG) {
+        issues_too_long(definition->issues, &definition->at, CRD_SIZE_MAX);
+    } else if (err != ERR_OK) {
+        definition->issues->err = err;
+    }
+    return err == ERR_OK;
+}
+
+static void check_immutable(const struct definition *definition, const char *path)
+{
+    const struct doc *now = tree_at(definition->spec, path);
+    struct location at = location_field(&definition->at, path);
+
+    if (!doc_is_equal(now, tree_at(tree_at(definition->old, "spec"), path))) {
+        issues_invalid(definition->issues, &at, now, "field is immutable");
+    }
+}
+
+static void check_spec(struct definition *definition)
+{
+    static const char *const scopes[] = {"Cluster", "Namespaced", NULL};
+    struct location at_names = location_field(&definition->at, "names");
+
+    find_common_parts(definition);
+    check_group(definition);
+    check_choice(definition->issues, definition->spec, "scope", scopes, &definition->at);
+    check_versions(definition);
+    check_names(definition->issues, tree_at(definition->spec, "names"), true, &at_names);
+    for (enum part part = 0; part < PART_COUNT; part++) {
+        if (definition->is_common[part]) {
+            check_part(definition, &definition->versions->elements[0], part, &definition->at);
+        }
+    }
+    check_conversion(definition);
+    if (is_established(definition->old)) {
+        check_immutable(definition, "scope");
+        check_immutable(definition, "names.kind");
+    }
+    if (definition->old != NULL) {
+        check_immutable(definition, "group");
+        check_immutable(definition, "names.plural");
+    }
+    crd_schema_end(&definition->review.defaults, &definition->at);
+}
+
+static bool is_in_domain(struct bytes group, const char *domain)
+{
+    size_t size = strlen(domain);
+
+    return group.size >= size && memcmp(group.base + group.size - size, domain, size) == 0 &&
+           (group.size == size || group.base[group.size - size - 1] == '.');
+}
+
+/* The groups of the Kubernetes project need an annotation that names their API review. */
+static void check_approval(struct issues *issues, const struct doc *object)
+{
+    struct bytes group = tree_text(tree_at(object, "spec"), "group");
+    struct bytes approval = tree_text(tree_at(object, "metadata.annotations"), APPROVAL);
+    struct location at = location_field(NULL, "metadata.annotations[" APPROVAL "]");
+    struct webhook_url url;
+
+    if (!is_in_domain(group, "k8s.io") && !is_in_domain(group, "kubernetes.io")) {
+        return;
+    }
+    if (approval.size == 0) {
+        issues_required(issues, &at,
+            "protected groups must have approval annotation \"" APPROVAL "\"" APPROVAL_HELP);
+    } else if (!text_begins(approval, "unapproved") &&
+               (webhook_url_split(approval, &url) != NULL || url.scheme.size == 0 ||
+                   url.host.size == 0)) {
+        issues_invalid_text(issues, &at, approval,
+            "protected groups must have approval annotation \"" APPROVAL
+            "\" with either a URL or a reason starting with \"unapproved\"" APPROVAL_HELP);
+    }
+}
+
+void crd_validate(const struct doc *object, const struct doc *old, struct issues *issues)
+{
+    struct definition definition = {
+        .review = {.issues = issues, .defaults = crd_schema_begin(issues)},
+        .issues = issues,
+        .spec = tree_at(object, "spec"),
+        .old = old,
+        .versions = tree_at(object, "spec.versions"),
+        .at = location_field(NULL, "spec")};
+    struct location at = location_field(NULL, "status.acceptedNames");
+
+    if (old == NULL) {
+        check_object_name(issues, object);
+    }
+    if (!doc_is_equal(definition.spec, tree_at(old, "spec"))) {
+        if (!is_within_limits(&definition)) {
+            return;
+        }
+        check_spec(&definition);
+    }
+    check_names(issues, tree_at(object, "status.acceptedNames"), false, &at);
+    check_stored_versions(issues, object);
+    check_approval(issues, object);
+    if (tree_is_true(definition.spec, "preserveUnknownFields")) {
+        at = location_field(&definition.at, "preserveUnknownFields");
+        issues_invalid(issues, &at, tree_at(definition.spec, "preserveUnknownFields"),
+            "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in "
+            "spec.versions[*].schema instead");
+    }
+}

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The defaults in the schema of a CRD. */
+#include "base/auto.h"
+#include "base/text.h"
+#include "crd/crd.h"
+#include "crd/crd_fields.h"
+#include "crd/crd_validate_impl.h"
+#include "schema/schema_decode.h"
+#include "schema/schema_default.h"
+#include "schema/schema_validate.h"
+
+enum { MEMORY_MAX = 256 << 20 };
+
+/* A schema in its two compiled forms. */
+struct spot {
+    struct crd_node *node;
+    const struct schema_field *field;
+    const struct location *at;
+};
+
+/* Pruning must leave the default as it is, except in metadata, which is always coerced. */
+static bool decode(
+    struct issues *issues, struct spot spot, const struct doc *given, struct doc *out_value)
+{
+    struct error error = {0};
+    struct issues unknown;
+    bool is_metadata = spot.field->object != NULL && !spot.field->object->is_custom;
+    enum err err;
+
+    issues_init(&unknown, issues->arena);
+    err = schema_decode_value(spot.field, given, issues->arena, out_value, &unknown, &error);
+    if (err == ERR_MALFORMED) {
+        issues_add(
+            issues, ISSUE_INVALID, spot.at, given, "must result in valid metadata: %s", error.text);
+    } else if (err != ERR_OK) {
+        issues->err = err;
+    }
+    for (uint32_t i = 0; err == ERR_OK && !is_metadata && i < unknown.count; i++) {
+        struct bytes path = unknown.items[i].field;
+
+        if ((spot.node->features & CRD_HAS_RESOURCES) == 0 ||
+            memmem(path.base, path.size, "metadata.", strlen("metadata.")) == NULL) {
+            issues_invalid(issues, spot.at, given, "must not have unknown fields");
+            break;
+        }
+    }
+    return err == ERR_OK;
+}
+
+/* Kubernetes checks a default without the defaults below it, as a value that stays and as a new
+ * one.
+ */
+static void check_default(struct crd_check *check, struct spot spot, const struct doc *given)
+{
+    struct issues *issues = check->issues;
+    struct location at = location_field(spot.at, "default");
+    struct doc decoded;
+    struct crd_value value = {.now = &decoded, .at = &at};
+    uint32_t count;
+
+    spot.at = &at;
+    if (!decode(issues, spot, given, &decoded)) {
+        return;
+    }
+    count = issues->count;
+    crd_schema_check_resources(check, spot.node, value);
+    if (issues->count == count) {
+        crd_schema_check_values(check, spot.node, value);
+    }
+    if (issues->count == count) {
+        crd_schema_check_rules(
+            check, spot.node, (struct crd_value){&decoded, &decoded, &at}, false);
+    }
+    if (issues->count == count) {
+        crd_schema_check_rules(check, spot.node, value, false);
+    }
+}
+
+/* Defaults inside the metadata of an embedded resource must add up to valid metadata. */
+static void check_metadata(struct crd_check *check, struct spot spot)
+{
+    struct doc filled = doc_object(), metadata;
+    const struct schema_struct *declared = spot.field->element->object;
+    struct error error = {0};
+    struct issues found;
+    enum err err = declared == NULL ? ERR_OK : schema_default(declared, &filled, check->tree.arena);
+
+    issues_init(&found, check->tree.arena);
+    if (err == ERR_OK) {
+        err =
+            schema_decode(spot.field->object, &filled, check->tree.arena, &metadata, NULL, &error);
+    }
+    if (err == ERR_OK) {
+        struct location at = location_field(NULL, "metadata");
+
+        schema_validate_part(spot.field->object, &metadata, &at, &found);
+    }
+    if (err == ERR_MALFORMED) {
+        issues_add(check->issues, ISSUE_INVALID, spot.at, &filled,
+            "defaults must result in valid metadata: %s", error.text);
+    } else if (found.count > 0) {
+        issues_add(check->issues, ISSUE_INVALID, spot.at, &filled,
+            "defaults must result in valid metadata: %.*s: %.*s", TEXT_OF(found.items[0].field),
+            TEXT_OF(found.items[0].message));
+    } else if (err != ERR_OK) {
+        check->tree.err = err;
+    }
+}
+
+/* Like Kubernetes, this skips additionalProperties. Recurses along the schema: CRD_DEPTH_MAX. */
+static void visit(struct crd_check *check, struct spot spot)
+{
+    struct location at;
+
+    if (spot.node == NULL || spot.field == NULL || (spot.field->flags & SCHEMA_HAS_DEFAULTS) == 0) {
+        return;
+    }
+    if (tree_at(spot.node->source, "default") != NULL) {
+        check_default(check, spot, tree_at(spot.node->source, "default"));
+    }
+    if (spot.field->shape == SCHEMA_ONE && spot.field->element != NULL) {
+        check_metadata(check, spot);
+        spot.field = spot.field->element;
+    }
+    at = location_field(spot.at, spot.field->shape == SCHEMA_LIST ? "items" : "properties");
+    if (spot.field->shape == SCHEMA_LIST) {
+        visit(check, (struct spot){spot.node->items, spot.field->element, &at});
+    }
+    for (uint32_t i = 0; spot.field->shape == SCHEMA_ONE && i < tree_count(spot.node->properties);
+         i++) {
+        struct location key = location_key(&at, doc_key(&spot.node->properties->members[i]));
+
+        visit(check, (struct spot){&spot.node->children[i],
+                         schema_field_find(spot.field->object, key.name), &key});
+    }
+}
+
+void crd_validate_defaults(
+    struct crd_review *review, struct crd_node *root, const struct location *at)
+{
+    AUTO(arena_deinit) struct arena arena;
+    struct schema_field field;
+    struct tree tree;
+
+    arena_init(&arena, MEMORY_MAX);
+    tree_init(&tree, &arena);
+    field = crd_fields_compile(&tree, root->source, true);
+    if (tree.err == ERR_OK) {
+        visit(&review->defaults, (struct spot){root, &field, at});
+    } else if (tree.err == ERR_TOO_DEEP) {
+        issues_add(review->issues, ISSUE_FORBIDDEN, at, NULL,
+            "exceeds the limit of %d nested schemas", CRD_DEPTH_MAX);
+    } else if (tree.err == ERR_MALFORMED) {
+        issues_invalid_whole(review->issues, at, "a default has malformed object metadata");
+    } else {
+        review->issues->err = tree.err;
+    }
+}

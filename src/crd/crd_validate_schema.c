@@ -1,0 +1,499 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The schema of a CRD: its limits, the keywords that are not supported, and list and map types. */
+#include "base/auto.h"
+#include "base/text.h"
+#include "crd/crd.h"
+#include "crd/crd_validate_impl.h"
+
+/* A schema and where it is. */
+struct spot {
+    const struct doc *schema;
+    const struct location *at;
+    unsigned depth;
+    bool is_in_metadata;     /* In apiVersion, kind or metadata of a resource. */
+    const char *no_defaults; /* Why it may have no default, or NULL. */
+};
+
+typedef void (*visit_fn)(struct crd_review *review, struct spot spot, void *context);
+
+static const char *const resource_fields[] = {"apiVersion", "kind", "metadata", NULL};
+
+/* -- Subschemas -------------------------------------------------------------------------------- */
+
+static void visit_properties(
+    struct crd_review *review, struct spot spot, const char *keyword, visit_fn visit, void *context)
+{
+    static const char *const reasons[] = {
+        "in top-level apiVersion", "in top-level kind", "in top-level metadata"};
+    const struct doc *map = tree_at(spot.schema, keyword);
+    bool is_resource =
+        strcmp(keyword, "properties") == 0 &&
+        (spot.depth == 0 || tree_is_true(spot.schema, "x-kubernetes-embedded-resource"));
+    struct location at = location_field(spot.at, keyword);
+
+    for (uint32_t i = 0; i < tree_count(map); i++) {
+        struct location key = location_key(&at, doc_key(&map->members[i]));
+        struct spot child = {
+            &map->members[i].value, &key, spot.depth + 1, spot.is_in_metadata, spot.no_defaults};
+
+        for (size_t k = 0; is_resource && resource_fields[k] != NULL; k++) {
+            if (text_is(key.name, resource_fields[k])) {
+                child.is_in_metadata = true;
+                child.no_defaults = spot.depth == 0 ? reasons[k] : child.no_defaults;
+            }
+        }
+        if (child.schema->type == DOC_OBJECT) {
+            visit(review, child, context);
+        }
+    }
+}
+
+/* The value of `keyword` is a schema or a list of schemas. */
+static void visit_keyword(
+    struct crd_review *review, struct spot spot, const char *keyword, visit_fn visit, void *context)
+{
+    const struct doc *value = tree_at(spot.schema, keyword);
+    struct location at = location_field(spot.at, keyword);
+
+    if (value == NULL) {
+        return;
+    }
+    spot.depth++;
+    if (spot.is_in_metadata && strcmp(keyword, "additionalProperties") == 0) {
+        spot.no_defaults = "inside additionalProperties applying to object metadata";
+    }
+    for (uint32_t i = 0; value->type == DOC_ARRAY && i < value->count; i++) {
+        struct location index = location_index(&at, i);
+
+        spot.schema = &value->elements[i];
+        spot.at = &index;
+        visit(review, spot, context);
+    }
+    if (value->type == DOC_OBJECT) {
+        spot.schema = value;
+        spot.at = &at;
+        visit(review, spot, context);
+    }
+}
+
+static void visit_children(
+    struct crd_review *review, struct spot spot, visit_fn visit, void *context)
+{
+    visit_keyword(review, spot, "additionalProperties", visit, context);
+    visit_properties(review, spot, "properties", visit, context);
+    visit_keyword(review, spot, "not", visit, context);
+    visit_keyword(review, spot, "allOf", visit, context);
+    visit_keyword(review, spot, "oneOf", visit, context);
+    visit_keyword(review, spot, "anyOf", visit, context);
+    visit_properties(review, spot, "definitions", visit, context);
+    visit_keyword(review, spot, "items", visit, context);
+    visit_properties(review, spot, "dependencies", visit, context);
+}
+
+/* -- Limits ------------------------------------------------------------------------------------ */
+
+static const char *const unsupported[] = {
+    "id", "additionalItems", "patternProperties", "definitions", "dependencies", "$ref", NULL};
+
+struct survey {
+    bool is_too_big;
+    bool has_unsupported; /* Then the rules for structural schemas are not checked. */
+    bool has_dialect;     /* $schema. */
+};
+
+static void report_limit(struct crd_review *review, struct survey *survey,
+    const struct location *at, int limit, const char *unit)
+{
+    issues_add(
+        review->issues, ISSUE_FORBIDDEN, at, NULL, "exceeds the limit of %d %s", limit, unit);
+    survey->is_too_big = true;
+}
+
+/* Recurses along the schema: CRD_DEPTH_MAX. */
+static void measure(struct crd_review *review, struct spot spot, void *context)
+{
+    const struct doc *preserves = tree_at(spot.schema, "x-kubernetes-preserve-unknown-fields");
+    struct survey *survey = context;
+
+    if (survey->is_too_big) {
+        return;
+    }
+    review->rules += tree_count(tree_at(spot.schema, "x-kubernetes-validations"));
+    if (spot.depth >= CRD_DEPTH_MAX) {
+        report_limit(review, survey, spot.at, CRD_DEPTH_MAX, "nested schemas");
+    } else if (++review->nodes > CRD_NODES_MAX) {
+        report_limit(review, survey, spot.at, CRD_NODES_MAX, "schemas in a definition");
+    } else if (review->rules > CRD_RULES_MAX) {
+        report_limit(review, survey, spot.at, CRD_RULES_MAX, "rules in a definition");
+    } else if (tree_count(tree_at(spot.schema, "properties")) > CRD_PROPERTIES_MAX) {
+        report_limit(review, survey, spot.at, CRD_PROPERTIES_MAX, "properties");
+    }
+    for (uint32_t i = 0; i < spot.schema->count; i++) {
+        struct bytes key = doc_key(&spot.schema->members[i]);
+
+        survey->has_unsupported |= schema_list_has(unsupported, key);
+        survey->has_dialect |= text_is(key, "$schema");
+    }
+    survey->has_unsupported |= (preserves != NULL && !preserves->boolean) ||
+                               tree_count(crd_schema_keyword(spot.schema, "items", DOC_ARRAY)) > 0;
+    visit_children(review, spot, measure, survey);
+}
+
+/* -- Keywords ---------------------------------------------------------------------------------- */
+
+static void forbid(struct issues *issues, struct spot spot, const char *keyword, const char *detail)
+{
+    struct location at = location_field(spot.at, keyword);
+
+    issues_forbidden(issues, &at, detail);
+}
+
+/* The keyword, if it is set, has one of `values`. */
+static void check_choice(
+    struct issues *issues, struct spot spot, const char *keyword, const char *const *values)
+{
+    const struct doc *value = tree_at(spot.schema, keyword);
+    struct location at = location_field(spot.at, keyword);
+
+    if (value != NULL && !schema_list_has(values, doc_bytes(value))) {
+        issues_unsupported(issues, &at, doc_bytes(value), values);
+    }
+}
+
+/* The keyword must be `wanted`; false after an issue. */
+static bool demand(struct issues *issues, struct spot spot, const char *keyword, const char *wanted,
+    const char *condition)
+{
+    const struct doc *value = tree_at(spot.schema, keyword);
+    struct location at = location_field(spot.at, keyword);
+
+    if (value != NULL && text_is(doc_bytes(value), wanted)) {
+        return true;
+    }
+    issues_add(issues, value == NULL ? ISSUE_REQUIRED : ISSUE_INVALID, &at, value,
+        "must be %s if %s", wanted, condition);
+    return false;
+}
+
+/* Field names are C strings in a compiled schema. */
+static void check_property_names(struct issues *issues, struct spot spot)
+{
+    const struct doc *properties = tree_at(spot.schema, "properties");
+
+    for (uint32_t i = 0; i < tree_count(properties); i++) {
+        struct bytes name = doc_key(&properties->members[i]);
+
+        if (name.size > 0 && memchr(name.base, '\0', name.size) != NULL) {
+            forbid(issues, spot, "properties", "a property name must not contain U+0000");
+        }
+    }
+}
+
+static void check_supported(struct issues *issues, struct spot spot)
+{
+    static const char *const types[] = {
+        "array", "boolean", "integer", "number", "object", "string", NULL};
+    const struct doc *values = tree_at(spot.schema, "additionalProperties");
+    struct location at = location_field(spot.at, "default");
+
+    check_choice(issues, spot, "type", types);
+    if (spot.no_defaults != NULL && tree_at(spot.schema, "default") != NULL) {
+        issues_add(issues, ISSUE_FORBIDDEN, &at, NULL, "must not be set %s", spot.no_defaults);
+    }
+    for (const char *const *keyword = unsupported; *keyword != NULL; keyword++) {
+        if (tree_at(spot.schema, *keyword) != NULL) {
+            at = location_field(spot.at, *keyword);
+            issues_add(issues, ISSUE_FORBIDDEN, &at, NULL, "%s is not supported", *keyword);
+        }
+    }
+    if (text_is(tree_text(spot.schema, "type"), "null")) {
+        forbid(issues, spot, "type", "type cannot be set to null, use nullable as an alternative");
+    }
+    if (tree_count(crd_schema_keyword(spot.schema, "items", DOC_ARRAY)) > 0) {
+        forbid(issues, spot, "items", "items must be a schema object and not an array");
+    }
+    if (spot.is_in_metadata && tree_is_true(spot.schema, "x-kubernetes-embedded-resource")) {
+        forbid(issues, spot, "x-kubernetes-embedded-resource",
+            "must not be used inside of resource meta");
+    }
+    if (tree_is_true(spot.schema, "uniqueItems")) {
+        forbid(issues, spot, "uniqueItems",
+            "uniqueItems cannot be set to true since the runtime complexity becomes quadratic");
+    }
+    if (values != NULL && tree_at(spot.schema, "properties") != NULL &&
+        !tree_is_true(spot.schema, "additionalProperties")) {
+        forbid(issues, spot, "additionalProperties",
+            "additionalProperties and properties are mutual exclusive");
+    }
+    check_property_names(issues, spot);
+}
+
+/* -- List and map types ------------------------------------------------------------------------ */
+
+static void check_set_items(struct issues *issues, struct spot items)
+{
+    struct bytes type = tree_text(items.schema, "type");
+    const char *keyword =
+        text_is(type, "array") ? "x-kubernetes-list-type" : "x-kubernetes-map-type";
+    struct location at = location_field(items.at, keyword);
+    const struct doc *value = tree_at(items.schema, keyword);
+
+    if ((text_is(type, "object") || (text_is(type, "array") && value != NULL)) &&
+        !text_is(tree_text(items.schema, keyword), "atomic")) {
+        issues_invalid(
+            issues, &at, value, "must be atomic as item of a list with x-kubernetes-list-type=set");
+    }
+}
+
+static void check_map_key(
+    struct issues *issues, struct spot items, struct bytes name, bool is_required)
+{
+    const struct doc *property = doc_get(tree_at(items.schema, "properties"), name);
+    struct location at_properties = location_field(items.at, "properties");
+    struct location at_key = location_key(&at_properties, name), at;
+    struct bytes type = tree_text(property, "type");
+
+    if (text_is(type, "array") || text_is(type, "object")) {
+        at = location_field(&at_key, "type");
+        issues_invalid_text(issues, &at, type,
+            "must be a scalar type if parent array's x-kubernetes-list-type is map");
+    }
+    if (!is_required && tree_at(property, "default") == NULL) {
+        at = location_field(&at_key, "default");
+        issues_required(issues, &at,
+            "this property is in x-kubernetes-list-map-keys, so it must have a default or be a "
+            "required property");
+    }
+    if (tree_is_true(property, "nullable")) {
+        at = location_field(&at_key, "nullable");
+        issues_forbidden(issues, &at,
+            "this property is in x-kubernetes-list-map-keys, so it cannot be nullable");
+    }
+}
+
+static struct places places_of_strings(struct tree *tree, const struct doc *strings)
+{
+    struct places places = places_make(tree, tree_count(strings));
+
+    for (uint32_t i = 0; i < tree_count(strings); i++) {
+        places_add(&places, doc_bytes(&strings->elements[i]), i);
+    }
+    return places;
+}
+
+static void check_map_list(struct crd_review *review, struct spot spot, struct spot items)
+{
+    struct issues *issues = review->issues;
+    const struct doc *keys = tree_at(spot.schema, "x-kubernetes-list-map-keys");
+    struct location at = location_field(spot.at, "x-kubernetes-list-map-keys");
+    struct location at_type = location_field(items.at, "type");
+    struct places seen = places_of_strings(&review->defaults.tree, keys);
+    struct places required =
+        places_of_strings(&review->defaults.tree, tree_at(items.schema, "required"));
+
+    if (keys == NULL) {
+        issues_required(issues, &at, "must not be empty if x-kubernetes-list-type is map");
+    }
+    if (items.schema == NULL) {
+        issues_required(issues, items.at, "must have a schema if x-kubernetes-list-type is map");
+        return;
+    }
+    if (!text_is(tree_text(items.schema, "type"), "object")) {
+        issues_invalid_text(issues, &at_type, tree_text(items.schema, "type"),
+            "must be object if parent array's x-kubernetes-list-type is map");
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(keys); i++) {
+        struct bytes name = doc_bytes(&keys->elements[i]);
+
+        if (doc_get(tree_at(items.schema, "properties"), name) == NULL) {
+            issues_invalid(issues, &at, keys, "entries must all be names of item properties");
+        } else {
+            check_map_key(issues, items, name, places_first(&required, name) != PLACES_NONE);
+        }
+        if (places_first(&seen, name) < i) {
+            issues_invalid(issues, &at, keys, "must not contain duplicate entries");
+        }
+    }
+}
+
+static void check_topology(struct crd_review *review, struct spot spot)
+{
+    static const char *const map_types[] = {"atomic", "granular", NULL};
+    static const char *const list_types[] = {"atomic", "set", "map", NULL};
+    struct issues *issues = review->issues;
+    struct bytes type = tree_text(spot.schema, "x-kubernetes-list-type");
+    struct location at_items = location_field(spot.at, "items");
+    struct spot items = {crd_schema_keyword(spot.schema, "items", DOC_OBJECT), &at_items};
+
+    if (tree_at(spot.schema, "x-kubernetes-map-type") != NULL) {
+        (void)demand(issues, spot, "type", "object", "x-kubernetes-map-type is specified");
+        check_choice(issues, spot, "x-kubernetes-map-type", map_types);
+    }
+    if (tree_at(spot.schema, "x-kubernetes-list-type") != NULL &&
+        demand(issues, spot, "type", "array", "x-kubernetes-list-type is specified") &&
+        text_is(type, "set")) {
+        check_set_items(issues, items);
+    }
+    check_choice(issues, spot, "x-kubernetes-list-type", list_types);
+    if (tree_at(spot.schema, "x-kubernetes-list-map-keys") != NULL) {
+        (void)demand(issues, spot, "x-kubernetes-list-type", "map",
+            "x-kubernetes-list-map-keys is non-empty");
+    }
+    if (text_is(type, "map")) {
+        check_map_list(review, spot, items);
+    }
+    if ((text_is(type, "set") || text_is(type, "map")) && tree_is_true(items.schema, "nullable")) {
+        struct location at = location_field(&at_items, "nullable");
+
+        issues_add(issues, ISSUE_FORBIDDEN, &at, NULL,
+            "cannot be nullable when x-kubernetes-list-type is %.*s", TEXT_OF(type));
+    }
+}
+
+/* -- The fields of rules ----------------------------------------------------------------------- */
+
+static bool has_line_break(struct bytes text)
+{
+    return text.size > 0 && (memchr(text.base, '\n', text.size) != NULL ||
+                                memchr(text.base, '\r', text.size) != NULL);
+}
+
+static bool is_blank(struct bytes text)
+{
+    return text.size > 0 && crd_schema_trim(text).size == 0;
+}
+
+static void check_field_path(struct issues *issues, const struct doc *schema, struct spot rule)
+{
+    struct bytes path = tree_text(rule.schema, "fieldPath"), followed;
+    struct location at = location_field(rule.at, "fieldPath");
+
+    if (is_blank(path)) {
+        issues_invalid_text(issues, &at, path, "must be non-empty if specified");
+    }
+    if (has_line_break(path)) {
+        issues_invalid_text(issues, &at, path, "must not contain line breaks");
+    }
+    if (path.size > 0 && crd_schema_follow(schema, path, issues->arena, &followed) == NULL) {
+        issues_invalid_text(issues, &at, path, "must be a valid path");
+    }
+}
+
+static void check_rule(struct issues *issues, const struct doc *schema, struct spot rule)
+{
+    static const char *const reasons[] = {"FieldValueDuplicate", "FieldValueForbidden",
+        "FieldValueInvalid", "FieldValueRequired", NULL};
+    struct bytes expression = crd_schema_trim(tree_text(rule.schema, "rule"));
+    struct bytes message = tree_text(rule.schema, "message");
+    struct location at = location_field(rule.at, expression.size == 0 ? "rule" : "message");
+
+    if (expression.size == 0) {
+        issues_required(issues, &at, "rule is not specified");
+    } else if (is_blank(message)) {
+        issues_invalid_text(issues, &at, message, "must be non-empty if specified");
+    } else if (has_line_break(crd_schema_trim(message))) {
+        issues_invalid_text(issues, &at, message, "must not contain line breaks");
+    } else if (has_line_break(expression) && message.size == 0) {
+        issues_required(issues, &at, "message must be specified if rule contains line breaks");
+    }
+    if (is_blank(tree_text(rule.schema, "messageExpression"))) {
+        at = location_field(rule.at, "messageExpression");
+        issues_required(issues, &at, "messageExpression must be non-empty if specified");
+    }
+    check_choice(issues, rule, "reason", reasons);
+    check_field_path(issues, schema, rule);
+}
+
+/* Recurses along the schema: CRD_DEPTH_MAX. */
+static void check_keywords(struct crd_review *review, struct spot spot, void *context)
+{
+    const struct doc *preserves = tree_at(spot.schema, "x-kubernetes-preserve-unknown-fields");
+    const struct doc *rules = tree_at(spot.schema, "x-kubernetes-validations");
+    struct location at = location_field(spot.at, "x-kubernetes-preserve-unknown-fields");
+
+    check_supported(review->issues, spot);
+    visit_children(review, spot, check_keywords, context);
+    if (preserves != NULL && !preserves->boolean) {
+        issues_invalid(review->issues, &at, preserves, "must be true or undefined");
+    }
+    check_topology(review, spot);
+    at = location_field(spot.at, "x-kubernetes-validations");
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        struct location index = location_index(&at, i);
+
+        check_rule(review->issues, spot.schema, (struct spot){&rules->elements[i], &index});
+    }
+}
+
+/* -- The root ---------------------------------------------------------------------------------- */
+
+/* The status is validated by its own schema, so the root may not constrain it in other ways. */
+static void check_root_with_status(struct issues *issues, struct spot root)
+{
+    static const char *const allowed[] = {"description", "type", "format", "title", "maximum",
+        "exclusiveMaximum", "minimum", "exclusiveMinimum", "maxLength", "minLength", "pattern",
+        "maxItems", "minItems", "uniqueItems", "multipleOf", "required", "items", "properties",
+        "externalDocs", "example", "x-kubernetes-preserve-unknown-fields",
+        "x-kubernetes-validations", NULL};
+    struct location at = location_field(root.at, "type");
+    struct bytes type = tree_text(root.schema, "type");
+
+    if (type.size > 0 && !text_is(type, "object")) {
+        issues_invalid_text(issues, &at, type,
+            "only \"object\" is allowed as the type at the root of the schema if the status "
+            "subresource is enabled");
+        return;
+    }
+    for (uint32_t i = 0; i < root.schema->count; i++) {
+        struct bytes keyword = doc_key(&root.schema->members[i]);
+
+        if (!schema_list_has(allowed, keyword)) {
+            issues_invalid_text(issues, root.at, keyword,
+                "only [Description Type Format Title Maximum ExclusiveMaximum Minimum "
+                "ExclusiveMinimum MaxLength MinLength Pattern MaxItems MinItems UniqueItems "
+                "MultipleOf Required Items Properties ExternalDocs Example XPreserveUnknownFields "
+                "XValidations] fields are allowed at the root of the schema if the status "
+                "subresource is enabled");
+            return;
+        }
+    }
+}
+
+void crd_validate_schema(
+    struct crd_review *review, const struct doc *schema, bool has_status, const struct location *at)
+{
+    AUTO(crd_schema_destroy) struct crd_schema *compiled = NULL;
+    struct issues *issues = review->issues;
+    struct spot root = {.schema = schema, .at = at};
+    struct survey survey = {0};
+    uint32_t count;
+
+    measure(review, root, &survey);
+    if (survey.is_too_big) {
+        return;
+    }
+    if (has_status) {
+        check_root_with_status(issues, root);
+    }
+    if (tree_is_true(schema, "nullable")) {
+        forbid(issues, root, "nullable", "nullable cannot be true at the root");
+    }
+    count = issues->count;
+    if (!survey.has_unsupported && !survey.has_dialect) {
+        crd_validate_structure(review, schema, at);
+        if (issues->count == count && issues->err == ERR_OK) {
+            issues->err = crd_schema_borrow(schema, &compiled);
+        }
+    }
+    if (compiled != NULL) {
+        crd_validate_defaults(review, &compiled->root, at);
+    }
+    check_keywords(review, root, NULL);
+    if (issues->count == count && survey.has_dialect) {
+        issues_invalid_text(
+            issues, at, bytes_of_string(""), "OpenAPIV3Schema 'schema' is not supported");
+    } else if (issues->count == count && count < ISSUES_MAX && compiled != NULL) {
+        crd_validate_rules(review, &compiled->root, at);
+    }
+}
