@@ -144,8 +144,8 @@ static const struct cel_type *resolve_global(
 static const struct cel_type *reject_name(struct checker *checker, const struct cel_node *node)
 {
     if (!checker->is_unchecked) {
-        cel_reject(checker->compiler, ERR_INVALID, node->offset, "undeclared reference to '%.*s'",
-            TEXT_OF(node->name));
+        cel_reject(checker->compiler, ERR_INVALID, node->offset,
+            "undeclared reference to '%.*s' (in container '')", TEXT_OF(node->name));
     }
     return DYN;
 }
@@ -371,8 +371,8 @@ static const struct cel_type *check_initializer(struct checker *checker, struct 
         environment->find_type == NULL ? NULL : environment->find_type(node->name);
 
     if (type == NULL) {
-        cel_reject(checker->compiler, ERR_INVALID, node->offset, "undeclared reference to '%.*s'",
-            TEXT_OF(node->name));
+        cel_reject(checker->compiler, ERR_INVALID, node->offset,
+            "undeclared reference to '%.*s' (in container '')", TEXT_OF(node->name));
         return DYN;
     }
     for (size_t i = 0; i < node->count; i += 2) {

@@ -302,8 +302,9 @@ static struct cel_node *parse_primary(struct parser *parser)
     return take(parser, "(") ? parse_arguments(parser, node) : node;
 }
 
-/* After the dot. */
-static struct cel_node *parse_selection(struct parser *parser, struct cel_node *operand)
+/* After the dot, which is at `offset`. */
+static struct cel_node *parse_selection(
+    struct parser *parser, struct cel_node *operand, uint32_t offset)
 {
     bool is_optional = take(parser, "?");
     struct cel_node *node;
@@ -320,6 +321,7 @@ static struct cel_node *parse_selection(struct parser *parser, struct cel_node *
         node->is_member = true;
         return parse_arguments(parser, node);
     }
+    node->offset = offset;
     node->is_optional = is_optional;
     node->second_name = unescape(parser, node->name);
     return node;
@@ -382,8 +384,10 @@ static struct cel_node *parse_initializer(struct parser *parser, const struct ce
 static struct cel_node *parse_suffixes(struct parser *parser, struct cel_node *node)
 {
     while (node != NULL) {
+        uint32_t offset = parser->token.offset;
+
         if (take(parser, ".")) {
-            node = parse_selection(parser, node);
+            node = parse_selection(parser, node, offset);
             continue;
         }
         if (is_at(parser, "{")) {

@@ -56,13 +56,13 @@ struct cel_host {
 };
 
 struct cel_context {
+    struct arena *arena;
+    uint64_t cost_left;          /* In the units of Kubernetes. */
+    uint64_t steps_left;         /* Bounds the work that those units do not count. */
+    enum err failure;            /* The first limit that was exceeded, or ERR_OK. */
+    const char *reason;          /* Names that limit. */
     const struct cel_host *host; /* May be NULL. */
     uint64_t pins;
-    struct arena *arena;
-    uint64_t cost_left;  /* In the units of Kubernetes. */
-    uint64_t steps_left; /* Bounds the work that those units do not count. */
-    enum err failure;    /* The first limit that was exceeded, or ERR_OK. */
-    const char *reason;  /* Names that limit. */
 };
 
 /* -- Budget ------------------------------------------------------------------------------------ */

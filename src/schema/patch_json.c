@@ -3,6 +3,8 @@
 
 #include "schema/tree.h"
 
+#define FAILED_TEST "the test failed"
+
 /* Digits of a place in an array. */
 enum { INDEX_DIGITS_MAX = 9 };
 
@@ -269,7 +271,7 @@ static enum err test(struct patching *patching, struct bytes pointer, const stru
     }
     /* A missing member equals null, as clients of Kubernetes rely on it. */
     if (value == NULL ? expected->type != DOC_NULL : !doc_is_equal(value, expected)) {
-        return refuse(patching, "the test failed", pointer);
+        return refuse(patching, FAILED_TEST, pointer);
     }
     return ERR_OK;
 }
@@ -345,4 +347,9 @@ enum err patch_json(const struct doc *target, const struct doc *patch, struct ar
         return error_set(error, err, "%s", err_text(err));
     }
     return err;
+}
+
+bool patch_json_is_failed_test(const struct error *error)
+{
+    return strncmp(error->text, FAILED_TEST, strlen(FAILED_TEST)) == 0;
 }

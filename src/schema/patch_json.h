@@ -22,4 +22,7 @@
 MUST_USE enum err patch_json(const struct doc *target, const struct doc *patch, struct arena *arena,
     struct doc *out_result, struct error *error);
 
+/* Whether patch_json() returned ERR_INVALID because of a `test` operation. */
+bool patch_json_is_failed_test(const struct error *error);
+
 #endif

@@ -4,8 +4,11 @@
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "schema/builtin.h"
 #include "writer/admission/dynamic/admission_chain.h"
+
+enum { WARNING_MAX = 1 << 10, WARNINGS_MAX = EXCHANGE_HEADERS_MAX / 2 };
 
 static bool is_allowed(
     void *exchange, const struct rbac_user *user, const struct rbac_action *action)
@@ -13,9 +16,23 @@ static bool is_allowed(
     return exchange_may_another(exchange, user, action);
 }
 
-static void on_warning(void *exchange, struct bytes text)
+/* A request that writes many objects gets each warning once. */
+static void on_warning(void *data, struct bytes text)
 {
+    struct exchange *exchange = data;
+    struct buffer *headers = &exchange->reply.headers;
+    size_t size = headers->size;
+
+    if (size >= WARNINGS_MAX) {
+        return;
+    }
+    text.size =
+        utf8_valid_size(bytes_of(text.base, text.size < WARNING_MAX ? text.size : WARNING_MAX));
     exchange_warn(exchange, text);
+    if (size > 0 &&
+        memmem(headers->base, size, headers->base + size, headers->size - size) != NULL) {
+        headers->size = size;
+    }
 }
 
 struct admission_caller exchange_admission_caller(struct exchange *exchange)

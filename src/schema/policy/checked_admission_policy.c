@@ -107,6 +107,9 @@ void checked_param_kind(
     }
     if (whole.size == 0) {
         issues_required(validation->issues, &at_version, "");
+    } else if (version.size > 0 && memchr(version.base, '/', version.size) != NULL) {
+        issues_add(validation->issues, ISSUE_INVALID, &at_version, tree_at(value, "apiVersion"),
+            "unexpected GroupVersion string: %.*s", TEXT_OF(whole));
     } else if (version.size == 0) {
         issues_invalid_text(validation->issues, &at_version, whole, "version must be specified");
     } else {

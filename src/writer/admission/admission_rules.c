@@ -10,6 +10,8 @@
 #include "writer/admission/admission_pod.h"
 #include "writer/admission/admission_priority.h"
 #include "writer/admission/admission_volume.h"
+#include "writer/admission/dynamic/admission_suspension.h"
+#include "writer/admission/policy/admission_policy.h"
 #include "writer/admission/service_alloc.h"
 #include "writer/custom/crd_status.h"
 #include "writer/custom/custom_writing.h"
@@ -248,14 +250,22 @@ static const struct rule {
     enum err (*judge)(const struct admission *admission);
     bool is_current; /* New ones need the newest view: what is free, or looked up by its name. */
 } rules[] = {
+    {KIND_ADMISSION_SUSPENSION, admission_suspension_check, admission_suspension_check, NULL,
+        false},
     {KIND_CUSTOM_RESOURCE_DEFINITION, crd_status_admit, crd_status_admit, NULL, true},
     {KIND_JOB, admit_job, NULL, NULL, false},
+    {KIND_MUTATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
+    {KIND_MUTATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,
+        admission_policy_check_binding, NULL, true},
     {KIND_NAMESPACE, admit_namespace, NULL, NULL, false},
     {KIND_PERSISTENT_VOLUME, admission_volume, admission_volume_change, NULL, false},
     {KIND_PERSISTENT_VOLUME_CLAIM, NULL, NULL, judge_claim_change, true},
     {KIND_POD, admit_pod, NULL, judge_pod, true},
     {KIND_PRIORITY_CLASS, judge_priority_class, NULL, judge_priority_class, true},
     {KIND_SERVICE, admit_service, admit_service, NULL, true},
+    {KIND_VALIDATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
+    {KIND_VALIDATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,
+        admission_policy_check_binding, NULL, true},
     {KIND_VOLUME_ATTRIBUTES_CLASS, admission_volume_class, NULL, NULL, false},
 };
 

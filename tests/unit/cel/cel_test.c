@@ -78,7 +78,7 @@ static void sets_and_map_lists_are_merged(void **state)
 static void compile_errors_name_the_place(void **state)
 {
     (void)state;
-    assert_outcome("true &&\n  self.nme", false, ERR_INVALID, ":2:8: undefined field 'nme'");
+    assert_outcome("true &&\n  self.nme", false, ERR_INVALID, ":2:7: undefined field 'nme'");
     assert_outcome("self.name == 1", false, ERR_INVALID, "'==' applied to '(string, int)'");
     assert_outcome("self == self.ports[0]", false, ERR_INVALID, "no matching overload");
     assert_outcome("oldSelf", false, ERR_INVALID, "undeclared reference to 'oldSelf'");

@@ -2,6 +2,7 @@
 #include "writer/admission/dynamic/admission_chain.h"
 
 #include "state/level.h"
+#include "writer/admission/policy/admission_policy.h"
 
 bool admission_chain_has_rules(const struct view *view)
 {
@@ -44,7 +45,7 @@ static enum err conclude(struct admission_chain *chain, enum err err)
 
 static enum err mutate_round(struct admission_chain *chain)
 {
-    enum err err = ERR_OK;
+    enum err err = admission_policy_mutate(chain);
 
     return conclude(chain, err);
 }
@@ -93,5 +94,6 @@ enum err admission_chain_validate(struct admission_chain *chain)
          mutation = mutation->next) {
         mutation->name = chain->request.name;
     }
+    err = admission_policy_validate(chain);
     return conclude(chain, err);
 }

@@ -7,6 +7,7 @@
 #include "schema/builtin.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "writer/admission/dynamic/admission_suspension.h"
 
 struct admission_invocation {
     const void *rule, *part;
@@ -29,16 +30,6 @@ static void list_resource(
 void admission_chain_list(const struct view *view, const char *resource, struct view_list *out_list)
 {
     list_resource(view, ADMISSION_GROUP, resource, out_list);
-}
-
-/* Times in the form of RFC 3339, in UTC, compare as their texts do. */
-static bool covers(const struct doc *suspension, const struct object_key *rule, struct bytes now)
-{
-    struct bytes name = tree_text(suspension, "rule"), resource = tree_text(suspension, "resource");
-
-    return (text_is(name, "*") || bytes_are_equal(name, rule->name)) &&
-           (resource.size == 0 || bytes_are_equal(resource, rule->resource)) &&
-           bytes_compare(now, tree_text(suspension, "expirationTimestamp")) < 0;
 }
 
 static void report_suspension(
@@ -76,7 +67,8 @@ bool admission_chain_is_suspended(struct admission_chain *chain, const struct ob
 
         writing->tree.err = object_doc_of(
             object, builtin_kind(KIND_ADMISSION_SUSPENSION), 0, writing->source.arena, &suspension);
-        if (writing->tree.err == ERR_OK && covers(&suspension, &key, writing->now)) {
+        if (writing->tree.err == ERR_OK &&
+            admission_suspension_covers(&suspension, key.resource, key.name, writing->now)) {
             report_suspension(chain, &suspension, &key);
             return true;
         }

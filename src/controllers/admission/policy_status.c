@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The controller that type-checks ValidatingAdmissionPolicies and reports it in their status. */
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "schema/builtin.h"
+#include "state/object_peek.h"
+#include "writer/admission/policy/admission_policy.h"
+
+static bool is_checked(const struct object *policy)
+{
+    return object_peek_int(policy, "status", "observedGeneration") ==
+           object_peek_int(policy, "metadata", "generation");
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    (void)view;
+    if (kind->builtin == KIND_VALIDATING_ADMISSION_POLICY && change->after != NULL &&
+        !is_checked(change->after)) {
+        reactor_touch(touch, change_key(change));
+    }
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    const struct object *object;
+    struct object_key key;
+    struct doc policy, status;
+    struct tree tree;
+    enum err err = object_key_decode(input->key, &key);
+
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &policy, &object);
+    }
+    if (err != ERR_OK || object == NULL || is_checked(object)) {
+        return err;
+    }
+    tree_init(&tree, input->arena);
+    status = tree_shallow(&tree, tree_at(&policy, "status"));
+    tree_set(&tree, &status, "observedGeneration",
+        doc_int(tree_int(tree_at(&policy, "metadata"), "generation")));
+    tree_set(
+        &tree, &status, "typeChecking", admission_policy_check_types(&tree, input->view, &policy));
+    tree_set(&tree, &policy, "status", status);
+    return tree.err != ERR_OK ? tree.err
+                              : reaction_decide(out_reaction, DECISION_UPDATE,
+                                    builtin_kind(KIND_VALIDATING_ADMISSION_POLICY), policy);
+}
+
+const struct reactor policy_status_reactor = {.name = "validatingadmissionpolicy-status-controller",
+    .version = 1,
+    .on_change = on_change,
+    .react = react};

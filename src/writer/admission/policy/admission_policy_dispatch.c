@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the policies, bindings and parameters that apply to a request. */
+#include "writer/admission/policy/admission_policy_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/registry.h"
+#include "writer/metadata.h"
+
+enum { DOC_MEMORY_MAX = 256 << 20 };
+
+/* -- Outcomes ---------------------------------------------------------------------------------- */
+
+bool admission_policy_ignores_failures(const struct admission_policy *policy)
+{
+    return text_is(tree_text(policy->spec, "failurePolicy"), "Ignore");
+}
+
+/* A controller's refusal is stored in a condition, which must not change with every attempt. */
+static struct bytes name_of(const struct admission_chain *chain)
+{
+    const struct admission_request *request = &chain->request;
+    struct bytes name = request->name;
+
+    if (request->operation == ADMISSION_CREATE && request->subresource == NULL &&
+        (name.size == 0 || chain->writing->source.caller.is_controller)) {
+        name = name.size == 0 ? tree_text(tree_at(request->object, "metadata"), "generateName")
+                              : metadata_told_name(request->object);
+    }
+    return name.size > 0 ? name : bytes_of_string("Unknown");
+}
+
+enum err admission_policy_deny(
+    const struct policy_call *call, struct bytes reason, struct bytes message)
+{
+    static const struct {
+        const char *reason;
+        unsigned code;
+    } codes[] = {{"Invalid", 422}, {"Forbidden", 403}, {"RequestEntityTooLarge", 413}};
+    struct writing *writing = call->chain->writing;
+    struct arena *arena = writing->source.arena;
+    struct failure_cause *cause;
+    size_t chosen = 0;
+
+    if (writing->is_denied) {
+        return ERR_FORBIDDEN;
+    }
+    message = text_format(arena, "%s '%.*s'%s%.*s%s denied request: %.*s",
+        call->is_mutating ? "policy" : "ValidatingAdmissionPolicy", TEXT_OF(call->policy->name),
+        call->binding != NULL ? " with binding '" : "",
+        TEXT_OF(call->binding != NULL ? call->binding->name : bytes_of_string("")),
+        call->binding != NULL ? "'" : "", TEXT_OF(message));
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
+        chosen = text_is(reason, codes[i].reason) ? i : chosen;
+    }
+    writing->is_denied = true;
+    writing->failure =
+        failure_forbidden(arena, call->chain->request.resource, name_of(call->chain), message);
+    if (call->is_mutating) {
+        writing->failure.message = message;
+    } else {
+        writing->failure.code = codes[chosen].code;
+        writing->failure.reason = codes[chosen].reason;
+    }
+    cause = arena_alloc(arena, sizeof *cause);
+    if (cause != NULL) {
+        *cause = (struct failure_cause){.message = message};
+        writing->failure.causes = cause;
+        writing->failure.causes_count = 1;
+    }
+    return ERR_FORBIDDEN;
+}
+
+static enum err fail_setup(const struct policy_call *call, const char *why)
+{
+    if (admission_policy_ignores_failures(call->policy)) {
+        return ERR_OK;
+    }
+    return admission_policy_deny(call, bytes_of(NULL, 0),
+        text_format(call->chain->writing->source.arena, "failed to configure %s: %s",
+            call->binding != NULL ? "binding" : "policy", why));
+}
+
+/* Whether to go on after `*result`, which is combined with `err`. */
+static bool goes_on(const struct policy_call *call, enum err *result, enum err err)
+{
+    *result = err != ERR_OK ? err : *result;
+    return err == ERR_OK || (err == ERR_FORBIDDEN && !call->is_mutating);
+}
+
+struct admission_scope admission_policy_scope(
+    const struct policy_call *call, const struct admission_subject *subject)
+{
+    return (struct admission_scope){.chain = call->chain,
+        .subject = subject,
+        .params = call->params,
+        .variables = call->policy->expressions[POLICY_VARIABLES],
+        .variable_list = tree_at(call->policy->spec, "variables"),
+        .budget = ADMISSION_POLICY_COST_MAX};
+}
+
+/* -- Parameters -------------------------------------------------------------------------------- */
+
+static enum err run_with(
+    struct policy_call *call, const struct schema_kind *kind, const struct object *object)
+{
+    const struct writing_source *source = &call->chain->writing->source;
+    AUTO(arena_deinit) struct arena arena = {.size_max = DOC_MEMORY_MAX};
+    struct doc params;
+    enum err err = object_doc_of(object, kind, OBJECT_DOC_TYPED, &arena, &params);
+
+    if (err == ERR_OK && secret_has(kind) && source->secret_keys.find != NULL) {
+        err = secret_open(&source->secret_keys, object_uid(object), &params, &arena, &params);
+    }
+    call->params_object = object;
+    call->params = &params;
+    err = err == ERR_OK ? call->run(call) : err;
+    call->params_object = NULL;
+    call->params = NULL;
+    return err;
+}
+
+static enum err run_selected(struct policy_call *call, const struct schema_kind *kind,
+    const struct object_key *key, bool *out_is_found)
+{
+    const struct writing_source *source = &call->chain->writing->source;
+    struct label_selector selector;
+    struct object_key_range range;
+    const struct object *object;
+    struct view_list list;
+    enum err result = label_selector_read(
+        tree_at(call->binding->spec, "paramRef.selector"), source->arena, &selector);
+
+    if (result != ERR_OK ||
+        object_key_range_of(key->group, key->resource, key->namespace, &range) != ERR_OK ||
+        view_list_init(&list, source->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return result;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        if (label_selector_matches_packed(
+                &selector, object_peek_value(object, "metadata", "labels"))) {
+            *out_is_found = true;
+            if (!goes_on(call, &result, run_with(call, kind, object))) {
+                break;
+            }
+        }
+    }
+    return result;
+}
+
+/* `kind` is NULL if the policy has no parameters. */
+static enum err run_binding(struct policy_call *call, const struct schema_kind *kind)
+{
+    const struct doc *reference = tree_at(call->binding->spec, "paramRef");
+    const struct object *object;
+    bool is_found = false;
+    struct object_key key;
+    enum err err = ERR_OK;
+
+    if (kind == NULL || reference == NULL) {
+        return call->run(call);
+    }
+    key = (struct object_key){.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = tree_text(reference, "namespace"),
+        .name = tree_text(reference, "name")};
+    if (!kind->is_namespaced && key.namespace.size > 0) {
+        return fail_setup(
+            call, "paramRef.namespace must not be provided for a cluster-scoped `paramKind`");
+    }
+    if (kind->is_namespaced && key.namespace.size == 0) {
+        key.namespace = call->chain->request.namespace;
+    }
+    if (kind->is_namespaced && key.namespace.size == 0) {
+        return fail_setup(call, "cannot use namespaced paramRef in policy binding that matches "
+                                "cluster-scoped resources");
+    }
+    if (key.name.size == 0) {
+        err = run_selected(call, kind, &key, &is_found);
+    } else if ((object = view_get(call->chain->writing->source.view, &key)) != NULL) {
+        return run_with(call, kind, object);
+    }
+    if (err != ERR_OK || is_found ||
+        !text_is(tree_text(reference, "parameterNotFoundAction"), "Deny")) {
+        return err;
+    }
+    return fail_setup(
+        call, "no params found for policy binding with `Deny` parameterNotFoundAction");
+}
+
+/* `out_kind` stays NULL for a policy without parameters. False: the kind is not served. */
+static bool find_param_kind(
+    const struct policy_call *call, const struct schema_kind **out_kind, struct error *error)
+{
+    const struct doc *given = tree_at(call->policy->spec, "paramKind");
+    struct bytes version = tree_text(given, "apiVersion"), kind = tree_text(given, "kind");
+
+    if (given == NULL) {
+        return true;
+    }
+    *out_kind = registry_kind_typed(call->chain->writing->source.view, version, kind);
+    if (*out_kind == NULL || (*out_kind)->plural[0] == '\0') {
+        error_set(error, ERR_NOT_FOUND,
+            "failed to find resource referenced by paramKind: '%s%.*s, Kind=%.*s'",
+            version.size > 0 && memchr(version.base, '/', version.size) == NULL ? "/" : "",
+            TEXT_OF(version), TEXT_OF(kind));
+        return false;
+    }
+    return true;
+}
+
+/* -- Policies and bindings --------------------------------------------------------------------- */
+
+/* The values of one key, from all bindings and parameters, become one annotation. */
+static void publish_annotations(struct policy_call *call)
+{
+    struct arena *arena = call->chain->writing->source.arena;
+
+    for (uint32_t i = 0; i < tree_count(&call->annotations); i++) {
+        const struct doc_member *member = &call->annotations.members[i];
+        struct bytes text = doc_bytes(&member->value.elements[0]);
+
+        for (uint32_t k = 1; k < member->value.count; k++) {
+            text = text_format(
+                arena, "%.*s, %.*s", TEXT_OF(text), TEXT_OF(doc_bytes(&member->value.elements[k])));
+        }
+        admission_chain_annotate(call->chain,
+            text_format(arena, "%.*s/%.*s", TEXT_OF(call->policy->name), TEXT_OF(doc_key(member))),
+            text);
+    }
+    call->annotations = doc_null();
+}
+
+/* The policy has matched. `stored` is its object, or NULL if it cannot be suspended. */
+static enum err try_binding(struct policy_call *call, const struct object *stored)
+{
+    const struct schema_kind *matched, *kind = NULL;
+    struct error error;
+    enum err err = admission_match_test(&call->binding->match, call->chain, &matched);
+
+    if (err != ERR_OK || matched == NULL ||
+        (stored != NULL && admission_chain_is_suspended(call->chain, stored))) {
+        return err;
+    }
+    if (!find_param_kind(call, &kind, &error)) {
+        call->binding = NULL;
+        return fail_setup(call, error.text);
+    }
+    return run_binding(call, kind);
+}
+
+enum err admission_policy_dispatch_one(struct policy_call *call)
+{
+    enum err err = admission_match_test(&call->policy->match, call->chain, &call->resource);
+
+    if (err == ERR_OK && call->resource != NULL) {
+        err = try_binding(call, NULL);
+        publish_annotations(call);
+    }
+    return err;
+}
+
+static enum err compiled(
+    struct object *object, enum builtin kind, const struct admission_policy **out_policy)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = DOC_MEMORY_MAX};
+    struct object_derived *derived = object_derived(object);
+    struct admission_policy *policy;
+    struct doc doc;
+    enum err err;
+
+    if (derived == NULL) {
+        err = object_doc_of(object, builtin_kind(kind), 0, &arena, &doc);
+        err = err == ERR_OK ? admission_policy_create(&doc, &policy) : err;
+        if (err != ERR_OK) {
+            return err == ERR_NO_MEMORY ? err : ERR_CORRUPT; /* It was validated. */
+        }
+        derived = object_keep_derived(object, &policy->derived);
+    }
+    *out_policy = (const struct admission_policy *)derived; /* Its first member. */
+    return ERR_OK;
+}
+
+static enum err try_bindings(struct policy_call *call, const struct object *stored)
+{
+    enum builtin kind = call->is_mutating ? KIND_MUTATING_ADMISSION_POLICY_BINDING
+                                          : KIND_VALIDATING_ADMISSION_POLICY_BINDING;
+    enum err result = ERR_OK, err = ERR_OK;
+    struct object *object;
+    struct view_list list;
+
+    admission_chain_list(call->chain->writing->source.view, builtin_kind(kind)->plural, &list);
+    while (goes_on(call, &result, err) && (object = view_list_next(&list)) != NULL) {
+        err = compiled(object, kind, &call->binding);
+        if (err == ERR_OK &&
+            bytes_are_equal(tree_text(call->binding->spec, "policyName"), call->policy->name)) {
+            err = try_binding(call, stored);
+        }
+    }
+    publish_annotations(call);
+    return result;
+}
+
+enum err admission_policy_dispatch(struct policy_call *call)
+{
+    enum builtin kind =
+        call->is_mutating ? KIND_MUTATING_ADMISSION_POLICY : KIND_VALIDATING_ADMISSION_POLICY;
+    enum err result = ERR_OK, err = ERR_OK;
+    struct object *object;
+    struct view_list list;
+
+    admission_chain_list(call->chain->writing->source.view, builtin_kind(kind)->plural, &list);
+    while (goes_on(call, &result, err) && (object = view_list_next(&list)) != NULL) {
+        err = compiled(object, kind, &call->policy);
+        if (err == ERR_OK) {
+            err = admission_match_test(&call->policy->match, call->chain, &call->resource);
+        }
+        if (err == ERR_OK && call->resource != NULL) {
+            err = try_bindings(call, object);
+        }
+    }
+    return result;
+}

@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Evaluates a ValidatingAdmissionPolicy, and takes the actions of its binding. */
+#include "writer/admission/policy/admission_policy_impl.h"
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "base/utf8.h"
+
+enum { MESSAGE_MAX = 5 << 10, ANNOTATION_MAX = 10 << 10, VALUES_MAX = 16 /* Of one annotation. */ };
+
+#define FAILURE_KEY "validation.policy.admission.k8s.io/validation_failure"
+
+static struct bytes trim(struct bytes text)
+{
+    while (text.size > 0 && text.base[text.size - 1] <= ' ') {
+        text.size--;
+    }
+    while (text.size > 0 && text.base[0] <= ' ') {
+        text = bytes_of(text.base + 1, text.size - 1);
+    }
+    return text;
+}
+
+static void audit(const struct policy_call *call, uint32_t index, struct bytes message)
+{
+    AUTO(buffer_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
+    struct tree *tree = &call->chain->writing->tree;
+    struct doc failure = doc_object(), list = doc_array(), text;
+
+    tree_set(tree, &failure, "message", doc_string(message));
+    tree_set(tree, &failure, "policy", doc_string(call->policy->name));
+    tree_set(tree, &failure, "binding", doc_string(call->binding->name));
+    tree_set(tree, &failure, "expressionIndex", doc_int(index));
+    tree_set(
+        tree, &failure, "validationActions", *tree_at(call->binding->spec, "validationActions"));
+    tree_append(tree, &list, failure);
+    if (tree->err == ERR_OK) {
+        tree->err = doc_json_encode(&list, DOC_JSON_COMPACT, &json);
+    }
+    text = tree_copy_text(tree, buffer_bytes(&json));
+    if (tree->err == ERR_OK) {
+        admission_chain_annotate(call->chain, bytes_of_string(FAILURE_KEY), doc_bytes(&text));
+    }
+}
+
+/* Validation `index` has failed. */
+static enum err act(
+    const struct policy_call *call, uint32_t index, struct bytes reason, struct bytes message)
+{
+    const struct doc *actions = tree_at(call->binding->spec, "validationActions");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < tree_count(actions); i++) {
+        struct bytes action = doc_bytes(&actions->elements[i]);
+
+        if (text_is(action, "Deny")) {
+            err = admission_policy_deny(call, reason, message);
+        } else if (text_is(action, "Audit")) {
+            audit(call, index, message);
+        } else {
+            admission_chain_warn(call->chain,
+                text_format(call->chain->writing->source.arena,
+                    "Validation failed for ValidatingAdmissionPolicy '%.*s' with binding '%.*s': "
+                    "%.*s",
+                    TEXT_OF(call->policy->name), TEXT_OF(call->binding->name), TEXT_OF(message)));
+        }
+    }
+    return err;
+}
+
+static enum err act_on_error(const struct policy_call *call, uint32_t index, struct bytes why)
+{
+    return admission_policy_ignores_failures(call->policy)
+               ? ERR_OK
+               : act(call, index, bytes_of(NULL, 0), why);
+}
+
+/* The first usable one of the computed message, the fixed one, and the expression. */
+static struct bytes message_of(
+    const struct admission_policy *policy, struct admission_scope *scope, uint32_t index)
+{
+    const struct doc *validation = &tree_at(policy->spec, "validations")->elements[index];
+    const struct admission_expression *computed = &policy->expressions[POLICY_MESSAGES][index];
+    struct bytes text = {0}, why;
+    struct cel_value value;
+
+    if (computed->source.size > 0 &&
+        admission_expression_evaluate(computed, scope, &value, &why) == ERR_OK &&
+        value.kind == CEL_STRING) {
+        text = trim(cel_bytes(value));
+    }
+    if (text.size == 0 || text.size > MESSAGE_MAX || memchr(text.base, '\n', text.size) != NULL) {
+        text = trim(tree_text(validation, "message"));
+    }
+    return text.size > 0
+               ? text
+               : text_format(scope->chain->writing->source.arena, "failed expression: %.*s",
+                     TEXT_OF(trim(tree_text(validation, "expression"))));
+}
+
+static enum err run_validations(
+    const struct policy_call *call, const struct admission_subject *subject)
+{
+    AUTO(admission_scope_deinit)
+    struct admission_scope scope = admission_policy_scope(call, subject);
+    const struct admission_policy *policy = call->policy;
+    enum err result = ERR_OK;
+
+    for (uint32_t i = 0; i < policy->counts[POLICY_VALIDATIONS]; i++) {
+        const struct doc *validation = &tree_at(policy->spec, "validations")->elements[i];
+        struct cel_value value;
+        struct bytes why;
+        enum err err = admission_expression_evaluate(
+            &policy->expressions[POLICY_VALIDATIONS][i], &scope, &value, &why);
+
+        if (err != ERR_OK) {
+            result = act_on_error(call, i, why) != ERR_OK ? ERR_FORBIDDEN : result;
+        } else if (value.kind != CEL_BOOL || !value.boolean) {
+            why = message_of(policy, &scope, i);
+            result = act(call, i, tree_text(validation, "reason"), why) != ERR_OK ? ERR_FORBIDDEN
+                                                                                  : result;
+        }
+        if (err != ERR_OK && scope.is_over_budget) {
+            break;
+        }
+    }
+    return result;
+}
+
+static void collect(struct policy_call *call, struct bytes key, struct bytes text)
+{
+    struct tree *tree = &call->chain->writing->tree;
+    const struct doc *known = doc_get(&call->annotations, key);
+    struct doc values = known != NULL ? *known : doc_array(), value;
+
+    text.size = text.size < ANNOTATION_MAX ? text.size : ANNOTATION_MAX;
+    text.size = utf8_valid_size(text);
+    value = tree_copy_text(tree, text);
+    if (text.size > 0 && values.count < VALUES_MAX && !tree_has(&values, &value)) {
+        call->annotations = call->annotations.type == DOC_OBJECT ? call->annotations : doc_object();
+        tree_append(tree, &values, value);
+        tree_set_bytes(tree, &call->annotations, key, values);
+    }
+}
+
+static enum err run_annotations(struct policy_call *call, const struct admission_subject *subject)
+{
+    AUTO(admission_scope_deinit)
+    struct admission_scope scope = admission_policy_scope(call, subject);
+    const struct admission_policy *policy = call->policy;
+    enum err result = ERR_OK;
+
+    for (uint32_t i = 0; i < policy->counts[POLICY_ANNOTATIONS] && !scope.is_over_budget; i++) {
+        const struct doc *annotation = &tree_at(policy->spec, "auditAnnotations")->elements[i];
+        struct cel_value value;
+        struct bytes why;
+
+        if (admission_expression_evaluate(
+                &policy->expressions[POLICY_ANNOTATIONS][i], &scope, &value, &why) != ERR_OK) {
+            result = admission_policy_ignores_failures(policy)
+                         ? ERR_OK
+                         : admission_policy_deny(call, bytes_of(NULL, 0), why);
+        } else if (value.kind == CEL_STRING) {
+            collect(call, tree_text(annotation, "key"), trim(cel_bytes(value)));
+        }
+    }
+    return result;
+}
+
+static enum err run(struct policy_call *call)
+{
+    struct admission_subject subject;
+    struct bytes why;
+    bool is_match;
+    enum err err = admission_chain_subject(call->chain, call->resource, &subject), annotated;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (admission_conditions_test(&call->policy->conditions, call->chain, &subject, call->params,
+            &is_match, &why) != ERR_OK) {
+        return act_on_error(call, 0, why);
+    }
+    if (!is_match) {
+        return ERR_OK;
+    }
+    err = run_validations(call, &subject);
+    annotated = run_annotations(call, &subject);
+    return err != ERR_OK ? err : annotated;
+}
+
+enum err admission_policy_validate(struct admission_chain *chain)
+{
+    struct policy_call call = {.chain = chain, .run = run};
+
+    return admission_policy_dispatch(&call);
+}
+
+enum err admission_policy_validate_with(struct admission_chain *chain,
+    const struct admission_policy *policy, const struct admission_policy *binding)
+{
+    struct policy_call call = {.chain = chain, .policy = policy, .binding = binding, .run = run};
+
+    return admission_policy_dispatch_one(&call);
+}
