@@ -341,12 +341,15 @@ struct doc managed_fields_update(struct tree *tree, const struct schema_struct *
 
 static struct bytes shown(struct tree *tree, const struct manager *manager)
 {
-    return manager->subresource.size > 0
-               ? text_format(tree->arena, "\"%.*s\" with subresource \"%.*s\" using %.*s",
-                     TEXT_OF(manager->name), TEXT_OF(manager->subresource),
-                     TEXT_OF(manager->version))
-               : text_format(tree->arena, "\"%.*s\" using %.*s", TEXT_OF(manager->name),
-                     TEXT_OF(manager->version));
+    struct bytes text = text_format(tree->arena, "\"%.*s\"", TEXT_OF(manager->name));
+
+    if (manager->subresource.size > 0) {
+        text = text_format(tree->arena, "%.*s with subresource \"%.*s\"", TEXT_OF(text),
+            TEXT_OF(manager->subresource));
+    }
+    return manager->is_applier ? text
+                               : text_format(tree->arena, "%.*s using %.*s", TEXT_OF(text),
+                                     TEXT_OF(manager->version));
 }
 
 /* For `count` conflicts more. */

@@ -16,6 +16,20 @@ static struct doc open_target(struct tree *tree, const struct doc *target, const
                                                         : doc_object();
 }
 
+/* Recurses along the patch, whose decoder has bounded its depth. */
+static struct doc without_null_members(struct tree *tree, const struct doc *value)
+{
+    struct doc made = value->type == DOC_OBJECT ? tree_without_nulls(tree, value, value)
+                                                : tree_shallow(tree, value);
+
+    for (uint32_t i = 0; tree->err == ERR_OK && i < tree_count(&made); i++) {
+        struct doc *child = made.type == DOC_ARRAY ? &made.elements[i] : &made.members[i].value;
+
+        *child = without_null_members(tree, child);
+    }
+    return made;
+}
+
 /* Merge one member; where it is an object, say what to merge below it. */
 static struct doc *merge_member(
     struct tree *tree, struct doc *target, const struct doc_member *member)
@@ -26,7 +40,7 @@ static struct doc *merge_member(
         return NULL;
     }
     if (member->value.type != DOC_OBJECT) {
-        tree_set_bytes(tree, target, key, member->value);
+        tree_set_bytes(tree, target, key, without_null_members(tree, &member->value));
         return NULL;
     }
     tree_set_bytes(tree, target, key, open_target(tree, doc_get(target, key), &member->value));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * JSON merge patch (RFC 7386): members replace members, null takes them out.
+ * JSON merge patch (RFC 7386): members replace members, null takes them out. As in Kubernetes,
+ * and unlike in the RFC, objects inside a list also lose their null members.
  *
  * Owner    what comes out belongs to the arena and shares what did not change with both sides.
  * Limit    DOC_DEPTH_MAX, the arena's.

@@ -120,7 +120,7 @@ static void an_apply_conflicts_with_what_others_own(void **cmocka_state)
                          "b", false, &made),
         ERR_CONFLICT);
     assert_int_equal(made.conflicts_count, 1);
-    assert_true(text_is(made.conflicts[0].manager, "\"a\" using v1"));
+    assert_true(text_is(made.conflicts[0].manager, "\"a\""));
     assert_true(text_is(made.conflicts[0].field, ".data.x"));
     assert_int_equal(apply(fixture, &live, "{\"metadata\":{\"name\":\"m\"},\"data\":{\"x\":\"2\"}}",
                          "b", true, &made),

@@ -55,6 +55,12 @@ static void the_examples_of_rfc_7386_hold(void **cmocka_state)
     }
 }
 
+static void objects_in_a_list_lose_their_null_members(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_merges("{}", "{\"a\":[null,{\"b\":[{\"c\":null}]}]}", "{\"a\":[null,{\"b\":[{}]}]}");
+}
+
 static void a_recorded_patch_gives_the_recorded_object(void **cmocka_state)
 {
     AUTO(arena_deinit) struct arena arena = {0};
@@ -87,6 +93,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_examples_of_rfc_7386_hold),
+        cmocka_unit_test(objects_in_a_list_lose_their_null_members),
         cmocka_unit_test(a_recorded_patch_gives_the_recorded_object),
         cmocka_unit_test(want_of_memory_is_an_error),
     };
