@@ -178,7 +178,7 @@ static struct cel_value value_of_string(
         return decode_bytes(context, text);
     }
     if (kind == CEL_DURATION) {
-        return cel_read_duration(text);
+        return cel_read_duration_format(text);
     }
     if (text.size == strlen("0000-00-00")) {
         memcpy(midnight, text.base, text.size);

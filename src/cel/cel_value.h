@@ -201,6 +201,9 @@ bool cel_sort_pairs(struct cel_context *context, struct cel_value *pairs, size_t
 struct cel_value cel_read_timestamp(struct bytes text);
 struct cel_value cel_read_duration(struct bytes text);
 
+/* The OpenAPI format "duration": as above, or else the sum of all amounts such as "3 days". */
+struct cel_value cel_read_duration_format(struct bytes text);
+
 /* An error value outside the years 1 to 9999. */
 struct cel_value cel_timestamp(__int128 nanos);
 

@@ -96,3 +96,68 @@ struct cel_value cel_read_duration(struct bytes text)
     return (struct cel_value){
         .kind = CEL_DURATION, .integer = (int64_t)(is_negative ? -total : total)};
 }
+
+/* Units by their abbreviations, or by the beginning of their names; 0 for another word. */
+static int64_t nanos_of_word(struct bytes word)
+{
+    static const struct {
+        const char *symbol, *abbreviation, *stem;
+        int64_t nanos;
+    } units[] = {{"ns", "ns", "nano", 1}, {"us", "\u00b5s", "micro", 1000},
+        {"ms", "ms", "milli", 1000000}, {"s", "s", "sec", NANOS},
+        {"m", "m", "min", INT64_C(60) * NANOS}, {"h", "hr", "hour", INT64_C(3600) * NANOS},
+        {"d", "d", "day", INT64_C(86400) * NANOS}, {"w", "wk", "week", INT64_C(604800) * NANOS}};
+
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        size_t size = strlen(units[i].stem);
+
+        if (text_is_alike(word, units[i].symbol) || text_is_alike(word, units[i].abbreviation) ||
+            (word.size >= size && text_is_alike(bytes_of(word.base, size), units[i].stem))) {
+            return units[i].nanos;
+        }
+    }
+    return 0;
+}
+
+static bool is_letter(uint8_t byte)
+{
+    return ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z') || byte >= 0x80;
+}
+
+struct cel_value cel_read_duration_format(struct bytes text)
+{
+    struct cel_value strict = cel_read_duration(text);
+    bool has_amount = false;
+    __int128 total = 0;
+
+    for (size_t at = 0; strict.kind == CEL_ERROR && at < text.size;) {
+        size_t start = at;
+        uint64_t count = 0;
+        int64_t unit;
+
+        while (at < text.size && is_digit(text.base[at])) {
+            at++;
+        }
+        if (at == start) {
+            at++;
+            continue;
+        }
+        if (!text_read_uint(bytes_of(text.base + start, at - start), &count)) {
+            return strict;
+        }
+        while (at < text.size && text.base[at] == ' ') {
+            at++;
+        }
+        for (start = at; at < text.size && is_letter(text.base[at]);) {
+            at++;
+        }
+        unit = nanos_of_word(bytes_of(text.base + start, at - start));
+        has_amount = has_amount || unit > 0;
+        total += (__int128)count * unit;
+        if (total > INT64_MAX) {
+            return strict;
+        }
+    }
+    return has_amount ? (struct cel_value){.kind = CEL_DURATION, .integer = (int64_t)total}
+                      : strict;
+}

@@ -54,6 +54,18 @@ static void comparing_has_a_depth_limit(void **state)
     assert_int_equal(context.failure, ERR_TOO_DEEP);
 }
 
+static void the_duration_format_also_has_days_and_words(void **state)
+{
+    const int64_t hour = INT64_C(3600000000000);
+
+    (void)state;
+    assert_int_equal(cel_read_duration_format(bytes_of_string("1.5h")).integer, hour * 3 / 2);
+    assert_int_equal(cel_read_duration_format(bytes_of_string("1w2d")).integer, hour * 24 * 9);
+    assert_int_equal(cel_read_duration_format(bytes_of_string("2 Hours")).integer, hour * 2);
+    assert_int_equal(cel_read_duration_format(bytes_of_string("1y")).kind, CEL_ERROR);
+    assert_int_equal(cel_read_duration_format(bytes_of_string("99999999w")).kind, CEL_ERROR);
+}
+
 static void durations_are_read_as_in_go(void **state)
 {
     static const char *const invalid[] = {
@@ -76,6 +88,7 @@ int main(void)
         cmocka_unit_test(the_first_exceeded_limit_is_kept),
         cmocka_unit_test(comparing_has_a_depth_limit),
         cmocka_unit_test(durations_are_read_as_in_go),
+        cmocka_unit_test(the_duration_format_also_has_days_and_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
