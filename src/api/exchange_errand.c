@@ -4,6 +4,7 @@
 #include "api/exchange_impl.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "crd/crd.h"
 #include "schema/builtin.h"
 
 enum { LONG = 64 << 10 /* Bytes of an object that is read or written: some milliseconds. */ };
@@ -157,7 +158,7 @@ bool exchange_takes_long(const struct exchange *exchange)
     case ROUTE_UPDATE:
     case ROUTE_PATCH:
         return route->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION || /* Compiles CEL. */
-               exchange->body.size > LONG || is_object_large(exchange);
+               crd_is_slow(route->kind) || exchange->body.size > LONG || is_object_large(exchange);
     case ROUTE_GET:
     case ROUTE_DELETE:
         return exchange->body.size > LONG || is_object_large(exchange);

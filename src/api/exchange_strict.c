@@ -5,7 +5,9 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "crd/crd_validate.h"
 #include "schema/advice.h"
+#include "schema/builtin.h"
 
 /* -- A patch that does not fit ----------------------------------------------------------------- */
 
@@ -227,6 +229,9 @@ void exchange_advise(struct exchange *exchange)
 
     tree_init(&tree, &exchange->arena);
     texts = advice_of(&tree, exchange->route.kind, &exchange->doc);
+    if (exchange->route.kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        crd_validate_warn(&tree, &exchange->doc, &texts);
+    }
     for (uint32_t i = 0; i < texts.count; i++) {
         exchange_warn(exchange, doc_bytes(&texts.elements[i]));
     }

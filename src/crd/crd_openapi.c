@@ -119,7 +119,7 @@ static void drop_nullable_required(struct tree *tree, struct doc *schema)
 
 static void reduce_to_v2(struct tree *tree, struct doc *schema)
 {
-    static const char *const keywords[] = {"allOf", "anyOf", "oneOf", "not", "nullable"};
+    static const char *const keywords[] = {"allOf", "anyOf", "oneOf", "not", "nullable", "default"};
     bool is_nullable = tree_is_true(schema, "nullable");
     struct bytes type = tree_text(schema, "type");
 

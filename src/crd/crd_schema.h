@@ -29,9 +29,9 @@ MUST_USE enum err crd_schema_create(struct bytes packed, struct crd_schema **out
 
 void crd_schema_destroy(struct crd_schema **schema);
 
-/* Check all but the metadata of `object`, which is of the custom `kind`, decoded and defaulted.
- * `old` is NULL for a new object. */
-void crd_schema_validate(struct crd_schema *schema, const struct schema_kind *kind,
+/* Check `object`, which is of the custom `kind`, decoded and defaulted, beyond its ObjectMeta.
+ * `old` is NULL for a new object. Returns the sum of the steps and the cost that it took. */
+int64_t crd_schema_validate(struct crd_schema *schema, const struct schema_kind *kind,
     const struct doc *object, const struct doc *old, struct issues *issues);
 
 #endif

@@ -72,13 +72,17 @@ static struct bytes type_field(
     return bytes_of(NULL, 0);
 }
 
+/* The name or namespace `key`. A generateName is checked as if a suffix followed. */
 static void check_name(struct issues *issues, const struct doc *metadata, const char *key,
     enum schema_format format, const struct location *above)
 {
     const char *complaints[SYNTAX_COMPLAINTS_MAX];
     struct location at = location_field(above, key);
     struct bytes name = tree_text(metadata, key);
-    size_t count = name.size == 0 ? 0 : syntax_check(format, name, complaints);
+    bool has_suffix = name.size > 0 && strcmp(key, "generateName") == 0 &&
+                      (format == SCHEMA_FORMAT_path_segment || name.base[name.size - 1] == '-');
+    struct bytes whole = has_suffix ? text_format(issues->arena, "%.*sa", TEXT_OF(name)) : name;
+    size_t count = name.size == 0 ? 0 : syntax_check(format, whole, complaints);
 
     for (size_t i = 0; i < count; i++) {
         issues_invalid_text(issues, &at, name, complaints[i]);
@@ -92,6 +96,7 @@ static void check_metadata(
     /* As one step, because the checks of ObjectMeta shorten the paths of pod templates. */
     struct location at = {.name = crd_schema_path(check->tree.arena, &inner)};
 
+    check_name(check->issues, metadata, "generateName", SCHEMA_FORMAT_path_segment, &at);
     check_name(check->issues, metadata, "name", SCHEMA_FORMAT_path_segment, &at);
     check_name(check->issues, metadata, "namespace", SCHEMA_FORMAT_dns_label, &at);
     schema_validate_part(schema_struct_find("io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"),
@@ -311,7 +316,7 @@ static bool blocks_rules(const struct issues *issues)
     return false;
 }
 
-void crd_schema_validate(struct crd_schema *schema, const struct schema_kind *kind,
+int64_t crd_schema_validate(struct crd_schema *schema, const struct schema_kind *kind,
     const struct doc *object, const struct doc *old, struct issues *issues)
 {
     struct crd_check check = crd_schema_begin(issues);
@@ -319,8 +324,11 @@ void crd_schema_validate(struct crd_schema *schema, const struct schema_kind *ki
     struct doc before = old == NULL ? doc_null() : with_type(&check.tree, kind, old);
     struct crd_value value = {.now = &now, .old = old == NULL ? NULL : &before};
     bool is_status = is_status_update(kind, value);
+    struct location at_metadata = location_field(NULL, "metadata");
     struct crd_node *root = &schema->root;
 
+    check_name(issues, tree_at(object, "metadata"), "generateName",
+        old == NULL ? kind->name_format : SCHEMA_FORMAT_path_segment, &at_metadata);
     if (is_status) {
         check_status(&check, root, value);
     } else {
@@ -341,4 +349,5 @@ void crd_schema_validate(struct crd_schema *schema, const struct schema_kind *ki
         crd_schema_check_rules(&check, root, value, true);
     }
     crd_schema_end(&check, NULL);
+    return CRD_SCHEMA_STEPS_MAX - check.steps_left + CRD_SCHEMA_COST_MAX - check.cost_left;
 }

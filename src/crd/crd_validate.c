@@ -617,7 +617,9 @@ void crd_validate(const struct doc *object, const struct doc *old, struct issues
         }
         check_spec(&definition);
     }
-    check_names(issues, tree_at(object, "status.acceptedNames"), false, &at);
+    if (!doc_is_equal(tree_at(object, "status.acceptedNames"), tree_at(object, "spec.names"))) {
+        check_names(issues, tree_at(object, "status.acceptedNames"), false, &at);
+    }
     check_stored_versions(issues, object);
     check_approval(issues, object);
     if (tree_is_true(definition.spec, "preserveUnknownFields")) {

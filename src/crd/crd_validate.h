@@ -16,8 +16,12 @@
 #define CRD_CRD_VALIDATE_H
 
 #include "schema/issues.h"
+#include "schema/tree.h"
 
 /* Check `object`, decoded and defaulted; `old` is NULL for a new one. */
 void crd_validate(const struct doc *object, const struct doc *old, struct issues *issues);
+
+/* Append a warning to the array `warnings` for each string format in `object` that is ignored. */
+void crd_validate_warn(struct tree *tree, const struct doc *object, struct doc *warnings);
 
 #endif

@@ -266,12 +266,17 @@ void checked_owner_references(
 void checked_finalizers(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
+    /* CRDs, custom resources and the resources embedded in them may have names without a domain. */
+    const struct schema_kind *kind = validation->kind;
+    bool needs_domain =
+        kind != NULL && kind->custom == NULL && kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION;
+
     for (uint32_t i = 0; i < tree_count(value); i++) {
         struct bytes name = doc_bytes(&value->elements[i]);
         struct location below = location_index(at, i);
 
-        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, name, &below);
-        if ((name.size == 0 || memchr(name.base, '/', name.size) == NULL) &&
+        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, name, needs_domain ? &below : at);
+        if (needs_domain && (name.size == 0 || memchr(name.base, '/', name.size) == NULL) &&
             !tree_is_word(name, "orphan") && !tree_is_word(name, "foregroundDeletion") &&
             !tree_is_word(name, "kubernetes")) {
             issues_invalid_text(validation->issues, &below, name,

@@ -12,6 +12,17 @@ static int upper(uint8_t c)
     return c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c;
 }
 
+/* Dots and hyphens separate words. */
+static bool next_word(struct bytes *rest, struct bytes *out_word)
+{
+    size_t size = 0;
+
+    while (size < rest->size && rest->base[size] != '.' && rest->base[size] != '-') {
+        size++;
+    }
+    return text_next(rest, size < rest->size ? (char)rest->base[size] : '.', out_word);
+}
+
 /* "rbac.authorization.k8s.io" as "rbacAuthorization"; the core group is "core". */
 static struct bytes group_word(struct tree *tree, const char *group)
 {
@@ -24,7 +35,7 @@ static struct bytes group_word(struct tree *tree, const char *group)
         memcmp(rest.base + rest.size - strlen(domain), domain, strlen(domain)) == 0) {
         rest.size -= strlen(domain);
     }
-    while (text_next(&rest, '.', &part)) {
+    while (next_word(&rest, &part)) {
         word = word.size == 0 || part.size == 0
                    ? part
                    : text_format(tree->arena, "%.*s%c%.*s", TEXT_OF(word), upper(part.base[0]),

@@ -162,19 +162,25 @@ static struct doc sorted(struct tree *tree, const char *const *values)
     return list;
 }
 
-static struct doc property(
-    struct tree *tree, const struct schema_field *field, const char *references)
+static struct doc property(struct tree *tree, const struct schema_struct *owner,
+    const struct schema_field *field, const char *references)
 {
+    /* In a JSON Schema, such a value need not be an object. */
+    bool is_untyped = owner->is_recursive && field->type == SCHEMA_ANY;
     struct doc made = doc_object(), below = doc_object();
 
     tree_set(tree, &made, "description", doc_text(field->doc));
     if (field->shape == SCHEMA_ONE) {
-        set_value(tree, field, references, true, &made);
+        if (!is_untyped) {
+            set_value(tree, field, references, true, &made);
+        }
         if (field->values != NULL && field->type == SCHEMA_STRING) {
             tree_set(tree, &made, "enum", sorted(tree, field->values));
         }
     } else {
-        set_value(tree, field, references, false, &below);
+        if (!is_untyped) {
+            set_value(tree, field, references, false, &below);
+        }
         tree_set(tree, &made, "type", doc_text(field->shape == SCHEMA_LIST ? "array" : "object"));
         tree_set(
             tree, &made, field->shape == SCHEMA_LIST ? "items" : "additionalProperties", below);
@@ -226,7 +232,7 @@ struct doc openapi_v3_definition(
         if ((field->flags & SCHEMA_REQUIRED) != 0) {
             tree_append(tree, &required, doc_text(field->name));
         }
-        tree_set(tree, &properties, field->name, property(tree, field, references));
+        tree_set(tree, &properties, field->name, property(tree, structure, field, references));
     }
     if (required.count > 0) {
         tree_set(tree, &made, "required", required);

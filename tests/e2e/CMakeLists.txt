@@ -47,6 +47,7 @@ foreach(name full_disk state_quota recover)
 endforeach()
 e2e_test(custom_resources custom/custom_resources)
 e2e_test(custom_history custom/custom_history)
+e2e_test(custom_schemas custom/custom_schemas)
 
 # These also run without --full.
 foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)

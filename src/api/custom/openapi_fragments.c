@@ -11,9 +11,11 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "crd/crd_openapi.h"
+#include "schema/builtin.h"
 #include "schema/openapi_paths.h"
 #include "schema/openapi_v2.h"
 #include "schema/openapi_v2_json.h"
+#include "schema/schema_decode.h"
 #include "state/object_peek.h"
 #include "state/registry/registry.h"
 
@@ -68,6 +70,11 @@ static size_t collect(const struct view *view, struct openapi_fragment *out_item
     return count;
 }
 
+static struct bytes terminated(const char *text)
+{
+    return bytes_of(text, strlen(text) + 1);
+}
+
 /* Compute the hash of `fragment`, and take the texts of `old`, which may be NULL, if they still
  * hold. A change of the status alone leaves them valid. */
 static void inherit(struct openapi_fragment *fragment, struct openapi_fragment *old)
@@ -75,10 +82,11 @@ static void inherit(struct openapi_fragment *fragment, struct openapi_fragment *
     if (old != NULL && old->definition == fragment->definition) {
         memcpy(fragment->hash, old->hash, SHA256_SIZE);
     } else {
-        const struct bytes parts[] = {bytes_of_string(fragment->place),
-            object_peek_value(fragment->definition, "spec", "versions"),
+        const struct schema_kind *kind = fragment->kind;
+        const struct bytes parts[] = {terminated(fragment->place), terminated(kind->plural),
+            terminated(kind->kind), terminated(kind->custom->list_kind),
             object_peek_value(fragment->definition, "spec", "scope"),
-            object_peek_value(fragment->definition, "status", "acceptedNames")};
+            object_peek_value(fragment->definition, "spec", "versions")};
 
         sha256_of_parts(parts, sizeof parts / sizeof parts[0], fragment->hash);
     }
@@ -172,17 +180,23 @@ static enum err write_fragment(const struct openapi_fragment *fragment, enum ope
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = OPENAPI_FRAGMENTS_WORK_MAX};
     const struct schema_kind *kind = fragment->kind;
-    struct doc versions, definitions, paths = doc_object();
+    struct doc versions, version, definitions, paths = doc_object();
     struct tree tree = {.arena = &arena};
     enum err err = doc_msgpack_decode(
         object_peek_value(fragment->definition, "spec", "versions"), &arena, &versions, NULL);
 
+    /* The encoders rely on the types of keywords, and `reckon object put` can store anything. */
+    if (err == ERR_OK) {
+        err = schema_decode(
+            schema_field_at(builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)->object, "spec.versions")
+                ->object,
+            &versions.elements[kind - registry_entry_of(fragment->definition)->versions], &arena,
+            &version, NULL, NULL);
+    }
     if (err != ERR_OK) {
         return err;
     }
-    definitions = crd_openapi_definitions(&tree, kind,
-        &versions.elements[kind - registry_entry_of(fragment->definition)->versions],
-        form != OPENAPI_V3_JSON);
+    definitions = crd_openapi_definitions(&tree, kind, &version, form != OPENAPI_V3_JSON);
     if (form == OPENAPI_V2_PROTOBUF) {
         err = tree.err != ERR_OK ? tree.err : openapi_v2_write_custom(kind, &definitions, buffer);
         out_sizes[0] = buffer->size;

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What is allowed in a CRD but has no effect. */
+#include "base/text.h"
+#include "crd/crd_format.h"
+#include "crd/crd_validate.h"
+
+enum { WARNINGS_MAX = 20 };
+
+/* Recurses along the document. */
+static void visit(struct tree *tree, const struct doc *schema, struct doc *warnings)
+{
+    const struct doc *properties = tree_at(schema, "properties");
+    struct bytes format = tree_text(schema, "format");
+
+    if (schema == NULL || schema->type != DOC_OBJECT || warnings->count >= WARNINGS_MAX) {
+        return;
+    }
+    if (format.size > 0 && text_is(tree_text(schema, "type"), "string") &&
+        crd_format_find(format) == NULL) {
+        struct doc text = tree_format(tree, "unrecognized format \"%.*s\"", TEXT_OF(format));
+
+        if (!tree_has(warnings, &text)) {
+            tree_append(tree, warnings, text);
+        }
+    }
+    visit(tree, tree_at(schema, "items"), warnings);
+    visit(tree, tree_at(schema, "additionalProperties"), warnings);
+    for (uint32_t i = 0; i < tree_count(properties); i++) {
+        visit(tree, &properties->members[i].value, warnings);
+    }
+}
+
+void crd_validate_warn(struct tree *tree, const struct doc *object, struct doc *warnings)
+{
+    const struct doc *versions = tree_at(object, "spec.versions");
+
+    for (uint32_t i = 0; i < tree_count(versions); i++) {
+        visit(tree, tree_at(&versions->elements[i], "schema.openAPIV3Schema"), warnings);
+    }
+}
