@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "api/webhook/webhook_client_metrics.h"
 #include "base/beacon.h"
 #include "base/check.h"
 
@@ -42,6 +43,7 @@ struct core {
     unsigned subscribers_count;
     struct budget held;
     struct request_metrics *request_metrics;
+    struct webhook_client_metrics *webhook_metrics;
 };
 
 /* -- The feed ---------------------------------------------------------------------------------- */
@@ -191,6 +193,11 @@ struct budget *core_held(struct core *core)
 struct request_metrics *core_request_metrics(struct core *core)
 {
     return core->request_metrics;
+}
+
+struct webhook_client_metrics *core_webhook_metrics(struct core *core)
+{
+    return core->webhook_metrics;
 }
 
 struct view *core_subscribe(struct core *core, struct env *home, core_batch_fn on_batch, void *data)
@@ -450,10 +457,14 @@ enum err core_create(
     beacon_show(&core->newest, NOBODY_KNOWS);
     err = request_metrics_create(&core->request_metrics);
     if (err == ERR_OK) {
+        err = webhook_client_metrics_create(&core->webhook_metrics);
+    }
+    if (err == ERR_OK) {
         err = env_turn_create(env, on_turn_ended, core, &core->turn);
     }
     if (err != ERR_OK) {
         request_metrics_destroy(&core->request_metrics);
+        webhook_client_metrics_destroy(&core->webhook_metrics);
         free(core);
         return err;
     }
@@ -479,5 +490,6 @@ void core_destroy(struct core **pointer)
     env_turn_destroy(&core->turn);
     change_list_deinit(&core->changes);
     request_metrics_destroy(&core->request_metrics);
+    webhook_client_metrics_destroy(&core->webhook_metrics);
     free(core);
 }

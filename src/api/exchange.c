@@ -65,6 +65,7 @@ void exchange_destroy(struct exchange **pointer)
     exchange_watch_deinit(exchange);
     exchange_flow_deinit(exchange);
     exchange_relay_deinit(exchange);
+    exchange_webhook_deinit(exchange);
     tls_context_destroy(&exchange->registered_tls);
     exchange_socket_deinit(exchange);
     exchange->is_abandoned = true;
@@ -359,6 +360,7 @@ void exchange_shared_init(
 
 void exchange_shared_deinit(struct exchange_shared *shared)
 {
+    webhook_client_destroy(&shared->webhook_client);
     CHECK(shared->waiting == 0);
     CHECK(list_is_empty(&shared->watches));
     while (!list_is_empty(&shared->relays)) {

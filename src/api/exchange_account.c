@@ -58,12 +58,18 @@ static void set_token(struct exchange *exchange, struct tree *tree, struct accou
     uuid_make(exchange->shared->env, id);
     uuid_write(id, id_text);
     token->id = bytes_of_string(id_text);
-    token->issued = (int64_t)(env_wall_ms(exchange->shared->env) / 1000);
+    token->issued = (int64_t)(exchange_write_time_ms(exchange) / 1000);
     token->audiences = doc_array();
     tree_append(tree, &token->audiences, doc_text(ACCOUNT_TOKEN_ISSUER));
     if (tree->err == ERR_OK) {
         tree->err =
             account_token_write(exchange->shared->token_key, token, &exchange->arena, &text);
+    }
+    if (tree->err == ERR_OK) {
+        tree->err = exchange_repeat_signature(exchange,
+            text_format(
+                &exchange->arena, "%.*s/%.*s", TEXT_OF(token->uid), TEXT_OF(token->bound_name)),
+            &text);
     }
     set_data(tree, &exchange->doc, "token", buffer_bytes(&text));
 }

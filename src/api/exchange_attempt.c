@@ -36,6 +36,7 @@ bool exchange_try_again(struct exchange *exchange)
     exchange->patch = attempt->patch;
     exchange->admission = (struct admission_report){0};
     exchange->is_admitted = false;
+    exchange_webhook_rewind(exchange);
     arena_release(&exchange->arena, attempt->mark);
     exchange_read(exchange, false, attempt->on_step);
     return true;

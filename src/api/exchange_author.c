@@ -33,7 +33,7 @@ struct managed_fields_writer exchange_writer(struct exchange *exchange, bool has
         writer.subresource = bytes_of_string(exchange->route.subresource->name);
     }
     if (has_time) {
-        timestamp_write(env_wall_ms(exchange->shared->env), now);
+        timestamp_write(exchange_write_time_ms(exchange), now);
         writer.now = text_format(&exchange->arena, "%s", now);
     }
     return writer;

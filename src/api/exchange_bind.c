@@ -69,7 +69,7 @@ static bool assign(struct exchange *exchange)
         return false;
     }
     annotations = tree_at(binding, "metadata.annotations");
-    timestamp_write(env_wall_ms(exchange->shared->env), now);
+    timestamp_write(exchange_write_time_ms(exchange), now);
     scheduled.now = bytes_of_string(now);
     tree_init(&tree, &exchange->arena);
     answer_set_deep(&tree, &exchange->doc, "spec", "nodeName",

@@ -2,6 +2,7 @@
 #include "api/exchange_write_impl.h"
 
 #include "api/answer.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
 #include "state/object_doc.h"
 
@@ -54,7 +55,7 @@ static void propose(struct exchange *exchange, const struct object *object, cons
 
 static void on_object_read(struct exchange *exchange)
 {
-    struct object *object = exchange_find_object(exchange);
+    struct object *object = exchange_find_object(exchange), *converted;
     struct tree tree;
     struct doc old;
     enum err err;
@@ -64,7 +65,11 @@ static void on_object_read(struct exchange *exchange)
             failure_not_found(&exchange->arena, exchange->route.kind, exchange->route.name));
         return;
     }
-    err = exchange_doc_of(exchange, object, OBJECT_DOC_TYPED, &exchange->arena, &old);
+    converted = exchange_convert_old(exchange, object);
+    if (converted == NULL) {
+        return;
+    }
+    err = exchange_doc_of(exchange, converted, OBJECT_DOC_TYPED, &exchange->arena, &old);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;

@@ -34,11 +34,11 @@ void exchange_release(struct exchange *exchange)
     free(exchange);
 }
 
-/* Say what is kept while others have their turn. */
-static void note_held(struct exchange *exchange)
+void exchange_note_held(struct exchange *exchange)
 {
     size_t size = exchange->arena.size + exchange->body.capacity + exchange->command.capacity +
-                  exchange->flow.chosen.capacity + exchange->flow.scratch.size;
+                  exchange->flow.chosen.capacity + exchange->flow.scratch.size +
+                  exchange->webhooks.cache.size;
 
     budget_hold(core_held(exchange->shared->core), &exchange->held, size);
 }
@@ -70,7 +70,7 @@ static bool begin_waiting(struct exchange *exchange, exchange_step_fn on_step)
     exchange->shared->waiting++;
     exchange->is_waiting = true;
     exchange->on_step = on_step;
-    note_held(exchange);
+    exchange_note_held(exchange);
     return true;
 }
 
@@ -96,7 +96,7 @@ void exchange_pause(struct exchange *exchange, exchange_step_fn on_step)
     exchange->is_waiting = true;
     exchange->on_step = on_step;
     exchange->pause.on_done = on_paused;
-    note_held(exchange);
+    exchange_note_held(exchange);
     env_post(exchange->shared->env, &exchange->pause);
 }
 

@@ -5,6 +5,7 @@
 #include "api/admission/exchange_admission.h"
 #include "api/answer.h"
 #include "api/eviction.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/uuid.h"
@@ -83,7 +84,7 @@ bool exchange_take_delete_options(struct exchange *exchange, const struct doc *o
     struct bytes policy = tree_text(options, "propagationPolicy");
 
     exchange->removal = (struct removal_options){.grace_seconds = REMOVAL_GRACE_DEFAULT,
-        .now = (int64_t)(env_wall_ms(exchange->shared->env) / 1000)};
+        .now = (int64_t)(exchange_write_time_ms(exchange) / 1000)};
     exchange->is_dry_run = exchange->is_dry_run || tree_count(dry_run) > 0;
     if (orphan != NULL && policy.size > 0) {
         exchange_fail_option(exchange, "propagationPolicy", "FieldValueInvalid",
@@ -253,7 +254,7 @@ static enum err set_evicted(struct exchange *exchange, struct doc *doc)
     char now[TIMESTAMP_SIZE + 1];
     struct tree tree;
 
-    timestamp_write(env_wall_ms(exchange->shared->env), now);
+    timestamp_write(exchange_write_time_ms(exchange), now);
     condition.now = bytes_of_string(now);
     tree_init(&tree, &exchange->arena);
     pod_condition_set(&tree, doc, &condition);
@@ -319,7 +320,7 @@ static void delete_found(struct exchange *exchange, const struct object *object,
 
 static void on_object_read(struct exchange *exchange)
 {
-    struct object *object = exchange_find_object(exchange);
+    struct object *object = exchange_find_object(exchange), *converted;
     struct doc doc;
     enum err err;
 
@@ -328,7 +329,11 @@ static void on_object_read(struct exchange *exchange)
             failure_not_found(&exchange->arena, exchange->route.kind, exchange->route.name));
         return;
     }
-    err = object_doc_of(object, exchange->route.kind, 0, &exchange->arena, &doc);
+    converted = exchange_convert_old(exchange, object);
+    if (converted == NULL) {
+        return;
+    }
+    err = object_doc_of(converted, exchange->route.kind, 0, &exchange->arena, &doc);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;
@@ -444,24 +449,54 @@ static void on_collection_written(struct exchange *exchange)
     }
 }
 
-static enum err delete_matching(struct exchange *exchange, struct writing *writing)
+static enum err list_collection(const struct exchange *exchange, struct view_list *out_list)
 {
-    unsigned flags = exchange->route.kind->custom != NULL ? OBJECT_DOC_TYPED : 0;
-    struct tree tree;
     struct object_key_range range;
-    struct view_list list;
-    struct object *object;
     enum err err = object_key_range_of(bytes_of_string(exchange->route.kind->stored_group),
         bytes_of_string(exchange->route.kind->plural), exchange->route.namespace, &range);
 
+    return err == ERR_OK ? view_list_init(out_list, exchange->view, &range, bytes_of(NULL, 0), 0)
+                         : err;
+}
+
+/* False: some objects have to be converted first, and the request does not go on from here. */
+static bool convert_collection(struct exchange *exchange)
+{
+    const struct schema_custom *custom = exchange->route.kind->custom;
+    struct view_list list;
+    struct object *object;
+
+    if (custom == NULL || !custom->has_conversion_webhook ||
+        list_collection(exchange, &list) != ERR_OK) {
+        return true;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        if (exchange_converted(exchange, object) == NULL) {
+            exchange_conversion_add_ahead(exchange, list, &(struct exchange_selector){0}, 0);
+        }
+        if (exchange_convert_old(exchange, object) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The webhook calls for all objects are opened together. */
+static enum err delete_matching(struct exchange *exchange, struct writing *writing)
+{
+    unsigned flags = exchange->route.kind->custom != NULL ? OBJECT_DOC_TYPED : 0;
+    bool is_pending = false;
+    struct tree tree;
+    struct view_list list;
+    struct object *object;
+    enum err err = list_collection(exchange, &list);
+
     tree_init(&tree, &exchange->arena);
     exchange->doc = doc_array();
-    if (err == ERR_OK) {
-        err = view_list_init(&list, exchange->view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc doc;
-        err = object_doc_of(object, exchange->route.kind, flags, &exchange->arena, &doc);
+        err = object_doc_of(exchange_converted(exchange, object), exchange->route.kind, flags,
+            &exchange->arena, &doc);
         if (err == ERR_OK && exchange_selects(&exchange->list.selector, &doc) &&
             protection_of(exchange->route.kind, answer_text_at(&doc, "metadata", "name")) == NULL) {
             enum removal_outcome outcome;
@@ -470,6 +505,11 @@ static enum err delete_matching(struct exchange *exchange, struct writing *writi
             err = err == ERR_OK ? exchange_unseal(exchange, object, &exchange->arena, &doc) : err;
             tree_append(&tree, &exchange->doc, doc);
         }
+        is_pending = is_pending || err == ERR_PENDING;
+        err = err == ERR_PENDING ? ERR_OK : err;
+    }
+    if (is_pending && (err == ERR_OK || err == ERR_FORBIDDEN)) {
+        return ERR_PENDING;
     }
     return err == ERR_OK ? tree.err : err;
 }
@@ -480,7 +520,7 @@ static void on_collection_read(struct exchange *exchange)
     enum err err;
 
     exchange_expect_many(exchange);
-    if (!exchange_begin_writing(exchange, &writing)) {
+    if (!convert_collection(exchange) || !exchange_begin_writing(exchange, &writing)) {
         return;
     }
     err = delete_matching(exchange, &writing);

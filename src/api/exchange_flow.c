@@ -16,6 +16,7 @@
 #include "api/exchange_neighbour.h"
 #include "api/kube_proto.h"
 #include "api/metrics/exchange_metrics.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "schema/proto_encode.h"
@@ -122,12 +123,32 @@ static enum err judge(struct exchange *exchange, struct object *object, bool *ou
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+/* Unless `object` is ruled out as it is stored, go back to `rest`, which begins with it, and
+ * collect a call of the conversion webhook: ERR_PENDING. */
+static enum err convert_ahead(
+    struct exchange *exchange, struct object *object, const struct view_list *rest)
+{
+    struct exchange_flow *flow = &exchange->flow;
+    const struct exchange_list *list = &exchange->list;
+
+    arena_reset(&flow->scratch);
+    if (exchange_choose_stored(exchange, &list->selector, object, &flow->scratch) ==
+        EXCHANGE_UNWANTED) {
+        return ERR_OK;
+    }
+    flow->objects = *rest;
+    exchange_conversion_add_ahead(exchange, *rest, &list->selector,
+        list->limit == 0 || list->selector.fields.count > 0 ? 0 : list->limit - flow->count + 1);
+    return ERR_PENDING;
+}
+
 /* Look at the next object; behind a full page at whether another one would follow it. */
 static enum err look_at_next(struct exchange *exchange)
 {
     struct exchange_flow *flow = &exchange->flow;
     uint64_t limit = exchange->list.limit;
     bool is_full = limit > 0 && flow->count == limit;
+    struct view_list rest;
     struct object *object;
     bool is_wanted = true;
     enum err err = ERR_OK;
@@ -137,9 +158,16 @@ static enum err look_at_next(struct exchange *exchange)
         flow->has_chosen = true;
         return ERR_OK;
     }
+    if (exchange_converts(exchange)) {
+        rest = flow->objects;
+    }
     object = view_list_next(&flow->objects);
     flow->work += EXCHANGE_OBJECT;
     flow->has_chosen = object == NULL;
+    if (object != NULL && exchange_converted(exchange, object) == NULL) {
+        return convert_ahead(exchange, object, &rest);
+    }
+    object = object == NULL ? NULL : exchange_converted(exchange, object);
     if (object != NULL && !selects_all(exchange)) {
         err = judge(exchange, object, &is_wanted);
     }
@@ -338,6 +366,10 @@ static void choose(struct exchange *exchange)
         }
         err = look_at_next(exchange);
     }
+    if (err == ERR_PENDING) {
+        exchange_conversion_send(exchange, choose, exchange_fail);
+        return;
+    }
     if (err == ERR_OK && flow->large != NULL) {
         err = exchange_list_item_begin(exchange, flow->large, choose);
         if (err == ERR_OK) {
@@ -358,8 +390,9 @@ void exchange_flow_begin(struct exchange *exchange, const struct view_list *obje
     *flow = (struct exchange_flow){.objects = *objects};
     arena_init(&flow->scratch, SCRATCH_MAX);
     buffer_init(&flow->chosen, CHOSEN_MAX);
-    flow->takes_all =
-        selects_all(exchange) && exchange->list.limit == 0 && !exchange->media.is_protobuf;
+    flow->takes_all = selects_all(exchange) && exchange->list.limit == 0 &&
+                      !exchange->media.is_protobuf && !exchange_converts(exchange);
+    exchange_conversion_warn(exchange);
     flow->has_chosen = flow->takes_all;
     if (exchange_is_head(exchange)) {
         answer_head(exchange, type_of(exchange));

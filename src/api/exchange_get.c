@@ -3,6 +3,7 @@
 
 #include "api/kube_proto.h"
 #include "api/metrics/exchange_metrics.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
 #include "state/object_doc.h"
 
@@ -62,6 +63,9 @@ static void answer_view(struct exchange *exchange)
     if (text_read_uint(url_parameter(&exchange->url, "resourceVersion"), &revision) &&
         revision > view_stat(exchange->view)->revision) {
         exchange_fail_too_large(exchange, revision);
+        return;
+    }
+    if (object != NULL && (object = exchange_convert_read(exchange, object, answer_view)) == NULL) {
         return;
     }
     if (object != NULL && !exchange_has_metrics(exchange) && exchange_takes_kept(exchange)) {

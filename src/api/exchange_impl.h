@@ -21,6 +21,7 @@
 #include "api/http/url.h"
 #include "api/media.h"
 #include "api/route.h"
+#include "api/webhook/exchange_webhook.h"
 #include "schema/field_selector.h"
 #include "schema/label_selector.h"
 #include "schema/removal.h"
@@ -132,6 +133,7 @@ struct exchange {
     exchange_step_fn on_step;
     exchange_step_fn on_unread; /* Answers where a read fails; NULL: with the error. */
     struct exchange_attempt attempt;
+    struct exchange_webhooks webhooks;
     struct admission_report admission; /* Of this attempt. */
     bool is_admitted;                  /* This attempt has passed exchange_admit(). */
     bool is_joint;         /* The command writes more than the object that was asked for. */
@@ -211,6 +213,9 @@ size_t exchange_room(const struct exchange *exchange);
 
 /* Give back the memory of an exchange that nobody has any more. */
 void exchange_release(struct exchange *exchange);
+
+/* Count what the exchange keeps while others have their turn. */
+void exchange_note_held(struct exchange *exchange);
 
 /* The core, or whoever was asked, has answered. False where the exchange was destroyed meanwhile:
  * it is gone now. */

@@ -63,65 +63,29 @@ static const struct service *service_of(const struct exchange *exchange)
 
 /* -- The node ---------------------------------------------------------------------------------- */
 
-const char *exchange_node_address(struct arena *arena, struct bytes host, int64_t port)
-{
-    bool needs_brackets = host.size > 0 && memchr(host.base, ':', host.size) != NULL;
-    struct bytes text = text_format(arena, "%s%.*s%s:%lld", needs_brackets ? "[" : "",
-        TEXT_OF(host), needs_brackets ? "]" : "", (long long)port);
-
-    return text.size == 0 ? "" : (const char *)text.base;
-}
-
-static struct bytes internal_ip(const struct doc *node)
-{
-    const struct doc *addresses = tree_at(node, "status.addresses");
-
-    for (uint32_t i = 0; i < tree_count(addresses); i++) {
-        if (text_is(tree_text(&addresses->elements[i], "type"), "InternalIP")) {
-            return tree_text(&addresses->elements[i], "address");
-        }
-    }
-    return bytes_of(NULL, 0);
-}
-
 bool exchange_find_node(
     struct exchange *exchange, struct bytes name, struct exchange_peer *out_peer)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_NODE);
-    struct object_key key = {.resource = bytes_of_string("nodes"), .name = name};
     struct arena *arena = &exchange->arena;
-    struct object *object = view_get(exchange->view, &key);
-    struct bytes certified = text_format(arena, "system:node:%.*s", TEXT_OF(name));
-    struct bytes host;
-    struct doc node;
-    int64_t port;
-    enum err err;
+    const char *address, *certified;
+    enum err err = backend_find_agent(exchange->view, name, arena, &address, &certified);
 
-    if (certified.size == 0) {
-        exchange_fail_err(exchange, ERR_NO_MEMORY); /* Without a name anybody would be right. */
-        return false;
-    }
-    if (object == NULL) {
-        exchange_fail(exchange, failure_not_found(arena, kind, name));
-        return false;
-    }
-    err = object_doc_of(object, kind, 0, arena, &node);
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-        return false;
-    }
-    host = internal_ip(&node);
-    port = tree_int(tree_at(&node, "status.daemonEndpoints.kubeletEndpoint"), "Port");
-    if (host.size == 0 || port <= 0 || port > UINT16_MAX) {
+    if (err == ERR_NOT_FOUND) {
+        exchange_fail(exchange, failure_not_found(arena, builtin_kind(KIND_NODE), name));
+    } else if (err == ERR_UNAVAILABLE) {
         exchange_fail(exchange,
             failure_make(arena, 500, "InternalError",
                 "Internal error occurred: node \"%.*s\" does not report the address of its agent",
                 TEXT_OF(name)));
+    } else if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+    }
+    if (err != ERR_OK) {
         return false;
     }
-    *out_peer = (struct exchange_peer){.address = exchange_node_address(arena, host, port),
+    *out_peer = (struct exchange_peer){.address = address,
         .tls = exchange->shared->node_tls,
-        .name = (const char *)certified.base,
+        .name = certified,
         .failure = "error dialing backend: ",
         .failure_code = 500,
         .failure_reason = ""};

@@ -8,6 +8,7 @@
 #ifndef API_EXCHANGE_NODE_H
 #define API_EXCHANGE_NODE_H
 
+#include "api/backend/backend.h"
 #include "api/exchange_relay.h"
 
 /* The agent of the node `name` in exchange->view, secured, with the failure text of streams. False:
@@ -19,12 +20,9 @@ bool exchange_find_node(
  * as much as a POST and needs the same right. False: 403 was answered. */
 bool exchange_may_stream(struct exchange *exchange);
 
-/* "host:port" of one of the ready pods behind a Service in exchange->view, for its port by name or
- * number; NULL: there is none that may be asked. */
-const char *exchange_find_service(
-    struct exchange *exchange, struct bytes namespace, struct bytes name, struct bytes port);
-
-/* "host:port", with brackets around a host that needs them. */
-const char *exchange_node_address(struct arena *arena, struct bytes host, int64_t port);
+/* Set the address and tunnel of `peer` to one of the ready endpoints of a Service in
+ * exchange->view. False: there is none that may be asked. */
+bool exchange_find_service(
+    struct exchange *exchange, const struct backend_service *service, struct exchange_peer *peer);
 
 #endif

@@ -3,7 +3,6 @@
  * pods/[SCHEME:]NAME[:PORT]/proxy, services/[SCHEME:]NAME[:PORT]/proxy and nodes/NAME[:PORT]/proxy:
  * any request, for what listens there.
  */
-#include <arpa/inet.h>
 #include <stdlib.h>
 
 #include "api/admission/exchange_admission.h"
@@ -52,30 +51,10 @@ static bool read_place(struct bytes text, bool is_service, struct place *out_pla
     return true;
 }
 
-/* Requests for the server itself, or for whom only it can reach, are not made in its name. */
-static bool is_global_unicast(const char *host)
-{
-    struct in6_addr v6;
-    struct in_addr v4;
-    uint32_t number;
-
-    if (inet_pton(AF_INET6, host, &v6) == 1) {
-        return !IN6_IS_ADDR_UNSPECIFIED(&v6) && !IN6_IS_ADDR_LOOPBACK(&v6) &&
-               !IN6_IS_ADDR_MULTICAST(&v6) && !IN6_IS_ADDR_LINKLOCAL(&v6) &&
-               !IN6_IS_ADDR_V4MAPPED(&v6);
-    }
-    if (inet_pton(AF_INET, host, &v4) != 1) {
-        return false;
-    }
-    number = ntohl(v4.s_addr);
-    return number != 0 && number >> 24 != 127 && number >> 28 != 14 && number != UINT32_MAX &&
-           number >> 16 != 0xa9fe;
-}
-
 /* In tests, where nothing is secured, everybody is here. */
-static bool may_ask(const struct exchange *exchange, const char *host)
+static bool may_ask(const struct exchange *exchange, struct bytes host)
 {
-    return exchange->shared->node_tls == NULL || is_global_unicast(host);
+    return exchange->shared->node_tls == NULL || backend_is_allowed(host);
 }
 
 /* -- The request ------------------------------------------------------------------------------- */
@@ -125,19 +104,20 @@ static void fail_place(struct exchange *exchange)
                                 exchange->route.kind->singular, TEXT_OF(exchange->route.name)));
 }
 
-/* What a server at `host` is asked in nobody's name. */
+/* What a server at `backend` is asked in nobody's name. */
 static void hand_to_stranger(
-    struct exchange *exchange, const struct place *place, struct bytes host, int64_t port)
+    struct exchange *exchange, const struct place *place, const struct backend *backend)
 {
     const struct exchange_shared *shared = exchange->shared;
-    struct bytes text = text_format(&exchange->arena, "%.*s", TEXT_OF(host));
-    struct exchange_peer peer = {.address = exchange_node_address(&exchange->arena, host, port),
+    struct exchange_peer peer = {
+        .address = backend_address(&exchange->arena, backend->host, backend->port),
+        .tunnel = backend_tunnel(exchange->view, backend, shared->node_tls, &exchange->arena),
         .tls = place->is_secure ? shared->pod_tls : NULL,
         .failure = "error trying to reach service: ",
         .failure_reason = "ServiceUnavailable",
         .failure_code = 503};
 
-    if (text.size == 0 || !may_ask(exchange, (const char *)text.base)) {
+    if (backend->host.size == 0 || !may_ask(exchange, backend->host)) {
         exchange_fail(exchange, failure_bad(&exchange->arena, "address not allowed"));
         return;
     }
@@ -195,7 +175,12 @@ static void on_pod_read(struct exchange *exchange)
                                     "pod %.*s has no IP address yet", TEXT_OF(place.name)));
         return;
     }
-    hand_to_stranger(exchange, &place, host, port_of(&pod, &place));
+    hand_to_stranger(exchange, &place,
+        &(struct backend){.host = host,
+            .port = port_of(&pod, &place),
+            .node = tree_text(tree_at(&pod, "spec"), "nodeName"),
+            .namespace = key.namespace,
+            .pod = key.name});
 }
 
 void exchange_proxy_pod(struct exchange *exchange)
@@ -205,76 +190,29 @@ void exchange_proxy_pod(struct exchange *exchange)
 
 /* -- Services ---------------------------------------------------------------------------------- */
 
-/* What Endpoints call the port that was asked for; false: the Service has none such. */
-static bool name_port(const struct doc *service, const struct place *place, struct bytes *out_name)
+/* One of the ready endpoints, at random. Errors as of backend_find(). */
+static enum err choose_backend(struct exchange *exchange, const struct backend_service *service,
+    struct backend *out_backend, struct error *error)
 {
-    const struct doc *ports = tree_at(service, "spec.ports");
-    uint64_t number = 0;
-    bool is_number = text_read_uint(place->service, &number);
+    struct backend_list list;
+    uint32_t chance;
+    enum err err = backend_find(exchange->view, service, &exchange->arena, &list, error);
 
-    *out_name = place->service;
-    for (uint32_t i = 0; i < tree_count(ports); i++) {
-        const struct doc *port = &ports->elements[i];
-        struct bytes name = tree_text(port, "name");
-
-        if (is_number ? tree_int(port, "port") == (int64_t)number
-                      : bytes_are_equal(name, place->service) ||
-                            (place->service.size == 0 && ports->count == 1)) {
-            *out_name = name;
-            return true;
-        }
+    if (err != ERR_OK || list.is_external_name) {
+        return err != ERR_OK ? err : ERR_UNAVAILABLE;
     }
-    return false;
-}
-
-/* One of the addresses that have the port and are ready, by chance. */
-static bool choose_address(struct exchange *exchange, const struct doc *endpoints,
-    struct bytes port_name, struct bytes *out_host, int64_t *out_port)
-{
-    const struct doc *subsets = tree_at(endpoints, "subsets");
-    uint32_t chance, seen = 0;
-
-    for (uint32_t i = 0; i < tree_count(subsets); i++) {
-        const struct doc *ports = tree_at(&subsets->elements[i], "ports");
-        const struct doc *addresses = tree_at(&subsets->elements[i], "addresses");
-
-        for (uint32_t j = 0; j < tree_count(ports) && tree_count(addresses) > 0; j++) {
-            if (!bytes_are_equal(tree_text(&ports->elements[j], "name"), port_name)) {
-                continue;
-            }
-            /* Each subset has as much of a chance as it has addresses. */
-            env_random(exchange->shared->env, &chance, sizeof chance);
-            seen += addresses->count;
-            if (chance % seen < addresses->count) {
-                *out_host = tree_text(&addresses->elements[chance % seen % addresses->count], "ip");
-                *out_port = tree_int(&ports->elements[j], "port");
-            }
-        }
-    }
-    return seen > 0;
-}
-
-/* The object of `kind` with the Service's name; null where there is none. */
-static enum err read_named(struct exchange *exchange, enum builtin builtin, struct bytes namespace,
-    struct bytes name, struct doc *out_doc)
-{
-    const struct schema_kind *kind = builtin_kind(builtin);
-    struct object_key key = {
-        .resource = bytes_of_string(kind->plural), .namespace = namespace, .name = name};
-    const struct object *object = view_get(exchange->view, &key);
-
-    *out_doc = doc_null();
-    return object == NULL ? ERR_OK : object_doc_of(object, kind, 0, &exchange->arena, out_doc);
+    env_random(exchange->shared->env, &chance, sizeof chance);
+    *out_backend = list.items[chance % list.count];
+    return ERR_OK;
 }
 
 static void on_service_read(struct exchange *exchange)
 {
     struct arena *arena = &exchange->arena;
-    struct bytes namespace = exchange->route.namespace;
-    struct doc service, endpoints;
-    struct bytes port_name, host;
+    struct backend_service service = {.namespace = exchange->route.namespace};
+    struct error error = {0};
+    struct backend backend;
     struct place place;
-    int64_t port;
     enum err err;
 
     if (!exchange_admit_proxy(exchange)) {
@@ -284,45 +222,37 @@ static void on_service_read(struct exchange *exchange)
         fail_place(exchange);
         return;
     }
-    err = read_named(exchange, KIND_SERVICE, namespace, place.name, &service);
+    service.name = place.name;
+    service.port = place.service;
+    err = choose_backend(exchange, &service, &backend, &error);
     if (err == ERR_OK) {
-        err = read_named(exchange, KIND_ENDPOINTS, namespace, place.name, &endpoints);
-    }
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-    } else if (service.type == DOC_NULL) {
+        hand_to_stranger(exchange, &place, &backend);
+    } else if (err == ERR_NOT_FOUND) {
         exchange_fail(exchange, failure_not_found(arena, exchange->route.kind, place.name));
-    } else if (!name_port(&service, &place, &port_name)) {
-        exchange_fail(exchange, failure_make(arena, 503, "ServiceUnavailable",
-                                    "no service port \"%.*s\" found for service \"%.*s\"",
-                                    TEXT_OF(place.service), TEXT_OF(place.name)));
-    } else if (!choose_address(exchange, &endpoints, port_name, &host, &port)) {
+    } else if (err == ERR_INVALID) {
+        exchange_fail(exchange, failure_make(arena, 503, "ServiceUnavailable", "%s", error.text));
+    } else if (err == ERR_UNAVAILABLE) {
         exchange_fail(exchange,
             failure_make(arena, 503, "ServiceUnavailable",
                 "no endpoints available for service \"%.*s\"", TEXT_OF(exchange->route.name)));
     } else {
-        hand_to_stranger(exchange, &place, host, port);
+        exchange_fail_err(exchange, err);
     }
 }
 
-const char *exchange_find_service(
-    struct exchange *exchange, struct bytes namespace, struct bytes name, struct bytes port)
+bool exchange_find_service(
+    struct exchange *exchange, const struct backend_service *service, struct exchange_peer *peer)
 {
-    const struct place place = {.name = name, .service = port};
-    struct doc service, endpoints;
-    struct bytes port_name, host, text;
-    int64_t number;
+    struct backend backend;
 
-    if (read_named(exchange, KIND_SERVICE, namespace, name, &service) != ERR_OK ||
-        read_named(exchange, KIND_ENDPOINTS, namespace, name, &endpoints) != ERR_OK ||
-        service.type == DOC_NULL || !name_port(&service, &place, &port_name) ||
-        !choose_address(exchange, &endpoints, port_name, &host, &number)) {
-        return NULL;
+    if (choose_backend(exchange, service, &backend, NULL) != ERR_OK ||
+        !may_ask(exchange, backend.host)) {
+        return false;
     }
-    text = text_format(&exchange->arena, "%.*s", TEXT_OF(host));
-    return text.size == 0 || !may_ask(exchange, (const char *)text.base)
-               ? NULL
-               : exchange_node_address(&exchange->arena, host, number);
+    peer->address = backend_address(&exchange->arena, backend.host, backend.port);
+    peer->tunnel =
+        backend_tunnel(exchange->view, &backend, exchange->shared->node_tls, &exchange->arena);
+    return true;
 }
 
 void exchange_proxy_service(struct exchange *exchange)
@@ -360,7 +290,7 @@ static void on_node_read(struct exchange *exchange)
     if (host.size > 0 && host.base[0] == '[') {
         host = bytes_of(host.base + 1, host.size - 2);
     }
-    hand_to_stranger(exchange, &place, host, place.port);
+    hand_to_stranger(exchange, &place, &(struct backend){.host = host, .port = place.port});
 }
 
 void exchange_proxy_node(struct exchange *exchange)

@@ -334,6 +334,9 @@ void exchange_ask_registered(struct exchange *exchange)
     struct exchange_peer peer = {.failure = "error trying to reach service: ",
         .failure_reason = "ServiceUnavailable",
         .failure_code = 503};
+    const struct backend_service wanted = {.namespace = tree_text(service, "namespace"),
+        .name = tree_text(service, "name"),
+        .port = text_format(&exchange->arena, "%lld", (long long)tree_int(service, "port"))};
     struct bytes host;
 
     if (found->version.size == 0) {
@@ -341,12 +344,9 @@ void exchange_ask_registered(struct exchange *exchange)
         return;
     }
     exchange->view = view_ref(exchange->shared->window.view);
-    peer.address =
-        exchange_find_service(exchange, tree_text(service, "namespace"), tree_text(service, "name"),
-            text_format(&exchange->arena, "%lld", (long long)tree_int(service, "port")));
     host = text_format(&exchange->arena, "%.*s.%.*s.svc", TEXT_OF(tree_text(service, "name")),
         TEXT_OF(tree_text(service, "namespace")));
-    if (peer.address == NULL || host.size == 0 ||
+    if (!exchange_find_service(exchange, &wanted, &peer) || host.size == 0 ||
         (exchange->shared->node_tls != NULL &&
             make_tls(exchange, spec, (const char *)host.base) != ERR_OK) ||
         !name_user(exchange, &peer.headers)) {

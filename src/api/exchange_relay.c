@@ -287,7 +287,8 @@ void exchange_relay_begin(
         .tls = peer->tls,
         .server_name = peer->name,
         .address = peer->address,
-        .hooks = &hooks};
+        .hooks = &hooks,
+        .tunnel = peer->tunnel};
     struct error error = {0};
     struct bytes parts[2];
     enum err err;
@@ -345,13 +346,14 @@ void exchange_relay_resume(struct exchange *exchange)
 
 void exchange_relay_tick(struct exchange *exchange, uint64_t now_ms)
 {
-    char text[ENV_ADDRESS_MAX + 32];
+    char text[2 * ERROR_TEXT_MAX];
 
     if (api_connection_is_ready(exchange->relay.connection)) {
         stop_reaching(exchange);
     } else if (now_ms >= exchange->relay.deadline_ms) {
         stop_reaching(exchange);
-        snprintf(text, sizeof text, "%s is not responding", exchange->relay.peer.address);
+        snprintf(text, sizeof text, "%s is not responding%s", exchange->relay.peer.address,
+            api_connection_tunnel_failure(exchange->relay.connection));
         fail(exchange, text);
     }
 }

@@ -26,8 +26,9 @@ struct exchange_peer {
     const char *address;     /* "host:port". */
     struct tls_context *tls; /* NULL: not secured. */
     const char *name;        /* The common name that its certificate must have; NULL: any. */
-    const char *prefix;      /* Under which the client sees its paths; NULL: it sends none. */
-    struct bytes headers;    /* Lines that say who asks, each with CR LF; empty: nobody is named. */
+    struct api_tunnel tunnel;
+    const char *prefix;   /* Under which the client sees its paths; NULL: it sends none. */
+    struct bytes headers; /* Lines that say who asks, each with CR LF; empty: nobody is named. */
     /* What is answered where it cannot be reached; the reason follows the text. */
     const char *failure;
     const char *failure_reason; /* metav1.StatusReason. */

@@ -4,6 +4,7 @@
 
 #include "api/admission/exchange_admission.h"
 #include "api/answer.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
@@ -89,6 +90,10 @@ static void on_object_read(struct exchange *exchange)
     if (object == NULL) {
         exchange_fail(exchange,
             failure_not_found(&exchange->arena, exchange->route.kind, exchange->route.name));
+        return;
+    }
+    object = exchange_convert_read(exchange, object, on_object_read);
+    if (object == NULL) {
         return;
     }
     err = object_doc_of(

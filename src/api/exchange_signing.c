@@ -105,7 +105,7 @@ static void add_condition(struct exchange *exchange, struct tree *tree, const ch
     struct doc condition = doc_object();
     char now[TIMESTAMP_SIZE + 1];
 
-    timestamp_write(env_wall_ms(exchange->shared->env), now);
+    timestamp_write(exchange_write_time_ms(exchange), now);
     tree_set(tree, &condition, "type", doc_text(type));
     tree_set(tree, &condition, "status", doc_text("True"));
     tree_set(tree, &condition, "reason", doc_text(reason));
@@ -139,6 +139,10 @@ static bool carry_out(struct exchange *exchange)
     }
     tree_init(&tree, &exchange->arena);
     err = sign(exchange, &exchange->doc, &certificate, &error);
+    if (err == ERR_OK) {
+        err = exchange_repeat_signature(
+            exchange, tree_text(tree_at(&exchange->doc, "spec"), "request"), &certificate);
+    }
     if (err == ERR_NO_MEMORY) {
         exchange_fail_err(exchange, err);
         return false;
@@ -258,7 +262,7 @@ static void stamp_conditions(struct exchange *exchange, struct tree *tree, const
     char text[TIMESTAMP_SIZE + 1];
     struct doc now;
 
-    timestamp_write(env_wall_ms(exchange->shared->env), text);
+    timestamp_write(exchange_write_time_ms(exchange), text);
     now = tree_copy_text(tree, bytes_of_string(text));
     for (uint32_t i = 0; i < tree_count(wanted); i++) {
         struct doc condition = tree_shallow(tree, &wanted->elements[i]);

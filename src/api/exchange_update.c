@@ -3,6 +3,7 @@
 #include "api/exchange_write_impl.h"
 
 #include "api/answer.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
@@ -193,7 +194,7 @@ static void put_new(struct exchange *exchange)
 
 static void on_object_read(struct exchange *exchange)
 {
-    struct object *object = exchange_find_object(exchange);
+    struct object *object = exchange_find_object(exchange), *converted;
     struct doc old;
     struct doc raw;
     enum err err;
@@ -212,7 +213,11 @@ static void on_object_read(struct exchange *exchange)
             failure_not_found(&exchange->arena, exchange->route.kind, exchange->route.name));
         return;
     }
-    err = exchange_doc_of(exchange, object, OBJECT_DOC_TYPED, &exchange->arena, &old);
+    converted = exchange_convert_old(exchange, object);
+    if (converted == NULL) {
+        return;
+    }
+    err = exchange_doc_of(exchange, converted, OBJECT_DOC_TYPED, &exchange->arena, &old);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;

@@ -6,6 +6,7 @@
 #include "api/exchange_neighbour.h"
 #include "api/history/past_access.h"
 #include "api/kube_proto.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -198,6 +199,36 @@ static enum err add_object(struct exchange *exchange, struct object *object, str
                : err;
 }
 
+/* Whether the conversion webhook has yet to convert an object that the watch may want. */
+static bool lacks_conversion(struct exchange *exchange, struct object *object)
+{
+    if (object == NULL || exchange_converted(exchange, object) != NULL) {
+        return false;
+    }
+    arena_reset(&exchange->watch.arena);
+    return !is_unwanted(exchange, object);
+}
+
+/* What to read in place of an object, which may be NULL. One that is not wanted stays as it is. */
+static struct object *shown(const struct exchange *exchange, struct object *object)
+{
+    struct object *converted = object == NULL ? NULL : exchange_converted(exchange, object);
+
+    return converted != NULL ? converted : object;
+}
+
+/* If the next object of the state lacks its conversion, collect a call: ERR_PENDING. */
+static enum err convert_state(struct exchange *exchange)
+{
+    struct view_list ahead = exchange->watch.state;
+
+    if (!lacks_conversion(exchange, view_list_next(&ahead))) {
+        return ERR_OK;
+    }
+    exchange_conversion_add_ahead(exchange, exchange->watch.state, &exchange->watch.selector, 0);
+    return ERR_PENDING;
+}
+
 /* Whether the client takes more beside `events`, and others need not have their turn. */
 static bool has_room(const struct exchange *exchange, const struct buffer *events)
 {
@@ -213,9 +244,14 @@ static enum err add_state(struct exchange *exchange, struct buffer *out)
     enum err err = ERR_OK;
 
     while (err == ERR_OK && watch->is_telling && has_room(exchange, out)) {
-        struct object *object = view_list_next(&watch->state);
+        struct object *object;
+
+        if (exchange_converts(exchange) && convert_state(exchange) == ERR_PENDING) {
+            return ERR_PENDING;
+        }
+        object = view_list_next(&watch->state);
         if (object != NULL) {
-            err = add_object(exchange, object, out);
+            err = add_object(exchange, shown(exchange, object), out);
             continue;
         }
         watch->is_telling = false;
@@ -261,7 +297,7 @@ static enum err match(
     return err;
 }
 
-static enum err add_change(
+static enum err add_converted_change(
     struct exchange *exchange, const struct change *change, struct buffer *out)
 {
     struct tree tree;
@@ -297,6 +333,55 @@ static enum err add_change(
                               : tree.err;
 }
 
+/* Add to the next call of the conversion webhook what `change` lacks; returns whether it lacks
+ * anything. */
+static bool collect_change(struct exchange *exchange, const struct change *change)
+{
+    bool needs_before = change->after == NULL || !is_plain(exchange);
+    struct object *const objects[] = {needs_before ? change->before : NULL, change->after};
+    bool lacks = false;
+
+    for (size_t i = 0; i < sizeof objects / sizeof objects[0]; i++) {
+        if (lacks_conversion(exchange, objects[i])) {
+            (void)exchange_conversion_add(exchange, objects[i]);
+            lacks = true;
+        }
+    }
+    return lacks;
+}
+
+/* ERR_PENDING: it has to be converted first. */
+static enum err add_change(
+    struct exchange *exchange, const struct change *change, struct buffer *out)
+{
+    struct change converted = *change;
+
+    if (exchange_converts(exchange)) {
+        if (collect_change(exchange, change)) {
+            return ERR_PENDING;
+        }
+        converted.before = shown(exchange, change->before);
+        converted.after = shown(exchange, change->after);
+    }
+    return add_converted_change(exchange, &converted, out);
+}
+
+/* The same call converts the changes that wait behind the one at which the watch stopped. */
+static void collect_following(struct exchange *exchange, struct feed_cursor cursor)
+{
+    const struct change *change;
+
+    for (unsigned i = 0; i < EXCHANGE_CONVERSION_OBJECTS_MAX; i++) {
+        if (feed_window_next(&exchange->shared->window, &cursor, &change) != ERR_OK ||
+            change == NULL || exchange_custom_ends_watch(exchange, change)) {
+            return;
+        }
+        if (is_about(exchange, change)) {
+            (void)collect_change(exchange, change);
+        }
+    }
+}
+
 /* Go on with changes that only the log has. */
 static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
 {
@@ -310,7 +395,9 @@ static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
         if (change != NULL && is_about(exchange, change)) {
             err = add_change(exchange, change, out);
         }
-        if (change != NULL) {
+        if (err == ERR_PENDING) {
+            watch->catchup.next--;
+        } else if (change != NULL) {
             watch->revision = change->revision;
         }
     }
@@ -337,6 +424,8 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
     enum err err = ERR_OK;
 
     while (err == ERR_OK && !exchange->past.is_asked && has_room(exchange, out)) {
+        const struct feed_cursor before = watch->cursor;
+
         watch->work += EXCHANGE_OBJECT;
         err = feed_window_next(window, &watch->cursor, &change);
         if (err == ERR_GONE && exchange_watch_catchup_begin(exchange, watch->revision)) {
@@ -351,6 +440,10 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
             is_about(exchange, change)) {
             err = add_change(exchange, change, out);
         }
+        if (err == ERR_PENDING) {
+            collect_following(exchange, watch->cursor);
+            watch->cursor = before;
+        }
         if (err == ERR_OK && exchange_custom_ends_watch(exchange, change)) {
             return ERR_STALE;
         }
@@ -364,6 +457,14 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
     return err;
 }
 
+/* The watch may have ended during a pause. */
+static void resume(struct exchange *exchange)
+{
+    if (exchange->is_watching) {
+        exchange_watch_advance(exchange);
+    }
+}
+
 void exchange_watch_advance(struct exchange *exchange)
 {
     AUTO(buffer_deinit) struct buffer events = {0};
@@ -371,7 +472,7 @@ void exchange_watch_advance(struct exchange *exchange)
     enum err err;
 
     /* The sink may take something at once and ask for more before it returns. */
-    if (watch->is_busy || exchange->is_waiting) {
+    if (watch->is_busy || exchange->is_waiting || exchange->webhooks.conversion != NULL) {
         return;
     }
     watch->is_busy = true;
@@ -393,6 +494,8 @@ void exchange_watch_advance(struct exchange *exchange)
     watch->is_busy = false;
     if (err == ERR_GONE) {
         end_as_too_old(exchange, watch->revision);
+    } else if (err == ERR_PENDING) {
+        exchange_conversion_send(exchange, resume, end_with);
     } else if (err == ERR_STALE) {
         end_stream(exchange); /* The client watches again, with the new CRD. */
     } else if (err != ERR_OK) {
@@ -470,6 +573,7 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
     arena_init(&watch->arena, SCRATCH_MAX);
     exchange->is_watching = true;
     list_init(&watch->link);
+    exchange_conversion_warn(exchange);
     exchange->reply.code = 200;
     exchange->reply.content_type =
         exchange->media.is_protobuf ? KUBE_PROTO_TYPE ";stream=watch" : "application/json";
@@ -537,6 +641,7 @@ void exchange_watch_deinit(struct exchange *exchange)
     if (exchange->is_watching) {
         exchange->is_watching = false;
         exchange_watch_catchup_deinit(exchange);
+        exchange_conversion_deinit(exchange);
         list_remove(&exchange->watch.link);
         arena_deinit(&exchange->watch.arena);
     }

@@ -69,7 +69,8 @@ bool exchange_is_part(const struct exchange *exchange, const char *name);
  * was refused. */
 bool exchange_begin_writing(struct exchange *exchange, struct writing *out_writing);
 
-/* Answer the failure with which the writing of `name` ended. */
+/* Answer the failure with which the writing of `name` ended. ERR_PENDING is none: the webhooks are
+ * called, and the attempt begins anew. */
 void exchange_fail_writing(
     struct exchange *exchange, const struct writing *writing, enum err err, struct bytes name);
 

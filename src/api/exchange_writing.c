@@ -12,19 +12,21 @@ enum { SALT_SIZE = 16 };
 
 static void fill_chance(void *data, void *base, size_t size)
 {
-    env_random(((struct exchange *)data)->shared->env, base, size);
+    exchange_fill_random(data, base, size);
 }
 
 bool exchange_begin_writing(struct exchange *exchange, struct writing *out_writing)
 {
     struct writing_source source = {.view = exchange->view,
-        .now_ms = env_wall_ms(exchange->shared->env),
+        .now_ms = exchange_write_time_ms(exchange),
         .on_chance_wanted = fill_chance,
         .data = exchange,
         .arena = &exchange->arena,
         .external_ips = exchange->shared->external_ips,
         .caller = exchange_admission_caller(exchange),
         .report = &exchange->admission,
+        .webhook_cache = &exchange->webhooks.cache,
+        .converts_to_storage = exchange->route.place == ROUTE_OBJECTS,
         .secret_keys = exchange_secret_keys(exchange)};
     enum err err = exchange_find_seal(exchange, &source.seal);
 
@@ -41,6 +43,8 @@ void exchange_fail_writing(
 {
     if (err == ERR_INVALID) {
         (void)exchange_judge(exchange, exchange->route.kind, &writing->issues, name);
+    } else if (err == ERR_PENDING) {
+        exchange_call_webhooks(exchange);
     } else if (err == ERR_FORBIDDEN) {
         exchange_fail(exchange, writing->failure);
     } else {

@@ -17,6 +17,7 @@
 #include "api/core.h"
 #include "api/seal_keys.h"
 #include "api/signer.h"
+#include "api/webhook/webhook_client.h"
 #include "base/env.h"
 #include "base/error.h"
 #include "security/jwt.h"
@@ -79,6 +80,23 @@ void front_set_address(struct front *front, const char *address);
 
 /* The bound address with its real port; lives as long as the front. Any thread. */
 const char *front_address(const struct front *front);
+
+/* The open calls of a webhook cache, for another thread than a front's. The caller's storage. */
+struct front_webhook_job {
+    struct webhook_cache *cache; /* The front's until on_done. */
+    uint64_t timeout_ms;
+    struct env *home;
+    /* Called in the world `home`, with the result of a webhook_batch. */
+    void (*on_done)(struct front_webhook_job *job, enum err result);
+    /* Private. */
+    struct env_job job;
+    struct webhook_batch batch;
+    struct front *front;
+    enum err result;
+};
+
+/* From the thread that calls front_stop(), and not after that. */
+void front_call_webhooks(struct front *front, struct front_webhook_job *job);
 
 /* Any thread, once: close everything; `on_stopped` is called in the world `home` when the core owes
  * no answer any more. */

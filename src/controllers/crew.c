@@ -9,6 +9,7 @@
 #include "controllers/reconcile.h"
 #include "state/command.h"
 #include "state/level.h"
+#include "writer/webhook/webhook_record.h"
 
 _Static_assert(SEEDED_RANDOM_SEED_SIZE == ORIGIN_SEED_SIZE, "an entry keeps the seed");
 _Static_assert(REACTOR_SILENT == ORIGIN_SILENT, "an entry keeps the silence");
@@ -46,6 +47,7 @@ static void forget_notes(struct task *task)
 static void destroy_task(struct task *task)
 {
     forget_notes(task);
+    crew_thaw(task);
     list_remove(&task->link);
     heap_remove(&task->station->crew->alarms, &task->alarm);
     (void)map_remove(&task->station->tasks, crew_task_key(task));
@@ -90,10 +92,17 @@ static void salt(struct crew *crew, struct buffer *body)
  */
 static bool add_look(const struct crew *crew, const struct view *view, struct buffer *body)
 {
+    AUTO(buffer_deinit) struct buffer admitted = {.size_max = COMMAND_SIZE_MAX};
+    const struct reconcile *reconcile = crew->reconcile;
     struct origin origin = {
         .has_look = true, .look = crew->look, .measured = buffer_bytes(&crew->measured)};
     struct bytes operations = bytes_of(body->base + SALT_SIZE, body->size - SALT_SIZE);
 
+    if (reconcile != NULL &&
+        webhook_record_encode(&reconcile->report, reconcile->webhook_cache, &admitted) != ERR_OK) {
+        return false;
+    }
+    origin.admitted = buffer_bytes(&admitted);
     return view_level(view) >= LEVEL_ORIGINS && origin_encode(&origin, operations, body) == ERR_OK;
 }
 
@@ -175,6 +184,10 @@ static uint64_t backoff_ms(uint32_t failures)
 /* Nothing is under way for `task` any more, and the view shows it all: what next? */
 static void settle(struct task *task, uint64_t now_ms)
 {
+    if (crew_settle_run(task)) {
+        crew_set_ready(task);
+        return;
+    }
     if (task->is_failed) {
         task->failures++;
         if (task->is_conflict && task->failures <= CONFLICTS_FREE) {
@@ -203,10 +216,24 @@ static void land(struct task *task, uint64_t now_ms)
     if (task->flying > 0) {
         return;
     }
-    release_notes(task, 0, !task->is_failed, now_ms);
+    /* A run that is repeated makes its events again. */
+    release_notes(
+        task, 0, !task->is_failed && (task->frozen == NULL || !task->frozen->is_pending), now_ms);
     list_remove(&task->link);
     list_push_back(&task->station->crew->landing, &task->link);
     task->phase = TASK_LANDING;
+}
+
+static void on_webhooks_called(struct crew_proposal *proposal, enum err result, uint64_t now_ms)
+{
+    list_remove(&proposal->link);
+    crew_webhooks_called(proposal);
+    if (proposal->station != NULL) {
+        proposal->run->result = result;
+        proposal->task->flying--;
+        land(proposal->task, now_ms);
+    }
+    free(proposal);
 }
 
 void crew_answered(struct crew_proposal *proposal, enum err result, bool is_committed,
@@ -216,6 +243,10 @@ void crew_answered(struct crew_proposal *proposal, enum err result, bool is_comm
     struct task *task = proposal->task;
     bool took_effect = is_committed && result == ERR_OK;
 
+    if (proposal->run != NULL) {
+        on_webhooks_called(proposal, result, now_ms);
+        return;
+    }
     list_remove(&proposal->link);
     crew->flying_count--;
     crew->flying_bytes -= proposal->size;
@@ -230,6 +261,9 @@ void crew_answered(struct crew_proposal *proposal, enum err result, bool is_comm
         task->is_conflict = task->is_conflict || (is_committed && is_conflict(result));
         task->is_over_quota = task->is_over_quota || result == ERR_QUOTA;
         task->index = is_committed && index > task->index ? index : task->index;
+        if (task->frozen != NULL && !(is_committed && is_conflict(result))) {
+            task->frozen->may_have_effect = true;
+        }
         if (proposal->place != 0) {
             release_notes(task, proposal->place, took_effect, now_ms);
         }
@@ -258,6 +292,25 @@ static struct writing_source context_of(struct crew *crew, const struct view *vi
         .arena = &crew->arena};
 }
 
+/* Whether the command at `place` waits for webhooks, or was dealt with in an earlier run. */
+static bool skips_command(struct task *task, uint32_t place, enum err result)
+{
+    struct crew *crew = task->station->crew;
+    struct frozen_run *run = task->frozen != NULL ? task->frozen : &crew->run;
+    uint8_t *byte = &run->is_handled[place / CHAR_BIT], bit = (uint8_t)(1U << place % CHAR_BIT);
+
+    if (result == ERR_PENDING) {
+        run->is_pending = true;
+        return true;
+    }
+    if (place != 0 && (*byte & bit) != 0) {
+        release_notes(task, place, false, crew->look.now_ms);
+        return true;
+    }
+    *byte |= bit;
+    return false;
+}
+
 /* A command of the trial that the crew holds over `data`, a task. */
 static enum err on_command(void *data, uint32_t place, enum err result, struct buffer *body)
 {
@@ -267,11 +320,20 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
         .causes = task->causes,
         .causes_count = task->causes_count};
 
+    if (skips_command(task, place, result)) {
+        return ERR_OK;
+    }
+    if (task->frozen != NULL && task->frozen->view != NULL) {
+        origin.causes = task->frozen->causes;
+        origin.causes_count = task->frozen->causes_count;
+    }
     /* The other objects of this key must not wait out the back-off of a failure. */
-    if (result != ERR_OK && place != 0 && crew_is_objects_fault(result, crew->refusal->why)) {
+    if (result != ERR_OK && place != 0 &&
+        crew_is_objects_fault(result, crew->reconcile->refusal.why)) {
         task->is_partial = true;
         release_notes(task, place, false, crew->look.now_ms);
-        crew_warn(task, &crew->reaction->decisions[place - 1], result, crew->refusal->why);
+        crew_warn(
+            task, &crew->reaction->decisions[place - 1], result, crew->reconcile->refusal.why);
         crew->ops->on_failed(crew->data, origin.reactor, crew_task_key(task), "deciding", result);
         return ERR_OK;
     }
@@ -352,12 +414,87 @@ static enum err measure(
     return err;
 }
 
+/* Run the reactor on the newest view. After a conflict `run` has a seed and time to keep. */
+static enum err run_anew(
+    struct task *task, const struct frozen_run *run, struct reconcile *reconcile)
+{
+    struct crew *crew = task->station->crew;
+    struct reactor_input *input = &reconcile->input;
+    enum err err;
+
+    if (task->heard_ms != 0) {
+        input->silent_ms = crew->ops->now(crew->data) + 1 - task->heard_ms;
+    }
+    begin_look(
+        crew, input->view, input->now_ms, task->is_over_quota ? ORIGIN_QUOTA : task->trigger);
+    reconcile->is_over_quota = task->is_over_quota;
+    task->is_over_quota = false;
+    fork_random_choose(&crew->fork_random, reconcile->reactor, input->view, input->key,
+        task->failures, crew->look.seed);
+    if (run == task->frozen) {
+        memcpy(crew->look.seed, run->look.seed, sizeof crew->look.seed);
+        input->now_ms = crew->look.now_ms = run->look.now_ms;
+    }
+    crew->look.about = input->key;
+    crew->look.silent_ms = input->silent_ms;
+    task->index = 0; /* The view has reached it. */
+    task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
+    err = measure(crew, reconcile->reactor, input);
+    return err == ERR_OK ? reconcile_run(reconcile) : err;
+}
+
+/* The reactor's memory may have moved on to newer views, so a repeated run goes without it. */
+static enum err run_again(
+    struct crew *crew, const struct frozen_run *run, struct reconcile *reconcile)
+{
+    struct reactor_input *input = &reconcile->input;
+    void *memory = NULL;
+    enum err err = run->result;
+
+    crew->look = run->look;
+    buffer_clear(&crew->measured);
+    if (err == ERR_OK && run->measured.size > 0) {
+        err = buffer_append(&crew->measured, run->measured.base, run->measured.size);
+    }
+    input->view = run->view;
+    input->now_ms = run->look.now_ms;
+    input->silent_ms = run->look.silent_ms;
+    input->measured = buffer_bytes(&crew->measured);
+    input->memory = &memory;
+    reconcile->is_over_quota = run->look.trigger == ORIGIN_QUOTA;
+    err = err == ERR_OK ? reconcile_run(reconcile) : err;
+    if (memory != NULL) {
+        reconcile->reactor->forget(memory);
+    }
+    input->memory = NULL;
+    return err;
+}
+
+static void note_failure(struct task *task, enum err err, struct bytes refusal)
+{
+    struct crew *crew = task->station->crew;
+
+    if (err == ERR_TIMEOUT) {
+        refusal = bytes_of_string("the admission webhooks took more than 34 seconds together");
+    }
+    /* A proposal that the log had no room for is not the object's fault. */
+    if (!task->is_failed && crew_is_objects_fault(err, refusal)) {
+        crew_warn(task, NULL, err, refusal);
+    }
+    task->is_failed = true;
+    task->is_conflict = is_conflict(err);
+    if (!is_conflict(err)) {
+        crew->ops->on_failed(
+            crew->data, task->station->reactor, crew_task_key(task), "deciding", err);
+    }
+}
+
 /* Returns how many decisions were made. */
 static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
 {
     struct crew *crew = task->station->crew;
-    const struct reactor *reactor = task->station->reactor;
-    struct reconcile reconcile = {.reactor = reactor,
+    struct frozen_run *run = crew_begin_run(task);
+    struct reconcile reconcile = {.reactor = task->station->reactor,
         .input = {.view = view,
             .key = crew_task_key(task),
             .now_ms = now_ms,
@@ -366,47 +503,31 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
             .memory = &task->station->memory},
         .seed = crew->look.seed,
         .reaction = crew->reaction,
-        .is_over_quota = task->is_over_quota,
+        .webhook_cache = crew->ops->call_webhooks != NULL ? &run->cache : NULL,
         .on_decided = on_decided,
         .on_command = on_command,
         .data = task};
     enum err err;
 
     arena_reset(&crew->arena);
-    if (task->heard_ms != 0) {
-        reconcile.input.silent_ms = crew->ops->now(crew->data) + 1 - task->heard_ms;
-    }
-    begin_look(crew, view, now_ms, task->is_over_quota ? ORIGIN_QUOTA : task->trigger);
-    task->is_over_quota = false;
-    fork_random_choose(
-        &crew->fork_random, reactor, view, reconcile.input.key, task->failures, crew->look.seed);
-    crew->look.about = reconcile.input.key;
-    crew->look.silent_ms = reconcile.input.silent_ms;
     if (crew->ops->root_certificate != NULL) {
         reconcile.input.root_certificate = crew->ops->root_certificate(crew->data);
     }
     list_remove(&task->link);
     task->phase = TASK_FLYING;
-    task->index = 0; /* The view has reached it. */
-    task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
-    crew->refusal = &reconcile.refusal;
+    crew->reconcile = &reconcile;
     if (crew->ops->on_look != NULL) {
         crew->ops->on_look(crew->data);
     }
-    err = measure(crew, reactor, &reconcile.input);
-    err = err == ERR_OK ? reconcile_run(&reconcile) : err;
-    crew->refusal = NULL;
+    err = run->view != NULL ? run_again(crew, run, &reconcile) : run_anew(task, run, &reconcile);
+    crew->reconcile = NULL;
     task->is_refused = reconcile.is_refused;
-    /* A proposal that the log had no room for is not the object's fault. */
-    if (err != ERR_OK && !task->is_failed && crew_is_objects_fault(err, reconcile.refusal.why)) {
-        crew_warn(task, NULL, err, reconcile.refusal.why);
-    }
     if (err != ERR_OK) {
-        task->is_failed = true;
-        task->is_conflict = is_conflict(err);
-        if (!is_conflict(err)) {
-            crew->ops->on_failed(crew->data, reactor, crew_task_key(task), "deciding", err);
-        }
+        note_failure(task, err, reconcile.refusal.why);
+    }
+    err = crew_end_run(task, run, view);
+    if (err != ERR_OK) {
+        note_failure(task, err, bytes_of(NULL, 0));
     }
     land(task, now_ms);
     return reconcile.decisions_count;
@@ -584,7 +705,7 @@ uint64_t crew_turn(struct crew *crew, uint64_t now_ms)
 
 bool crew_is_idle(const struct crew *crew)
 {
-    return crew->flying_count == 0 && !crew->is_walking && !is_any_ready(crew) &&
+    return list_is_empty(&crew->flying) && !crew->is_walking && !is_any_ready(crew) &&
            list_is_empty(&crew->landing);
 }
 
@@ -693,7 +814,7 @@ void crew_destroy(struct crew **pointer)
         return;
     }
     crew_end(crew);
-    CHECK(crew->flying_count == 0);
+    CHECK(list_is_empty(&crew->flying));
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         map_deinit(&crew->stations[i].tasks);
         recorder_destroy(&crew->stations[i].recorder);

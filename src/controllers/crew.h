@@ -17,12 +17,16 @@
  *                  └──── time ────── DELAYED (again_ms, back-off) or READY (touched meanwhile,
  *                                                     a conflict) or (none)
  *
+ * A task that needs webhooks is FLYING while they are called, and then runs again
+ * (crew_webhooks.c).
+ *
  * Owner    create/destroy; destroyed after every proposal was answered.
  * Thread   one at a time, not the core thread: a turn takes as long as reactors think. What happens
  *          meanwhile waits in a crew_mail (crew_mail.h).
  * Limit    CREW_TASKS_MAX keys per reactor; beyond them the crew forgets which were touched and
  *          touches everything again once there is room, or once a minute. CREW_FLYING_MAX
- *          proposals and CREW_FLYING_BYTES_MAX bytes of them under way.
+ *          proposals and CREW_FLYING_BYTES_MAX bytes of them under way. While
+ *          CREW_WEBHOOK_BYTES_MAX bytes of webhook calls are, tasks that need more back off.
  * Promise  a key whose decisions are under way is not looked at. Reactors take turns. What a
  *          reactor may have missed while this server did not lead is touched when it begins to.
  */
@@ -36,6 +40,7 @@
 #define CREW_TASKS_MAX (1u << 20)
 #define CREW_FLYING_MAX 1024
 #define CREW_FLYING_BYTES_MAX (16u << 20)
+#define CREW_WEBHOOK_BYTES_MAX (64u << 20)
 #define CREW_CAUSES_MAX 16
 #define CREW_NEVER UINT64_MAX
 
@@ -43,6 +48,7 @@ struct crew;
 
 /* A command that a reactor decided on. */
 struct crew_proposal;
+struct webhook_cache;
 
 /* What the proposal says of itself; borrowed for the call. */
 struct crew_origin {
@@ -60,6 +66,10 @@ struct crew_ops {
      * the call returns. */
     enum err (*propose)(void *data, struct crew_proposal *proposal,
         const struct crew_origin *origin, struct bytes body);
+    /* Make the open calls of `cache`, which is the shell's until crew_answered() tells the result
+     * of the batch. Otherwise as propose(). NULL: webhooks are skipped, as in a simulation. */
+    enum err (*call_webhooks)(void *data, struct crew_proposal *proposal,
+        struct webhook_cache *cache, uint64_t timeout_ms);
     /* The newest state, with a reference for the crew. */
     struct view *(*view)(void *data);
     /* The certificate by which clients know the API, PEM; NULL: none is known. */

@@ -9,15 +9,19 @@
 #ifndef CONTROLLERS_CREW_IMPL_H
 #define CONTROLLERS_CREW_IMPL_H
 
+#include <limits.h>
+
 #include "base/heap.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "controllers/crew.h"
 #include "controllers/decision.h"
 #include "controllers/fork_random.h"
+#include "controllers/reconcile.h"
 #include "controllers/recorder.h"
 #include "controllers/seeded_random.h"
 #include "state/origin.h"
+#include "writer/webhook/webhook_cache.h"
 
 enum task_phase { TASK_READY, TASK_FLYING, TASK_LANDING, TASK_DELAYED };
 
@@ -41,6 +45,23 @@ struct held_note {
     uint32_t after;
 };
 
+/* A reconcile run with its webhook results; see crew_webhooks.c. */
+struct frozen_run {
+    struct webhook_cache cache;
+    struct view *view; /* NULL: the next run takes the newest. */
+    struct origin_look look;
+    struct buffer measured;
+    uint64_t causes[CREW_CAUSES_MAX];
+    uint32_t causes_count;
+    uint64_t first_ms, deadline_ms; /* Of ops->now(). */
+    enum err result;                /* Of the last calls. */
+    bool is_pending;                /* A command waits for results, so it has to run again. */
+    bool is_calling;                /* The shell has the cache. */
+    bool may_have_effect;           /* One of its commands did not end in a conflict. */
+    /* A bit for each separate decision that was proposed or has failed. */
+    uint8_t is_handled[REACTOR_DECISIONS_MAX / CHAR_BIT + 1];
+};
+
 /* A key of a reactor. Invariants: `link` is in station.ready exactly in TASK_READY, in crew.landing
  * exactly in TASK_LANDING; `alarm` is in the heap exactly in TASK_DELAYED; `flying` is above 0
  * exactly in TASK_FLYING. */
@@ -48,10 +69,11 @@ struct task {
     struct list link;
     struct heap_node alarm;
     struct station *station;
-    struct list notes; /* Of struct held_note. */
-    uint64_t again_ms; /* What react() asked for; 0: nothing. */
-    uint64_t heard_ms; /* Of ops->now(), when it gave a sign of life, plus 1; 0: never. */
-    uint64_t index;    /* The view must reach it before the next look. */
+    struct list notes;         /* Of struct held_note. */
+    struct frozen_run *frozen; /* NULL unless it has called webhooks. */
+    uint64_t again_ms;         /* What react() asked for; 0: nothing. */
+    uint64_t heard_ms;         /* Of ops->now(), when it gave a sign of life, plus 1; 0: never. */
+    uint64_t index;            /* The view must reach it before the next look. */
     uint64_t causes[CREW_CAUSES_MAX];
     uint32_t causes_count;
     uint32_t flying;    /* Proposals not yet answered. */
@@ -92,6 +114,7 @@ struct crew_proposal {
     struct crew *crew;
     struct station *station; /* NULL: nobody waits for it any more. */
     struct task *task;       /* NULL: it records events. */
+    struct frozen_run *run;  /* Not NULL: it is no command, but webhook calls. */
     uint32_t place;          /* 1 + place of a separate decision; 0: all of them. */
     size_t size;             /* Of its body. */
 };
@@ -114,15 +137,17 @@ struct crew {
     struct list flying;                /* Of struct crew_proposal. */
     uint32_t flying_count;
     size_t flying_bytes;
+    size_t calls_size;     /* Of the webhook calls under way, which the two above leave out. */
+    struct frozen_run run; /* Of a task that has none of its own. */
     struct arena arena;
     struct reaction *reaction;
-    const struct decision_refusal *refusal; /* Of the running reconcile. */
-    struct origin_look look;                /* What is being looked at. */
-    struct view *heard;                     /* In a turn: the newest state with what was heard, */
-    const struct view *seen;                /* and without it. */
-    struct buffer measured;                 /* Of it, for the reactor that looks. */
-    struct seeded_random seeded_random;     /* Of the events that are being recorded. */
-    struct fork_random fork_random;         /* In a fork. */
+    const struct reconcile *reconcile;  /* That is running. */
+    struct origin_look look;            /* What is being looked at. */
+    struct view *heard;                 /* In a turn: the newest state with what was heard, */
+    const struct view *seen;            /* and without it. */
+    struct buffer measured;             /* Of it, for the reactor that looks. */
+    struct seeded_random seeded_random; /* Of the events that are being recorded. */
+    struct fork_random fork_random;     /* In a fork. */
 };
 
 static inline struct bytes crew_task_key(const struct task *task)
@@ -135,6 +160,21 @@ void crew_set_ready(struct task *task);
 
 /* Touch everything, some at a time: what is there shows as created. */
 void crew_walk(struct crew *crew, const struct view *view);
+
+/* The state of the run that begins: the task's frozen one, or a new one. */
+struct frozen_run *crew_begin_run(struct task *task);
+
+/* If `run`, which used `view`, is pending, freeze it and call the webhooks. An error ends it. */
+MUST_USE enum err crew_end_run(struct task *task, struct frozen_run *run, struct view *view);
+
+/* The shell has given the cache back. */
+void crew_webhooks_called(struct crew_proposal *proposal);
+
+/* Nothing is under way for the task. Returns whether its run is to be repeated. */
+bool crew_settle_run(struct task *task);
+
+/* Forget the task's frozen run. */
+void crew_thaw(struct task *task);
 
 /* Whether a failure comes from a limit or a refusal. `refusal` is the API's message, or empty. */
 bool crew_is_objects_fault(enum err err, struct bytes refusal);

@@ -149,6 +149,7 @@ enum err decision_encode(const struct writing_source *source, const struct decis
     uint32_t count, struct buffer *out_body, struct decision_refusal *out_refusal)
 {
     struct writing writing;
+    bool is_pending = false;
     enum err err = ERR_OK;
 
     writing_init(&writing, source);
@@ -167,6 +168,15 @@ enum err decision_encode(const struct writing_source *source, const struct decis
             err = remove_object(&writing, &decisions[i], out_refusal);
             break;
         }
+        is_pending = is_pending || err == ERR_PENDING;
+        err = err == ERR_PENDING ? ERR_OK : err;
+    }
+    /* Until the earlier objects are admitted, it is not known what else is wrong. */
+    if (is_pending) {
+        if (out_refusal != NULL) {
+            *out_refusal = (struct decision_refusal){0};
+        }
+        return ERR_PENDING;
     }
     return err == ERR_OK ? writing_encode(&writing, out_body) : err;
 }

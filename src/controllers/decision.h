@@ -25,7 +25,8 @@ struct decision_refusal {
  * they change nothing. ERR_MALFORMED: a document is no object of its kind; ERR_INVALID: one that
  * breaks its rules. ERR_CONFLICT, ERR_NOT_FOUND, ERR_EXISTS: the view does not have what is
  * expected. ERR_FORBIDDEN: the namespace that something is to be created in is not there or being
- * deleted, or admission refuses it. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT.
+ * deleted, or admission refuses it. ERR_PENDING: the webhook calls of all decisions are open.
+ * ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT.
  * `out_refusal`, where it is not NULL, is filled in when the rules or admission refuse an object or
  * its change. */
 MUST_USE enum err decision_encode(const struct writing_source *source,

@@ -6,6 +6,7 @@
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
 #include "state/object_doc.h"
+#include "writer/webhook/webhook.h"
 
 enum { COMMAND_BYTES = 3 << 20, POD_EXTRA_BYTES = 2048 /* What defaults and admission add. */ };
 
@@ -45,6 +46,9 @@ struct bytes pod_template_name(const struct reactor_input *input, struct name_su
     return key.name;
 }
 
+/* A webhook may add much to a pod, and each pod costs a call. */
+enum { WEBHOOK_PODS_MAX = 32 };
+
 enum err pod_template_bound(
     const struct reactor_input *input, const struct doc *pod, uint32_t *count)
 {
@@ -57,6 +61,9 @@ enum err pod_template_bound(
     size = body.size + POD_EXTRA_BYTES;
     if (err == ERR_OK && *count > COMMAND_BYTES / size) {
         *count = COMMAND_BYTES / size > 0 ? (uint32_t)(COMMAND_BYTES / size) : 1;
+    }
+    if (*count > WEBHOOK_PODS_MAX && webhook_covers_pods(input->view)) {
+        *count = WEBHOOK_PODS_MAX;
     }
     return err;
 }

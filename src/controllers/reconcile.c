@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "controllers/controller_user.h"
 #include "state/command.h"
+#include "writer/webhook/webhook_cache.h"
 
 enum { SALT_SIZE = 16, BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE };
 
@@ -23,10 +24,15 @@ static enum err command(struct reconcile *reconcile, uint32_t first, uint32_t co
         .data = &reconcile->seeded_random,
         .arena = reconcile->input.arena,
         .caller = controller_user_init(&user, reconcile->reactor->name),
-        .report = &reconcile->report};
+        .report = &reconcile->report,
+        .webhook_cache = reconcile->webhook_cache};
     enum err err;
 
     reconcile->report = (struct admission_report){0};
+    /* What is decided after a refusal also depends on the results that led to it. */
+    if (reconcile->webhook_cache != NULL && !reconcile->is_refused) {
+        webhook_cache_clear_used(reconcile->webhook_cache);
+    }
     seeded_random_begin(&reconcile->seeded_random, reconcile->seed, 1 + place);
     err = decision_encode(
         &source, &reconcile->reaction->decisions[first], count, &body, &reconcile->refusal);

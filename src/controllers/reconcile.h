@@ -35,7 +35,9 @@ struct reconcile {
     const uint8_t *seed;        /* SEEDED_RANDOM_SEED_SIZE bytes; the only source of randomness. */
     struct reaction *reaction;  /* Zeroed before and after the run. */
     bool is_over_quota;         /* Refuse creations: the state quota has just refused a command. */
-    reconcile_decided_fn on_decided; /* May be NULL. */
+    struct webhook_cache *webhook_cache; /* Its used calls are those of the current command. NULL:
+                                            webhooks are skipped. */
+    reconcile_decided_fn on_decided;     /* May be NULL. */
     reconcile_command_fn on_command;
     void *data;
     /* Results. */

@@ -69,8 +69,9 @@ struct tls_options {
                                              not looked at: it stays anonymous. For strangers that
                                              nobody vouches for; `authority` is empty then. */
     const char *host;                     /* The other side may be anybody whom `authority` vouches
-                                             for under this DNS name, also by his own certificate:
-                                             it stays anonymous. NULL: see `accepts`. */
+                                             for under this DNS name or IP address, also by his own
+                                             certificate: it stays anonymous. An empty `authority`
+                                             means the system's trust roots. NULL: see `accepts`. */
     struct tls_context *shows_as;         /* Show what this context shows, in place of `certificate`
                                              and `key`; NULL: nobody's. */
     const char *const *protocols;         /* ALPN names (RFC 7301) in order of preference, ended by

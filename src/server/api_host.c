@@ -494,6 +494,11 @@ uint64_t api_host_strangers(const struct api_host *host)
     return core_strangers(host->core.core);
 }
 
+void api_host_call_webhooks(struct api_host *host, struct front_webhook_job *job)
+{
+    front_call_webhooks(host->fronts[ASIDE].front, job);
+}
+
 /* The one aside may still owe the others an answer: it ends last. */
 static void on_front_stopped(void *data)
 {

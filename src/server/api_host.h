@@ -9,6 +9,7 @@
 #ifndef SERVER_API_HOST_H
 #define SERVER_API_HOST_H
 
+#include "api/front.h"
 #include "log/replica.h"
 #include "server/authority.h"
 #include "server/state_machine.h"
@@ -51,6 +52,9 @@ void api_host_renew(struct api_host *host);
 
 /* This server leads now: make what every cluster has from its beginning, where it is missing. */
 void api_host_lead(struct api_host *host);
+
+/* Have an API thread make webhook calls for the controllers; not after api_host_stop(). */
+void api_host_call_webhooks(struct api_host *host, struct front_webhook_job *job);
 
 /* Close everything and call `on_stopped`, later. Once. */
 void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *data);

@@ -75,6 +75,7 @@ struct deciding {
     struct buffer actor, causes, body;
     const char *outcome; /* As of crew_origin. */
     uint64_t look_ns, decided_ns;
+    struct front_webhook_job calls; /* With a cache: it is no command. */
 };
 
 static void forget_bytes(struct deciding *deciding)
@@ -165,6 +166,25 @@ static enum err propose(
     return ERR_OK;
 }
 
+static void on_called(struct front_webhook_job *job, enum err result);
+
+static enum err call_webhooks(
+    void *data, struct crew_proposal *asked, struct webhook_cache *cache, uint64_t timeout_ms)
+{
+    struct reactor_host *host = data;
+    struct deciding *deciding = calloc(1, sizeof *deciding);
+
+    if (deciding == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    deciding->host = host;
+    deciding->asked = asked;
+    deciding->calls = (struct front_webhook_job){
+        .cache = cache, .timeout_ms = timeout_ms, .home = host->options.env, .on_done = on_called};
+    list_push_back(&host->thinking.decided, &deciding->link);
+    return ERR_OK;
+}
+
 static struct view *view_of(void *data)
 {
     return view_ref(((struct reactor_host *)data)->thinking.view);
@@ -212,6 +232,7 @@ static void on_look(void *data)
 }
 
 static const struct crew_ops crew_ops = {.propose = propose,
+    .call_webhooks = call_webhooks,
     .view = view_of,
     .root_certificate = root_certificate,
     .now = now_of,
@@ -299,6 +320,23 @@ static void on_proposal_done(struct proposal *proposal, enum err result, bool is
     answer(LIST_ITEM(proposal, struct deciding, proposal), result, is_committed, index);
 }
 
+static void on_called(struct front_webhook_job *job, enum err result)
+{
+    answer(LIST_ITEM(job, struct deciding, calls), result, false, 0);
+}
+
+static enum err send_decided(struct reactor_host *host, struct deciding *deciding)
+{
+    const struct reactor_host_options *options = &host->options;
+
+    if (deciding->calls.cache == NULL) {
+        return replica_propose(options->replica, &deciding->proposal);
+    }
+    return options->call_webhooks != NULL && options->call_webhooks(options->data, &deciding->calls)
+               ? ERR_OK
+               : ERR_UNAVAILABLE;
+}
+
 /* Propose some of what was decided; returns whether that was all. What was decided before the
  * leadership changed is not worth anything. */
 static bool propose_decided(struct reactor_host *host)
@@ -314,8 +352,7 @@ static bool propose_decided(struct reactor_host *host)
             return true;
         }
         deciding = LIST_ITEM(link, struct deciding, link);
-        err = is_current ? replica_propose(host->options.replica, &deciding->proposal)
-                         : ERR_LEADERSHIP_LOST;
+        err = is_current ? send_decided(host, deciding) : ERR_LEADERSHIP_LOST;
         if (err != ERR_OK) {
             answer(deciding, err, false, 0);
         } else {

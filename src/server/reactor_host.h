@@ -15,6 +15,7 @@
 #ifndef SERVER_REACTOR_HOST_H
 #define SERVER_REACTOR_HOST_H
 
+#include "api/front.h"
 #include "log/replica.h"
 #include "server/authority.h"
 #include "server/scheduler_metrics.h"
@@ -27,6 +28,9 @@ struct reactor_host_options {
     struct replica *replica;
     struct state_machine *machine;
     const struct authority *authority; /* Outlives the host. */
+    /* Make webhook calls, as front_call_webhooks() does. False, or NULL: nobody can. */
+    bool (*call_webhooks)(void *data, struct front_webhook_job *job);
+    void *data;
 };
 
 /* ERR_NO_MEMORY. */

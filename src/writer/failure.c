@@ -105,6 +105,21 @@ struct failure failure_forbidden(
         kind, name);
 }
 
+struct failure failure_internal(struct arena *arena, struct bytes why)
+{
+    struct failure failure =
+        failure_make(arena, 500, "InternalError", "Internal error occurred: %.*s", TEXT_OF(why));
+    struct failure_cause *cause = arena_alloc(arena, sizeof *cause);
+
+    if (cause != NULL) {
+        *cause = (struct failure_cause){.message = text_format(arena, "%.*s", TEXT_OF(why))};
+        failure.has_details = true;
+        failure.causes = cause;
+        failure.causes_count = 1;
+    }
+    return failure;
+}
+
 struct failure failure_of(struct arena *arena, enum err err)
 {
     struct failure failure =

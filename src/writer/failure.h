@@ -63,6 +63,9 @@ struct failure failure_modified(
 struct failure failure_forbidden(
     struct arena *arena, const struct schema_kind *kind, struct bytes name, struct bytes why);
 
+/* 500 with `why` as its cause. */
+struct failure failure_internal(struct arena *arena, struct bytes why);
+
 /* From an error of ours. */
 struct failure failure_of(struct arena *arena, enum err err);
 

@@ -24,6 +24,7 @@
 #include "writer/metadata.h"
 #include "writer/part.h"
 #include "writer/secret.h"
+#include "writer/webhook/webhook_conversion.h"
 #include "writer/writing_guard.h"
 
 enum {
@@ -89,6 +90,25 @@ enum err writing_add(struct writing *writing, const struct operation *operation)
     return ERR_OK;
 }
 
+static enum err to_stored(struct writing *writing, const struct schema_kind *kind,
+    const struct doc *object, struct doc *out_stored)
+{
+    struct arena *arena = writing->source.arena;
+    struct doc converted = *object;
+    enum err err;
+
+    if (kind->custom == NULL) {
+        return form_to_stored(kind, object, arena, out_stored);
+    }
+    if (!writing->source.converts_to_storage || kind == kind->custom->storage ||
+        !webhook_conversion_is_used(writing, kind)) {
+        return object_custom_write(kind, object, arena, out_stored);
+    }
+    err = webhook_conversion_apply(writing, kind, kind->custom->storage, &converted);
+    return err == ERR_OK ? object_custom_write(kind->custom->storage, &converted, arena, out_stored)
+                         : err;
+}
+
 /* The payload that makes `object` of `before`, or a new one where that is NULL. */
 static enum err set_payload(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct doc *object, struct operation *operation)
@@ -99,8 +119,7 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     bool is_delta = false;
     struct doc stored;
     uint8_t *copy;
-    enum err err = kind->custom != NULL ? object_custom_write(kind, object, arena, &stored)
-                                        : form_to_stored(kind, object, arena, &stored);
+    enum err err = to_stored(writing, kind, object, &stored);
 
     buffer_init(&payload, OBJECT_BODY_MAX);
     if (err == ERR_OK && writing->source.seal != NULL && secret_has(kind)) {

@@ -56,7 +56,8 @@ struct writing_source {
     struct admission_caller caller;
     struct admission_report *report;     /* Is added to; may be NULL. */
     struct webhook_cache *webhook_cache; /* May be NULL. */
-    struct secret_keys secret_keys;      /* To show Secrets to policies; zeroed: there are none. */
+    bool converts_to_storage; /* By a CRD's webhook; else objects are stored in their version. */
+    struct secret_keys secret_keys; /* To show Secrets to policies; zeroed: there are none. */
 };
 
 struct writing {

@@ -48,6 +48,9 @@ endforeach()
 e2e_test(custom_resources custom/custom_resources)
 e2e_test(custom_history custom/custom_history)
 e2e_test(custom_schemas custom/custom_schemas)
+e2e_test(admission_webhooks webhooks/admission_webhooks)
+e2e_test(conversion_webhooks webhooks/conversion_webhooks)
+e2e_test(tunnel webhooks/tunnel)
 
 # These also run without --full.
 foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)

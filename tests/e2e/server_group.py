@@ -117,8 +117,10 @@ class Group:
         return self.ask(number, "POST", "/api/v1/namespaces/default/configmaps", {
             "metadata": {"name": name}, "data": {"a": os.urandom((size + 1) // 2).hex()}})
 
+    def kubectl_command(self, number, *words):
+        return [machine.kubectls()[-1], "--kubeconfig", self.folder + "/kubeconfig", "--cache-dir",
+                self.folder + "/cache", "--server", "https://127.0.0.%d:6443" % number, *words]
+
     def kubectl(self, number, *words):
-        return subprocess.run(
-            [machine.kubectls()[-1], "--kubeconfig", self.folder + "/kubeconfig", "--cache-dir",
-             self.folder + "/cache", "--server", "https://127.0.0.%d:6443" % number, *words],
-            check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout
+        return subprocess.run(self.kubectl_command(number, *words), check=True,
+                              capture_output=True, text=True, timeout=PATIENCE_S).stdout

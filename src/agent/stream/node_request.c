@@ -173,6 +173,18 @@ static enum err read_ports(const struct url *url, struct node_request *request, 
     return ERR_OK;
 }
 
+static enum err read_tunnel(
+    const struct url *url, struct node_request *request, struct error *error)
+{
+    enum err err = read_ports(url, request, error);
+
+    if (err == ERR_OK &&
+        (request->ports_count != 1 || !ip_read(url_parameter(url, "ip"), &request->ip))) {
+        return error_set(error, ERR_INVALID, "a tunnel needs one ip and one port");
+    }
+    return err;
+}
+
 /* -- The whole --------------------------------------------------------------------------------- */
 
 static const struct {
@@ -182,7 +194,8 @@ static const struct {
     bool may_post;
 } paths[] = {{"healthz", NODE_REQUEST_HEALTH, 1, false},
     {"containerLogs", NODE_REQUEST_OUTPUT, 4, false}, {"exec", NODE_REQUEST_EXEC, 4, true},
-    {"attach", NODE_REQUEST_ATTACH, 4, true}, {"portForward", NODE_REQUEST_FORWARD, 3, true}};
+    {"attach", NODE_REQUEST_ATTACH, 4, true}, {"portForward", NODE_REQUEST_FORWARD, 3, true},
+    {"tunnel", NODE_REQUEST_TUNNEL, 3, false}};
 
 /* What is measured has names of up to two words; segments behind the last one are empty. */
 static bool is_figures(const struct url *url, enum stats_export_form *out_form)
@@ -234,7 +247,7 @@ const char *node_request_right(const struct http_head *head, const char *out_par
     } rights[] = {{"/metrics", "metrics", NULL, false}, {"/stats", "stats", NULL, false},
         {"/healthz", "healthz", "proxy", false}, {"/exec/", "proxy", NULL, true},
         {"/attach/", "proxy", NULL, true}, {"/portForward/", "proxy", NULL, true},
-        {"", "proxy", NULL, false}};
+        {"/tunnel/", "proxy", NULL, true}, {"", "proxy", NULL, false}};
     size_t i = 0;
 
     while (!text_begins(head->target, rights[i].path)) {
@@ -268,6 +281,9 @@ enum err node_request_decode(const struct http_head *head, uint64_t wall_ms, str
     }
     if (err == ERR_OK && request.kind == NODE_REQUEST_FORWARD) {
         err = read_ports(&url, &request, error);
+    }
+    if (err == ERR_OK && request.kind == NODE_REQUEST_TUNNEL) {
+        err = read_tunnel(&url, &request, error);
     }
     if (err == ERR_OK) {
         *out_request = request;

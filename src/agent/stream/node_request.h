@@ -9,6 +9,7 @@
  *   GET POST  /exec/NAMESPACE/POD/CONTAINER?command=&input=&output=&error=&tty=
  *   GET POST  /attach/NAMESPACE/POD/CONTAINER?input=&output=&error=&tty=
  *   GET POST  /portForward/NAMESPACE/POD?port=
+ *   GET       /tunnel/NAMESPACE/POD?ip=&port=         (not the kubelet's: tunnel_session.h)
  *
  * Owner    texts belong to the arena that it was decoded into.
  * Thread   any: pure functions.
@@ -22,6 +23,7 @@
 #include "api/http/http_head.h"
 #include "base/arena.h"
 #include "base/error.h"
+#include "base/ip.h"
 
 #define NODE_REQUEST_PORTS_MAX 64
 
@@ -31,7 +33,8 @@ enum node_request_kind {
     NODE_REQUEST_OUTPUT,
     NODE_REQUEST_EXEC,
     NODE_REQUEST_ATTACH,
-    NODE_REQUEST_FORWARD
+    NODE_REQUEST_FORWARD,
+    NODE_REQUEST_TUNNEL
 };
 
 struct node_request {
@@ -47,9 +50,10 @@ struct node_request {
     /* EXEC and ATTACH; with a terminal there is no stderr. */
     const char *const *command; /* NULL-ended; NULL: none. */
     bool has_stdin, has_stdout, has_stderr, has_tty;
-    /* FORWARD */
+    /* FORWARD; TUNNEL has exactly one. */
     uint16_t ports[NODE_REQUEST_PORTS_MAX];
     unsigned ports_count;
+    struct ip ip; /* TUNNEL */
 };
 
 /* What it takes to ask that, as RBAC names it: the verb, and the parts of the node of which one is

@@ -8,6 +8,7 @@
 #include "agent/stream/forward_session.h"
 #include "agent/stream/output_session.h"
 #include "agent/stream/stream_status.h"
+#include "agent/stream/tunnel_session.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -128,6 +129,8 @@ static enum err begin_session(struct node_connection *connection, const struct h
         return command_session_create(&options, &connection->session, error);
     case NODE_REQUEST_FORWARD:
         return forward_session_create(&options, &connection->session, error);
+    case NODE_REQUEST_TUNNEL:
+        return tunnel_session_create(&options, &connection->session, error);
     case NODE_REQUEST_HEALTH:
     case NODE_REQUEST_FIGURES:
         break;

@@ -130,6 +130,13 @@ static enum err find_container(const struct pod_spec *spec, const struct pod_lif
                : error_set(error, err, "cannot build the container log path: %s", err_text(err));
 }
 
+static bool is_address(const char *text, const struct ip *wanted)
+{
+    struct ip ip;
+
+    return ip_read(bytes_of_string(text), &ip) && ip_compare(&ip, wanted) == 0;
+}
+
 enum err stream_target_find(const struct pod_spec *spec, const struct pod_life *life,
     const char *netns, const char *data_dir, const struct node_request *request,
     struct stream_target *out_target, struct error *error)
@@ -137,11 +144,15 @@ enum err stream_target_find(const struct pod_spec *spec, const struct pod_life *
     struct stream_target target = {0};
     enum err err = ERR_OK;
 
-    if (request->kind != NODE_REQUEST_FORWARD) {
+    if (request->kind != NODE_REQUEST_FORWARD && request->kind != NODE_REQUEST_TUNNEL) {
         err = find_container(spec, life, data_dir, request, &target, error);
     } else if (life->stage != POD_RUNNING || (netns[0] == '\0' && !spec->is_host_network)) {
         err = error_set(error, ERR_NOT_FOUND, "pod not found (\"%.*s_%.*s\"): it is not running",
             TEXT_OF(spec->name), TEXT_OF(spec->namespace));
+    } else if (request->kind == NODE_REQUEST_TUNNEL && !is_address(life->address, &request->ip) &&
+               !is_address(life->address6, &request->ip)) {
+        err = error_set(error, ERR_NOT_FOUND, "pod \"%.*s\" does not have this IP address",
+            TEXT_OF(spec->name));
     } else {
         snprintf(target.netns, sizeof target.netns, "%s", netns);
     }

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/audit/exchange_audit.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
 #include "state/level.h"
 #include "state/origin.h"
+#include "writer/webhook/webhook_record.h"
 
 enum { SALT_SIZE = 16 };
 
@@ -19,6 +21,7 @@ static struct bytes kept_header(const struct exchange *exchange, const char *nam
 
 bool exchange_audit_origin(struct exchange *exchange)
 {
+    AUTO(buffer_deinit) struct buffer admitted = {.size_max = COMMAND_SIZE_MAX};
     const struct route *route = &exchange->route;
     struct buffer *command = &exchange->command;
     struct bytes operations = bytes_of(command->base + SALT_SIZE, command->size - SALT_SIZE);
@@ -35,6 +38,9 @@ bool exchange_audit_origin(struct exchange *exchange)
     }
     if (route->subresource != NULL) {
         origin.request.subresource = bytes_of_string(route->subresource->name);
+    }
+    if (webhook_record_encode(&exchange->admission, NULL, &admitted) == ERR_OK) {
+        origin.admitted = buffer_bytes(&admitted);
     }
     return origin_encode(&origin, operations, command) == ERR_OK;
 }

@@ -5,16 +5,21 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "security/pki.h"
 
-enum { READ_SIZE = 16 << 10, INPUT_MAX = 256 << 10, TEXT_MAX = ENV_ADDRESS_MAX + 400 };
+enum { READ_SIZE = 16 << 10, INPUT_MAX = 256 << 10, TEXT_MAX = 2 * ENV_ADDRESS_MAX + 800 };
+enum { NOTE_MAX = ENV_ADDRESS_MAX + 400, HTTP_SWITCHING_PROTOCOLS = 101, HTTP_BAD_GATEWAY = 502 };
 
 enum phase { CONNECTING, IDLE, ASKING, BROKEN };
 
 struct api_connection {
     struct api_connection_options options;
     char address[ENV_ADDRESS_MAX];
-    struct env_stream *stream;
+    struct env_stream *stream;     /* NULL while there is a tunnel. */
+    struct api_connection *tunnel; /* To the agent; the body of its response is our stream. */
+    char *tunnel_name;             /* What the agent's certificate must say. */
+    char *tunnel_failure;
     struct tls_session *tls;
     struct buffer output;  /* Ciphertext, or plaintext without TLS. */
     struct buffer pending; /* Plaintext that waits for the handshake. */
@@ -50,6 +55,8 @@ static void release_doomed(struct api_connection *connection)
     buffer_deinit(&connection->input);
     buffer_deinit(&connection->body);
     buffer_deinit(&connection->head);
+    free(connection->tunnel_name);
+    free(connection->tunnel_failure);
     free(connection);
 }
 
@@ -77,6 +84,7 @@ void api_connection_destroy(struct api_connection **pointer)
     connection->phase = BROKEN;
     connection->is_asking = false;
     tls_session_destroy(&connection->tls);
+    api_connection_destroy(&connection->tunnel);
     if (connection->stream != NULL) {
         env_stream_destroy(&connection->stream);
     }
@@ -132,8 +140,14 @@ static enum err flush(struct api_connection *connection)
     struct bytes bytes;
     enum err err;
 
-    if (connection->output.size == 0) {
+    if (connection->output.size == 0 ||
+        (connection->tunnel != NULL && connection->phase == CONNECTING)) {
         return ERR_OK;
+    }
+    if (connection->tunnel != NULL) {
+        err = api_connection_send(connection->tunnel, buffer_bytes(&connection->output));
+        buffer_clear(&connection->output);
+        return err;
     }
     write = malloc(sizeof *write);
     if (write == NULL) {
@@ -338,16 +352,116 @@ static void on_connected(void *data, enum err result)
     }
     enter(connection);
     if (result != ERR_OK) {
-        snprintf(text, sizeof text, "%s: %s", connection->address, err_text(result));
+        snprintf(text, sizeof text, "%s: %s%s", connection->address, err_text(result),
+            api_connection_tunnel_failure(connection));
         fail(connection, result, text);
     } else {
         connection->phase = connection->is_asking ? ASKING : IDLE;
         connection->is_ready = connection->tls == NULL;
-        env_stream_read_start(connection->stream, on_read, connection);
+        if (connection->stream != NULL) {
+            env_stream_read_start(connection->stream, on_read, connection);
+        }
         look(connection);
     }
     leave(connection);
 }
+
+/* -- Through a tunnel -------------------------------------------------------------------------- */
+
+static void on_tunnel_begun(void *data, struct http_reply *reply, struct bytes text)
+{
+    (void)text;
+    if (reply->code == HTTP_SWITCHING_PROTOCOLS) {
+        on_connected(data, ERR_OK);
+    }
+}
+
+static void on_tunnel_progress(void *data, struct http_reply *reply, struct buffer *body)
+{
+    if (reply->code == HTTP_SWITCHING_PROTOCOLS) {
+        on_read(data, ERR_OK, buffer_bytes(body));
+        buffer_clear(body);
+    }
+}
+
+static void on_tunnel_taken(void *data)
+{
+    struct api_connection *connection = data;
+
+    if (connection->is_asking && connection->options.hooks->on_taken != NULL) {
+        connection->options.hooks->on_taken(connection->data);
+    }
+}
+
+/* A server that is itself a node reaches pods while their agent restarts, or is an older version.
+ */
+static enum err dial_directly(struct api_connection *connection, unsigned code, const char *why)
+{
+    char note[NOTE_MAX];
+
+    if (code != 0) {
+        (void)snprintf(
+            note, sizeof note, " (the node's agent refused a tunnel with status %u)", code);
+    } else {
+        (void)snprintf(note, sizeof note, " (no tunnel through the node's agent: %.600s)", why);
+    }
+    connection->tunnel_failure = strdup(note);
+    api_connection_destroy(&connection->tunnel);
+    return env_connect(connection->options.env, connection->address, on_connected, connection,
+        &connection->stream, NULL);
+}
+
+static void on_tunnel_ended(void *data, enum err result, const char *why, bool is_sent)
+{
+    struct api_connection *connection = data;
+    unsigned code = connection->tunnel->reply.code;
+    struct bytes body = buffer_rest(&connection->tunnel->body, 0, NOTE_MAX);
+    char text[TEXT_MAX];
+    enum err err;
+
+    (void)is_sent;
+    if (code == HTTP_SWITCHING_PROTOCOLS) {
+        on_read(connection, result == ERR_OK ? ERR_CLOSED : result, (struct bytes){0});
+    } else if (code == HTTP_BAD_GATEWAY && body.size > 0) {
+        (void)snprintf(text, sizeof text, "%s: %.*s", connection->address, TEXT_OF(body));
+        enter(connection);
+        fail(connection, ERR_CONNECTION, text);
+        leave(connection);
+    } else if ((err = dial_directly(connection, code, why)) != ERR_OK) {
+        on_connected(connection, err);
+    }
+}
+
+static enum err open_tunnel(
+    struct api_connection *connection, const struct api_tunnel *tunnel, struct error *error)
+{
+    static const struct api_connection_hooks hooks = {.on_begun = on_tunnel_begun,
+        .on_progress = on_tunnel_progress,
+        .on_taken = on_tunnel_taken,
+        .on_ended = on_tunnel_ended};
+    const struct bytes head[] = {bytes_of_string("GET "), bytes_of_string(tunnel->target),
+        bytes_of_string(" HTTP/1.1\r\nHost: "), bytes_of_string(tunnel->address),
+        bytes_of_string("\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")};
+    struct api_connection_options options = {.env = connection->options.env,
+        .tls = tunnel->tls,
+        .address = tunnel->address,
+        .hooks = &hooks};
+    enum err err;
+
+    options.server_name = connection->tunnel_name = strdup(tunnel->server_name);
+    if (options.server_name == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    err = api_connection_create(&options, &connection->tunnel, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    connection->tunnel->pending.size_max = connection->output.size_max;
+    return api_connection_ask(
+        connection->tunnel, head, sizeof head / sizeof head[0], false, connection);
+}
+
+/* -- The interface ----------------------------------------------------------------------------- */
 
 enum err api_connection_create(const struct api_connection_options *options,
     struct api_connection **out_connection, struct error *error)
@@ -369,7 +483,9 @@ enum err api_connection_create(const struct api_connection_options *options,
         err = tls_session_create(
             options->tls, false, env_wall_ms(options->env), &connection->output, &connection->tls);
     }
-    if (err == ERR_OK) {
+    if (err == ERR_OK && options->tunnel.address != NULL) {
+        err = open_tunnel(connection, &options->tunnel, error);
+    } else if (err == ERR_OK) {
         err = env_connect(options->env, connection->address, on_connected, connection,
             &connection->stream, error);
     }
@@ -444,12 +560,17 @@ void api_connection_finish(struct api_connection *connection)
 size_t api_connection_unsent(const struct api_connection *connection)
 {
     return connection->pending.size + connection->output.size +
-           env_stream_queued(connection->stream);
+           (connection->tunnel != NULL      ? api_connection_unsent(connection->tunnel)
+               : connection->stream != NULL ? env_stream_queued(connection->stream)
+                                            : 0);
 }
 
 void api_connection_pause(struct api_connection *connection)
 {
-    if (!connection->is_paused && connection->phase != BROKEN && connection->phase != CONNECTING) {
+    if (connection->tunnel != NULL) {
+        api_connection_pause(connection->tunnel);
+    } else if (!connection->is_paused && connection->phase != BROKEN &&
+               connection->phase != CONNECTING) {
         connection->is_paused = true;
         env_stream_read_stop(connection->stream);
     }
@@ -457,7 +578,9 @@ void api_connection_pause(struct api_connection *connection)
 
 void api_connection_go_on(struct api_connection *connection)
 {
-    if (connection->is_paused && connection->phase != BROKEN) {
+    if (connection->tunnel != NULL) {
+        api_connection_go_on(connection->tunnel);
+    } else if (connection->is_paused && connection->phase != BROKEN) {
         connection->is_paused = false;
         env_stream_read_start(connection->stream, on_read, connection);
     }
@@ -466,6 +589,11 @@ void api_connection_go_on(struct api_connection *connection)
 bool api_connection_is_ready(const struct api_connection *connection)
 {
     return connection->is_ready;
+}
+
+const char *api_connection_tunnel_failure(const struct api_connection *connection)
+{
+    return connection->tunnel_failure == NULL ? "" : connection->tunnel_failure;
 }
 
 struct http_reply *api_connection_reply(struct api_connection *connection)

@@ -36,12 +36,22 @@ struct api_connection_hooks {
     void (*on_ended)(void *data, enum err result, const char *text, bool is_sent);
 };
 
+/* A node's agent, which connects to a pod in our place. TLS to the pod runs inside the tunnel. If
+ * the agent is unreachable or does not know the request, the pod's address is dialled directly. */
+struct api_tunnel {
+    const char *address; /* Of the agent; NULL: there is no tunnel. */
+    struct tls_context *tls;
+    const char *server_name;
+    const char *target; /* "/tunnel/NAMESPACE/POD?ip=IP&port=PORT". */
+};
+
 struct api_connection_options {
     struct env *env;
     struct tls_context *tls; /* NULL: without TLS, for tests and simulations. */
     const char *server_name; /* Common name that the server's certificate must have; NULL: any. */
     const char *address;     /* "host:port". */
     const struct api_connection_hooks *hooks;
+    struct api_tunnel tunnel; /* Its texts are copied. */
 };
 
 /* Begin to connect. ERR_INVALID, ERR_NO_MEMORY. */
@@ -80,6 +90,9 @@ void api_connection_go_on(struct api_connection *connection);
 
 /* Whether the server is reached and is who it should be. */
 bool api_connection_is_ready(const struct api_connection *connection);
+
+/* Why the tunnel was given up for a direct connection, as text to append to an error; else "". */
+const char *api_connection_tunnel_failure(const struct api_connection *connection);
 
 /* The reply and the body of the request that is under way or has just ended. */
 struct http_reply *api_connection_reply(struct api_connection *connection);

@@ -118,8 +118,10 @@ static enum err write_step(
                              : writing_change(writing, &change, &exchange->doc);
 }
 
-static bool take_step(
-    struct exchange *exchange, struct writing *writing, const struct rollback_step *step)
+/* Once a step waits for a webhook, the others only open their calls: they may fail for lack of it.
+ */
+static bool take_step(struct exchange *exchange, struct writing *writing,
+    const struct rollback_step *step, bool *is_pending)
 {
     bool can_grant = step->verb == ROLLBACK_RESTORE || step->verb == ROLLBACK_UNDELETE;
     const struct doc *old = step->now != NULL ? &step->old : NULL;
@@ -141,6 +143,11 @@ static bool take_step(
         exchange_rollback_fail(exchange, err);
         return false;
     }
+    *is_pending = *is_pending || err == ERR_PENDING;
+    if (*is_pending) {
+        writing->issues.count = 0;
+        return true;
+    }
     if (err != ERR_OK) {
         exchange_fail_writing(exchange, writing, err, step->key.name);
         return false;
@@ -152,6 +159,8 @@ static bool take_step(
 bool exchange_rollback_write_steps(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct route route = exchange->route;
+    bool is_pending = false;
 
     /* New addresses and ports are allocated last, so that they take none that a step asks for. */
     for (int pass = 0; pass < 2; pass++) {
@@ -159,12 +168,16 @@ bool exchange_rollback_write_steps(struct exchange *exchange)
             const struct rollback_step *step = &rollback->plan.steps[i];
 
             if (step->verb != ROLLBACK_REFUSE && step->allocates == (pass == 1) &&
-                !take_step(exchange, &rollback->writing, step)) {
+                !take_step(exchange, &rollback->writing, step, &is_pending)) {
                 return false;
             }
         }
     }
-    return true;
+    if (is_pending) {
+        exchange->route = route;
+        exchange_call_webhooks(exchange);
+    }
+    return !is_pending;
 }
 
 bool exchange_rollback_encode(struct exchange *exchange)

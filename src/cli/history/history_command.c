@@ -265,10 +265,13 @@ struct bytes history_command_name(struct history_writing *writing, const struct 
 void history_command_add_who(struct history_writing *writing, const struct doc *who)
 {
     const struct doc *because = doc_get(who, bytes_of_string("because"));
+    const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
     struct bytes reactor = tree_text(who, "reactor");
 
     text_table_add(&writing->table, reactor.size > 0 ? reactor : tree_text(who, "user"));
-    if (tree_int(because, "revision") != 0) {
+    if (tree_text(who, rule).size > 0) {
+        text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));
+    } else if (tree_int(because, "revision") != 0) {
         text_table_format(
             &writing->table, "because of %lld", (long long)tree_int(because, "revision"));
     } else {

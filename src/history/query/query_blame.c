@@ -3,11 +3,13 @@
 
 #include "base/auto.h"
 #include "schema/field_merge.h"
+#include "schema/patch_json.h"
 #include "schema/places.h"
 #include "state/object_doc.h"
 #include "state/registry/registry.h"
+#include "writer/webhook/webhook_record.h"
 
-enum { SCRATCH_MAX = 256 << 20, FLAGS = DIFF_LEAVES | DIFF_STATUS };
+enum { SCRATCH_MAX = 256 << 20, MUTATIONS_MAX = 1024, FLAGS = DIFF_LEAVES | DIFF_STATUS };
 
 struct blaming {
     const struct history_query *history_query;
@@ -59,6 +61,91 @@ static enum err open_fields(struct blaming *blaming, struct object *object)
     return ERR_OK;
 }
 
+/* -- Webhooks and policies -----------------------------------------------------------------------
+ */
+
+/* What the entry records that admission changed in this object, last first. */
+static uint32_t read_mutations(const struct past_change *change, struct arena *arena,
+    struct webhook_record_change **out_mutations)
+{
+    struct webhook_record_change *mutations =
+        arena_alloc_array(arena, MUTATIONS_MAX, sizeof *mutations);
+    const struct webhook_record_change *mutation;
+    struct webhook_record_reader reader;
+    uint32_t count = 0;
+
+    webhook_record_reader_init(&reader, change->origin->admitted);
+    while (mutations != NULL && count < MUTATIONS_MAX &&
+           (mutation = webhook_record_next(&reader)) != NULL) {
+        if (bytes_are_equal(mutation->key, change->key)) {
+            mutations[MUTATIONS_MAX - ++count] = *mutation;
+        }
+    }
+    *out_mutations = count == 0 ? NULL : mutations + MUTATIONS_MAX - count;
+    return count;
+}
+
+/* Remove what is at the JSON pointer `path`; false if there is nothing. */
+static bool remove_path(
+    struct tree *tree, const struct doc *object, struct bytes path, struct doc *out_rest)
+{
+    struct doc operation = doc_object(), patch = doc_array();
+
+    tree_set(tree, &operation, "op", doc_text("remove"));
+    tree_set(tree, &operation, "path", doc_string(path));
+    tree_append(tree, &patch, operation);
+    return tree->err == ERR_OK && patch_json(object, &patch, tree->arena, out_rest, NULL) == ERR_OK;
+}
+
+/* Of the fields that `change` has set, take those that a webhook or policy did. Its paths are
+ * removed from the object, last first so that list indices are those of their time: the fields that
+ * go with a path are the ones it set. */
+static void take_mutated(struct blaming *blaming, const struct past_change *change,
+    const struct diff *changed, struct tree *scratch)
+{
+    struct places paths = places_make(scratch, changed->count);
+    struct webhook_record_change *mutations;
+    uint32_t count = read_mutations(change, scratch->arena, &mutations);
+    const struct schema_kind *kind = NULL;
+    struct object_key key;
+    struct doc object, rest;
+
+    if (count > 0 && object_key_decode(change->key, &key) == ERR_OK) {
+        kind = registry_kind_of(blaming->history_query->types, &key);
+    }
+    if (kind == NULL || object_doc_of(change->after, kind, OBJECT_DOC_AS_WRITTEN, scratch->arena,
+                            &object) != ERR_OK) {
+        return;
+    }
+    for (uint32_t i = 0; i < changed->count; i++) {
+        places_add(&paths, changed->fields[i].path, i);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct diff removed = {0};
+        struct doc who = doc_null();
+
+        if (remove_path(scratch, &object, mutations[i].path, &rest)) {
+            diff_find(scratch, kind, &object, &rest, FLAGS, &removed);
+            object = rest;
+        }
+        for (uint32_t j = 0; j < removed.count; j++) {
+            const struct diff_field *field = field_at(blaming, removed.fields[j].path);
+
+            if (field == NULL || places_first(&paths, field->path) == PLACES_NONE) {
+                continue;
+            }
+            if (who.type == DOC_NULL) {
+                who = query_who(blaming->history_query, blaming->tree, change);
+                tree_set(blaming->tree, &who, mutations[i].is_webhook ? "webhook" : "policy",
+                    tree_copy_text(blaming->tree, mutations[i].by));
+            }
+            take(blaming, field, who);
+        }
+    }
+}
+
+/* -- Changes ----------------------------------------------------------------------------------- */
+
 /* Of the fields that differ, this version has set those that are still open. */
 static enum err take_changed(struct blaming *blaming, const struct past_change *change)
 {
@@ -73,6 +160,9 @@ static enum err take_changed(struct blaming *blaming, const struct past_change *
         blaming->history_query, &scratch, change->before, change->after, FLAGS, &diff);
     if (err != ERR_OK || scratch.err != ERR_OK) {
         return err != ERR_OK ? err : scratch.err;
+    }
+    if (change->origin != NULL && change->origin->admitted.size > 0) {
+        take_mutated(blaming, change, &diff, &scratch);
     }
     for (uint32_t i = 0; i < diff.count; i++) {
         const struct diff_field *field = field_at(blaming, diff.fields[i].path);

@@ -5,6 +5,7 @@
  *
  *   {"object": {...}, "items": [{"path": "spec.replicas", "value": 2, "who": {...}}]}
  *
+ * If an admission webhook or policy set the field, "who" also has "webhook" or "policy": its name.
  * For a field that was set before the oldest retained entry, "who" has "before" (that entry's
  * revision), and "user" and "time" from managedFields. A deleted object is shown as it last was,
  * and "deleted" says who deleted it.

@@ -18,6 +18,7 @@
 #include "state/command.h"
 #include "state/image.h"
 #include "state/origin.h"
+#include "writer/webhook/webhook_record.h"
 
 enum {
     WORK_MAX = 256 << 20,
@@ -72,6 +73,8 @@ struct running {
     /* The last reconcile run. Each of its commands is a separate entry. */
     const struct reactor *tried;
     uint8_t seed[ORIGIN_SEED_SIZE];
+    uint64_t seen;
+    bool lacks_result; /* A command needed a webhook result that the log does not have. */
     struct made made[REACTOR_DECISIONS_MAX + 1];
     uint32_t made_count;
     struct buffer bodies;
@@ -190,6 +193,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
     struct running *running = data;
     struct made *made = &running->made[running->made_count++];
 
+    running->lacks_result = running->lacks_result || result == ERR_PENDING;
     *made = (struct made){.place = place, .result = result, .at = running->bodies.size};
     if (result == ERR_OK && body->size > ENTRY_SALT_SIZE) {
         made->size = body->size - ENTRY_SALT_SIZE;
@@ -227,9 +231,36 @@ static struct bytes about(const struct waiting *waiting, struct object_key_bytes
     return bytes_of(NULL, 0);
 }
 
+static bool is_same_run(const struct origin_look *look, const uint8_t *seed, uint64_t seen)
+{
+    return look->seen == seen && memcmp(look->seed, seed, sizeof look->seed) == 0;
+}
+
+/* The webhook results of an entry. Separate decisions of one run each have their own: those of the
+ * entries that follow are added, so that one replay serves them all. */
+static enum err restore_results(
+    const struct running *running, const struct waiting *waiting, struct webhook_cache *cache)
+{
+    const struct origin_look *look = &waiting->origin.look;
+    enum err err = webhook_record_restore(waiting->origin.admitted, cache);
+    struct list *link = waiting->link.next;
+
+    for (unsigned i = 0; look->place != 0 && cache->calls.count > 0 && i < NEAR &&
+                         link != &running->waiting && err == ERR_OK;
+         i++, link = link->next) {
+        const struct origin *origin = &LIST_ITEM(link, struct waiting, link)->origin;
+
+        if (origin->has_look && is_same_run(&origin->look, look->seed, look->seen)) {
+            err = webhook_record_restore(origin->admitted, cache);
+        }
+    }
+    return err == ERR_MALFORMED ? ERR_CORRUPT : err;
+}
+
 static enum err try_again(
     struct running *running, const struct reactor *reactor, const struct waiting *waiting)
 {
+    AUTO(webhook_cache_deinit) struct webhook_cache cache = {0};
     const struct origin_look *look = &waiting->origin.look;
     struct object_key_bytes key;
     void *memory = NULL;
@@ -244,11 +275,17 @@ static enum err try_again(
         .seed = look->seed,
         .reaction = running->reaction,
         .is_over_quota = look->trigger == ORIGIN_QUOTA,
+        .webhook_cache = &cache,
         .on_decided = on_decided,
         .on_command = on_command,
         .data = running};
-    enum err err;
+    enum err err = restore_results(running, waiting, &cache);
 
+    if (err != ERR_OK) {
+        return err;
+    }
+    running->lacks_result = false;
+    running->seen = look->seen;
     arena_reset(&running->arena);
     running->made_count = 0;
     buffer_clear(&running->bodies);
@@ -280,8 +317,11 @@ static enum err tell_difference(struct running *running, const struct waiting *w
     struct bytes text;
     enum err err;
 
-    text = text_format(&running->arena, "%s %u, based on entry %llu, decides ", reactor->name,
-        reactor->version, (unsigned long long)waiting->origin.look.seen);
+    text = text_format(&running->arena, "%s %u, based on entry %llu, %sdecides ", reactor->name,
+        reactor->version, (unsigned long long)waiting->origin.look.seen,
+        running->lacks_result && decided.size == 0
+            ? "needs a webhook result that the entry does not record, and "
+            : "");
     buffer_init(out, TEXT_MAX);
     err = buffer_append(out, text.base, text.size);
     return err == ERR_OK ? decision_check_difference_write(waiting->sight->view, decided,
@@ -320,7 +360,9 @@ static enum err compare(
     struct bytes decided;
     enum err err = ERR_OK;
 
-    if (running->tried != reactor || memcmp(running->seed, look->seed, sizeof look->seed) != 0) {
+    if (running->tried != reactor || !is_same_run(look, running->seed, running->seen) ||
+        (waiting->origin.admitted.size > 0 &&
+            (look->place == 0 || made_at(running, look->place).size == 0))) {
         err = try_again(running, reactor, waiting);
     }
     if (err != ERR_OK) {

@@ -16,6 +16,7 @@
 #include "writer/custom/crd_status.h"
 #include "writer/custom/custom_writing.h"
 #include "writer/metadata.h"
+#include "writer/webhook/webhook.h"
 
 static bool is_same(const struct admission *admission, const char *path)
 {
@@ -131,6 +132,12 @@ static enum err judge_claim_change(const struct admission *admission)
         return ERR_FORBIDDEN;
     }
     return err == ERR_OK ? judge_claim(admission) : err;
+}
+
+static enum err check_webhooks(const struct admission *admission)
+{
+    webhook_check_conditions(admission->object, &admission->writing->issues);
+    return ERR_OK;
 }
 
 /* What Kubernetes gives to every new namespace. */
@@ -257,6 +264,7 @@ static const struct rule {
     {KIND_MUTATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
     {KIND_MUTATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,
         admission_policy_check_binding, NULL, true},
+    {KIND_MUTATING_WEBHOOK_CONFIGURATION, check_webhooks, check_webhooks, NULL, false},
     {KIND_NAMESPACE, admit_namespace, NULL, NULL, false},
     {KIND_PERSISTENT_VOLUME, admission_volume, admission_volume_change, NULL, false},
     {KIND_PERSISTENT_VOLUME_CLAIM, NULL, NULL, judge_claim_change, true},
@@ -266,6 +274,7 @@ static const struct rule {
     {KIND_VALIDATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
     {KIND_VALIDATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,
         admission_policy_check_binding, NULL, true},
+    {KIND_VALIDATING_WEBHOOK_CONFIGURATION, check_webhooks, check_webhooks, NULL, false},
     {KIND_VOLUME_ATTRIBUTES_CLASS, admission_volume_class, NULL, NULL, false},
 };
 

@@ -33,7 +33,12 @@ export const actor = (who) => who.reactor ?? who.user ?? "";
 // The same for a narrow column, where all accounts would begin alike: the name, then its namespace.
 export function actorCell(who) {
   const [, namespace, name] = ACCOUNT.exec(actor(who)) ?? [];
+  const rule = who.webhook ?? who.policy;
 
+  if (rule) {
+    return h("span", { class: "who", title: `in a write by ${actor(who)}` }, rule,
+      h("span", { class: "quiet" }, who.webhook ? " webhook" : " policy"));
+  }
   return h("span", { class: "who", title: actor(who) }, name ?? actor(who),
     namespace && h("span", { class: "quiet" }, ` ${namespace}`));
 }

@@ -3,6 +3,7 @@
 
 #include "state/level.h"
 #include "writer/admission/policy/admission_policy.h"
+#include "writer/webhook/webhook.h"
 
 bool admission_chain_has_rules(const struct view *view)
 {
@@ -47,6 +48,9 @@ static enum err mutate_round(struct admission_chain *chain)
 {
     enum err err = admission_policy_mutate(chain);
 
+    if (err == ERR_OK) {
+        err = webhook_mutate(chain);
+    }
     return conclude(chain, err);
 }
 
@@ -95,5 +99,8 @@ enum err admission_chain_validate(struct admission_chain *chain)
         mutation->name = chain->request.name;
     }
     err = admission_policy_validate(chain);
+    if (err == ERR_OK) {
+        err = webhook_validate(chain);
+    }
     return conclude(chain, err);
 }

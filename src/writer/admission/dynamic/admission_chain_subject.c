@@ -11,6 +11,7 @@
 #include "schema/schema_default.h"
 #include "state/object_doc.h"
 #include "writer/admission/dynamic/admission_paths.h"
+#include "writer/webhook/webhook_conversion.h"
 
 /* -- Objects ----------------------------------------------------------------------------------- */
 
@@ -22,6 +23,9 @@ static enum err convert(struct admission_chain *chain, const struct schema_kind 
     struct doc stored;
     enum err err;
 
+    if (from != to && webhook_conversion_is_used(chain->writing, from)) {
+        return webhook_conversion_apply(chain->writing, from, to, object);
+    }
     if (from == to || from->custom != NULL) {
         return ERR_OK;
     }

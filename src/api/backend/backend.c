@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/backend/backend.h"
+
+#include "base/ip.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/syntax.h"
+#include "schema/tree.h"
+#include "state/object_doc.h"
+
+enum { CAPACITY_MIN = 4 };
+
+/* A null document if there is no such object. */
+static enum err read_object(const struct view *view, enum builtin builtin, struct object_key key,
+    struct arena *arena, struct doc *out_doc)
+{
+    const struct schema_kind *kind = builtin_kind(builtin);
+    const struct object *object;
+
+    key.resource = bytes_of_string(kind->plural);
+    object = view_get(view, &key);
+    *out_doc = doc_null();
+    return object == NULL ? ERR_OK : object_doc_of(object, kind, 0, arena, out_doc);
+}
+
+/* -- Services ---------------------------------------------------------------------------------- */
+
+struct search {
+    struct arena *arena;
+    struct bytes port_name; /* As endpoints name the wanted port. */
+    struct backend_list list;
+    uint32_t capacity;
+};
+
+static bool find_port_name(const struct doc *service, struct bytes wanted, struct bytes *out_name)
+{
+    const struct doc *ports = tree_at(service, "spec.ports");
+    uint64_t number = 0;
+    bool is_number = text_read_uint(wanted, &number);
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        const struct doc *port = &ports->elements[i];
+        struct bytes name = tree_text(port, "name");
+
+        if (is_number ? tree_int(port, "port") == (int64_t)number
+                      : bytes_are_equal(name, wanted) || (wanted.size == 0 && ports->count == 1)) {
+            *out_name = name;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The wanted port of an Endpoints subset or an EndpointSlice; 0 if it has none. */
+static int64_t port_of(const struct search *search, const struct doc *group)
+{
+    const struct doc *ports = tree_at(group, "ports");
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        if (bytes_are_equal(tree_text(&ports->elements[i], "name"), search->port_name)) {
+            return tree_int(&ports->elements[i], "port");
+        }
+    }
+    return 0;
+}
+
+/* `endpoint` may have a nodeName and a targetRef. */
+static enum err add_backend(
+    struct search *search, struct bytes host, int64_t port, const struct doc *endpoint)
+{
+    const struct doc *target = tree_at(endpoint, "targetRef");
+    struct backend_list *list = &search->list;
+    struct backend backend = {.host = host, .port = port};
+
+    if (text_is(tree_text(target, "kind"), "Pod")) {
+        backend.node = tree_text(endpoint, "nodeName");
+        backend.namespace = tree_text(target, "namespace");
+        backend.pod = tree_text(target, "name");
+    }
+    if (list->count == search->capacity) {
+        uint32_t capacity = list->count == 0 ? CAPACITY_MIN : 2 * list->count;
+        struct backend *grown = arena_alloc_array(search->arena, capacity, sizeof *grown);
+
+        if (grown == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        if (list->count > 0) {
+            memcpy(grown, list->items, list->count * sizeof *grown);
+        }
+        list->items = grown;
+        search->capacity = capacity;
+    }
+    list->items[list->count++] = backend;
+    return ERR_OK;
+}
+
+static enum err add_endpoints(struct search *search, const struct doc *endpoints)
+{
+    const struct doc *subsets = tree_at(endpoints, "subsets");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < tree_count(subsets); i++) {
+        const struct doc *addresses = tree_at(&subsets->elements[i], "addresses");
+        int64_t port = port_of(search, &subsets->elements[i]);
+
+        for (uint32_t j = 0; port != 0 && j < tree_count(addresses) && err == ERR_OK; j++) {
+            const struct doc *address = &addresses->elements[j];
+
+            err = add_backend(search, tree_text(address, "ip"), port, address);
+        }
+    }
+    return err;
+}
+
+static enum err add_slice(struct search *search, const struct doc *slice)
+{
+    const struct doc *endpoints = tree_at(slice, "endpoints");
+    int64_t port = port_of(search, slice);
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; port != 0 && i < tree_count(endpoints) && err == ERR_OK; i++) {
+        const struct doc *endpoint = &endpoints->elements[i];
+        const struct doc *ready = tree_at(endpoint, "conditions.ready");
+        const struct doc *address = tree_at(endpoint, "addresses.0");
+
+        if (address != NULL && (ready == NULL || ready->boolean)) {
+            err = add_backend(search, doc_bytes(address), port, endpoint);
+        }
+    }
+    return err;
+}
+
+/* A Service without a selector may have EndpointSlices and no Endpoints. */
+static enum err add_slices(
+    struct search *search, const struct view *view, const struct backend_service *service)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_ENDPOINT_SLICE);
+    struct object_key_range range;
+    const struct object *object;
+    struct view_list list;
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->group), bytes_of_string(kind->plural), service->namespace, &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, (struct bytes){0}, 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct arena_mark mark = arena_mark(search->arena);
+        struct doc slice = doc_null();
+
+        err = object_doc_of(object, kind, 0, search->arena, &slice);
+        if (err == ERR_OK &&
+            bytes_are_equal(service->name,
+                tree_text(tree_at(&slice, "metadata.labels"), "kubernetes.io/service-name"))) {
+            err = add_slice(search, &slice);
+        } else {
+            arena_release(search->arena, mark);
+        }
+    }
+    return err;
+}
+
+static enum err search_service(struct search *search, const struct view *view,
+    const struct backend_service *service, const struct doc *doc)
+{
+    const struct object_key key = {.namespace = service->namespace, .name = service->name};
+    const struct doc *spec = tree_at(doc, "spec");
+    struct doc endpoints;
+    uint64_t port;
+    enum err err;
+
+    if (text_is(tree_text(spec, "type"), "ExternalName") && text_read_uint(service->port, &port)) {
+        search->list.is_external_name = true;
+        return add_backend(search, tree_text(spec, "externalName"), (int64_t)port, NULL);
+    }
+    if (!find_port_name(doc, service->port, &search->port_name)) {
+        return ERR_INVALID;
+    }
+    err = read_object(view, KIND_ENDPOINTS, key, search->arena, &endpoints);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return endpoints.type == DOC_NULL ? add_slices(search, view, service)
+                                      : add_endpoints(search, &endpoints);
+}
+
+enum err backend_find(const struct view *view, const struct backend_service *service,
+    struct arena *arena, struct backend_list *out_list, struct error *error)
+{
+    const struct object_key key = {.namespace = service->namespace, .name = service->name};
+    struct search search = {.arena = arena};
+    struct doc doc;
+    enum err err = read_object(view, KIND_SERVICE, key, arena, &doc);
+
+    if (err == ERR_OK && doc.type == DOC_NULL) {
+        return error_set(error, ERR_NOT_FOUND, "service \"%.*s\" not found", TEXT_OF(key.name));
+    }
+    if (err == ERR_OK) {
+        err = search_service(&search, view, service, &doc);
+    }
+    if (err == ERR_INVALID) {
+        return error_set(error, err, "no service port \"%.*s\" found for service \"%.*s\"",
+            TEXT_OF(service->port), TEXT_OF(key.name));
+    }
+    if (err != ERR_OK) {
+        return error_set(
+            error, err, "cannot read service \"%.*s\": %s", TEXT_OF(key.name), err_text(err));
+    }
+    if (search.list.count == 0) {
+        return error_set(error, ERR_UNAVAILABLE, "no endpoints available for service \"%.*s\"",
+            TEXT_OF(key.name));
+    }
+    *out_list = search.list;
+    return ERR_OK;
+}
+
+/* -- Addresses --------------------------------------------------------------------------------- */
+
+const char *backend_address(struct arena *arena, struct bytes host, int64_t port)
+{
+    bool needs_brackets = host.size > 0 && memchr(host.base, ':', host.size) != NULL;
+    struct bytes text = text_format(arena, "%s%.*s%s:%lld", needs_brackets ? "[" : "",
+        TEXT_OF(host), needs_brackets ? "]" : "", (long long)port);
+
+    return text.size == 0 ? "" : (const char *)text.base;
+}
+
+bool backend_is_allowed(struct bytes host)
+{
+    static const char *const refused[] = {"0.0.0.0/32", "127.0.0.0/8", "169.254.0.0/16",
+        "224.0.0.0/4", "255.255.255.255/32", "::/127", "fe80::/10", "ff00::/8"};
+    static const uint8_t v4_mapped[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, UINT8_MAX, UINT8_MAX};
+    struct ip_network network;
+    struct ip ip;
+
+    if (!ip_read(host, &ip) || memcmp(ip.bytes, v4_mapped, sizeof v4_mapped) == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        if (ip_network_read(bytes_of_string(refused[i]), &network) &&
+            ip_network_contains(&network, &ip)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- Nodes ------------------------------------------------------------------------------------- */
+
+static struct bytes internal_ip(const struct doc *node)
+{
+    const struct doc *addresses = tree_at(node, "status.addresses");
+
+    for (uint32_t i = 0; i < tree_count(addresses); i++) {
+        if (text_is(tree_text(&addresses->elements[i], "type"), "InternalIP")) {
+            return tree_text(&addresses->elements[i], "address");
+        }
+    }
+    return (struct bytes){0};
+}
+
+enum err backend_find_agent(const struct view *view, struct bytes node, struct arena *arena,
+    const char **out_address, const char **out_name)
+{
+    struct bytes name = text_format(arena, "system:node:%.*s", TEXT_OF(node));
+    struct doc doc;
+    int64_t port;
+    enum err err = read_object(view, KIND_NODE, (struct object_key){.name = node}, arena, &doc);
+
+    if (err != ERR_OK || name.size == 0) {
+        return err != ERR_OK ? err : ERR_NO_MEMORY; /* Without a name any agent would pass. */
+    }
+    if (doc.type == DOC_NULL) {
+        return ERR_NOT_FOUND;
+    }
+    port = tree_int(tree_at(&doc, "status.daemonEndpoints.kubeletEndpoint"), "Port");
+    if (internal_ip(&doc).size == 0 || port <= 0 || port > UINT16_MAX) {
+        return ERR_UNAVAILABLE;
+    }
+    *out_address = backend_address(arena, internal_ip(&doc), port);
+    *out_name = (const char *)name.base;
+    return ERR_OK;
+}
+
+struct api_tunnel backend_tunnel(const struct view *view, const struct backend *backend,
+    struct tls_context *node_tls, struct arena *arena)
+{
+    struct api_tunnel tunnel = {.tls = node_tls};
+    struct ip ip;
+
+    /* A targetRef is not validated, and these texts go into a request line. */
+    if (backend->node.size == 0 || !ip_read(backend->host, &ip) ||
+        !syntax_is_right(SCHEMA_FORMAT_dns_label, backend->namespace) ||
+        !syntax_is_right(SCHEMA_FORMAT_dns_subdomain, backend->pod)) {
+        return (struct api_tunnel){0};
+    }
+    tunnel.target = (const char *)text_format(arena, "/tunnel/%.*s/%.*s?ip=%.*s&port=%lld",
+        TEXT_OF(backend->namespace), TEXT_OF(backend->pod), TEXT_OF(backend->host),
+        (long long)backend->port)
+                        .base;
+    if (tunnel.target == NULL || backend_find_agent(view, backend->node, arena, &tunnel.address,
+                                     &tunnel.server_name) != ERR_OK) {
+        return (struct api_tunnel){0};
+    }
+    return tunnel;
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Where the API server reaches a pod, a Service or a node's agent, according to a view.
+ *
+ * Owner    results belong to the arena.
+ * Thread   any: pure functions.
+ */
+#ifndef API_BACKEND_BACKEND_H
+#define API_BACKEND_BACKEND_H
+
+#include "api/client/api_connection.h"
+#include "base/arena.h"
+#include "state/view.h"
+
+struct backend {
+    struct bytes host; /* An IP address, or the DNS name of an ExternalName Service. */
+    int64_t port;
+    struct bytes node, namespace, pod; /* Empty unless the address is that of a pod on a node. */
+};
+
+struct backend_list {
+    struct backend *items;
+    uint32_t count; /* Never 0. */
+    bool is_external_name;
+};
+
+struct backend_service {
+    struct bytes namespace, name;
+    struct bytes port; /* A name or number; may be empty if the Service has only one. */
+};
+
+/* The ready endpoints of a Service's port. ERR_NOT_FOUND: there is no such Service. ERR_INVALID: it
+ * has no such port. ERR_UNAVAILABLE: no endpoint is ready. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT.
+ */
+MUST_USE enum err backend_find(const struct view *view, const struct backend_service *service,
+    struct arena *arena, struct backend_list *out_list, struct error *error);
+
+/* "host:port", with brackets around an IPv6 address; "" without memory. */
+const char *backend_address(struct arena *arena, struct bytes host, int64_t port);
+
+/* Whether the server may connect to `host` on the word of a Pod or Endpoints object: loopback,
+ * link-local and multicast addresses would lead to the server itself, or to what only it reaches.
+ */
+bool backend_is_allowed(struct bytes host);
+
+/* The address of a node's agent, and the common name in its certificate. ERR_NOT_FOUND: there is no
+ * such node. ERR_UNAVAILABLE: it reports no address. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err backend_find_agent(const struct view *view, struct bytes node,
+    struct arena *arena, const char **out_address, const char **out_name);
+
+/* The tunnel to a backend; it has no address if the backend is to be dialled directly. */
+struct api_tunnel backend_tunnel(const struct view *view, const struct backend *backend,
+    struct tls_context *node_tls, struct arena *arena);
+
+#endif

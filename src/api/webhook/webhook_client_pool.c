@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/webhook/webhook_client_pool.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/check.h"
+#include "base/text.h"
+#include "schema/tree.h"
+#include "schema/webhook/webhook_config.h"
+
+enum {
+    MEMORY_MAX = 64 << 20,
+    RESOLVE_MS = 1000, /* For so long the endpoints of a Service are not read again. */
+    PROBE_MS = 3000,
+    UNUSED_MS = 600000,
+};
+
+static uint64_t now_of(const struct webhook_pool *pool)
+{
+    return env_now_ms(pool->options->env);
+}
+
+void webhook_pool_key(const struct webhook_target *target, uint8_t out_key[SHA256_SIZE])
+{
+    const struct doc *config = target->client_config, *service = tree_at(config, "service");
+    const struct bytes separator = bytes_of("", 1);
+    int64_t port = tree_int(service, "port");
+    const struct bytes parts[] = {bytes_of(&port, sizeof port), target->name, separator,
+        tree_text(config, "url"), separator, tree_text(service, "namespace"), separator,
+        tree_text(service, "name"), separator, tree_text(service, "path"), separator,
+        tree_text(config, "caBundle")};
+
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], out_key);
+}
+
+/* -- The clientConfig -------------------------------------------------------------------------- */
+
+static struct bytes copy_text(struct webhook_pool *pool, struct bytes text)
+{
+    return text_format(&pool->arena, "%.*s", TEXT_OF(text));
+}
+
+/* Spaces and non-ASCII bytes may stand in a URL, but not in a request line. */
+static struct bytes escape_path(struct webhook_pool *pool, struct bytes path)
+{
+    enum { ESCAPE_SIZE = 3 };
+    char *text = (char *)arena_alloc_text(&pool->arena, ESCAPE_SIZE * path.size + 1);
+    size_t size = 0;
+
+    if (text == NULL || path.size == 0) {
+        return bytes_of_string(text == NULL ? "" : "/");
+    }
+    for (size_t i = 0; i < path.size; i++) {
+        if (path.base[i] > ' ' && path.base[i] <= '~') {
+            text[size++] = (char)path.base[i];
+        } else {
+            size += (size_t)snprintf(text + size, ESCAPE_SIZE + 1, "%%%02X", path.base[i]);
+        }
+    }
+    return bytes_of(text, size);
+}
+
+/* Returns the name that the webhook's certificate must have; empty after a failure. */
+static struct bytes read_url(struct webhook_pool *pool, struct bytes text)
+{
+    struct backend *backend = arena_alloc(&pool->arena, sizeof *backend);
+    struct webhook_url url;
+
+    if (backend == NULL || webhook_url_split(text, &url) != NULL) {
+        return (struct bytes){0};
+    }
+    *backend = (struct backend){.host = copy_text(pool, url.host), .port = url.port};
+    pool->backends = (struct backend_list){.items = backend, .count = 1};
+    pool->authority = copy_text(pool, url.authority);
+    pool->path = escape_path(pool, url.path);
+    return backend->host;
+}
+
+static struct bytes read_service(struct webhook_pool *pool, const struct doc *service)
+{
+    struct backend_service *wanted = &pool->service;
+    struct bytes host;
+
+    wanted->namespace = copy_text(pool, tree_text(service, "namespace"));
+    wanted->name = copy_text(pool, tree_text(service, "name"));
+    wanted->port = text_format(&pool->arena, "%lld", (long long)tree_int(service, "port"));
+    host = text_format(
+        &pool->arena, "%.*s.%.*s.svc", TEXT_OF(wanted->name), TEXT_OF(wanted->namespace));
+    pool->authority = text_format(&pool->arena, "%.*s:%.*s", TEXT_OF(host), TEXT_OF(wanted->port));
+    pool->path = escape_path(pool, tree_text(service, "path"));
+    return host;
+}
+
+static void read_config(struct webhook_pool *pool, const struct doc *config)
+{
+    AUTO(buffer_deinit) struct buffer bundle = {.size_max = OBJECT_BODY_MAX};
+    const struct doc *service = tree_at(config, "service");
+    struct bytes host =
+        service != NULL ? read_service(pool, service) : read_url(pool, tree_text(config, "url"));
+    struct tls_options tls = {.host = (const char *)host.base,
+        .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
+        .allows_tls12 = true};
+
+    if (host.size == 0 || pool->authority.size == 0 || pool->path.size == 0 ||
+        base64_decode(tree_text(config, "caBundle"), &bundle) != ERR_OK) {
+        (void)error_set(&pool->error, ERR_INVALID, "cannot read the clientConfig");
+        return;
+    }
+    tls.authority = buffer_bytes(&bundle);
+    if (pool->options->node_tls != NULL &&
+        tls_context_create(&tls, &pool->tls, &pool->error) != ERR_OK) {
+        error_prefix(&pool->error, "unable to load root certificates");
+    }
+}
+
+struct webhook_pool *webhook_pool_create(const struct webhook_client_options *options,
+    const struct api_connection_hooks *hooks, const struct webhook_target *target)
+{
+    struct webhook_pool *pool = calloc(1, sizeof *pool);
+
+    if (pool == NULL) {
+        return NULL;
+    }
+    pool->options = options;
+    pool->hooks = hooks;
+    pool->used_ms = now_of(pool);
+    list_init(&pool->queue);
+    list_init(&pool->idle);
+    arena_init(&pool->arena, MEMORY_MAX);
+    arena_init(&pool->backends_arena, MEMORY_MAX);
+    webhook_pool_key(target, pool->key);
+    read_config(pool, target->client_config);
+    return pool;
+}
+
+/* -- Connections ------------------------------------------------------------------------------- */
+
+static void destroy_connection(struct webhook_pool *pool, struct pool_connection *connection)
+{
+    list_remove(&connection->link);
+    api_connection_destroy(&connection->connection);
+    free(connection);
+    pool->connections_count--;
+}
+
+/* Close the idle connections for which `is_obsolete` holds. */
+static void close_idle(struct webhook_pool *pool,
+    bool (*is_obsolete)(struct webhook_pool *pool, const struct pool_connection *connection))
+{
+    struct list *link = pool->idle.next;
+
+    while (link != &pool->idle) {
+        struct pool_connection *connection = LIST_ITEM(link, struct pool_connection, link);
+
+        link = link->next;
+        if (is_obsolete == NULL || is_obsolete(pool, connection)) {
+            destroy_connection(pool, connection);
+        }
+    }
+}
+
+void webhook_pool_destroy(struct webhook_pool *pool)
+{
+    close_idle(pool, NULL);
+    if (pool->probe != NULL) {
+        destroy_connection(pool, pool->probe);
+    }
+    CHECK(pool->connections_count == 0);
+    tls_context_destroy(&pool->tls);
+    arena_deinit(&pool->arena);
+    arena_deinit(&pool->backends_arena);
+    free(pool);
+}
+
+static bool has_left_service(struct webhook_pool *pool, const struct pool_connection *connection)
+{
+    struct arena_mark mark = arena_mark(&pool->backends_arena);
+    bool has_left = true;
+
+    for (uint32_t i = 0; i < pool->backends.count && has_left; i++) {
+        const struct backend *backend = &pool->backends.items[i];
+
+        has_left = strcmp(connection->address,
+                       backend_address(&pool->backends_arena, backend->host, backend->port)) != 0;
+    }
+    arena_release(&pool->backends_arena, mark);
+    return has_left;
+}
+
+static enum err resolve(struct webhook_pool *pool, struct error *error)
+{
+    if (pool->error.code != ERR_OK) {
+        return error_set(error, ERR_INVALID, "%s", pool->error.text);
+    }
+    if (pool->service.name.size == 0 ||
+        (pool->backends.count > 0 && now_of(pool) < pool->resolved_ms + RESOLVE_MS)) {
+        return ERR_OK;
+    }
+    pool->backends.count = 0;
+    pool->resolved_ms = now_of(pool);
+    arena_reset(&pool->backends_arena);
+    return backend_find(
+        *pool->options->view, &pool->service, &pool->backends_arena, &pool->backends, error);
+}
+
+/* To the next endpoint, round robin. */
+static enum err open_connection(
+    struct webhook_pool *pool, struct pool_connection **out_connection, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = MEMORY_MAX};
+    const struct webhook_client_options *client = pool->options;
+    const struct backend *backend =
+        &pool->backends.items[pool->next_backend++ % pool->backends.count];
+    const struct api_connection_options options = {.env = client->env,
+        .tls = pool->tls,
+        .address = backend_address(&arena, backend->host, backend->port),
+        .hooks = pool->hooks,
+        .tunnel = backend_tunnel(*client->view, backend, client->node_tls, &arena)};
+    struct pool_connection *connection;
+    enum err err;
+
+    if (client->node_tls != NULL && pool->service.name.size > 0 &&
+        !pool->backends.is_external_name && !backend_is_allowed(backend->host)) {
+        return error_set(error, ERR_FORBIDDEN, "%s: address not allowed", options.address);
+    }
+    connection = calloc(1, sizeof *connection);
+    if (connection == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    err = api_connection_create(&options, &connection->connection, error);
+    if (err != ERR_OK) {
+        free(connection);
+        return err;
+    }
+    list_init(&connection->link);
+    (void)snprintf(connection->address, sizeof connection->address, "%s", options.address);
+    connection->since_ms = now_of(pool);
+    pool->connections_count++;
+    *out_connection = connection;
+    return ERR_OK;
+}
+
+enum err webhook_pool_take(
+    struct webhook_pool *pool, struct pool_connection **out_connection, struct error *error)
+{
+    enum err err = resolve(pool, error);
+    struct list *link;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    while ((link = list_pop_front(&pool->idle)) != NULL) {
+        struct pool_connection *connection = LIST_ITEM(link, struct pool_connection, link);
+
+        if (api_connection_is_idle(connection->connection) && !has_left_service(pool, connection)) {
+            *out_connection = connection;
+            return ERR_OK;
+        }
+        destroy_connection(pool, connection);
+    }
+    if (pool->connections_count >= WEBHOOK_CLIENT_CONNECTIONS_MAX) {
+        return ERR_BUSY;
+    }
+    return open_connection(pool, out_connection, error);
+}
+
+void webhook_pool_keep(struct webhook_pool *pool, struct pool_connection *connection)
+{
+    pool->connect_failures = 0;
+    connection->is_reused = true;
+    connection->since_ms = now_of(pool);
+    list_push_front(&pool->idle, &connection->link);
+}
+
+void webhook_pool_close(
+    struct webhook_pool *pool, struct pool_connection *connection, bool has_failed)
+{
+    if (api_connection_is_ready(connection->connection)) {
+        pool->connect_failures = 0;
+    } else if (has_failed &&
+               now_of(pool) >= connection->since_ms + WEBHOOK_CLIENT_SLOW_CONNECT_MS) {
+        pool->connect_failures++;
+    }
+    destroy_connection(pool, connection);
+    if (has_failed) {
+        close_idle(pool, NULL); /* They may lead to the same dead peer. */
+        pool->backends.count = pool->service.name.size > 0 ? 0 : pool->backends.count;
+    }
+}
+
+bool webhook_pool_is_unreachable(const struct webhook_pool *pool)
+{
+    return pool->connect_failures >= WEBHOOK_CLIENT_CONNECT_FAILURES_MAX;
+}
+
+static void probe(struct webhook_pool *pool, uint64_t now_ms)
+{
+    struct pool_connection *connection = pool->probe;
+
+    if (connection != NULL && api_connection_is_ready(connection->connection)) {
+        pool->probe = NULL;
+        webhook_pool_keep(pool, connection);
+    } else if (connection != NULL && (api_connection_is_broken(connection->connection) ||
+                                         now_ms >= connection->since_ms + PROBE_MS)) {
+        pool->probe = NULL;
+        destroy_connection(pool, connection);
+    }
+    if (pool->probe == NULL && webhook_pool_is_unreachable(pool) && resolve(pool, NULL) == ERR_OK) {
+        (void)!open_connection(pool, &pool->probe, NULL); /* The next tick tries again. */
+    }
+}
+
+static bool has_expired(struct webhook_pool *pool, const struct pool_connection *connection)
+{
+    return api_connection_is_broken(connection->connection) ||
+           now_of(pool) >= connection->since_ms + WEBHOOK_CLIENT_IDLE_MS;
+}
+
+bool webhook_pool_tick(struct webhook_pool *pool, uint64_t now_ms)
+{
+    close_idle(pool, has_expired);
+    probe(pool, now_ms);
+    return now_ms < pool->used_ms + UNUSED_MS || !list_is_empty(&pool->queue) ||
+           pool->connections_count > (pool->probe != NULL ? 1 : 0);
+}

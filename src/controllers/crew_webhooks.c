@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A reconcile run that needs webhooks. Its input is frozen while the open calls are made, and then
+ * it runs again: with the same view, time and seed it makes the same requests, and finds their
+ * results. Other tasks go on meanwhile.
+ *
+ * If its command then conflicts, the next run takes the newest view but keeps the seed, the time
+ * and the results, so that only changed requests are sent again. Anything that may have taken
+ * effect ends that, because a seed must not name two objects.
+ */
+#include "controllers/crew_impl.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+
+enum { RESULTS_KEPT_MS = 60000 };
+
+static void destroy_run(struct frozen_run *run)
+{
+    webhook_cache_deinit(&run->cache);
+    view_release(&run->view);
+    buffer_deinit(&run->measured);
+    free(run);
+}
+
+void crew_thaw(struct task *task)
+{
+    if (task->frozen != NULL && !task->frozen->is_calling) {
+        destroy_run(task->frozen);
+    }
+    task->frozen = NULL;
+}
+
+struct frozen_run *crew_begin_run(struct task *task)
+{
+    struct crew *crew = task->station->crew;
+    struct frozen_run *run = task->frozen;
+
+    if (run != NULL && run->view == NULL &&
+        crew->ops->now(crew->data) >= run->first_ms + RESULTS_KEPT_MS) {
+        crew_thaw(task);
+    }
+    if (task->frozen == NULL) {
+        crew->run = (struct frozen_run){0};
+        return &crew->run;
+    }
+    task->frozen->is_pending = false;
+    return task->frozen;
+}
+
+/* Keep the input of the run that has just ended. */
+static enum err freeze(struct task *task, struct view *view)
+{
+    struct crew *crew = task->station->crew;
+    struct frozen_run *run = task->frozen;
+
+    if (run == NULL) {
+        run = task->frozen = malloc(sizeof *run);
+        if (run == NULL) {
+            webhook_cache_deinit(&crew->run.cache);
+            return ERR_NO_MEMORY;
+        }
+        *run = crew->run;
+        run->first_ms = crew->ops->now(crew->data);
+    }
+    if (run->view != NULL) {
+        return ERR_OK;
+    }
+    run->view = view_ref(view);
+    run->deadline_ms = crew->ops->now(crew->data) + WEBHOOK_DEADLINE_MS;
+    run->look = crew->look;
+    run->causes_count = task->causes_count;
+    memcpy(run->causes, task->causes, sizeof run->causes);
+    buffer_deinit(&run->measured);
+    buffer_init(&run->measured, crew->measured.size);
+    return crew->measured.size == 0
+               ? ERR_OK
+               : buffer_append(&run->measured, crew->measured.base, crew->measured.size);
+}
+
+static enum err call(struct task *task)
+{
+    struct crew *crew = task->station->crew;
+    struct frozen_run *run = task->frozen;
+    uint64_t now_ms = crew->ops->now(crew->data);
+    struct crew_proposal *proposal;
+    enum err err;
+
+    if (now_ms >= run->deadline_ms) {
+        return ERR_TIMEOUT;
+    }
+    if (crew->calls_size >= CREW_WEBHOOK_BYTES_MAX) {
+        return ERR_BUSY;
+    }
+    proposal = calloc(1, sizeof *proposal);
+    if (proposal == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *proposal = (struct crew_proposal){
+        .crew = crew, .station = task->station, .task = task, .run = run, .size = run->cache.size};
+    err = crew->ops->call_webhooks(crew->data, proposal, &run->cache, run->deadline_ms - now_ms);
+    if (err != ERR_OK) {
+        free(proposal);
+        return err;
+    }
+    list_push_back(&crew->flying, &proposal->link);
+    crew->calls_size += proposal->size;
+    run->is_calling = true;
+    task->flying++;
+    return ERR_OK;
+}
+
+enum err crew_end_run(struct task *task, struct frozen_run *run, struct view *view)
+{
+    enum err err;
+
+    if (!run->is_pending) {
+        if (task->frozen == NULL) {
+            webhook_cache_deinit(&run->cache);
+        }
+        return ERR_OK;
+    }
+    err = freeze(task, view);
+    if (err == ERR_OK) {
+        err = call(task);
+    }
+    if (err != ERR_OK) {
+        crew_thaw(task);
+    }
+    return err;
+}
+
+void crew_webhooks_called(struct crew_proposal *proposal)
+{
+    CHECK(proposal->run->is_calling);
+    proposal->crew->calls_size -= proposal->size;
+    proposal->run->is_calling = false;
+    if (proposal->station == NULL) {
+        destroy_run(proposal->run);
+    }
+}
+
+bool crew_settle_run(struct task *task)
+{
+    struct frozen_run *run = task->frozen;
+
+    if (run == NULL || run->is_pending) {
+        return run != NULL;
+    }
+    if (task->is_conflict && !run->may_have_effect) {
+        view_release(&run->view);
+        memset(run->is_handled, 0, sizeof run->is_handled);
+    } else {
+        crew_thaw(task);
+    }
+    return false;
+}

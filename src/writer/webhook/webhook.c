@@ -1,0 +1,505 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/webhook/webhook.h"
+
+#include <stdlib.h>
+
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/patch_json.h"
+#include "schema/syntax.h"
+#include "state/fork.h"
+#include "state/object_doc.h"
+#include "writer/admission/dynamic/admission_conditions.h"
+#include "writer/admission/dynamic/admission_match.h"
+#include "writer/webhook/webhook_review.h"
+
+enum {
+    CONFIGURATION_MEMORY_MAX = 64 << 20,
+    HTTP_BAD_REQUEST = 400,
+    HTTP_CODE_MAX = 599,
+};
+
+/* -- Compiled configurations ------------------------------------------------------------------- */
+
+struct webhook {
+    struct webhook_target target;
+    struct admission_match match;
+    struct admission_conditions conditions;
+    bool is_reinvoked;
+};
+
+struct configuration {
+    struct object_derived derived;
+    struct arena arena;
+    struct webhook *webhooks;
+    uint32_t count;
+};
+
+static const struct schema_kind *kind_of(enum webhook_type type)
+{
+    return builtin_kind(type == WEBHOOK_MUTATING ? KIND_MUTATING_WEBHOOK_CONFIGURATION
+                                                 : KIND_VALIDATING_WEBHOOK_CONFIGURATION);
+}
+
+static void destroy_configuration(struct object_derived *derived)
+{
+    struct configuration *configuration = (struct configuration *)derived;
+
+    for (uint32_t i = 0; i < configuration->count; i++) {
+        admission_conditions_deinit(&configuration->webhooks[i].conditions);
+    }
+    arena_deinit(&configuration->arena);
+    free(configuration);
+}
+
+static enum err compile_webhook(const struct doc *doc, struct arena *arena, struct webhook *webhook)
+{
+    struct webhook_target *target = &webhook->target;
+    enum err err = admission_match_read(doc, true, arena, &webhook->match);
+
+    target->name = tree_text(doc, "name");
+    target->client_config = tree_at(doc, "clientConfig");
+    target->timeout_s = (uint32_t)tree_int(doc, "timeoutSeconds");
+    target->is_v1beta1 = webhook_review_prefers_v1beta1(tree_at(doc, "admissionReviewVersions"));
+    target->is_optional = text_is(tree_text(doc, "failurePolicy"), "Ignore");
+    webhook->is_reinvoked = text_is(tree_text(doc, "reinvocationPolicy"), "IfNeeded");
+    if (err != ERR_OK) {
+        return err;
+    }
+    return admission_conditions_init(
+        &webhook->conditions, tree_at(doc, "matchConditions"), false, arena);
+}
+
+static enum err compile(
+    struct object *object, enum webhook_type type, struct configuration *configuration)
+{
+    struct arena *arena = &configuration->arena;
+    const struct doc *list;
+    struct doc doc;
+    enum err err = object_doc_of(object, kind_of(type), 0, arena, &doc);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    list = tree_at(&doc, "webhooks");
+    configuration->webhooks = arena_alloc_array(arena, tree_count(list), sizeof(struct webhook));
+    if (configuration->webhooks == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (err == ERR_OK && configuration->count < tree_count(list)) {
+        struct webhook *webhook = &configuration->webhooks[configuration->count];
+
+        *webhook = (struct webhook){.target = {.type = type, .owner = object}};
+        err = compile_webhook(&list->elements[configuration->count++], arena, webhook);
+    }
+    return err;
+}
+
+/* The compiled form is cached with the object. */
+static enum err find_configuration(
+    struct object *object, enum webhook_type type, const struct configuration **out_configuration)
+{
+    struct object_derived *derived = object_derived(object);
+    struct configuration *configuration;
+    enum err err;
+
+    if (derived == NULL) {
+        configuration = calloc(1, sizeof *configuration);
+        if (configuration == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        configuration->derived.destroy = destroy_configuration;
+        arena_init(&configuration->arena, CONFIGURATION_MEMORY_MAX);
+        err = compile(object, type, configuration);
+        if (err != ERR_OK) {
+            destroy_configuration(&configuration->derived);
+            return err == ERR_INVALID ? ERR_CORRUPT : err;
+        }
+        derived = object_keep_derived(object, &configuration->derived);
+    }
+    *out_configuration = (const struct configuration *)derived;
+    return ERR_OK;
+}
+
+/* A walk over all webhooks of one type, in the order in which they are called. */
+struct walk {
+    enum webhook_type type;
+    struct view_list objects;
+    const struct configuration *configuration;
+    uint32_t next;  /* In the configuration. */
+    uint32_t count; /* Webhooks returned so far. */
+    enum err err;
+};
+
+static void begin_walk(struct walk *walk, const struct view *view, enum webhook_type type)
+{
+    *walk = (struct walk){.type = type};
+    admission_chain_list(view, kind_of(type)->plural, &walk->objects);
+}
+
+/* NULL at the end, and after an error. */
+static const struct webhook *next_webhook(struct walk *walk)
+{
+    while (walk->configuration == NULL || walk->next == walk->configuration->count) {
+        struct object *object = view_list_next(&walk->objects);
+
+        if (object == NULL) {
+            return NULL;
+        }
+        walk->next = 0;
+        walk->err = find_configuration(object, walk->type, &walk->configuration);
+        if (walk->err != ERR_OK) {
+            return NULL;
+        }
+    }
+    walk->count++;
+    return &walk->configuration->webhooks[walk->next++];
+}
+
+/* -- Failures ---------------------------------------------------------------------------------- */
+
+/* One webhook's part in one request. */
+struct invocation {
+    struct admission_chain *chain;
+    struct arena *arena;
+    const struct webhook *webhook;
+    uint32_t index; /* Among all webhooks of its type. */
+    struct admission_subject subject;
+};
+
+static enum err fail_internally(const struct invocation *invocation, struct bytes why)
+{
+    invocation->chain->writing->failure = failure_internal(invocation->arena, why);
+    return ERR_FORBIDDEN;
+}
+
+static enum err fail_call(const struct invocation *invocation, struct bytes why)
+{
+    const struct webhook_target *target = &invocation->webhook->target;
+
+    if (!target->is_optional) {
+        return fail_internally(
+            invocation, text_format(invocation->arena, "failed calling webhook \"%.*s\": %.*s",
+                            TEXT_OF(target->name), TEXT_OF(why)));
+    }
+    admission_chain_annotate(invocation->chain,
+        text_format(invocation->arena, "failed-open.%s.webhook.admission.k8s.io/round_%u_index_%u",
+            target->type == WEBHOOK_MUTATING ? "mutation" : "validating",
+            target->type == WEBHOOK_MUTATING ? invocation->chain->round : 0, invocation->index),
+        target->name);
+    return ERR_OK;
+}
+
+static enum err read_details(
+    const struct doc *details, struct arena *arena, struct failure *failure)
+{
+    const struct doc *list = tree_at(details, "causes");
+    uint32_t count = list != NULL && list->type == DOC_ARRAY ? list->count : 0;
+    int64_t retry_after_s = tree_int(details, "retryAfterSeconds");
+    struct failure_cause *causes;
+
+    count = count < FAILURE_CAUSES_MAX ? count : FAILURE_CAUSES_MAX;
+    causes = arena_alloc_array(arena, count, sizeof *causes);
+    if (causes == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        causes[i] = (struct failure_cause){.reason = tree_text(&list->elements[i], "reason"),
+            .message = tree_text(&list->elements[i], "message"),
+            .field = tree_text(&list->elements[i], "field")};
+    }
+    failure->has_details = details != NULL;
+    failure->name = tree_text(details, "name");
+    failure->group = tree_text(details, "group");
+    failure->kind = tree_text(details, "kind");
+    failure->uid = tree_text(details, "uid");
+    failure->causes = causes;
+    failure->causes_count = count;
+    failure->retry_after_s =
+        retry_after_s > 0 && retry_after_s <= INT32_MAX ? (unsigned)retry_after_s : 0;
+    return ERR_OK;
+}
+
+/* Refuse the request with the webhook's Status, which is empty if it sent none. */
+static enum err deny(const struct invocation *invocation, struct bytes json)
+{
+    struct failure *failure = &invocation->chain->writing->failure;
+    struct arena *arena = invocation->arena;
+    struct doc status = doc_object();
+    struct bytes reason, why;
+    int64_t code;
+    enum err err = json.size == 0 ? ERR_OK : doc_json_decode(json, arena, &status, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    code = tree_int(&status, "code");
+    reason = text_format(arena, "%.*s", TEXT_OF(tree_text(&status, "reason")));
+    why = tree_text(&status, "message").size > 0 ? tree_text(&status, "message") : reason;
+    *failure = failure_make(arena,
+        code >= HTTP_BAD_REQUEST && code <= HTTP_CODE_MAX ? (unsigned)code : HTTP_BAD_REQUEST,
+        reason.size == 0 ? "" : (const char *)reason.base,
+        "admission webhook \"%.*s\" denied the request%s%.*s",
+        TEXT_OF(invocation->webhook->target.name), why.size > 0 ? ": " : " without explanation",
+        TEXT_OF(why));
+    err = read_details(tree_at(&status, "details"), arena, failure);
+    return err == ERR_OK ? ERR_FORBIDDEN : err;
+}
+
+/* -- Calls ------------------------------------------------------------------------------------- */
+
+static enum err test_conditions(struct invocation *invocation, bool *out_is_match)
+{
+    struct admission_chain *chain = invocation->chain;
+    struct bytes why;
+    enum err err = admission_conditions_test(
+        &invocation->webhook->conditions, chain, &invocation->subject, NULL, out_is_match, &why);
+
+    if (err != ERR_INVALID) {
+        return err;
+    }
+    *out_is_match = false;
+    if (invocation->webhook->target.is_optional) {
+        return ERR_OK;
+    }
+    chain->writing->failure =
+        failure_forbidden(invocation->arena, chain->request.resource, chain->request.name, why);
+    return ERR_FORBIDDEN;
+}
+
+/* Whether the webhook is to be called; invocation->subject is then filled in. */
+static enum err match(struct invocation *invocation, bool *out_is_match)
+{
+    struct admission_chain *chain = invocation->chain;
+    const struct writing_source *source = &chain->writing->source;
+    const struct webhook *webhook = invocation->webhook;
+    const struct schema_kind *resource;
+    enum err err = admission_match_test(&webhook->match, chain, &resource);
+
+    *out_is_match = false;
+    if (err != ERR_OK || resource == NULL ||
+        admission_chain_is_suspended(chain, webhook->target.owner)) {
+        return err;
+    }
+    err = admission_chain_subject(chain, resource, &invocation->subject);
+    if (err == ERR_OK) {
+        err = test_conditions(invocation, out_is_match);
+    }
+    if (err == ERR_OK && *out_is_match &&
+        (source->webhook_cache == NULL || view_is_fork(source->view, NULL))) {
+        *out_is_match = false;
+        admission_chain_warn(chain,
+            text_format(invocation->arena,
+                "admission webhook \"%.*s\" was skipped: forks and simulations call no webhooks",
+                TEXT_OF(webhook->target.name)));
+    }
+    return err;
+}
+
+static enum err apply_remarks(const struct invocation *invocation, struct bytes json)
+{
+    const struct doc *warnings, *annotations;
+    struct doc remarks;
+    enum err err = doc_json_decode(json, invocation->arena, &remarks, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    warnings = tree_at(&remarks, "warnings");
+    annotations = tree_at(&remarks, "auditAnnotations");
+    for (uint32_t i = 0; i < tree_count(warnings); i++) {
+        if (warnings->elements[i].type == DOC_STRING && warnings->elements[i].count > 0) {
+            admission_chain_warn(invocation->chain, doc_bytes(&warnings->elements[i]));
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
+        const struct doc_member *member = &annotations->members[i];
+        struct bytes key = text_format(invocation->arena, "%.*s/%.*s",
+            TEXT_OF(invocation->webhook->target.name), TEXT_OF(doc_key(member)));
+
+        if (member->value.type == DOC_STRING &&
+            syntax_is_right(SCHEMA_FORMAT_qualified_name, key)) {
+            admission_chain_annotate(invocation->chain, key, doc_bytes(&member->value));
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err apply_patch(const struct invocation *invocation, struct bytes json)
+{
+    const struct admission_subject *subject = &invocation->subject;
+    struct bytes name = invocation->webhook->target.name;
+    struct arena *arena = invocation->arena;
+    struct error error = {0};
+    struct doc patch, patched;
+    enum err err = doc_json_decode(json, arena, &patch, &error);
+
+    if (subject->object.type == DOC_NULL) {
+        return fail_internally(invocation,
+            text_format(arena,
+                "admission webhook \"%.*s\" attempted to modify the object, which is not supported "
+                "for this operation",
+                TEXT_OF(name)));
+    }
+    if (err == ERR_OK) {
+        err = patch_json(&subject->object, &patch, arena, &patched, &error);
+    }
+    if (err == ERR_OK) {
+        err = admission_chain_replace(invocation->chain, subject, &patched, true, name, &error);
+    }
+    if (err == ERR_MALFORMED || err == ERR_INVALID || err == ERR_TOO_DEEP) {
+        return fail_internally(invocation,
+            text_format(arena, "cannot apply the patch of admission webhook \"%.*s\": %s",
+                TEXT_OF(name), error.text));
+    }
+    return err;
+}
+
+static enum err find_call(const struct invocation *invocation, const struct webhook_call **out_call)
+{
+    static const char *const operations[] = {[ADMISSION_CREATE] = "CREATE",
+        [ADMISSION_UPDATE] = "UPDATE",
+        [ADMISSION_DELETE] = "DELETE",
+        [ADMISSION_CONNECT] = "CONNECT"};
+    const struct admission_subject *subject = &invocation->subject;
+    struct admission_chain *chain = invocation->chain;
+    struct tree *tree = &chain->writing->tree;
+    struct doc content = tree_shallow(tree, &subject->request);
+    const struct webhook_target *target = &invocation->webhook->target;
+    const struct webhook_request request = {.target = target,
+        .content = &content,
+        .operation = operations[chain->request.operation],
+        .round = target->type == WEBHOOK_MUTATING ? chain->round : 0,
+        .is_secret = subject->kind != NULL && secret_has(subject->kind),
+        .is_recorded = chain->writing->source.caller.is_controller};
+
+    tree_set(tree, &content, "object", subject->object);
+    tree_set(tree, &content, "oldObject", subject->old);
+    if (tree->err != ERR_OK) {
+        return tree->err;
+    }
+    return webhook_cache_find(chain->writing->source.webhook_cache, &request, out_call);
+}
+
+static enum err invoke(struct admission_chain *chain, const struct webhook *webhook, uint32_t index)
+{
+    struct invocation invocation = {
+        .chain = chain, .arena = chain->writing->source.arena, .webhook = webhook, .index = index};
+    const struct webhook_call *call;
+    bool is_match;
+    enum err err = match(&invocation, &is_match);
+
+    if (err != ERR_OK || !is_match) {
+        return err;
+    }
+    err = find_call(&invocation, &call);
+    if (err == ERR_OK && call->remarks.size > 0) {
+        err = apply_remarks(&invocation, buffer_bytes(&call->remarks));
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (call->outcome == WEBHOOK_DENIED) {
+        return deny(&invocation, buffer_bytes(&call->result));
+    }
+    if (call->outcome == WEBHOOK_FAILED) {
+        err = fail_call(&invocation, buffer_bytes(&call->result));
+    } else if (call->result.size > 0) {
+        err = apply_patch(&invocation, buffer_bytes(&call->result));
+    }
+    if (err == ERR_OK && webhook->is_reinvoked) {
+        admission_chain_note_call(chain, webhook->target.owner, webhook);
+    }
+    return err;
+}
+
+enum err webhook_mutate(struct admission_chain *chain)
+{
+    const struct webhook *webhook;
+    struct walk walk;
+    enum err err = ERR_OK;
+
+    begin_walk(&walk, chain->writing->source.view, WEBHOOK_MUTATING);
+    while (err == ERR_OK && (webhook = next_webhook(&walk)) != NULL) {
+        if (admission_chain_is_due(chain, webhook->target.owner, webhook)) {
+            err = invoke(chain, webhook, walk.count - 1);
+        }
+    }
+    return err == ERR_OK ? walk.err : err;
+}
+
+enum err webhook_validate(struct admission_chain *chain)
+{
+    const struct webhook *webhook;
+    struct failure first_failure = {0};
+    bool is_pending = false;
+    struct walk walk;
+
+    begin_walk(&walk, chain->writing->source.view, WEBHOOK_VALIDATING);
+    while ((webhook = next_webhook(&walk)) != NULL) {
+        enum err err = invoke(chain, webhook, walk.count - 1);
+
+        if (err == ERR_PENDING) {
+            is_pending = true;
+        } else if (err == ERR_FORBIDDEN) {
+            first_failure = first_failure.code == 0 ? chain->writing->failure : first_failure;
+        } else if (err != ERR_OK) {
+            return err;
+        }
+    }
+    if (walk.err != ERR_OK || is_pending) {
+        return walk.err != ERR_OK ? walk.err : ERR_PENDING;
+    }
+    if (first_failure.code != 0) {
+        chain->writing->failure = first_failure;
+        return ERR_FORBIDDEN;
+    }
+    return ERR_OK;
+}
+
+static bool names(const struct doc *rule, const char *list, const char *word)
+{
+    const struct doc wanted = doc_text(word), any = doc_text("*");
+
+    return tree_has(tree_at(rule, list), &wanted) || tree_has(tree_at(rule, list), &any);
+}
+
+static bool has_pod_rule(const struct view *view, enum webhook_type type)
+{
+    const struct webhook *webhook;
+    struct walk walk;
+
+    begin_walk(&walk, view, type);
+    while ((webhook = next_webhook(&walk)) != NULL) {
+        for (uint32_t i = 0; i < tree_count(webhook->match.rules); i++) {
+            const struct doc *rule = &webhook->match.rules->elements[i];
+
+            if (names(rule, "operations", "CREATE") && names(rule, "apiGroups", "") &&
+                (names(rule, "resources", "pods") || names(rule, "resources", "pods/*") ||
+                    names(rule, "resources", "*/*"))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool webhook_covers_pods(const struct view *view)
+{
+    return has_pod_rule(view, WEBHOOK_MUTATING) || has_pod_rule(view, WEBHOOK_VALIDATING);
+}
+
+void webhook_check_conditions(const struct doc *configuration, struct issues *issues)
+{
+    const struct doc *list = tree_at(configuration, "webhooks");
+    struct location at_list = location_field(NULL, "webhooks");
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        struct location element = location_index(&at_list, i);
+        struct location at = location_field(&element, "matchConditions");
+
+        admission_conditions_check(
+            tree_at(&list->elements[i], "matchConditions"), false, &at, issues);
+    }
+}

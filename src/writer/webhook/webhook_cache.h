@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The webhook calls of one API request or reconcile run, with their results.
+ *
+ * The writer does no I/O. It looks each call up here by the hash of its request. A call without a
+ * result is added as open, and the write fails with ERR_PENDING. The webhook client
+ * (api/webhook/webhook_client.h) then makes the open calls, and the write runs again from the
+ * start.
+ *
+ * Owner    the caller's storage; a zeroed cache is empty. It owns its calls.
+ * Thread   one at a time.
+ * Limit    WEBHOOK_CACHE_CALLS_MAX calls and WEBHOOK_CACHE_SIZE_MAX bytes.
+ */
+#ifndef WRITER_WEBHOOK_WEBHOOK_CACHE_H
+#define WRITER_WEBHOOK_WEBHOOK_CACHE_H
+
+#include "base/buffer.h"
+#include "base/doc.h"
+#include "base/map.h"
+#include "state/object.h"
+
+#define WEBHOOK_CACHE_CALLS_MAX (1u << 18)
+#define WEBHOOK_CACHE_SIZE_MAX ((size_t)128 << 20)
+#define WEBHOOK_HASH_SIZE 16
+
+/* A request or reconcile run waits this long for all of its webhooks together. */
+#define WEBHOOK_DEADLINE_MS 34000
+
+enum webhook_type { WEBHOOK_MUTATING, WEBHOOK_VALIDATING, WEBHOOK_CONVERSION };
+
+/* The numbers are stored in the log. */
+enum webhook_outcome {
+    WEBHOOK_OPEN = 0,
+    WEBHOOK_ALLOWED = 1, /* The result is a JSON patch, the converted objects, or empty. */
+    WEBHOOK_DENIED = 2,  /* The result is a Status in JSON, or empty. */
+    WEBHOOK_FAILED = 3   /* The result is an error message. */
+};
+
+/* Whom to call, and how. */
+struct webhook_target {
+    enum webhook_type type;
+    struct object *owner; /* The configuration or CustomResourceDefinition. */
+    /* These two must live as long as the owner, or be in the cache's arena. */
+    struct bytes name;
+    const struct doc *client_config;
+    uint32_t timeout_s;
+    bool is_v1beta1;  /* The version of the review. */
+    bool is_optional; /* Its failurePolicy is Ignore. */
+};
+
+struct webhook_call {
+    uint8_t hash[WEBHOOK_HASH_SIZE];
+    struct webhook_target target; /* Holds a reference to the owner. Replay sets only the name. */
+    const char *operation;        /* "CREATE"; "" for a conversion. */
+    /* The request without its uid, while the call is open. It is JSON, except that a request about
+     * a Secret is MessagePack, because its values may still be encrypted. */
+    struct buffer request;
+    bool is_secret;
+    bool is_recorded; /* The result will be stored in the log. */
+    enum webhook_outcome outcome;
+    struct buffer result;
+    struct buffer remarks; /* JSON with warnings and auditAnnotations; empty: none. */
+    struct webhook_call *next_used;
+    bool is_used;
+};
+
+struct webhook_cache {
+    struct map calls; /* By hash, in the order in which they were added. */
+    uint32_t open_count;
+    size_t size;                     /* Bytes of all calls. */
+    struct webhook_call *first_used; /* Results that the current command depends on. */
+    struct arena arena;              /* For targets. */
+};
+
+void webhook_cache_deinit(struct webhook_cache *cache);
+
+/* What is asked of a webhook. */
+struct webhook_request {
+    const struct webhook_target *target;
+    const struct doc *content; /* An AdmissionRequest or ConversionRequest without uid. */
+    const char *operation;     /* A constant. */
+    unsigned round;            /* Reinvocation repeats a call even if its content is the same. */
+    bool is_secret;
+    bool is_recorded;
+};
+
+/* The finished call for `request`, which then counts as used. ERR_PENDING: it is open.
+ * ERR_TOO_BIG, ERR_TOO_MANY, ERR_NO_MEMORY. */
+MUST_USE enum err webhook_cache_find(struct webhook_cache *cache,
+    const struct webhook_request *request, const struct webhook_call **out_call);
+
+/* Step through the open calls; `cursor` is 0 at first. NULL after the last one. */
+struct webhook_call *webhook_cache_next_open(const struct webhook_cache *cache, uint32_t *cursor);
+
+/* Give an open call its result; both texts are copied. Without room for them the call has failed.
+ */
+void webhook_cache_finish(struct webhook_cache *cache, struct webhook_call *call,
+    enum webhook_outcome outcome, struct bytes result, struct bytes remarks);
+
+/* Add a result from the log, unless its hash is known. `name` must outlive the cache.
+ * ERR_TOO_MANY, ERR_NO_MEMORY. */
+MUST_USE enum err webhook_cache_restore(struct webhook_cache *cache,
+    const uint8_t hash[WEBHOOK_HASH_SIZE], struct bytes name, enum webhook_outcome outcome,
+    struct bytes result);
+
+/* The next command begins: no call counts as used. */
+void webhook_cache_clear_used(struct webhook_cache *cache);
+
+#endif

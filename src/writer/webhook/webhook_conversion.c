@@ -1,0 +1,366 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/webhook/webhook_conversion.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/doc_msgpack.h"
+#include "base/once.h"
+#include "base/text.h"
+#include "schema/schema_decode.h"
+#include "schema/schema_validate.h"
+#include "state/fork.h"
+#include "state/object_custom.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/registry.h"
+#include "writer/webhook/webhook_review.h"
+
+enum {
+    TIMEOUT_S = 30,
+    HTTP_INTERNAL_ERROR = 500,
+    /* A cached conversion cannot be freed before its object. From this many on, a change of the CRD
+     * no longer has the object converted again. */
+    CONVERSIONS_MAX = 16,
+};
+
+/* -- One call ---------------------------------------------------------------------------------- */
+
+static enum err read_target(
+    const struct webhook_conversion *conversion, struct webhook_target *out_target)
+{
+    struct arena *arena = &conversion->cache->arena;
+    struct object_key key;
+    struct doc settings;
+    enum err err = object_key_decode(object_key_encoded(conversion->definition), &key);
+
+    arena->size_max = WEBHOOK_CACHE_SIZE_MAX;
+    if (err == ERR_OK) {
+        err = doc_msgpack_decode(object_peek_value(conversion->definition, "spec", "conversion"),
+            arena, &settings, NULL);
+    }
+    if (err != ERR_OK) {
+        return err == ERR_MALFORMED ? ERR_CORRUPT : err;
+    }
+    *out_target = (struct webhook_target){.type = WEBHOOK_CONVERSION,
+        .owner = conversion->definition,
+        .name = key.name,
+        .client_config = tree_at(&settings, "webhook.clientConfig"),
+        .timeout_s = TIMEOUT_S,
+        .is_v1beta1 =
+            webhook_review_prefers_v1beta1(tree_at(&settings, "webhook.conversionReviewVersions"))};
+    return ERR_OK;
+}
+
+/* `given` is an object that was sent; `what` follows the webhook's name in the message. */
+static enum err fail(
+    struct webhook_conversion *conversion, const struct doc *given, struct bytes what)
+{
+    conversion->failure = failure_make(conversion->arena, HTTP_INTERNAL_ERROR, "",
+        "conversion webhook for %.*s, Kind=%s %.*s", TEXT_OF(tree_text(given, "apiVersion")),
+        conversion->to->kind, TEXT_OF(what));
+    return ERR_FORBIDDEN;
+}
+
+/* Why `returned` is not `given` in the wanted version; empty if it is. */
+static struct bytes compare_identity(const struct webhook_conversion *conversion,
+    const struct doc *given, const struct doc *returned)
+{
+    static const char *const kept[][2] = {
+        {"name", "name"}, {"namespace", "namespace"}, {"uid", "UID"}};
+    struct arena *arena = conversion->arena;
+    struct bytes version = object_doc_version(conversion->to, arena);
+
+    if (!bytes_are_equal(tree_text(returned, "apiVersion"), version)) {
+        return text_format(arena, "invalid groupVersion (expected %.*s, received %.*s)",
+            TEXT_OF(version), TEXT_OF(tree_text(returned, "apiVersion")));
+    }
+    if (!text_is(tree_text(returned, "kind"), conversion->to->kind)) {
+        return text_format(arena, "invalid kind (expected %s, received %.*s)", conversion->to->kind,
+            TEXT_OF(tree_text(returned, "kind")));
+    }
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        struct bytes before = tree_text(tree_at(given, "metadata"), kept[i][0]);
+        struct bytes after = tree_text(tree_at(returned, "metadata"), kept[i][0]);
+
+        if (!bytes_are_equal(before, after)) {
+            return text_format(arena, "must have the same %s: %.*s != %.*s", kept[i][1],
+                TEXT_OF(before), TEXT_OF(after));
+        }
+    }
+    return (struct bytes){0};
+}
+
+/* A webhook may change the labels and annotations, and no other metadata. Returns whether it did.
+ */
+static bool restore_metadata(struct tree *tree, const struct doc *given, struct doc *returned)
+{
+    static const char *const changeable[] = {"labels", "annotations"};
+    struct doc metadata = tree_shallow(tree, tree_at(given, "metadata"));
+    bool is_changed = false;
+
+    for (size_t i = 0; i < sizeof changeable / sizeof changeable[0]; i++) {
+        const struct doc *value = tree_at(tree_at(returned, "metadata"), changeable[i]);
+
+        is_changed = is_changed || !doc_is_equal(value, tree_at(&metadata, changeable[i]));
+        if (value != NULL) {
+            tree_set(tree, &metadata, changeable[i], *value);
+        } else if (tree->err == ERR_OK) {
+            (void)doc_object_remove(&metadata, bytes_of_string(changeable[i]));
+        }
+    }
+    tree_set(tree, returned, "metadata", metadata);
+    return is_changed;
+}
+
+/* The first complaint about the labels or annotations of `object`; empty if there is none. */
+static struct bytes check_metadata(struct arena *arena, const struct doc *object)
+{
+    struct location at = location_field(NULL, "metadata");
+    struct issues issues;
+
+    issues_init(&issues, arena);
+    schema_validate_part(schema_struct_find("io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"),
+        tree_at(object, "metadata"), &at, &issues);
+    for (uint32_t i = 0; i < issues.count; i++) {
+        struct bytes field = issues.items[i].field;
+
+        if (text_begins(field, "metadata.labels") || text_begins(field, "metadata.annotations")) {
+            return text_format(
+                arena, "%.*s: %.*s", TEXT_OF(field), TEXT_OF(issues.items[i].message));
+        }
+    }
+    return (struct bytes){0};
+}
+
+/* Check `returned`, and replace `object` with its pruned form. */
+static enum err take_object(
+    struct webhook_conversion *conversion, uint32_t index, struct doc returned, struct doc *object)
+{
+    struct arena *arena = conversion->arena;
+    struct bytes why = compare_identity(conversion, object, &returned);
+    struct error error = {0};
+    struct doc pruned;
+    struct tree tree;
+    bool is_changed;
+    enum err err;
+
+    if (why.size > 0) {
+        return fail(conversion, object,
+            text_format(arena, "returned invalid object at index %u: %.*s", index, TEXT_OF(why)));
+    }
+    tree_init(&tree, arena);
+    is_changed = restore_metadata(&tree, object, &returned);
+    err = tree.err != ERR_OK
+              ? tree.err
+              : schema_decode(conversion->to->object, &returned, arena, &pruned, NULL, &error);
+    if (err == ERR_MALFORMED) {
+        why = bytes_of_string(error.text);
+    } else if (err == ERR_OK && is_changed) {
+        why = check_metadata(arena, &pruned);
+    }
+    if (why.size > 0) {
+        return fail(conversion, object,
+            text_format(arena, "returned invalid metadata in object at index %u: %.*s", index,
+                TEXT_OF(why)));
+    }
+    if (err == ERR_OK) {
+        (void)doc_object_remove(&pruned, bytes_of_string("kind"));
+        (void)doc_object_remove(&pruned, bytes_of_string("apiVersion"));
+        *object = pruned;
+    }
+    return err;
+}
+
+/* Replace the elements of `objects`, which have a kind and apiVersion, with their conversions. */
+static enum err convert(struct webhook_conversion *conversion, struct doc *objects)
+{
+    struct arena *arena = conversion->arena;
+    struct doc content = doc_object(), returned;
+    struct webhook_target target;
+    const struct webhook_request request = {
+        .target = &target, .content = &content, .operation = ""};
+    const struct webhook_call *call;
+    struct tree tree;
+    enum err err = read_target(conversion, &target);
+
+    tree_init(&tree, arena);
+    tree_set_some(&tree, &content, "desiredAPIVersion", object_doc_version(conversion->to, arena));
+    tree_set(&tree, &content, "objects", *objects);
+    if (err != ERR_OK || tree.err != ERR_OK) {
+        return err != ERR_OK ? err : tree.err;
+    }
+    err = webhook_cache_find(conversion->cache, &request, &call);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (call->outcome != WEBHOOK_ALLOWED) {
+        return fail(conversion, &objects->elements[0],
+            text_format(arena, "failed: %.*s", TEXT_OF(buffer_bytes(&call->result))));
+    }
+    err = doc_json_decode(buffer_bytes(&call->result), arena, &returned, NULL);
+    if (err == ERR_OK && (returned.type != DOC_ARRAY || returned.count != objects->count)) {
+        return fail(conversion, &objects->elements[0],
+            text_format(
+                arena, "returned %u objects, expected %u", tree_count(&returned), objects->count));
+    }
+    for (uint32_t i = 0; i < objects->count && err == ERR_OK; i++) {
+        err = take_object(conversion, i, returned.elements[i], &objects->elements[i]);
+    }
+    return err;
+}
+
+/* -- Stored objects ---------------------------------------------------------------------------- */
+
+/* The conversions of one object form a list, to which any thread may append. */
+struct converted {
+    struct object_derived derived; /* Used by the first. */
+    struct once next;
+    struct object *object;
+    uint64_t definition_revision;
+};
+
+static void destroy_converted(struct object_derived *derived)
+{
+    struct converted *converted = (struct converted *)derived;
+
+    while (converted != NULL) {
+        struct converted *next = once_get(&converted->next);
+
+        object_unref(converted->object);
+        free(converted);
+        converted = next;
+    }
+}
+
+static void append_converted(struct object *object, struct converted *converted)
+{
+    struct converted *last = (struct converted *)object_derived(object);
+
+    /* An empty head, because object_keep_derived() destroys the loser of a race. */
+    if (last == NULL && (last = calloc(1, sizeof *last)) != NULL) {
+        last->derived.destroy = destroy_converted;
+        last = (struct converted *)object_keep_derived(object, &last->derived);
+    }
+    if (last == NULL) {
+        destroy_converted(&converted->derived);
+        return;
+    }
+    while (!once_offer(&last->next, converted)) {
+        last = once_get(&last->next);
+    }
+}
+
+static enum err keep_converted(
+    const struct webhook_conversion *conversion, struct object *object, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct converted *converted;
+    struct doc stored;
+    enum err err = object_custom_write(conversion->to, doc, conversion->arena, &stored);
+
+    if (err == ERR_OK) {
+        err = object_doc_pack(&stored, conversion->arena, &body);
+    }
+    converted = err == ERR_OK ? calloc(1, sizeof *converted) : NULL;
+    if (converted == NULL) {
+        return err == ERR_OK ? ERR_NO_MEMORY : err;
+    }
+    converted->definition_revision = object_revision(conversion->definition);
+    converted->object = object_create(&(struct object_parts){.key = object_key_encoded(object),
+        .uid = object_uid(object),
+        .created_revision = object_created_revision(object),
+        .revision = object_revision(object),
+        .body = buffer_bytes(&body)});
+    append_converted(object, converted);
+    return ERR_OK;
+}
+
+enum err webhook_conversion_run(
+    struct webhook_conversion *conversion, struct object *const *objects, uint32_t count)
+{
+    struct doc docs = doc_array();
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+        struct doc doc;
+
+        err = object_doc_of(objects[i], object_custom_stored_kind(objects[i], conversion->to),
+            OBJECT_DOC_TYPED, conversion->arena, &doc);
+        if (err == ERR_OK) {
+            err = doc_array_append(&docs, conversion->arena, doc);
+        }
+    }
+    if (err == ERR_OK && count > 0) {
+        err = convert(conversion, &docs);
+    }
+    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+        if (webhook_conversion_find(objects[i], conversion->definition, conversion->to) == NULL) {
+            err = keep_converted(conversion, objects[i], &docs.elements[i]);
+        }
+    }
+    return err;
+}
+
+struct object *webhook_conversion_find(
+    struct object *object, const struct object *definition, const struct schema_kind *to)
+{
+    const struct converted *converted;
+    struct object *newest = NULL;
+    unsigned count = 0;
+
+    if (!object_custom_needs_webhook(object, to)) {
+        return object;
+    }
+    converted = (const struct converted *)object_derived(object);
+    while (converted != NULL && (converted = once_get(&converted->next)) != NULL) {
+        count++;
+        if (!text_is(object_custom_version(converted->object), to->version)) {
+            continue;
+        }
+        if (converted->definition_revision == object_revision(definition)) {
+            return converted->object;
+        }
+        newest = converted->object;
+    }
+    return count >= CONVERSIONS_MAX ? newest : NULL;
+}
+
+/* -- Documents of a writing -------------------------------------------------------------------- */
+
+static struct object *definition_of(const struct writing *writing, const struct schema_kind *kind)
+{
+    return registry_definition(
+        writing->source.view, bytes_of_string(kind->group), bytes_of_string(kind->plural));
+}
+
+bool webhook_conversion_is_used(const struct writing *writing, const struct schema_kind *kind)
+{
+    return kind->custom != NULL && kind->custom->has_conversion_webhook &&
+           writing->source.webhook_cache != NULL && !view_is_fork(writing->source.view, NULL) &&
+           definition_of(writing, kind) != NULL;
+}
+
+enum err webhook_conversion_apply(struct writing *writing, const struct schema_kind *from,
+    const struct schema_kind *to, struct doc *object)
+{
+    struct tree *tree = &writing->tree;
+    struct webhook_conversion conversion = {.cache = writing->source.webhook_cache,
+        .definition = definition_of(writing, to),
+        .to = to,
+        .arena = tree->arena};
+    struct doc typed = tree_shallow(tree, object), objects = doc_array();
+    enum err err;
+
+    tree_set_some(tree, &typed, "apiVersion", object_doc_version(from, tree->arena));
+    tree_set(tree, &typed, "kind", doc_text(from->kind));
+    tree_append(tree, &objects, typed);
+    err = tree->err != ERR_OK ? tree->err : convert(&conversion, &objects);
+    if (err == ERR_OK) {
+        *object = objects.elements[0];
+    } else if (err == ERR_FORBIDDEN) {
+        writing->failure = conversion.failure;
+    }
+    return err;
+}
