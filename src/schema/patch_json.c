@@ -209,6 +209,10 @@ static enum err replace(struct patching *patching, struct bytes pointer, struct 
     if (err != ERR_OK) {
         return err;
     }
+    if (old == NULL && place.container->type == DOC_OBJECT) {
+        return add(
+            patching, pointer, value); /* Not RFC 6902, but Kubernetes' clients rely on it. */
+    }
     if (old == NULL) {
         return refuse(patching, "there is nothing to replace", pointer);
     }

@@ -63,6 +63,7 @@ static void the_examples_of_rfc_6902_hold(void **cmocka_state)
         {"{\"foo\":[\"bar\"]}", "[{\"op\":\"add\",\"path\":\"/foo/-\",\"value\":[\"a\"]}]",
             "{\"foo\":[\"bar\",[\"a\"]]}"},
         {"{}", "[{\"op\":\"add\",\"path\":\"\",\"value\":{\"a\":1}}]", "{\"a\":1}"},
+        {"{}", "[{\"op\":\"replace\",\"path\":\"/a\",\"value\":2}]", "{\"a\":2}"},
         {"{\"\":1}", "[{\"op\":\"replace\",\"path\":\"/\",\"value\":2}]", "{\"\":2}"},
         {"{\"a\":1}", "[{\"op\":\"move\",\"from\":\"/a\",\"path\":\"/a\"}]", "{\"a\":1}"},
         {"{\"a\":1}", "[{\"op\":\"test\",\"path\":\"/b\",\"value\":null}]", "{\"a\":1}"},
@@ -77,7 +78,7 @@ static void the_examples_of_rfc_6902_hold(void **cmocka_state)
 static void what_does_not_apply_changes_nothing(void **cmocka_state)
 {
     static const char *const operations[] = {"[{\"op\":\"remove\",\"path\":\"/b\"}]",
-        "[{\"op\":\"replace\",\"path\":\"/b\",\"value\":1}]",
+        "[{\"op\":\"replace\",\"path\":\"/b/c\",\"value\":1}]",
         "[{\"op\":\"add\",\"path\":\"/b/c\",\"value\":1}]",
         "[{\"op\":\"add\",\"path\":\"/a/5\",\"value\":1}]",
         "[{\"op\":\"add\",\"path\":\"/a/01\",\"value\":1}]",
