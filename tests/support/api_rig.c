@@ -18,6 +18,7 @@
 #include "history/replay/command_body.h"
 #include "log/entry.h"
 #include "state/command.h"
+#include "state/level.h"
 #include "support/wire_body.h"
 #include "writer/writing.h"
 
@@ -501,4 +502,21 @@ void api_rig_make_namespace(struct api_rig *rig, const char *name)
     api_rig_request(rig, "POST", "/api/v1/namespaces", "", bytes_of_string(body), &answer);
     assert_int_equal(answer.code, 201);
     api_answer_deinit(&answer);
+}
+
+void api_rig_put_level(struct api_rig *rig, const char *name, const char *version, unsigned level)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1}, salt[16];
+    AUTO(buffer_deinit) struct buffer record = {.size_max = 256};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1024};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", name),
+        .uid = uid};
+
+    assert_int_equal(
+        level_encode(&(struct level_record){bytes_of_string(version), level}, &record), ERR_OK);
+    operation.payload = buffer_bytes(&record);
+    assert_int_equal(buffer_append(&body, salt, sizeof salt), ERR_OK);
+    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
+    api_rig_apply(rig, buffer_bytes(&body));
 }

@@ -99,4 +99,7 @@ void api_rig_keep_past(struct api_rig *rig, uint64_t time_ms);
 /* Make a namespace. */
 void api_rig_make_namespace(struct api_rig *rig, const char *name);
 
+/* Store the level record `name` (state/level.h), as a server of release `version` would. */
+void api_rig_put_level(struct api_rig *rig, const char *name, const char *version, unsigned level);
+
 #endif

@@ -15,6 +15,7 @@
 #include "schema/moment.h"
 #include "schema/schema.h"
 #include "schema/tree.h"
+#include "state/level.h"
 #include "support/wire_apart.h"
 #include "support/wire_body.h"
 
@@ -126,6 +127,7 @@ void wire_replay_init(struct wire_replay *replay)
     assert_int_equal(
         jwt_key_derive(buffer_bytes(&replay->authority.key), &replay->key, NULL), ERR_OK);
     api_rig_make_cluster(&replay->rig);
+    api_rig_put_level(&replay->rig, LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);
     /* The recorded server had forgotten its first changes too. */
     api_rig_restart(&replay->rig, NULL);
     front_set_token_key(replay->rig.front, replay->key);

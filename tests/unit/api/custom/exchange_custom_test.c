@@ -8,7 +8,6 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "state/command.h"
 #include "state/level.h"
 #include "support/api_rig.h"
 #include "support/custom_rig.h"
@@ -19,29 +18,12 @@
 
 static struct api_rig rig;
 
-static void put_level(const char *name, const char *version, unsigned level)
-{
-    static const uint8_t uid[OBJECT_UID_SIZE] = {1}, salt[16];
-    AUTO(buffer_deinit) struct buffer record = {.size_max = 256};
-    AUTO(buffer_deinit) struct buffer body = {.size_max = 1024};
-    struct operation operation = {.kind = OPERATION_PUT,
-        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", name),
-        .uid = uid};
-
-    assert_int_equal(
-        level_encode(&(struct level_record){bytes_of_string(version), level}, &record), ERR_OK);
-    operation.payload = buffer_bytes(&record);
-    assert_int_equal(buffer_append(&body, salt, sizeof salt), ERR_OK);
-    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
-    api_rig_apply(&rig, buffer_bytes(&body));
-}
-
 static int set_up(void **cmocka_state)
 {
     (void)cmocka_state;
     api_rig_init(&rig, NULL);
     api_rig_make_namespace(&rig, "one");
-    put_level(LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);
+    api_rig_put_level(&rig, LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);
     return 0;
 }
 
@@ -75,9 +57,9 @@ static void expect(
 static void a_crd_is_refused_while_a_server_lags(void **cmocka_state)
 {
     (void)cmocka_state;
-    put_level(LEVEL_CLUSTER, "0.2.0", LEVEL_FORKS);
-    put_level("1", "0.3.0", LEVEL_EXTENSIONS);
-    put_level("2", "0.2.0", LEVEL_FORKS);
+    api_rig_put_level(&rig, LEVEL_CLUSTER, "0.2.0", LEVEL_FORKS);
+    api_rig_put_level(&rig, "1", "0.3.0", LEVEL_EXTENSIONS);
+    api_rig_put_level(&rig, "2", "0.2.0", LEVEL_FORKS);
     expect("POST", CRDS, CUSTOM_RIG_WIDGETS, 403, "0.3.0 or newer; server 2 runs 0.2.0\"");
 }
 
