@@ -10,7 +10,7 @@ static bool has_many_tag_lines(struct bytes text)
 {
     const char line[] = {'%', 'T', 'A', 'G'};
     const uint8_t *at = text.base;
-    const uint8_t *end = text.base + text.size;
+    const uint8_t *end = at == NULL ? NULL : at + text.size;
     uint32_t count = 0;
 
     while (at != NULL && count <= YAML_SOURCE_TAG_LINES_MAX) {
