@@ -125,6 +125,27 @@ static bool is_same(const struct doc *a, const struct doc *b, const char *field)
     return left == NULL || right == NULL ? left == right : doc_is_equal(left, right);
 }
 
+/* Only a deletion begins the end of an object. */
+static bool check_not_deleted(struct exchange *exchange, const struct doc *old)
+{
+    static const char *const paths[] = {
+        "metadata.deletionTimestamp", "metadata.deletionGracePeriodSeconds"};
+    struct issues issues;
+
+    if (exchange->route.subresource != NULL || tree_at(old, "metadata.deletionTimestamp") != NULL) {
+        return true;
+    }
+    issues_init(&issues, &exchange->arena);
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        struct location at = location_field(NULL, paths[i]);
+
+        if (tree_at(&exchange->doc, paths[i]) != NULL) {
+            issues_invalid(&issues, &at, tree_at(&exchange->doc, paths[i]), "field is immutable");
+        }
+    }
+    return exchange_judge(exchange, exchange->route.kind, &issues, exchange->route.name);
+}
+
 /* An update that changes nothing still moves a custom resource to the storage version. */
 static bool needs_migration(const struct schema_kind *kind, const struct object *object)
 {
@@ -145,8 +166,8 @@ static void change_object(
     struct writing writing;
     enum err err;
 
-    if (!check_expectations(exchange, object) || !exchange_check_signing(exchange, old) ||
-        !exchange_begin_writing(exchange, &writing) ||
+    if (!check_expectations(exchange, object) || !check_not_deleted(exchange, old) ||
+        !exchange_check_signing(exchange, old) || !exchange_begin_writing(exchange, &writing) ||
         !exchange_fill_account_secret(exchange, &writing)) {
         return;
     }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The validation of a custom resource: the order of its passes, and the smaller ones. */
+#include "crd/crd_schema_impl.h"
+
 #include "base/text.h"
 #include "crd/crd_fields.h"
-#include "crd/crd_schema_impl.h"
 #include "schema/schema_validate.h"
 #include "schema/syntax.h"
 
@@ -79,8 +80,7 @@ static void check_name(struct issues *issues, const struct doc *metadata, const 
     const char *complaints[SYNTAX_COMPLAINTS_MAX];
     struct location at = location_field(above, key);
     struct bytes name = tree_text(metadata, key);
-    bool has_suffix = name.size > 0 && strcmp(key, "generateName") == 0 &&
-                      (format == SCHEMA_FORMAT_path_segment || name.base[name.size - 1] == '-');
+    bool has_suffix = strcmp(key, "generateName") == 0;
     struct bytes whole = has_suffix ? text_format(issues->arena, "%.*sa", TEXT_OF(name)) : name;
     size_t count = name.size == 0 ? 0 : syntax_check(format, whole, complaints);
 
@@ -324,11 +324,8 @@ int64_t crd_schema_validate(struct crd_schema *schema, const struct schema_kind 
     struct doc before = old == NULL ? doc_null() : with_type(&check.tree, kind, old);
     struct crd_value value = {.now = &now, .old = old == NULL ? NULL : &before};
     bool is_status = is_status_update(kind, value);
-    struct location at_metadata = location_field(NULL, "metadata");
     struct crd_node *root = &schema->root;
 
-    check_name(issues, tree_at(object, "metadata"), "generateName",
-        old == NULL ? kind->name_format : SCHEMA_FORMAT_path_segment, &at_metadata);
     if (is_status) {
         check_status(&check, root, value);
     } else {

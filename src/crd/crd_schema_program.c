@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The compilation of a CEL rule, and the paths of fieldPath and selectableFields. */
+#include "crd/crd_schema_impl.h"
+
 #include "base/auto.h"
 #include "base/text.h"
-#include "crd/crd_schema_impl.h"
 
 enum { VARIABLE_OLD_SELF = 1 };
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The evaluation of x-kubernetes-validations. */
+#include "crd/crd_schema_impl.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/text.h"
-#include "crd/crd_schema_impl.h"
 
 enum { MESSAGE_SIZE_MAX = 5 << 10 }; /* Kubernetes' limit for the result of a messageExpression. */
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The OpenAPI keywords. */
+#include "crd/crd_schema_impl.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -9,7 +11,6 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "cel/cel_regex.h"
-#include "crd/crd_schema_impl.h"
 
 #define FLOAT32_MAX 0x1.fffffep127
 #define EXACT_INTEGER_MAX 0x1p53

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The defaults in the schema of a CRD. */
+#include "crd/crd_validate_impl.h"
+
 #include "base/auto.h"
 #include "base/text.h"
 #include "crd/crd.h"
 #include "crd/crd_fields.h"
-#include "crd/crd_validate_impl.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The CEL rules in the schema of a CRD: whether they compile, and what they may cost. */
+#include "crd/crd_validate_impl.h"
+
 #include <stdio.h>
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "crd/crd_validate_impl.h"
 
 /* Kubernetes' limit for the estimated cost of all rules of a schema. */
 #define TOTAL_COST_MAX UINT64_C(100000000)

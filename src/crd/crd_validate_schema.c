@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The schema of a CRD: its limits, the keywords that are not supported, and list and map types. */
+#include "crd/crd_validate_impl.h"
+
 #include "base/auto.h"
 #include "base/text.h"
 #include "crd/crd.h"
-#include "crd/crd_validate_impl.h"
 
 /* A schema and where it is. */
 struct spot {

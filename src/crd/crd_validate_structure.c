@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Whether a schema is structural: every value has one type, which no logical junctor changes. */
+#include "crd/crd_validate_impl.h"
+
 #include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/text.h"
 #include "cel/cel_regex.h"
-#include "crd/crd_validate_impl.h"
 
 enum level { LEVEL_ROOT, LEVEL_ITEM, LEVEL_FIELD };
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What is allowed in a CRD but has no effect. */
+#include "crd/crd_validate.h"
+
 #include "base/text.h"
 #include "crd/crd_format.h"
-#include "crd/crd_validate.h"
 
 enum { WARNINGS_MAX = 20 };
 

@@ -169,6 +169,30 @@ static struct location without_metadata(const struct location *at)
     return short_one;
 }
 
+/* A prefix is checked as if a suffix followed. Once the name is set, it need only fit into a path.
+ */
+static void check_name_prefix(
+    struct validation *validation, const struct doc *prefix, const struct location *above)
+{
+    const char *complaints[SYNTAX_COMPLAINTS_MAX];
+    struct location at = location_field(above, "generateName");
+    enum schema_format format =
+        validation->old == NULL ? validation->kind->name_format : SCHEMA_FORMAT_path_segment;
+    struct bytes name = doc_bytes(prefix);
+    size_t count;
+
+    if (format == SCHEMA_FORMAT_path_segment) {
+        name = text_format(validation->tree.arena, "%.*sa", TEXT_OF(name));
+    } else if (name.size > 1 && name.base[name.size - 1] == '-') {
+        name.size -= 2; /* As in Kubernetes, so that the longest name and a hyphen are a prefix. */
+        name = text_format(validation->tree.arena, "%.*sa", TEXT_OF(name));
+    }
+    count = syntax_check(format, name, complaints);
+    for (size_t i = 0; i < count; i++) {
+        issues_invalid(validation->issues, &at, prefix, complaints[i]);
+    }
+}
+
 void checked_object_name(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
@@ -176,6 +200,10 @@ void checked_object_name(
 
     if (validation->kind == NULL || !checked_is_root_metadata(at)) {
         return;
+    }
+    if (prefix != NULL && prefix->type == DOC_STRING && prefix->count > 0 &&
+        !doc_is_equal(prefix, tree_at(validation->old, "metadata.generateName"))) {
+        check_name_prefix(validation, prefix, at->above);
     }
     if (value == NULL || value->count == 0) {
         if (prefix == NULL) {
@@ -266,10 +294,11 @@ void checked_owner_references(
 void checked_finalizers(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    /* CRDs, custom resources and the resources embedded in them may have names without a domain. */
+    /* The kinds that extend the API, custom resources and what they embed need no domain. */
     const struct schema_kind *kind = validation->kind;
-    bool needs_domain =
-        kind != NULL && kind->custom == NULL && kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION;
+    bool needs_domain = kind != NULL && kind->custom == NULL &&
+                        strcmp(kind->group, "apiextensions.k8s.io") != 0 &&
+                        strcmp(kind->group, "admissionregistration.k8s.io") != 0;
 
     for (uint32_t i = 0; i < tree_count(value); i++) {
         struct bytes name = doc_bytes(&value->elements[i]);

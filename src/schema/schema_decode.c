@@ -11,6 +11,10 @@
 /* Bytes of the path that an error names. */
 enum { PATH_MAX_SIZE = 256 };
 
+/* The index of a location that is the key of a map. Unknown fields show it like a field, and type
+ * errors leave it out. */
+enum { MAP_KEY = 1 };
+
 struct decoder {
     struct tree tree;
     struct issues *unknown; /* May be NULL. */
@@ -33,7 +37,7 @@ static void write_path(const struct location *at, struct buffer *path)
 
     for (; at != NULL; at = at->above) {
         CHECK(count <= DOC_DEPTH_MAX);
-        if (at->kind == LOCATION_FIELD) {
+        if (at->kind == LOCATION_FIELD && at->index != MAP_KEY) {
             steps[count++] = at;
         }
     }
@@ -154,7 +158,8 @@ static enum err decode_map(
         return wrong_type(decoder, spot, doc, "map[string]");
     }
     for (uint32_t i = 0; err == ERR_OK && i < doc->count; i++) {
-        struct location at = location_key(spot->at, doc_key(&doc->members[i]));
+        struct location at = {
+            .above = spot->at, .name = doc_key(&doc->members[i]), .index = MAP_KEY};
         struct spot element = {.owner = spot->owner, .field = spot->field, .at = &at};
         struct doc value = doc_null();
 

@@ -23,6 +23,9 @@ def an_invalid_definition_or_object_is_refused(cluster):
     made["spec"]["note"] = "b"
     refused = cluster.call("PUT", path("Valve", "a"), made, code=422)
     expect(refused["message"].endswith('spec.note: Invalid value: "b": is immutable'), refused)
+    refused = cluster.call("PUT", path("Valve", "a"), resource(
+        "Valve", "a", dict(made["metadata"], deletionGracePeriodSeconds=1), note="a"), code=422)
+    expect("deletionGracePeriodSeconds: Invalid value: 1" in refused["message"], refused)
 
 
 def kubectl_explains_the_present_schema(cluster):

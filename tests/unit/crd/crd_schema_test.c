@@ -22,153 +22,153 @@ static void install(struct rig *rig, const char *schema)
     }
 }
 
+static const struct {
+    const char *schema, *value, *messages;
+} values[] = {
+    {"{type: integer}", "a",
+        "v: Invalid value: \"string\": v in body must be of type integer: \"string\""},
+    {NULL, "1.0", ""},
+    {NULL, "[1]", "v: Invalid value: \"array\": v in body must be of type integer: \"array\""},
+    {"{type: integer, format: int32}", "2147483647", ""},
+    {NULL, "2147483648",
+        "<nil>: Invalid value: \"\": Checked value must be of type integer with format int32 "
+        "in v"},
+    {NULL, "true", "v: Invalid value: \"\": v in body must be of type int32: \"\""},
+    {"{type: number, minimum: 0.5, exclusiveMinimum: true, maximum: 10, multipleOf: 0.1}", "0.3",
+        "v: Invalid value: 0.3: v in body should be greater than 0.5"},
+    {NULL, "0.5", "v: Invalid value: 0.5: v in body should be greater than 0.5"},
+    {NULL, "9.9", ""},
+    {NULL, "10.05",
+        "v: Invalid value: 10.05: v in body should be a multiple of 0.1 | v: Invalid value: "
+        "10.05: v in body should be less than or equal to 10"},
+    {"{x-kubernetes-int-or-string: true}", "1", ""},
+    {NULL, "a", ""},
+    {NULL, "1.5",
+        "v: Invalid value: \"number\": v in body must be of type integer,string: \"number\""},
+    {NULL, "true",
+        "v: Invalid value: \"boolean\": v in body must be of type integer,string: \"boolean\""},
+    {"{type: string, minLength: 2, maxLength: 3, pattern: '^[a-zä]+$'}", "a",
+        "v: Invalid value: \"a\": v in body should be at least 2 chars long"},
+    {NULL, "äää", ""},
+    {NULL, "abcd", "v: Too long: may not be more than 3 bytes"},
+    {NULL, "AB", "v: Invalid value: \"AB\": v in body should match '^[a-zä]+$'"},
+    {"{type: string, enum: [a, b], nullable: true}", "c",
+        "v: Unsupported value: \"c\": supported values: \"a\", \"b\""},
+    {NULL, "null", "v: Unsupported value: null: supported values: \"a\", \"b\""},
+    {"{type: string, format: date-time}", "'2026-02-30T00:00:00Z'",
+        "v: Invalid value: \"2026-02-30T00:00:00Z\": v in body must be of type date-time: "
+        "\"2026-02-30T00:00:00Z\""},
+    {NULL, "1", "v: Invalid value: \"int64\": v in body must be of type date-time: \"int64\""},
+    {"{type: array, minItems: 1, maxItems: 1, items: {type: string}}", "[]",
+        "v: Invalid value: 0: v in body should have at least 1 items"},
+    {NULL, "[a, b]", "v: Too many: 2: must have at most 1 item"},
+    {NULL, "[null]",
+        "v[0]: Invalid value: \"null\": v[0] in body must be of type string: \"null\""},
+    {"{type: object, minProperties: 1, maxProperties: 2, additionalProperties: {type: "
+     "integer}}",
+        "{}", "v: Invalid value: 0: v in body should have at least 1 properties"},
+    {NULL, "{a: 1, b: 2, c: 3}", "v: Too many: 3: must have at most 2 items"},
+    {NULL, "{a.b: c}",
+        "v.a.b: Invalid value: \"string\": v.a.b in body must be of type integer: \"string\""},
+    {"{type: object, additionalProperties: false}", "{a: 1}",
+        "v: Invalid value: \"a\": v.a in body is a forbidden property"},
+    {"{type: object, required: [a], properties: {a: {type: string}}}", "{}", "v.a: Required value"},
+    {NULL, "{a: null}", "v.a: Required value"},
+    {NULL, "a", "v: Invalid value: \"string\": v in body must be of type object: \"string\""},
+    {"{type: object, properties: {a: {type: integer}, b: {type: integer}}, oneOf: [{required: "
+     "[a]}, {required: [b]}]}",
+        "{a: 1}", ""},
+    {NULL, "{}",
+        "<nil>: Invalid value: \"\": \"v\" must validate one and only one schema (oneOf). "
+        "Found none valid | v.a: Required value"},
+    {NULL, "{a: 1, b: 2}",
+        "<nil>: Invalid value: \"\": \"v\" must validate one and only one schema (oneOf). "
+        "Found 2 valid alternatives"},
+    {"{type: integer, anyOf: [{maximum: 1}, {minimum: 9}], allOf: [{minimum: 0}], not: {enum: "
+     "[10]}}",
+        "5",
+        "<nil>: Invalid value: \"\": \"v\" must validate at least one schema (anyOf) | v: "
+        "Invalid value: 5: v in body should be less than or equal to 1"},
+    {NULL, "-1",
+        "v: Invalid value: -1: v in body should be greater than or equal to 0 | <nil>: Invalid "
+        "value: \"\": \"v\" must validate all the schemas (allOf). None validated"},
+    {NULL, "10", "<nil>: Invalid value: \"\": \"v\" must not validate the schema (not)"},
+    {"{type: array, x-kubernetes-list-type: set, items: {type: string}}", "[a, b, a, a]",
+        "v[2]: Duplicate value: \"a\""},
+    {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [k], items: "
+     "{type: object, properties: {k: {type: string, default: a}}}}",
+        "[{k: a}, {}]", "v[1]: Duplicate value: {\"k\":\"a\"}"},
+    {NULL, "[{k: b}, {}]", ""},
+    {"{type: object, x-kubernetes-embedded-resource: true, "
+     "x-kubernetes-preserve-unknown-fields: true}",
+        "{}", "v.apiVersion: Required value | v.kind: Required value"},
+    {NULL, "{apiVersion: a/b/c, kind: A}",
+        "v.apiVersion: Invalid value: \"a/b/c\": unexpected GroupVersion string: a/b/c"},
+    {NULL, "{apiVersion: v1, kind: A, metadata: {name: a/b}}",
+        "v.metadata.name: Invalid value: \"a/b\": may not contain '/'"},
+    {NULL, "{apiVersion: v1, kind: A, metadata: {labels: {'': a}}}",
+        "v.metadata.labels: Invalid value: \"\": name part must be non-empty | "
+        "v.metadata.labels: Invalid value: \"\": name part must consist of alphanumeric "
+        "characters, '-', '_' or '.', and must start and end with an alphanumeric character "
+        "(e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is "
+        "'([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"},
+    {"{type: integer, x-kubernetes-validations: [{rule: 'self > 1'}]}", "1",
+        "v: Invalid value: 1: failed rule: self > 1"},
+    {NULL, "2", ""},
+    {"{type: integer, maximum: 5, x-kubernetes-validations: [{rule: 'self < 5', message: too "
+     "large}]}",
+        "6",
+        "v: Invalid value: 6: v in body should be less than or equal to 5 | v: Invalid value: "
+        "6: too large"},
+    {NULL, "a",
+        "v: Invalid value: \"string\": v in body must be of type integer: \"string\" | <nil>: "
+        "Invalid value: null: some validation rules were not checked because the object was "
+        "invalid; correct the existing errors to complete validation"},
+    {"{type: integer, x-kubernetes-validations: [{rule: 'self > 1', messageExpression: '''got "
+     "'' + (self == 0 ? ''zero'' : ''one'')'}]}",
+        "0", "v: Invalid value: 0: got zero"},
+    {"{type: integer, x-kubernetes-validations: [{rule: 'self > 1', message: static, "
+     "messageExpression: '1 / self == 1 ? '' '' : ''a'''}]}",
+        "0", "v: Invalid value: 0: static"},
+    {NULL, "1", "v: Invalid value: 1: static"},
+    {"{type: object, properties: {a: {type: object, additionalProperties: {type: string}}}, "
+     "x-kubernetes-validations: [{rule: 'false', reason: FieldValueForbidden, fieldPath: "
+     "'.a[''b.c'']'}]}",
+        "{}", "v.a[b.c]: Forbidden: failed rule: false"},
+    {"{type: string, x-kubernetes-validations: [{rule: 'false', reason: FieldValueRequired}]}", "a",
+        "v: Required value: failed rule: false"},
+    {"{type: string, x-kubernetes-validations: [{rule: 'false', reason: FieldValueDuplicate}]}",
+        "a", "v: Duplicate value: \"a\""},
+    {"{type: object, properties: {a: {type: integer}}, x-kubernetes-validations: [{rule: "
+     "'self.a == 1'}]}",
+        "{}", "v: Invalid value: \"object\": no such key: a evaluating rule: self.a == 1"},
+    {"{x-kubernetes-int-or-string: true, x-kubernetes-validations: [{rule: 'self > 1'}]}", "a",
+        "v: Invalid value: \"\": 'no such overload': call arguments did not match a supported "
+        "operator, function or macro signature for rule: self > 1"},
+    {"{type: object, additionalProperties: {type: integer, x-kubernetes-validations: [{rule: "
+     "'self > 1'}]}}",
+        "{a: 1}", "v[a]: Invalid value: 1: failed rule: self > 1"},
+    {"{type: string, format: duration, x-kubernetes-validations: [{rule: 'self > "
+     "duration(''1h'')'}]}",
+        "2h", ""},
+    {NULL, "30m", "v: Invalid value: \"30m\": failed rule: self > duration('1h')"},
+    {NULL, "1d", ""},
+    {"{type: string, x-kubernetes-validations: [{rule: 'oldSelf.hasValue() || self == ''a''', "
+     "optionalOldSelf: true}]}",
+        "a", ""},
+    {NULL, "b", "v: Invalid value: \"b\": failed rule: oldSelf.hasValue() || self == 'a'"},
+};
+
 static void values_are_checked(void **state)
 {
-    static const struct {
-        const char *schema, *value, *messages;
-    } examples[] = {
-        {"{type: integer}", "a",
-            "v: Invalid value: \"string\": v in body must be of type integer: \"string\""},
-        {NULL, "1.0", ""},
-        {NULL, "[1]", "v: Invalid value: \"array\": v in body must be of type integer: \"array\""},
-        {"{type: integer, format: int32}", "2147483647", ""},
-        {NULL, "2147483648",
-            "<nil>: Invalid value: \"\": Checked value must be of type integer with format int32 "
-            "in v"},
-        {NULL, "true", "v: Invalid value: \"\": v in body must be of type int32: \"\""},
-        {"{type: number, minimum: 0.5, exclusiveMinimum: true, maximum: 10, multipleOf: 0.1}",
-            "0.3", "v: Invalid value: 0.3: v in body should be greater than 0.5"},
-        {NULL, "0.5", "v: Invalid value: 0.5: v in body should be greater than 0.5"},
-        {NULL, "9.9", ""},
-        {NULL, "10.05",
-            "v: Invalid value: 10.05: v in body should be a multiple of 0.1 | v: Invalid value: "
-            "10.05: v in body should be less than or equal to 10"},
-        {"{x-kubernetes-int-or-string: true}", "1", ""},
-        {NULL, "a", ""},
-        {NULL, "1.5",
-            "v: Invalid value: \"number\": v in body must be of type integer,string: \"number\""},
-        {NULL, "true",
-            "v: Invalid value: \"boolean\": v in body must be of type integer,string: \"boolean\""},
-        {"{type: string, minLength: 2, maxLength: 3, pattern: '^[a-zä]+$'}", "a",
-            "v: Invalid value: \"a\": v in body should be at least 2 chars long"},
-        {NULL, "äää", ""},
-        {NULL, "abcd", "v: Too long: may not be more than 3 bytes"},
-        {NULL, "AB", "v: Invalid value: \"AB\": v in body should match '^[a-zä]+$'"},
-        {"{type: string, enum: [a, b], nullable: true}", "c",
-            "v: Unsupported value: \"c\": supported values: \"a\", \"b\""},
-        {NULL, "null", "v: Unsupported value: null: supported values: \"a\", \"b\""},
-        {"{type: string, format: date-time}", "'2026-02-30T00:00:00Z'",
-            "v: Invalid value: \"2026-02-30T00:00:00Z\": v in body must be of type date-time: "
-            "\"2026-02-30T00:00:00Z\""},
-        {NULL, "1", "v: Invalid value: \"int64\": v in body must be of type date-time: \"int64\""},
-        {"{type: array, minItems: 1, maxItems: 1, items: {type: string}}", "[]",
-            "v: Invalid value: 0: v in body should have at least 1 items"},
-        {NULL, "[a, b]", "v: Too many: 2: must have at most 1 item"},
-        {NULL, "[null]",
-            "v[0]: Invalid value: \"null\": v[0] in body must be of type string: \"null\""},
-        {"{type: object, minProperties: 1, maxProperties: 2, additionalProperties: {type: "
-         "integer}}",
-            "{}", "v: Invalid value: 0: v in body should have at least 1 properties"},
-        {NULL, "{a: 1, b: 2, c: 3}", "v: Too many: 3: must have at most 2 items"},
-        {NULL, "{a.b: c}",
-            "v.a.b: Invalid value: \"string\": v.a.b in body must be of type integer: \"string\""},
-        {"{type: object, additionalProperties: false}", "{a: 1}",
-            "v: Invalid value: \"a\": v.a in body is a forbidden property"},
-        {"{type: object, required: [a], properties: {a: {type: string}}}", "{}",
-            "v.a: Required value"},
-        {NULL, "{a: null}", "v.a: Required value"},
-        {NULL, "a", "v: Invalid value: \"string\": v in body must be of type object: \"string\""},
-        {"{type: object, properties: {a: {type: integer}, b: {type: integer}}, oneOf: [{required: "
-         "[a]}, {required: [b]}]}",
-            "{a: 1}", ""},
-        {NULL, "{}",
-            "<nil>: Invalid value: \"\": \"v\" must validate one and only one schema (oneOf). "
-            "Found none valid | v.a: Required value"},
-        {NULL, "{a: 1, b: 2}",
-            "<nil>: Invalid value: \"\": \"v\" must validate one and only one schema (oneOf). "
-            "Found 2 valid alternatives"},
-        {"{type: integer, anyOf: [{maximum: 1}, {minimum: 9}], allOf: [{minimum: 0}], not: {enum: "
-         "[10]}}",
-            "5",
-            "<nil>: Invalid value: \"\": \"v\" must validate at least one schema (anyOf) | v: "
-            "Invalid value: 5: v in body should be less than or equal to 1"},
-        {NULL, "-1",
-            "v: Invalid value: -1: v in body should be greater than or equal to 0 | <nil>: Invalid "
-            "value: \"\": \"v\" must validate all the schemas (allOf). None validated"},
-        {NULL, "10", "<nil>: Invalid value: \"\": \"v\" must not validate the schema (not)"},
-        {"{type: array, x-kubernetes-list-type: set, items: {type: string}}", "[a, b, a, a]",
-            "v[2]: Duplicate value: \"a\""},
-        {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [k], items: "
-         "{type: object, properties: {k: {type: string, default: a}}}}",
-            "[{k: a}, {}]", "v[1]: Duplicate value: {\"k\":\"a\"}"},
-        {NULL, "[{k: b}, {}]", ""},
-        {"{type: object, x-kubernetes-embedded-resource: true, "
-         "x-kubernetes-preserve-unknown-fields: true}",
-            "{}", "v.apiVersion: Required value | v.kind: Required value"},
-        {NULL, "{apiVersion: a/b/c, kind: A}",
-            "v.apiVersion: Invalid value: \"a/b/c\": unexpected GroupVersion string: a/b/c"},
-        {NULL, "{apiVersion: v1, kind: A, metadata: {name: a/b}}",
-            "v.metadata.name: Invalid value: \"a/b\": may not contain '/'"},
-        {NULL, "{apiVersion: v1, kind: A, metadata: {labels: {'': a}}}",
-            "v.metadata.labels: Invalid value: \"\": name part must be non-empty | "
-            "v.metadata.labels: Invalid value: \"\": name part must consist of alphanumeric "
-            "characters, '-', '_' or '.', and must start and end with an alphanumeric character "
-            "(e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is "
-            "'([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"},
-        {"{type: integer, x-kubernetes-validations: [{rule: 'self > 1'}]}", "1",
-            "v: Invalid value: 1: failed rule: self > 1"},
-        {NULL, "2", ""},
-        {"{type: integer, maximum: 5, x-kubernetes-validations: [{rule: 'self < 5', message: too "
-         "large}]}",
-            "6",
-            "v: Invalid value: 6: v in body should be less than or equal to 5 | v: Invalid value: "
-            "6: too large"},
-        {NULL, "a",
-            "v: Invalid value: \"string\": v in body must be of type integer: \"string\" | <nil>: "
-            "Invalid value: null: some validation rules were not checked because the object was "
-            "invalid; correct the existing errors to complete validation"},
-        {"{type: integer, x-kubernetes-validations: [{rule: 'self > 1', messageExpression: '''got "
-         "'' + (self == 0 ? ''zero'' : ''one'')'}]}",
-            "0", "v: Invalid value: 0: got zero"},
-        {"{type: integer, x-kubernetes-validations: [{rule: 'self > 1', message: static, "
-         "messageExpression: '1 / self == 1 ? '' '' : ''a'''}]}",
-            "0", "v: Invalid value: 0: static"},
-        {NULL, "1", "v: Invalid value: 1: static"},
-        {"{type: object, properties: {a: {type: object, additionalProperties: {type: string}}}, "
-         "x-kubernetes-validations: [{rule: 'false', reason: FieldValueForbidden, fieldPath: "
-         "'.a[''b.c'']'}]}",
-            "{}", "v.a[b.c]: Forbidden: failed rule: false"},
-        {"{type: string, x-kubernetes-validations: [{rule: 'false', reason: FieldValueRequired}]}",
-            "a", "v: Required value: failed rule: false"},
-        {"{type: string, x-kubernetes-validations: [{rule: 'false', reason: FieldValueDuplicate}]}",
-            "a", "v: Duplicate value: \"a\""},
-        {"{type: object, properties: {a: {type: integer}}, x-kubernetes-validations: [{rule: "
-         "'self.a == 1'}]}",
-            "{}", "v: Invalid value: \"object\": no such key: a evaluating rule: self.a == 1"},
-        {"{x-kubernetes-int-or-string: true, x-kubernetes-validations: [{rule: 'self > 1'}]}", "a",
-            "v: Invalid value: \"\": 'no such overload': call arguments did not match a supported "
-            "operator, function or macro signature for rule: self > 1"},
-        {"{type: object, additionalProperties: {type: integer, x-kubernetes-validations: [{rule: "
-         "'self > 1'}]}}",
-            "{a: 1}", "v[a]: Invalid value: 1: failed rule: self > 1"},
-        {"{type: string, format: duration, x-kubernetes-validations: [{rule: 'self > "
-         "duration(''1h'')'}]}",
-            "2h", ""},
-        {NULL, "30m", "v: Invalid value: \"30m\": failed rule: self > duration('1h')"},
-        {NULL, "1d", ""},
-        {"{type: string, x-kubernetes-validations: [{rule: 'oldSelf.hasValue() || self == ''a''', "
-         "optionalOldSelf: true}]}",
-            "a", ""},
-        {NULL, "b", "v: Invalid value: \"b\": failed rule: oldSelf.hasValue() || self == 'a'"},
-    };
     struct rig *rig = *state;
 
-    for (size_t i = 0; i < RIG_COUNT(examples); i++) {
+    for (size_t i = 0; i < RIG_COUNT(values); i++) {
         struct doc object;
 
-        install(rig, examples[i].schema);
-        object = object_with(rig, examples[i].value);
-        assert_string_equal(rig_validate(rig, rig->kind, &object, NULL), examples[i].messages);
+        install(rig, values[i].schema);
+        object = object_with(rig, values[i].value);
+        assert_string_equal(rig_validate(rig, rig->kind, &object, NULL), values[i].messages);
     }
 }
 
@@ -250,7 +250,9 @@ static void finalizers_need_no_domain_and_name_prefixes_are_checked(void **state
         rig, rig->kind, rig_yaml(rig, "{metadata: {name: a, generateName: a-, finalizers: [b]}}"));
     assert_string_equal(rig_validate(rig, rig->kind, &object, NULL), "");
     object = rig_decode(rig, rig->kind, rig_yaml(rig, "{metadata: {name: a, generateName: a/b}}"));
-    assert_string_equal(rig_validate(rig, rig->kind, &object, &object),
+    assert_non_null(strstr(rig_validate(rig, rig->kind, &object, NULL), "RFC 1123 subdomain"));
+    assert_string_equal(rig_validate(rig, rig->kind, &object, &object), "");
+    assert_string_equal(rig_validate(rig, rig->kind, &object, (struct doc[]){rig_object(rig, "")}),
         "metadata.generateName: Invalid value: \"a/b\": may not contain '/'");
 }
 

@@ -58,178 +58,180 @@ static struct doc patched(struct rig *rig, const struct doc *definition, const c
     return rig_decode(rig, rig_crd_kind(), result);
 }
 
+static const struct example field_schemas[] = {
+    {"{}", ".type: Required value: must not be empty for specified object fields"},
+    {"{type: array}", ".items: Required value: must be specified"},
+    {"{type: 'null'}", ".type: Unsupported value: \"null\": supported values: \"array\", "
+                       "\"boolean\", \"integer\", \"number\", \"object\", \"string\" | .type: "
+                       "Forbidden: type cannot be set to null, use nullable as an alternative"},
+    {"{type: string, $ref: a}", ".$ref: Forbidden: $ref is not supported"},
+    {"{type: string, $schema: a}", "spec.validation.openAPIV3Schema: Invalid value: \"\": "
+                                   "OpenAPIV3Schema 'schema' is not supported"},
+    {"{type: string, id: a}", ".id: Forbidden: id is not supported"},
+    {"{type: array, uniqueItems: true, items: {type: string}}",
+        ".uniqueItems: Forbidden: uniqueItems cannot be set to true since the runtime "
+        "complexity becomes quadratic"},
+    {"{type: object, properties: {a: {type: string}}, additionalProperties: false}",
+        ".additionalProperties: Forbidden: additionalProperties and properties are mutual "
+        "exclusive"},
+    {"{type: object, properties: {a: {type: string}}, additionalProperties: true}", ""},
+    {"{type: object, x-kubernetes-preserve-unknown-fields: false}",
+        ".x-kubernetes-preserve-unknown-fields: Invalid value: false: must be true or "
+        "undefined"},
+    {"{x-kubernetes-int-or-string: true, anyOf: [{type: integer}, {type: string}]}", ""},
+    {"{x-kubernetes-int-or-string: true, allOf: [{anyOf: [{type: integer}, {type: string}]}, "
+     "{minimum: 1}]}",
+        ""},
+    {"{x-kubernetes-int-or-string: true, x-kubernetes-preserve-unknown-fields: true}",
+        ".x-kubernetes-preserve-unknown-fields: Invalid value: true: must be false if "
+        "x-kubernetes-int-or-string is true"},
+    {"{type: string, oneOf: [{type: string, description: a, default: b}]}",
+        ".oneOf[0].default: Forbidden: must be undefined to be structural | "
+        ".oneOf[0].description: Forbidden: must be empty to be structural | .oneOf[0].type: "
+        "Forbidden: must be empty to be structural"},
+    {"{type: object, not: {properties: {metadata: {}}}}",
+        ".not.properties[metadata]: Forbidden: must not be specified in a nested context"},
+    {"{type: object, x-kubernetes-embedded-resource: true}",
+        ".properties: Required value: must not be empty if x-kubernetes-embedded-resource is "
+        "true without x-kubernetes-preserve-unknown-fields"},
+    {"{type: string, x-kubernetes-embedded-resource: true, "
+     "x-kubernetes-preserve-unknown-fields: true}",
+        ".type: Invalid value: \"string\": must be object if x-kubernetes-embedded-resource is "
+        "true"},
+    {"{type: object, x-kubernetes-embedded-resource: true, properties: {kind: {type: "
+     "integer}}}",
+        ".properties[kind].type: Invalid value: \"integer\": must be string"},
+    {"{type: string, x-kubernetes-map-type: atomic}",
+        ".type: Invalid value: \"string\": must be object if x-kubernetes-map-type is "
+        "specified"},
+    {"{type: object, x-kubernetes-map-type: other}",
+        ".x-kubernetes-map-type: Unsupported value: \"other\": supported values: \"atomic\", "
+        "\"granular\""},
+    {"{type: string, x-kubernetes-list-type: set}",
+        ".type: Invalid value: \"string\": must be array if x-kubernetes-list-type is "
+        "specified"},
+    {"{type: array, x-kubernetes-list-type: set, items: {type: object}}",
+        ".items.x-kubernetes-map-type: Invalid value: null: must be atomic as item of a list "
+        "with x-kubernetes-list-type=set"},
+    {"{type: array, x-kubernetes-list-type: set, items: {type: string, nullable: true}}",
+        ".items.nullable: Forbidden: cannot be nullable when x-kubernetes-list-type is set"},
+    {"{type: array, x-kubernetes-list-type: map, items: {type: string}}",
+        ".x-kubernetes-list-map-keys: Required value: must not be empty if "
+        "x-kubernetes-list-type is map | .items.type: Invalid value: \"string\": must be "
+        "object if parent array's x-kubernetes-list-type is map"},
+    {"{type: array, x-kubernetes-list-map-keys: [a], items: {type: string}}",
+        ".x-kubernetes-list-type: Required value: must be map if x-kubernetes-list-map-keys is "
+        "non-empty"},
+    {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [a], items: "
+     "{type: object, properties: {a: {type: string}}}}",
+        ".items.properties[a].default: Required value: this property is in "
+        "x-kubernetes-list-map-keys, so it must have a default or be a required property"},
+    {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [b], items: "
+     "{type: object}}",
+        ".x-kubernetes-list-map-keys: Invalid value: [\"b\"]: entries must all be names of "
+        "item properties"},
+    {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [a, a], items: "
+     "{type: object, required: [a], properties: {a: {type: string}}}}",
+        ".x-kubernetes-list-map-keys: Invalid value: [\"a\",\"a\"]: must not contain duplicate "
+        "entries"},
+    {"{type: integer, default: a}",
+        ".default: Invalid value: \"string\":  in body must be of type integer: \"string\""},
+    {"{type: integer, minimum: 2, default: 1}",
+        ".default: Invalid value: 1:  in body should be greater than or equal to 2"},
+    {"{type: object, default: {a: 1}}",
+        ".default: Invalid value: {\"a\":1}: must not have unknown fields"},
+    {"{type: object, required: [a], properties: {a: {type: string, default: b}}, default: {}}",
+        ".default.a: Required value"},
+    {"{type: array, items: {type: integer}, default: [a]}",
+        ".default.[0]: Invalid value: \"string\": [0] in body must be of type integer: "
+        "\"string\""},
+    {"{type: integer, default: 1, x-kubernetes-validations: [{rule: 'self > 1'}]}",
+        ".default: Invalid value: 1: failed rule: self > 1"},
+    {"{type: object, x-kubernetes-embedded-resource: true, "
+     "x-kubernetes-preserve-unknown-fields: true, default: {kind: A}}",
+        ".default.apiVersion: Required value"},
+    {"{type: object, x-kubernetes-embedded-resource: true, "
+     "x-kubernetes-preserve-unknown-fields: true, default: {apiVersion: v1, kind: A, metadata: "
+     "{name: a, other: b}}}",
+        ""},
+    {"{type: object, x-kubernetes-embedded-resource: true, properties: {metadata: {type: "
+     "object, properties: {name: {type: string, default: a}}}}}",
+        ""},
+    {"{type: string, x-kubernetes-validations: [{rule: ' '}]}",
+        ".x-kubernetes-validations[0].rule: Required value: rule is not specified"},
+    {"{type: string, x-kubernetes-validations: [{rule: 'self'}]}",
+        ".x-kubernetes-validations[0].rule: *cel expression must evaluate to a bool"},
+    {"{type: string, x-kubernetes-validations: [{rule: 'true', messageExpression: '1'}]}",
+        ".x-kubernetes-validations[0].messageExpression: *messageExpression must evaluate to a "
+        "string"},
+    {"{type: string, x-kubernetes-validations: [{rule: 'true', reason: Other}]}",
+        ".x-kubernetes-validations[0].reason: Unsupported value: \"Other\": supported values: "
+        "\"FieldValueDuplicate\", \"FieldValueForbidden\", \"FieldValueInvalid\", "
+        "\"FieldValueRequired\""},
+    {"{type: string, x-kubernetes-validations: [{rule: 'true', message: \"a\\nb\"}]}",
+        ".x-kubernetes-validations[0].message: Invalid value: \"a\\nb\": must not contain line "
+        "breaks"},
+    {"{type: object, x-kubernetes-validations: [{rule: 'true', fieldPath: .a}]}",
+        ".x-kubernetes-validations[0].fieldPath: Invalid value: \".a\": must be a valid path"},
+    {"{type: string, x-kubernetes-validations: [{rule: 'true', optionalOldSelf: true}]}",
+        ".x-kubernetes-validations[0].optionalOldSelf: Invalid value: true: may not be set if "
+        "oldSelf is not used in rule"},
+    {"{type: array, items: {type: integer, x-kubernetes-validations: [{rule: 'self == "
+     "oldSelf'}]}}",
+        ".items.x-kubernetes-validations[0].rule: Invalid value: \"self == oldSelf\": oldSelf "
+        "cannot be used on the uncorrelatable portion of the schema within "
+        "spec.validation.openAPIV3Schema.properties[v]"},
+    {"{type: array, items: {type: string}, x-kubernetes-validations: [{rule: 'self.all(a, "
+     "self.all(b, a == b))'}]}",
+        ".x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by "
+        "factor of more than 100x* | .x-kubernetes-validations[0].rule: Forbidden: contributed "
+        "to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema | "
+        "spec.validation.openAPIV3Schema: Forbidden: x-kubernetes-validations estimated rule "
+        "cost total for entire OpenAPIv3 schema exceeds budget by factor of more than 100x*"},
+    {"{type: array, items: {type: integer}, maxItems: 1500, x-kubernetes-validations: [{rule: "
+     "'self.all(a, self.all(b, a <= b))'}]}",
+        ".x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by "
+        "factor of 1.350750x*"},
+    {"{type: array, items: {type: string, maxLength: 100, x-kubernetes-validations: [{rule: "
+     "'self.contains(''abc'')'}]}}",
+        ".items.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds "
+        "budget by factor of 4.3x*"},
+    {"{type: array, maxItems: 100, items: {type: string, x-kubernetes-validations: [{rule: "
+     "'self.matches(''^a+$'')'}]}}",
+        ".items.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds "
+        "budget by factor of 3.1x*"},
+    {"{type: object, additionalProperties: {type: string}, x-kubernetes-validations: [{rule: "
+     "'self.all(k, self[k].startsWith(k))'}]}",
+        ""},
+    {"{type: object, x-kubernetes-validations: [{rule: 'self.a == 1'}]}",
+        ".x-kubernetes-validations[0].rule: *compilation failed: *undefined "
+        "field 'a'"},
+    {"{x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{rule: 'true'}]}",
+        ".x-kubernetes-validations[0].rule: *compilation failed: rules need a schema with a "
+        "type, also for its items or values"},
+    {"{type: string, pattern: '('}",
+        ".pattern: Invalid value: \"(\": must be a valid regular expression, but isn't: error "
+        "parsing regexp: missing ): ("},
+    {"{type: object, x-kubernetes-embedded-resource: true, "
+     "x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{rule: "
+     "'self.metadata.name != self.kind'}]}",
+        ""},
+    {"{type: object, x-kubernetes-embedded-resource: true, "
+     "x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{rule: "
+     "'has(self.metadata.labels)'}]}",
+        ".x-kubernetes-validations[0].rule: *compilation failed: ERROR: *"
+        "undefined field 'labels'"},
+};
+
 static void the_schema_of_a_field_is_checked(void **state)
 {
-    static const struct example examples[] = {
-        {"{}", ".type: Required value: must not be empty for specified object fields"},
-        {"{type: array}", ".items: Required value: must be specified"},
-        {"{type: 'null'}", ".type: Unsupported value: \"null\": supported values: \"array\", "
-                           "\"boolean\", \"integer\", \"number\", \"object\", \"string\" | .type: "
-                           "Forbidden: type cannot be set to null, use nullable as an alternative"},
-        {"{type: string, $ref: a}", ".$ref: Forbidden: $ref is not supported"},
-        {"{type: string, $schema: a}", "spec.validation.openAPIV3Schema: Invalid value: \"\": "
-                                       "OpenAPIV3Schema 'schema' is not supported"},
-        {"{type: string, id: a}", ".id: Forbidden: id is not supported"},
-        {"{type: array, uniqueItems: true, items: {type: string}}",
-            ".uniqueItems: Forbidden: uniqueItems cannot be set to true since the runtime "
-            "complexity becomes quadratic"},
-        {"{type: object, properties: {a: {type: string}}, additionalProperties: false}",
-            ".additionalProperties: Forbidden: additionalProperties and properties are mutual "
-            "exclusive"},
-        {"{type: object, properties: {a: {type: string}}, additionalProperties: true}", ""},
-        {"{type: object, x-kubernetes-preserve-unknown-fields: false}",
-            ".x-kubernetes-preserve-unknown-fields: Invalid value: false: must be true or "
-            "undefined"},
-        {"{x-kubernetes-int-or-string: true, anyOf: [{type: integer}, {type: string}]}", ""},
-        {"{x-kubernetes-int-or-string: true, allOf: [{anyOf: [{type: integer}, {type: string}]}, "
-         "{minimum: 1}]}",
-            ""},
-        {"{x-kubernetes-int-or-string: true, x-kubernetes-preserve-unknown-fields: true}",
-            ".x-kubernetes-preserve-unknown-fields: Invalid value: true: must be false if "
-            "x-kubernetes-int-or-string is true"},
-        {"{type: string, oneOf: [{type: string, description: a, default: b}]}",
-            ".oneOf[0].default: Forbidden: must be undefined to be structural | "
-            ".oneOf[0].description: Forbidden: must be empty to be structural | .oneOf[0].type: "
-            "Forbidden: must be empty to be structural"},
-        {"{type: object, not: {properties: {metadata: {}}}}",
-            ".not.properties[metadata]: Forbidden: must not be specified in a nested context"},
-        {"{type: object, x-kubernetes-embedded-resource: true}",
-            ".properties: Required value: must not be empty if x-kubernetes-embedded-resource is "
-            "true without x-kubernetes-preserve-unknown-fields"},
-        {"{type: string, x-kubernetes-embedded-resource: true, "
-         "x-kubernetes-preserve-unknown-fields: true}",
-            ".type: Invalid value: \"string\": must be object if x-kubernetes-embedded-resource is "
-            "true"},
-        {"{type: object, x-kubernetes-embedded-resource: true, properties: {kind: {type: "
-         "integer}}}",
-            ".properties[kind].type: Invalid value: \"integer\": must be string"},
-        {"{type: string, x-kubernetes-map-type: atomic}",
-            ".type: Invalid value: \"string\": must be object if x-kubernetes-map-type is "
-            "specified"},
-        {"{type: object, x-kubernetes-map-type: other}",
-            ".x-kubernetes-map-type: Unsupported value: \"other\": supported values: \"atomic\", "
-            "\"granular\""},
-        {"{type: string, x-kubernetes-list-type: set}",
-            ".type: Invalid value: \"string\": must be array if x-kubernetes-list-type is "
-            "specified"},
-        {"{type: array, x-kubernetes-list-type: set, items: {type: object}}",
-            ".items.x-kubernetes-map-type: Invalid value: null: must be atomic as item of a list "
-            "with x-kubernetes-list-type=set"},
-        {"{type: array, x-kubernetes-list-type: set, items: {type: string, nullable: true}}",
-            ".items.nullable: Forbidden: cannot be nullable when x-kubernetes-list-type is set"},
-        {"{type: array, x-kubernetes-list-type: map, items: {type: string}}",
-            ".x-kubernetes-list-map-keys: Required value: must not be empty if "
-            "x-kubernetes-list-type is map | .items.type: Invalid value: \"string\": must be "
-            "object if parent array's x-kubernetes-list-type is map"},
-        {"{type: array, x-kubernetes-list-map-keys: [a], items: {type: string}}",
-            ".x-kubernetes-list-type: Required value: must be map if x-kubernetes-list-map-keys is "
-            "non-empty"},
-        {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [a], items: "
-         "{type: object, properties: {a: {type: string}}}}",
-            ".items.properties[a].default: Required value: this property is in "
-            "x-kubernetes-list-map-keys, so it must have a default or be a required property"},
-        {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [b], items: "
-         "{type: object}}",
-            ".x-kubernetes-list-map-keys: Invalid value: [\"b\"]: entries must all be names of "
-            "item properties"},
-        {"{type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [a, a], items: "
-         "{type: object, required: [a], properties: {a: {type: string}}}}",
-            ".x-kubernetes-list-map-keys: Invalid value: [\"a\",\"a\"]: must not contain duplicate "
-            "entries"},
-        {"{type: integer, default: a}",
-            ".default: Invalid value: \"string\":  in body must be of type integer: \"string\""},
-        {"{type: integer, minimum: 2, default: 1}",
-            ".default: Invalid value: 1:  in body should be greater than or equal to 2"},
-        {"{type: object, default: {a: 1}}",
-            ".default: Invalid value: {\"a\":1}: must not have unknown fields"},
-        {"{type: object, required: [a], properties: {a: {type: string, default: b}}, default: {}}",
-            ".default.a: Required value"},
-        {"{type: array, items: {type: integer}, default: [a]}",
-            ".default.[0]: Invalid value: \"string\": [0] in body must be of type integer: "
-            "\"string\""},
-        {"{type: integer, default: 1, x-kubernetes-validations: [{rule: 'self > 1'}]}",
-            ".default: Invalid value: 1: failed rule: self > 1"},
-        {"{type: object, x-kubernetes-embedded-resource: true, "
-         "x-kubernetes-preserve-unknown-fields: true, default: {kind: A}}",
-            ".default.apiVersion: Required value"},
-        {"{type: object, x-kubernetes-embedded-resource: true, "
-         "x-kubernetes-preserve-unknown-fields: true, default: {apiVersion: v1, kind: A, metadata: "
-         "{name: a, other: b}}}",
-            ""},
-        {"{type: object, x-kubernetes-embedded-resource: true, properties: {metadata: {type: "
-         "object, properties: {name: {type: string, default: a}}}}}",
-            ""},
-        {"{type: string, x-kubernetes-validations: [{rule: ' '}]}",
-            ".x-kubernetes-validations[0].rule: Required value: rule is not specified"},
-        {"{type: string, x-kubernetes-validations: [{rule: 'self'}]}",
-            ".x-kubernetes-validations[0].rule: *cel expression must evaluate to a bool"},
-        {"{type: string, x-kubernetes-validations: [{rule: 'true', messageExpression: '1'}]}",
-            ".x-kubernetes-validations[0].messageExpression: *messageExpression must evaluate to a "
-            "string"},
-        {"{type: string, x-kubernetes-validations: [{rule: 'true', reason: Other}]}",
-            ".x-kubernetes-validations[0].reason: Unsupported value: \"Other\": supported values: "
-            "\"FieldValueDuplicate\", \"FieldValueForbidden\", \"FieldValueInvalid\", "
-            "\"FieldValueRequired\""},
-        {"{type: string, x-kubernetes-validations: [{rule: 'true', message: \"a\\nb\"}]}",
-            ".x-kubernetes-validations[0].message: Invalid value: \"a\\nb\": must not contain line "
-            "breaks"},
-        {"{type: object, x-kubernetes-validations: [{rule: 'true', fieldPath: .a}]}",
-            ".x-kubernetes-validations[0].fieldPath: Invalid value: \".a\": must be a valid path"},
-        {"{type: string, x-kubernetes-validations: [{rule: 'true', optionalOldSelf: true}]}",
-            ".x-kubernetes-validations[0].optionalOldSelf: Invalid value: true: may not be set if "
-            "oldSelf is not used in rule"},
-        {"{type: array, items: {type: integer, x-kubernetes-validations: [{rule: 'self == "
-         "oldSelf'}]}}",
-            ".items.x-kubernetes-validations[0].rule: Invalid value: \"self == oldSelf\": oldSelf "
-            "cannot be used on the uncorrelatable portion of the schema within "
-            "spec.validation.openAPIV3Schema.properties[v]"},
-        {"{type: array, items: {type: string}, x-kubernetes-validations: [{rule: 'self.all(a, "
-         "self.all(b, a == b))'}]}",
-            ".x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by "
-            "factor of more than 100x* | .x-kubernetes-validations[0].rule: Forbidden: contributed "
-            "to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema | "
-            "spec.validation.openAPIV3Schema: Forbidden: x-kubernetes-validations estimated rule "
-            "cost total for entire OpenAPIv3 schema exceeds budget by factor of more than 100x*"},
-        {"{type: array, items: {type: integer}, maxItems: 1500, x-kubernetes-validations: [{rule: "
-         "'self.all(a, self.all(b, a <= b))'}]}",
-            ".x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by "
-            "factor of 1.350750x*"},
-        {"{type: array, items: {type: string, maxLength: 100, x-kubernetes-validations: [{rule: "
-         "'self.contains(''abc'')'}]}}",
-            ".items.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds "
-            "budget by factor of 4.3x*"},
-        {"{type: array, maxItems: 100, items: {type: string, x-kubernetes-validations: [{rule: "
-         "'self.matches(''^a+$'')'}]}}",
-            ".items.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds "
-            "budget by factor of 3.1x*"},
-        {"{type: object, additionalProperties: {type: string}, x-kubernetes-validations: [{rule: "
-         "'self.all(k, self[k].startsWith(k))'}]}",
-            ""},
-        {"{type: object, x-kubernetes-validations: [{rule: 'self.a == 1'}]}",
-            ".x-kubernetes-validations[0].rule: *compilation failed: *undefined "
-            "field 'a'"},
-        {"{x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{rule: 'true'}]}",
-            ".x-kubernetes-validations[0].rule: *compilation failed: rules need a schema with a "
-            "type, also for its items or values"},
-        {"{type: string, pattern: '('}",
-            ".pattern: Invalid value: \"(\": must be a valid regular expression, but isn't: error "
-            "parsing regexp: missing ): ("},
-        {"{type: object, x-kubernetes-embedded-resource: true, "
-         "x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{rule: "
-         "'self.metadata.name != self.kind'}]}",
-            ""},
-        {"{type: object, x-kubernetes-embedded-resource: true, "
-         "x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{rule: "
-         "'has(self.metadata.labels)'}]}",
-            ".x-kubernetes-validations[0].rule: *compilation failed: ERROR: *"
-            "undefined field 'labels'"},
-    };
     struct rig *rig = *state;
 
-    for (size_t i = 0; i < RIG_COUNT(examples); i++) {
-        struct doc definition = rig_definition(rig, rig_root(rig, examples[i].input), "");
+    for (size_t i = 0; i < RIG_COUNT(field_schemas); i++) {
+        struct doc definition = rig_definition(rig, rig_root(rig, field_schemas[i].input), "");
 
-        assert_messages(rig, &definition, NULL, ROOT_PATH ".properties[v]", examples[i].messages);
+        assert_messages(
+            rig, &definition, NULL, ROOT_PATH ".properties[v]", field_schemas[i].messages);
     }
 }
 
@@ -489,7 +491,7 @@ static void unknown_keywords_and_formats_are_reported(void **state)
         rig, rig_root(rig, "{type: array, items: {type: string, format: url, const: a}}"), "");
 
     assert_string_equal(rig_messages(rig, &rig->unknown),
-        "spec.versions[0].schema.openAPIV3Schema.properties[v].items.const: unknown field");
+        "spec.versions[0].schema.openAPIV3Schema.properties.v.items.const: unknown field");
     crd_validate_warn(&rig->tree, &definition, &warnings);
     rig_assert_equal(rig, &warnings, "['unrecognized format \"url\"']");
 }
