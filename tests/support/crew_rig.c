@@ -25,6 +25,8 @@
 #include "state/level.h"
 #include "state/object_doc.h"
 #include "state/origin.h"
+#include "writer/webhook/webhook_record.h"
+#include "writer/webhook/webhook_review.h"
 
 enum {
     SALT_SIZE = 16,
@@ -61,7 +63,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
 }
 
 static struct origin_look read_look(struct bytes body, struct object_key_bytes *about,
-    struct bytes *out_operations, struct bytes *out_measured)
+    struct bytes *out_operations, struct origin *out_origin)
 {
     struct command_reader reader;
     struct operation operation;
@@ -73,7 +75,7 @@ static struct origin_look read_look(struct bytes body, struct object_key_bytes *
     assert_int_equal(command_reader_end(&reader), ERR_OK);
     assert_int_equal(origin_decode(reader.origin, &origin), ERR_OK);
     *out_operations = bytes_of(body.base, body.size - reader.origin.size);
-    *out_measured = origin.measured;
+    *out_origin = origin;
     command_reader_init_origin(&reader, body);
     for (uint32_t i = 0; origin.look.about.size == 0; i++) {
         assert_true(command_reader_next(&reader, &operation));
@@ -92,9 +94,11 @@ static void check_look(struct crew_rig *rig, const struct reactor *reactor, stru
     AUTO(view_release) struct view *view = view_forget_heard(state_view(rig->state));
     AUTO(arena_deinit) struct arena arena = {0};
     struct object_key_bytes about;
-    struct bytes operations, measured;
+    AUTO(webhook_cache_deinit) struct webhook_cache cache = {0};
+    struct bytes operations;
+    struct origin origin;
     struct origin_look look = read_look(
-        bytes_of(body.base + SALT_SIZE, body.size - SALT_SIZE), &about, &operations, &measured);
+        bytes_of(body.base + SALT_SIZE, body.size - SALT_SIZE), &about, &operations, &origin);
     struct again again = {.place = look.place, .operations = operations};
     void *memory = NULL;
     struct reconcile reconcile = {.reactor = reactor,
@@ -102,16 +106,20 @@ static void check_look(struct crew_rig *rig, const struct reactor *reactor, stru
             .key = look.about,
             .now_ms = look.now_ms,
             .silent_ms = look.silent_ms,
-            .measured = measured,
+            .measured = origin.measured,
             .arena = &arena,
             .memory = &memory},
         .seed = look.seed,
         .reaction = calloc(1, sizeof *reconcile.reaction),
+        .webhook_cache = &cache,
         .on_command = on_command,
         .data = &again};
 
     assert_non_null(reconcile.reaction);
-    if (!bytes_are_equal(look.about, bytes_of_string("events"))) { /* They are told. */
+    assert_int_equal(webhook_record_restore(origin.admitted, &cache), ERR_OK);
+    /* Events are told, and a run that waited for webhooks may have had an older view. */
+    if (!bytes_are_equal(look.about, bytes_of_string("events")) &&
+        (cache.calls.count == 0 || look.seen == view_stat(view)->index)) {
         arena_init(&arena, ARENA_MAX);
         assert_int_equal(look.seen, view_stat(view)->index);
         (void)!reconcile_run(&reconcile);
@@ -164,6 +172,18 @@ static enum err propose(
     return ERR_OK;
 }
 
+static enum err call_webhooks(
+    void *data, struct crew_proposal *proposal, struct webhook_cache *cache, uint64_t timeout_ms)
+{
+    struct crew_rig *rig = data;
+
+    assert_null(rig->calling);
+    assert_in_range(timeout_ms, 1, WEBHOOK_DEADLINE_MS);
+    rig->calling = proposal;
+    rig->cache = cache;
+    return ERR_OK;
+}
+
 static struct view *view_of(void *data)
 {
     return state_view(((struct crew_rig *)data)->state);
@@ -200,6 +220,7 @@ static void on_failed(
 }
 
 static const struct crew_ops ops = {.propose = propose,
+    .call_webhooks = call_webhooks,
     .view = view_of,
     .root_certificate = root_certificate,
     .now = steady_ms,
@@ -284,6 +305,26 @@ void crew_rig_lose(struct crew_rig *rig, enum err result)
 
     crew_mail_answered(&rig->mail, pending->proposal, result, false, 0, rig->now_ms);
     destroy(pending);
+}
+
+uint32_t crew_rig_respond(struct crew_rig *rig, enum err result, const char *response)
+{
+    struct bytes body = text_format(&rig->arena,
+        "{\"apiVersion\":\"admission.k8s.io/"
+        "v1\",\"kind\":\"AdmissionReview\",\"response\":{\"uid\":"
+        "\"u\",%s}}",
+        response);
+    struct webhook_call *call;
+    uint32_t cursor = 0, count;
+
+    assert_non_null(rig->calling);
+    count = rig->cache->open_count;
+    while (result == ERR_OK && (call = webhook_cache_next_open(rig->cache, &cursor)) != NULL) {
+        webhook_review_decode(rig->cache, call, bytes_of_string("u"), 200, body);
+    }
+    crew_mail_answered(&rig->mail, rig->calling, result, false, 0, rig->now_ms);
+    rig->calling = NULL;
+    return count;
 }
 
 void crew_rig_turn(struct crew_rig *rig)
@@ -542,6 +583,9 @@ void crew_rig_deinit(struct crew_rig *rig)
 {
     while (rig->pending_count > 0) {
         crew_rig_lose(rig, ERR_SHUTDOWN);
+    }
+    if (rig->calling != NULL) {
+        (void)crew_rig_respond(rig, ERR_CANCELED, "");
     }
     crew_mail_deliver(&rig->mail, rig->crew);
     crew_destroy(&rig->crew);

@@ -34,12 +34,14 @@ struct crew_rig {
     uint64_t next_ms;    /* When the crew wants its next turn. */
     struct list pending; /* Of struct crew_rig_proposal, in the order of their coming. */
     uint32_t pending_count;
-    uint32_t entries;           /* Of the crew, applied. */
-    uint32_t again;             /* Decisions that were made a second time, from their entries. */
-    uint32_t failures;          /* That the crew told of. */
-    enum err refusal;           /* What the next proposals are refused with; ERR_OK: none. */
-    struct arena arena;         /* Of documents that were asked for. */
-    crew_rig_entry_fn on_entry; /* NULL: nobody writes them down. */
+    uint32_t entries;              /* Of the crew, applied. */
+    uint32_t again;                /* Decisions that were made a second time, from their entries. */
+    uint32_t failures;             /* That the crew told of. */
+    enum err refusal;              /* What the next proposals are refused with; ERR_OK: none. */
+    struct crew_proposal *calling; /* The one task that waits for webhooks; NULL: none. */
+    struct webhook_cache *cache;   /* Its calls. */
+    struct arena arena;            /* Of documents that were asked for. */
+    crew_rig_entry_fn on_entry;    /* NULL: nobody writes them down. */
     void *data;
 };
 
@@ -94,6 +96,10 @@ enum err crew_rig_commit(struct crew_rig *rig);
 
 /* Answer the oldest pending proposal without committing it. */
 void crew_rig_lose(struct crew_rig *rig, enum err result);
+
+/* End the webhook calls under way with `result`. With ERR_OK each gets `response`, the members of
+ * an AdmissionResponse in JSON. Returns how many there were. */
+uint32_t crew_rig_respond(struct crew_rig *rig, enum err result, const char *response);
 
 /* Let time pass, and settle. */
 void crew_rig_wait(struct crew_rig *rig, uint64_t ms);

@@ -27,6 +27,7 @@ static enum err read_object(const struct view *view, enum builtin builtin, struc
 
 struct search {
     struct arena *arena;
+    struct bytes namespace;
     struct bytes port_name; /* As endpoints name the wanted port. */
     struct backend_list list;
     uint32_t capacity;
@@ -72,9 +73,11 @@ static enum err add_backend(
     struct backend_list *list = &search->list;
     struct backend backend = {.host = host, .port = port};
 
-    if (text_is(tree_text(target, "kind"), "Pod")) {
+    /* NetworkPolicies let a pod's node pass, so a Service gets no tunnel into another namespace. */
+    if (text_is(tree_text(target, "kind"), "Pod") &&
+        bytes_are_equal(tree_text(target, "namespace"), search->namespace)) {
         backend.node = tree_text(endpoint, "nodeName");
-        backend.namespace = tree_text(target, "namespace");
+        backend.namespace = search->namespace;
         backend.pod = tree_text(target, "name");
     }
     if (list->count == search->capacity) {
@@ -188,7 +191,7 @@ enum err backend_find(const struct view *view, const struct backend_service *ser
     struct arena *arena, struct backend_list *out_list, struct error *error)
 {
     const struct object_key key = {.namespace = service->namespace, .name = service->name};
-    struct search search = {.arena = arena};
+    struct search search = {.arena = arena, .namespace = service->namespace};
     struct doc doc;
     enum err err = read_object(view, KIND_SERVICE, key, arena, &doc);
 

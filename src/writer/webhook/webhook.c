@@ -382,6 +382,22 @@ static enum err find_call(const struct invocation *invocation, const struct webh
     return webhook_cache_find(chain->writing->source.webhook_cache, &request, out_call);
 }
 
+/* A controller's view is as old as its calls took. It must not create an object in a namespace that
+ * has begun to terminate meanwhile. */
+static enum err guard_namespace(const struct admission_chain *chain)
+{
+    const struct object_key key = {
+        .resource = bytes_of_string("namespaces"), .name = chain->request.namespace};
+    struct writing *writing = chain->writing;
+    const struct object *object = NULL;
+
+    if (writing->source.caller.is_controller && chain->request.operation == ADMISSION_CREATE &&
+        key.name.size > 0) {
+        object = view_get(writing->source.view, &key);
+    }
+    return object == NULL ? ERR_OK : writing_guard(writing, &key, object_revision(object));
+}
+
 static enum err invoke(struct admission_chain *chain, const struct webhook *webhook, uint32_t index)
 {
     struct invocation invocation = {
@@ -394,6 +410,9 @@ static enum err invoke(struct admission_chain *chain, const struct webhook *webh
         return err;
     }
     err = find_call(&invocation, &call);
+    if (err == ERR_OK) {
+        err = guard_namespace(chain);
+    }
     if (err == ERR_OK && call->remarks.size > 0) {
         err = apply_remarks(&invocation, buffer_bytes(&call->remarks));
     }

@@ -71,6 +71,10 @@ def mutates_then_validates(cluster):
         expect(cluster.webhooks.connections - before <= 6, "connections are reused")
     blame = cluster.cli("blame", "configmap/" + made["metadata"]["name"])
     expect(re.search(r"webhook label.example.com +metadata.labels.seen", blame), blame)
+    expect({"webhook": "label.example.com", "group": "", "resource": "configmaps",
+            "namespace": "default", "name": made["metadata"]["name"], "path": "/metadata/labels"} in
+           [one for line in cluster.log().splitlines()
+            for one in json.loads(line).get("mutations", [])], "the log has the mutation")
     metrics = cluster.call("GET", "/metrics")
     expect('apiserver_admission_webhook_rejection_count{name="check.example.com",operation='
            '"CREATE",type="validating",error_type="no_error"} 1' in metrics, metrics)
