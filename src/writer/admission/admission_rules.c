@@ -53,7 +53,7 @@ static enum err fill_pod(const struct admission *admission)
     struct writing *writing = admission->writing;
     struct admission_pod pod = {.view = writing->source.view,
         .namespace = tree_text(tree_at(admission->object, "metadata"), "namespace"),
-        .suffix = writing_name(writing, bytes_of(NULL, 0))};
+        .suffix = admission->suffix};
     enum err err = check_containers(admission);
 
     if (err != ERR_OK) {
@@ -309,10 +309,13 @@ static const struct rule *rule_of(const struct schema_kind *kind)
     return NULL;
 }
 
-enum err admission_rules_fill(const struct admission *admission)
+enum err admission_rules_fill(struct admission *admission)
 {
     const struct creation *creation = creation_of(admission->kind);
 
+    if (admission->kind->builtin == KIND_POD && admission->suffix.size == 0) {
+        admission->suffix = writing_name(admission->writing, bytes_of(NULL, 0));
+    }
     return creation == NULL ? ERR_OK : creation->fill(admission);
 }
 

@@ -19,11 +19,13 @@ struct admission {
     const struct schema_kind *kind;
     const struct doc *old; /* The previous version; NULL: the object is new. */
     struct doc *object;    /* Has its defaults; to be changed in place. */
+    struct bytes suffix;   /* For names in the object; admission_rules_fill() draws it. */
 };
 
-/* The changes to a new object that policies and webhooks get to see. May be repeated. Errors as
- * below. */
-MUST_USE enum err admission_rules_fill(const struct admission *admission);
+/* The changes to a new object that policies and webhooks get to see. A repetition draws no
+ * random bytes: that would change the later objects of the command, whose webhook calls were made
+ * already. Errors as below. */
+MUST_USE enum err admission_rules_fill(struct admission *admission);
 
 /*
  * The last step before validation. Returns ERR_OK for kinds without a row. ERR_INVALID:

@@ -301,6 +301,7 @@ def injects_once_while_the_leader_dies(cluster):
                         and found)
     expect(all([one["name"] for one in pod["spec"]["containers"]] == ["app", "proxy"]
                for pod in pods), pods)
+    expect(len(cluster.webhooks.requests("inject")) <= 200, "each leader asks once about a pod")
     blame = cluster.cli("blame", "pod/" + pods[0]["metadata"]["name"])
     expect(re.search(r"webhook inject.example.com +spec.containers\[proxy\].image", blame) and
            not re.search(r"webhook.*containers\[app\]", blame), blame)

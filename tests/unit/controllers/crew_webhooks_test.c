@@ -18,8 +18,8 @@
 /* [{"op":"add","path":"/spec/containers/-","value":{"name":"proxy","image":"p"}}] */
 #define INJECT                                                                                     \
     ALLOW                                                                                          \
-        ",\"patchType\":\"JSONPatch\",\"patch\":\"W3sib3AiOiJhZGQiLCJwYXRoIjoiL3NwZWMvY29udGFpbmV" \
-        "ycy8tIiwidmFsdWUiOnsibmFtZSI6InByb3h5IiwiaW1hZ2UiOiJwIn19XQ==\""
+    ",\"patchType\":\"JSONPatch\",\"patch\":\"W3sib3AiOiJhZGQiLCJwYXRoIjoiL3NwZWMvY29udGFpbmV"     \
+    "ycy8tIiwidmFsdWUiOnsibmFtZSI6InByb3h5IiwiaW1hZ2UiOiJwIn19XQ==\""
 
 static struct crew_rig rig;
 
@@ -205,7 +205,7 @@ static void separate_commands_that_need_no_call_leave_at_once_and_only_once(void
     put_webhook("Validating", "pods/binding",
         ", matchConditions: [{name: b, expression: \"request.name == 'b'\"}]");
     (void)crew_rig_put(&rig,
-        "{apiVersion: v1, kind: Node, metadata: {name: n}, status: {allocatable: "
+        "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: "
         "{pods: '9'}, conditions: [{type: Ready, status: 'True'}]}}");
     for (size_t i = 0; i < 3; i++) {
         (void)crew_rig_put(&rig, (const char *)text_format(&rig.arena,
@@ -218,7 +218,7 @@ static void separate_commands_that_need_no_call_leave_at_once_and_only_once(void
     for (size_t i = 0; i < 3; i++) {
         struct doc pod = crew_rig_get(&rig, "pods", names[i]);
 
-        assert_string_equal(crew_rig_text(&rig, &pod, "spec.nodeName"), i == 1 ? "" : "n");
+        assert_string_equal(crew_rig_text(&rig, &pod, "spec.nodeName"), i == 1 ? "" : "n1");
     }
     entries = rig.entries;
     assert_int_equal(crew_rig_respond(&rig, ERR_OK, ALLOW), 1);

@@ -92,9 +92,9 @@ enum err admission_write_mutate_new(
     struct writing *writing = admission->writing;
     struct admission_request request =
         request_of(ADMISSION_CREATE, admission->kind, admission->object);
-    struct admission again = *admission;
+    struct admission filling = *admission;
     struct doc before;
-    enum err err = admission_rules_fill(admission);
+    enum err err = admission_rules_fill(&filling);
 
     request.object = admission->object;
     admission_chain_init(chain, writing, &request);
@@ -104,7 +104,7 @@ enum err admission_write_mutate_new(
     before = tree_shallow(&writing->tree, admission->object);
     hide_identity(&writing->tree, admission->object, is_named);
     chain->request.name = is_named ? request.name : bytes_of(NULL, 0);
-    err = admission_chain_mutate(chain, fill_again, &again);
+    err = admission_chain_mutate(chain, fill_again, &filling);
     restore_identity(admission, &before, admission->object);
     chain->request.name = tree_text(tree_at(admission->object, "metadata"), "name");
     return err != ERR_OK ? err : writing->tree.err;

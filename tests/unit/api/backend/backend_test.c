@@ -70,14 +70,14 @@ static void only_pods_of_the_namespace_on_a_node_with_an_agent_get_a_tunnel(void
 {
     (void)cmocka_state;
     (void)crew_rig_put(&rig,
-        "{apiVersion: v1, kind: Node, metadata: {name: n}, status: {addresses: [{type: "
+        "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {addresses: [{type: "
         "InternalIP, address: 192.0.2.1}], daemonEndpoints: {kubeletEndpoint: {Port: 10250}}}}");
     (void)crew_rig_put(&rig,
         "{apiVersion: v1, kind: Endpoints, metadata: {name: s}, subsets: [{ports: [{name: b, "
         "port: 8080}, {name: a, port: 8443}], notReadyAddresses: [{ip: 10.0.0.9}], addresses: ["
-        "{ip: 10.0.0.1, nodeName: n, targetRef: {kind: Pod, namespace: default, name: p}}, "
-        "{ip: 10.0.0.2, nodeName: n, targetRef: {kind: Pod, namespace: other, name: p}}, "
-        "{ip: 10.0.0.3, nodeName: n, targetRef: {kind: Pod, namespace: default, name: 'p x'}}, "
+        "{ip: 10.0.0.1, nodeName: n1, targetRef: {kind: Pod, namespace: default, name: p}}, "
+        "{ip: 10.0.0.2, nodeName: n1, targetRef: {kind: Pod, namespace: other, name: p}}, "
+        "{ip: 10.0.0.3, nodeName: n1, targetRef: {kind: Pod, namespace: default, name: 'p x'}}, "
         "{ip: 10.0.0.4, nodeName: m, targetRef: {kind: Pod, namespace: default, name: p}}, "
         "{ip: 'fd00::5'}]}]}");
     assert_string_equal(find("s", "443"),
