@@ -126,6 +126,8 @@ static void what_is_wrong_is_named(void **cmocka_state)
         {"GET", "/exec/ns/pod/main?command=a", ERR_INVALID, "stdin, stdout, stderr"},
         {"GET", "/exec/ns/pod/main?command=a&error=1&tty=1", ERR_INVALID, "stdin, stdout, stderr"},
         {"GET", "/portForward/ns/pod?port=0", ERR_INVALID, "port: \"0\""},
+        {"GET", "/tunnel/ns/pod?ip=name&port=1", ERR_INVALID, "one ip and one port"},
+        {"GET", "/tunnel/ns/pod?ip=10.0.0.1&port=1,2", ERR_INVALID, "one ip and one port"},
         {"GET", "/exec/%00", ERR_MALFORMED, "target"}};
     struct node_request request;
     struct error error;

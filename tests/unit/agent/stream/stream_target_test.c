@@ -122,6 +122,20 @@ static void ports_are_those_of_a_pod_that_runs(void **cmocka_state)
     assert_refused(ERR_NOT_FOUND, "pod not found (\"p_n\"): it is not running");
 }
 
+static void a_tunnel_leads_only_to_an_address_of_the_pod(void **cmocka_state)
+{
+    (void)cmocka_state;
+    request.kind = NODE_REQUEST_TUNNEL;
+    strcpy(life.address, "10.244.0.2");
+    strcpy(life.address6, "fd00::2");
+    assert_true(ip_read(bytes_of_string("10.244.0.2"), &request.ip));
+    assert_int_equal(find("/run/ns"), ERR_OK);
+    assert_true(ip_read(bytes_of_string("fd00:0::2"), &request.ip));
+    assert_int_equal(find("/run/ns"), ERR_OK);
+    assert_true(ip_read(bytes_of_string("10.244.0.3"), &request.ip));
+    assert_int_equal(find("/run/ns"), ERR_NOT_FOUND);
+}
+
 static void a_terminal_is_the_containers_own(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -141,6 +155,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             what_is_not_there_is_named_as_kubernetes_does, setup, teardown),
         cmocka_unit_test_setup_teardown(ports_are_those_of_a_pod_that_runs, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_tunnel_leads_only_to_an_address_of_the_pod, setup, teardown),
         cmocka_unit_test_setup_teardown(a_terminal_is_the_containers_own, setup, teardown),
     };
 
