@@ -54,7 +54,7 @@ static void answer_version(struct exchange *exchange)
 
 /* -- Dispatch ---------------------------------------------------------------------------------- */
 
-static enum err describe(struct exchange *exchange, bool is_registered, struct doc *out_doc)
+static enum err describe(struct exchange *exchange, struct doc *out_doc)
 {
     const struct route *route = &exchange->route;
     struct discovery discovery;
@@ -64,7 +64,9 @@ static enum err describe(struct exchange *exchange, bool is_registered, struct d
         return err;
     }
     if (exchange->media.form == MEDIA_DISCOVERY) {
-        return discovery_aggregated(&discovery, route->place == ROUTE_CORE_VERSIONS, out_doc);
+        err = discovery_aggregated(&discovery, route->place == ROUTE_CORE_VERSIONS, out_doc);
+        return err == ERR_OK && route->place == ROUTE_GROUPS ? exchange_add_stale(exchange, out_doc)
+                                                             : err;
     }
     switch (route->place) {
     case ROUTE_CORE_VERSIONS:
@@ -73,7 +75,7 @@ static enum err describe(struct exchange *exchange, bool is_registered, struct d
         return discovery_paths(&discovery, out_doc);
     case ROUTE_GROUPS:
         err = discovery_groups(&discovery, out_doc);
-        return err == ERR_OK && is_registered ? exchange_add_registered(exchange, out_doc) : err;
+        return err == ERR_OK ? exchange_add_registered(exchange, out_doc) : err;
     case ROUTE_GROUP:
         return discovery_group(&discovery, route->group, out_doc);
     default:
@@ -119,7 +121,7 @@ void exchange_discover(struct exchange *exchange)
         answer_version(exchange);
         return;
     }
-    err = describe(exchange, is_registered, &doc);
+    err = describe(exchange, &doc);
     if (err == ERR_NOT_FOUND) {
         exchange_answer_nowhere(exchange);
     } else if (err != ERR_OK) {

@@ -25,7 +25,7 @@ static bool list_all(const struct exchange *exchange, struct view_list *list)
                ERR_OK;
 }
 
-bool exchange_has_registered(const struct exchange *exchange)
+static bool has_any(const struct exchange *exchange)
 {
     struct view_list list;
 
@@ -55,6 +55,7 @@ static struct doc read_registration(
 struct version {
     struct bytes group, name;
     int64_t group_priority, priority;
+    bool is_unavailable;
 };
 
 /* Those that others serve; the group with the highest priority first, and in it the version. */
@@ -82,7 +83,9 @@ static uint32_t read_versions(struct exchange *exchange, struct version versions
         version = (struct version){.group = tree_text(spec, "group"),
             .name = tree_text(spec, "version"),
             .group_priority = tree_int(spec, "groupPriorityMinimum"),
-            .priority = tree_int(spec, "versionPriority")};
+            .priority = tree_int(spec, "versionPriority"),
+            .is_unavailable =
+                text_is(tree_text(tree_at(&doc, "status.conditions.0"), "status"), "False")};
         while (at > 0 && (versions[at - 1].group_priority < version.group_priority ||
                              (versions[at - 1].group_priority == version.group_priority &&
                                  versions[at - 1].priority < version.priority))) {
@@ -119,6 +122,58 @@ static bool make_group(struct tree *tree, const struct version *versions, uint32
     tree_set(tree, &made, "preferredVersion", all.elements[0]);
     *out_group = made;
     return true;
+}
+
+bool exchange_has_registered(struct exchange *exchange)
+{
+    struct version *versions =
+        has_any(exchange) ? arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions)
+                          : NULL;
+    uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!versions[i].is_unavailable) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The entry of the group in an APIGroupDiscoveryList; it is added if there is none. */
+static struct doc *aggregated_group(struct tree *tree, struct doc *items, struct bytes name)
+{
+    struct doc group = doc_object(), metadata = doc_object();
+
+    for (uint32_t i = 0; i < items->count; i++) {
+        if (bytes_are_equal(tree_text(tree_at(&items->elements[i], "metadata"), "name"), name)) {
+            return &items->elements[i];
+        }
+    }
+    tree_set(tree, &metadata, "name", doc_string(name));
+    tree_set(tree, &group, "metadata", metadata);
+    tree_set(tree, &group, "versions", doc_array());
+    tree_append(tree, items, group);
+    return tree->err == ERR_OK ? &items->elements[items->count - 1] : NULL;
+}
+
+enum err exchange_add_stale(struct exchange *exchange, struct doc *list)
+{
+    struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
+    uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
+    struct tree tree;
+
+    tree_init(&tree, &exchange->arena);
+    for (uint32_t i = 0; i < count; i++) {
+        struct doc *group = aggregated_group(&tree, tree_member(list, "items"), versions[i].group);
+        struct doc version = doc_object();
+
+        tree_set(&tree, &version, "version", doc_string(versions[i].name));
+        tree_set(&tree, &version, "freshness", doc_text("Stale"));
+        if (group != NULL) {
+            tree_append(&tree, tree_member(group, "versions"), version);
+        }
+    }
+    return versions == NULL ? ERR_NO_MEMORY : tree.err;
 }
 
 enum err exchange_add_registered(struct exchange *exchange, struct doc *list)
@@ -230,7 +285,7 @@ void exchange_registered_find(struct exchange *exchange)
     struct bytes version;
 
     if (exchange->route.place != ROUTE_NOWHERE || url->segments_count < 2 ||
-        !text_is(url->segments[0], "apis") || !exchange_has_registered(exchange)) {
+        !text_is(url->segments[0], "apis") || !has_any(exchange)) {
         return;
     }
     version = url->segments_count > 2 ? url->segments[2] : bytes_of(NULL, 0);

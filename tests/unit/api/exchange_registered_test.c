@@ -8,6 +8,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "schema/tree.h"
 #include "state/command.h"
 #include "state/fork.h"
 #include "support/node_paper.h"
@@ -126,6 +127,28 @@ static void clients_find_the_group_among_the_others(void **cmocka_state)
     api_answer_deinit(&answer);
 }
 
+static void unavailable_groups_are_stale_in_aggregated_discovery(void **cmocka_state)
+{
+    const struct doc *items, *last;
+
+    (void)cmocka_state;
+    request("PATCH", SERVICES "/v1beta1.custom.metrics.k8s.io/status",
+        "Content-Type: application/merge-patch+json\r\n",
+        "{\"status\":{\"conditions\":[{\"type\":\"Available\",\"status\":\"False\"}]}}");
+    assert_int_equal(answer.code, 200);
+    api_answer_deinit(&answer);
+    request("GET", "/apis",
+        "Accept: application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,"
+        "application/json\r\n",
+        "");
+    assert_true(text_is(api_answer_text(&answer, "kind"), "APIGroupDiscoveryList"));
+    items = tree_at(&answer.doc, "items");
+    last = &items->elements[items->count - 1];
+    assert_true(text_is(tree_text(tree_at(last, "metadata"), "name"), "custom.metrics.k8s.io"));
+    assert_true(text_is(tree_text(tree_at(last, "versions.0"), "freshness"), "Stale"));
+    api_answer_deinit(&answer);
+}
+
 static void where_nobody_is_there_that_is_said(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -172,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(who_asks_is_named_to_who_serves_the_group),
         TEST(rights_are_those_of_the_resource), TEST(clients_find_the_group_among_the_others),
+        TEST(unavailable_groups_are_stale_in_aggregated_discovery),
         TEST(where_nobody_is_there_that_is_said), TEST(a_fork_does_not_ask_who_serves_the_group)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
