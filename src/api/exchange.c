@@ -7,6 +7,7 @@
 #include "api/exchange_access.h"
 #include "api/exchange_registered.h"
 #include "api/exchange_special.h"
+#include "api/history/exchange_backtest.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -160,6 +161,7 @@ static void dispatch_record(struct exchange *exchange)
         const char *place, *method;
         exchange_step_fn run;
     } places[] = {
+        {"backtest", "POST", exchange_backtest},
         {"blame", "GET", exchange_tell},
         {"diff", "GET", exchange_tell},
         {"fork", "GET", exchange_fork},

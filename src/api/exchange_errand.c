@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "crd/crd.h"
 #include "schema/builtin.h"
+#include "writer/admission/policy/admission_policy.h"
 
 enum { LONG = 64 << 10 /* Bytes of an object that is read or written: some milliseconds. */ };
 
@@ -150,6 +151,11 @@ bool exchange_takes_long(const struct exchange *exchange)
     if (route->subresource != NULL &&
         schema_list_has(streams, bytes_of_string(route->subresource->name))) {
         return false;
+    }
+    if (route->verb >= ROUTE_CREATE &&
+        (strcmp(route->kind->group, ADMISSION_GROUP) == 0 || /* Compiles CEL. */
+            admission_policy_is_slow(exchange->shared->window.view, route->kind))) {
+        return true;
     }
     switch (route->verb) {
     case ROUTE_DELETE_COLLECTION:

@@ -177,6 +177,17 @@ enum err admin_api_call(const char *dir, const char *path, struct bytes body, st
     return err == ERR_OK ? request(&connection, ask, arena, out_response, error) : err;
 }
 
+enum err admin_api_delete(const char *dir, const char *path, struct error *error)
+{
+    AUTO(disconnect) struct connection connection = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const struct api_ask ask = {.method = "DELETE", .target = path, .timeout_ms = RESPONSE_MS};
+    struct doc response;
+    enum err err = connect_to(&connection, dir, error);
+
+    return err == ERR_OK ? request(&connection, ask, &arena, &response, error) : err;
+}
+
 /* The URL path of "deployments.apps/web", by the group's preferred version. */
 static enum err find_path(struct connection *connection, const char *namespace, const char *object,
     struct arena *arena, const char **out_path, struct error *error)

@@ -27,6 +27,9 @@ bool admin_api_is_running(const char *dir);
 MUST_USE enum err admin_api_call(const char *dir, const char *path, struct bytes body,
     struct arena *arena, struct doc *out_response, struct error *error);
 
+/* DELETE `path`. Errors as above. */
+MUST_USE enum err admin_api_delete(const char *dir, const char *path, struct error *error);
+
 /* Wait until `object` ("configmaps/settings", "deployments.apps/web") is gone. `namespace` is NULL
  * for a cluster-scoped one. ERR_TIMEOUT after two minutes; other errors as above. */
 MUST_USE enum err admin_api_await_deletion(

@@ -47,8 +47,8 @@ static const struct subcommand subcommands[] = {
 #include "cli/subcommand.def"
 };
 
-static const char *const short_forms[][2] = {
-    {"-n", "--namespace"}, {"-A", "--all-namespaces"}, {"-o", "--output"}, {"-h", "--help"}};
+static const char *const short_forms[][2] = {{"-n", "--namespace"}, {"-A", "--all-namespaces"},
+    {"-o", "--output"}, {"-f", "--filename"}, {"-h", "--help"}};
 
 static const char *const aliases[SUBCOMMAND_COUNT] = {
 #define ALIAS(function, words) [SUBCOMMAND_##function] = (words),

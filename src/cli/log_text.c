@@ -291,6 +291,7 @@ static void add_access(struct text *text, const struct archive_entry *entry)
             TEXT_OF(tree_text(&access, "name")));
     }
     options = doc_get(&access, bytes_of_string("options"));
+    options = options != NULL ? options : doc_get(&access, bytes_of_string("annotations"));
     if (options != NULL && text->err == ERR_OK) {
         add(text, " ");
         text->err = append_json(options, text->out);
@@ -343,6 +344,10 @@ static void add_origin(struct text *text, const struct command_body *body)
         if (request->reason.size > 0) {
             add(text, " because \"%.*s\"", TEXT_OF(request->reason));
         }
+    }
+    if (origin.annotations.size > 0) {
+        add(text, ", annotated");
+        add_payload(text, &(struct operation){.payload = origin.annotations});
     }
 }
 
@@ -623,6 +628,7 @@ static void set_origin(struct maker *maker, struct doc *object)
 {
     struct object_key_bytes about;
     struct origin origin = read_origin(&maker->body, &about);
+    struct doc annotations;
 
     if (origin.has_look) {
         const uint8_t *copy = arena_copy(&maker->arena, origin.look.about);
@@ -634,6 +640,10 @@ static void set_origin(struct maker *maker, struct doc *object)
         set(maker, object, "request", make_request(maker, &origin.request));
     }
     set_mutations(maker, object, origin.admitted);
+    if (origin.annotations.size > 0 &&
+        doc_msgpack_decode(origin.annotations, &maker->arena, &annotations, NULL) == ERR_OK) {
+        set(maker, object, "annotations", annotations);
+    }
     set_remark(maker, object, &origin);
 }
 

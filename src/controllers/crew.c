@@ -93,16 +93,19 @@ static void salt(struct crew *crew, struct buffer *body)
 static bool add_look(const struct crew *crew, const struct view *view, struct buffer *body)
 {
     AUTO(buffer_deinit) struct buffer admitted = {.size_max = COMMAND_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
     const struct reconcile *reconcile = crew->reconcile;
     struct origin origin = {
         .has_look = true, .look = crew->look, .measured = buffer_bytes(&crew->measured)};
     struct bytes operations = bytes_of(body->base + SALT_SIZE, body->size - SALT_SIZE);
 
     if (reconcile != NULL &&
-        webhook_record_encode(&reconcile->report, reconcile->webhook_cache, &admitted) != ERR_OK) {
+        (webhook_record_encode(&reconcile->report, reconcile->webhook_cache, &admitted) != ERR_OK ||
+            admission_report_pack(&reconcile->report, &annotations) != ERR_OK)) {
         return false;
     }
     origin.admitted = buffer_bytes(&admitted);
+    origin.annotations = buffer_bytes(&annotations);
     return view_level(view) >= LEVEL_ORIGINS && origin_encode(&origin, operations, body) == ERR_OK;
 }
 

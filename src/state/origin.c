@@ -11,6 +11,7 @@ enum {
     KEY_MEASURED = 5,
     KEY_TOMBSTONE = 6,
     KEY_ADMITTED = 7,
+    KEY_ANNOTATIONS = 8,
     LOOK_VALUES = 7,
     REQUEST_VALUES = 4,
     VALUES_MAX = 64
@@ -111,7 +112,8 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
     pack_write_map(&writer,
         (uint32_t)origin->has_look + (uint32_t)origin->has_request + (uint32_t)(origin->back > 0) +
             (uint32_t)(origin->state_hash.index > 0) + (uint32_t)(origin->measured.size > 0) +
-            (uint32_t)(origin->tombstone.key.size > 0) + (uint32_t)(origin->admitted.size > 0));
+            (uint32_t)(origin->tombstone.key.size > 0) + (uint32_t)(origin->admitted.size > 0) +
+            (uint32_t)(origin->annotations.size > 0));
     if (origin->has_look) {
         write_look(&writer, &origin->look, has_operation ? &operation : NULL);
     }
@@ -136,6 +138,10 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
     if (origin->admitted.size > 0) {
         pack_write_uint(&writer, KEY_ADMITTED);
         pack_write_raw(&writer, origin->admitted);
+    }
+    if (origin->annotations.size > 0) {
+        pack_write_uint(&writer, KEY_ANNOTATIONS);
+        pack_write_raw(&writer, origin->annotations);
     }
     if (pack_writer_result(&writer) != ERR_OK) {
         out->size = size_before;
@@ -255,6 +261,8 @@ enum err origin_decode(struct bytes encoded, struct origin *out_origin)
             origin.measured = pack_read_bin(&reader, ORIGIN_MEASURED_MAX);
         } else if (key == KEY_ADMITTED) {
             origin.admitted = pack_read_value(&reader);
+        } else if (key == KEY_ANNOTATIONS) {
+            origin.annotations = pack_read_value(&reader);
         } else {
             pack_read_skip(&reader);
         }

@@ -72,6 +72,7 @@ struct origin {
     uint64_t back; /* A revision: objects became again what they were there. 0: no such thing. */
     struct origin_state_hash state_hash;
     struct origin_tombstone tombstone;
+    struct bytes annotations; /* Audit annotations: a packed map of strings; empty: none. */
     struct bytes admitted; /* One MessagePack value (writer/webhook/webhook_record.h), or empty. */
 };
 

@@ -44,7 +44,7 @@ MAY_INCLUDE = {
                     "state/footprint", "state/registry"],
     "agent": ["base", "schema", "security", "api/client", "api/http"],
     "history": ["base", "schema", "crd", "security/seal", "state", "writer", "log/archive",
-                "log/entry", "log/run", "log/purge", "log/image_sink", "controllers/roster",
+                "log/entry", "log/run", "log/purge", "log/image_sink", "controllers/controller_user", "controllers/roster",
                 "controllers/reconcile", "controllers/crew", "controllers/lookup",
                 "controllers/pod_facts", "controllers/reaction", "controllers/seeded_random",
                 "controllers/volume/volume_claim"],

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/admission/exchange_admission.h"
 
+#include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
 #include "base/text.h"
@@ -82,6 +83,10 @@ bool exchange_admit(struct exchange *exchange, enum admission_operation operatio
             exchange_fail_writing(exchange, &writing, err, route->name);
             return false;
         }
+    }
+    if (operation == ADMISSION_CONNECT) {
+        exchange_audit_answer(exchange, 0); /* A stream has no response that would record them. */
+        exchange->admission.annotations = doc_null();
     }
     exchange->is_admitted = true;
     return true;

@@ -12,7 +12,7 @@
 #include "base/trace.h"
 #include "base/utf8.h"
 
-enum { SALT_SIZE = 16, MEMO_SIZE_MAX = 128 << 10, TEXTS = 7, TEXT_MAX = 1024, RETRY_MS = 10000 };
+enum { SALT_SIZE = 16, MEMO_SIZE_MAX = 128 << 10, TEXTS = 8, TEXT_MAX = 1024, RETRY_MS = 10000 };
 
 /* What was seen. */
 struct memo {
@@ -50,6 +50,7 @@ static void list_texts(const struct audit_sight *sight, struct bytes texts[TEXTS
     texts[4] = sight->namespace;
     texts[5] = sight->name;
     texts[6] = sight->path;
+    texts[7] = sight->annotations;
 }
 
 static void identify(const struct audit_sight *sight, uint8_t key[SHA256_SIZE])
@@ -106,7 +107,8 @@ static void keep_sight(struct memo *memo, const struct audit_sight *sight)
         .resource = keep_text(memo, sight->resource),
         .namespace = keep_text(memo, sight->namespace),
         .name = keep_text(memo, sight->name),
-        .path = keep_text(memo, sight->path)};
+        .path = keep_text(memo, sight->path),
+        .annotations = keep(memo, sight->annotations)};
 }
 
 /* -- Writing ----------------------------------------------------------------------------------- */
@@ -134,7 +136,8 @@ static enum err encode(struct memo *memo)
     buffer_commit(&memo->body, SALT_SIZE);
     pack_writer_init(&writer, &memo->body);
     pack_write_array(&writer, 0); /* Operations. */
-    pack_write_map(&writer, 7u + (has_path ? 1 : 0) + (sight->refused != 0 ? 1 : 0));
+    pack_write_map(&writer, 7u + (has_path ? 1 : 0) + (sight->refused != 0 ? 1 : 0) +
+                                (sight->annotations.size > 0 ? 1 : 0));
     write_text(&writer, "subresource", sight->subresource);
     write_text(&writer, "group", sight->group);
     write_text(&writer, "resource", sight->resource);
@@ -149,6 +152,10 @@ static enum err encode(struct memo *memo)
     if (sight->refused != 0) {
         pack_write_str(&writer, bytes_of_string("refused"));
         pack_write_uint(&writer, sight->refused);
+    }
+    if (sight->annotations.size > 0) {
+        pack_write_str(&writer, bytes_of_string("annotations"));
+        pack_write_raw(&writer, sight->annotations);
     }
     return pack_writer_result(&writer);
 }
@@ -265,7 +272,7 @@ void audit_see(struct audit *audit, const struct audit_sight *sight)
     }
     sha256_of(sight->actor->user, user);
     if (!has_share_left(audit, user)) {
-        seen.namespace = seen.name = seen.path = bytes_of(NULL, 0);
+        seen.namespace = seen.name = seen.path = seen.annotations = bytes_of(NULL, 0);
         if (count_up(audit, &seen)) {
             return;
         }

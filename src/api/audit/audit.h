@@ -28,9 +28,10 @@ struct audit;
 /* An audit event: who did what. Strings are borrowed. */
 struct audit_sight {
     const struct core_actor *actor;
-    unsigned refused; /* The HTTP code of a denial, 401 or 403; 0: it was allowed. */
+    unsigned refused; /* The HTTP code of a denial; 0: it was allowed. */
     struct bytes verb, subresource, group, resource, namespace, name;
-    struct bytes path; /* For a non-resource request. */
+    struct bytes path;        /* For a non-resource request. */
+    struct bytes annotations; /* From admission: a packed map; empty: none. */
 };
 
 /* `waiting` counts the replies that the core still owes. ERR_NO_MEMORY. */

@@ -22,6 +22,7 @@ static struct bytes kept_header(const struct exchange *exchange, const char *nam
 bool exchange_audit_origin(struct exchange *exchange)
 {
     AUTO(buffer_deinit) struct buffer admitted = {.size_max = COMMAND_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
     const struct route *route = &exchange->route;
     struct buffer *command = &exchange->command;
     struct bytes operations = bytes_of(command->base + SALT_SIZE, command->size - SALT_SIZE);
@@ -31,8 +32,11 @@ bool exchange_audit_origin(struct exchange *exchange)
             .reason = kept_header(exchange, "reckon-reason")},
         .back = exchange->past.back.revision};
 
+    if (admission_report_pack(&exchange->admission, &annotations) == ERR_OK) {
+        origin.annotations = buffer_bytes(&annotations);
+    }
     /* Nodes write most, and always the same. */
-    if (text_begins(exchange->actor.user, "system:node:") ||
+    if ((text_begins(exchange->actor.user, "system:node:") && annotations.size == 0) ||
         view_level(exchange->shared->window.view) < LEVEL_ORIGINS) {
         return false;
     }
@@ -91,13 +95,21 @@ static bool is_known(const struct core_actor *actor)
 
 void exchange_audit_answer(struct exchange *exchange, unsigned code)
 {
+    AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
     const struct route *route = &exchange->route;
-    bool is_refused = (code == 401 || code == 403) && is_known(&exchange->actor);
+    bool is_written = exchange->write.is_committed && exchange->write.result == ERR_OK;
+    bool is_refused =
+        (code == 401 || code == 403 || exchange->admission.is_denied) && is_known(&exchange->actor);
     struct audit_sight sight = {.actor = &exchange->actor,
         .refused = is_refused ? code : 0,
         .verb = bytes_of_string(route_verb_name(route->verb))};
 
-    if (!is_refused && (!is_read_of_secret(exchange, code) || !is_person(&exchange->actor))) {
+    /* The entry of a write has its annotations itself. */
+    if (!is_written && admission_report_pack(&exchange->admission, &annotations) == ERR_OK) {
+        sight.annotations = buffer_bytes(&annotations);
+    }
+    if (!is_refused && sight.annotations.size == 0 &&
+        (!is_read_of_secret(exchange, code) || !is_person(&exchange->actor))) {
         return;
     }
     if (route->place == ROUTE_OBJECTS && route->kind != NULL) {

@@ -19,8 +19,9 @@
 bool exchange_audit_origin(struct exchange *exchange);
 
 /*
- * Call when the request is answered with `code`, or starts streaming (0). Secret reads by users and
- * denied requests are then written to the audit log asynchronously.
+ * Call when the request is answered with `code`, or starts streaming (0). Secret reads by users,
+ * denied requests and those with audit annotations that wrote nothing are then written to the audit
+ * log asynchronously.
  */
 void exchange_audit_answer(struct exchange *exchange, unsigned code);
 

@@ -174,6 +174,7 @@ static void read_question(const struct exchange *exchange, struct query_question
     const struct query_question_field *field = query_question_fields;
 
     question->verb = query_verb_find(exchange->route.document);
+    question->objects = tree_at(&exchange->doc, "items");
     for (; field->name != NULL; field++) {
         *query_question_text(question, field) = url_parameter(&exchange->url, field->name);
     }

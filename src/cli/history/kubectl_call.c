@@ -128,6 +128,20 @@ enum err kubectl_call_raw(const struct kubectl_call *call, const char *path, str
     return finish(&run, arena, out_answer, error);
 }
 
+enum err kubectl_call_delete(const struct kubectl_call *call, const char *path, struct error *error)
+{
+    AUTO(end) struct run run = {0};
+    enum err err;
+
+    if (call->data != NULL) {
+        return admin_api_delete(call->data, path, error);
+    }
+    err = begin(&run, call, error);
+    run.args[run.count++] = "delete";
+    add(&run, "--raw", path);
+    return err == ERR_OK ? execute(&run, error) : err;
+}
+
 enum err kubectl_call_fetch(
     const struct kubectl_call *call, const char *path, const char *file, struct error *error)
 {

@@ -35,6 +35,10 @@ struct kubectl_call {
 MUST_USE enum err kubectl_call_raw(const struct kubectl_call *call, const char *path,
     struct bytes body, struct arena *arena, struct doc *out_answer, struct error *error);
 
+/* DELETE `path`. Errors as above. */
+MUST_USE enum err kubectl_call_delete(
+    const struct kubectl_call *call, const char *path, struct error *error);
+
 /* GET `path` and write the response, of any type and size, to the new `file`. Errors as above. */
 MUST_USE enum err kubectl_call_fetch(
     const struct kubectl_call *call, const char *path, const char *file, struct error *error);

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "history/backtest/backtest.h"
 #include "history/query/query_blame.h"
 #include "history/query/query_diff.h"
 #include "history/query/query_history.h"
@@ -31,7 +32,8 @@ struct bytes *query_question_text(
 static const char *const verbs[] = {[QUERY_HISTORY] = "history",
     [QUERY_DIFF] = "diff",
     [QUERY_BLAME] = "blame",
-    [QUERY_WHY] = "why"};
+    [QUERY_WHY] = "why",
+    [QUERY_BACKTEST] = "backtest"};
 
 const char *query_verb_name(enum query_verb verb)
 {
@@ -150,9 +152,8 @@ static enum err find_moment(const struct history_query *history_query, struct by
                : err;
 }
 
-static enum err answer_history(const struct query_question *question,
-    const struct history_query *history_query, struct query_history *history, struct arena *arena,
-    struct doc *out_answer, struct error *error)
+static enum err read_limit(
+    const struct query_question *question, uint32_t *out_limit, struct error *error)
 {
     uint64_t limit = QUERY_HISTORY_MAX;
 
@@ -160,10 +161,35 @@ static enum err answer_history(const struct query_question *question,
         return error_set(error, ERR_INVALID, "limit: \"%.*s\" is not a positive integer",
             TEXT_OF(question->limit));
     }
+    *out_limit = limit < QUERY_HISTORY_MAX ? (uint32_t)limit : QUERY_HISTORY_MAX;
+    return ERR_OK;
+}
+
+/* `from` is 0 for the oldest retained write. */
+static enum err answer_backtest(const struct query_question *question,
+    const struct history_query *history_query, uint64_t from, struct arena *arena,
+    struct doc *out_answer, struct error *error)
+{
+    struct backtest backtest = {.objects = question->objects, .namespace = question->namespace};
+    enum err err = read_limit(question, &backtest.count_max, error);
+
+    if (err == ERR_OK) {
+        err = from == 0
+                  ? past_oldest(history_query->log, &backtest.from)
+                  : past_find(history_query->log, &(struct when){.revision = from}, &backtest.from);
+    }
+    return err == ERR_OK ? backtest_run(history_query, &backtest, arena, out_answer, error) : err;
+}
+
+static enum err answer_history(const struct query_question *question,
+    const struct history_query *history_query, struct query_history *history, struct arena *arena,
+    struct doc *out_answer, struct error *error)
+{
+    enum err err = read_limit(question, &history->count_max, error);
+
     history->user = question->user;
     history->session = question->session;
-    history->count_max = limit < QUERY_HISTORY_MAX ? (uint32_t)limit : QUERY_HISTORY_MAX;
-    return query_history_make(history_query, history, arena, out_answer);
+    return err == ERR_OK ? query_history_make(history_query, history, arena, out_answer) : err;
 }
 
 static enum err explain(enum err err, const struct history_query *history_query,
@@ -203,6 +229,10 @@ enum err query_question_answer(const struct query_question *question,
     asked.flags |= text_is(question->all, "true") ? QUERY_ALL : 0;
     asked.flags |= text_is(question->secrets, "true") ? QUERY_SECRETS : 0;
     err = err == ERR_OK ? find_moment(&asked, question->from, now_ms, &from, error) : err;
+    if (err == ERR_GONE && question->verb == QUERY_BACKTEST) {
+        err = ERR_OK; /* It covers as much of that time as is retained. */
+        from = 0;
+    }
     err = err == ERR_OK ? find_moment(&asked, question->to, now_ms, &to, error) : err;
     if (err == ERR_OK && to != 0 && to < from) {
         err = error_set(error, ERR_INVALID, "the end of the range is before its start");
@@ -230,6 +260,9 @@ enum err query_question_answer(const struct query_question *question,
         break;
     case QUERY_WHY:
         err = query_why_make(&asked, subject.scope.key, to, arena, out_answer);
+        break;
+    case QUERY_BACKTEST:
+        err = answer_backtest(question, &asked, from, arena, out_answer, error);
         break;
     case QUERY_VERBS:
         err = ERR_INVALID;

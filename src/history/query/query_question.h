@@ -12,10 +12,10 @@
 #include "base/error.h"
 #include "history/query/query.h"
 
-enum query_verb { QUERY_HISTORY, QUERY_DIFF, QUERY_BLAME, QUERY_WHY, QUERY_VERBS };
+enum query_verb { QUERY_HISTORY, QUERY_DIFF, QUERY_BLAME, QUERY_WHY, QUERY_BACKTEST, QUERY_VERBS };
 
 /*
- * A history query as text. Each field except the verb is an API query parameter, named in
+ * A history query as text. Each text is an API query parameter, named in
  * query_question_fields[]. An empty field is unset.
  */
 struct query_question {
@@ -31,6 +31,7 @@ struct query_question {
     struct bytes secrets; /* "true": QUERY_SECRETS. */
     struct bytes
         patch; /* "true": a diff has JSON patches; "plan": it is a plan for another cluster. */
+    const struct doc *objects; /* Of a backtest: the items of the request's body. */
 };
 
 struct query_question_field {
@@ -45,7 +46,7 @@ extern const struct query_question_field query_question_fields[];
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field);
 
-/* "history", "diff", "blame", "why"; QUERY_VERBS: `word` is none of them. */
+/* "history", "diff", "blame", "why", "backtest"; QUERY_VERBS: `word` is none of them. */
 const char *query_verb_name(enum query_verb verb);
 enum query_verb query_verb_find(struct bytes word);
 

@@ -41,6 +41,9 @@ void admission_chain_init(
 static enum err conclude(struct admission_chain *chain, enum err err)
 {
     chain->writing->is_denied = err == ERR_FORBIDDEN;
+    if (chain->writing->source.report != NULL) {
+        chain->writing->source.report->is_denied = err == ERR_FORBIDDEN;
+    }
     return chain->writing->tree.err != ERR_OK ? chain->writing->tree.err : err;
 }
 

@@ -33,6 +33,7 @@ struct admission_chain {
     bool is_active;   /* The request is not exempt, and the view has rules. */
     unsigned round;   /* Of mutation: 0, or 1 during reinvocation. */
     uint32_t changes; /* How often the object has been changed. */
+    uint64_t cost;    /* Of all CEL expressions so far. */
     /* Private. */
     struct admission_invocation *invocations;
     struct admission_subject subject; /* The last one; no resource: there is none. */

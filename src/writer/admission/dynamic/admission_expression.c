@@ -222,6 +222,7 @@ static enum err run(const struct admission_expression *expression, struct admiss
     scope->depth -= depth;
     /* Work that the cost does not count must also come to an end. */
     evaluation.cost = err == ERR_QUOTA ? CEL_COST_MAX : evaluation.cost;
+    scope->chain->cost += evaluation.cost;
     scope->is_over_budget = scope->is_over_budget || evaluation.cost > scope->budget;
     scope->budget -= scope->is_over_budget ? scope->budget : evaluation.cost;
     return err;

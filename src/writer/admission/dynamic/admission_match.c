@@ -100,19 +100,19 @@ static const struct schema_kind *find_equivalent(
 
 /* An exact match of any rule is preferred. */
 static const struct schema_kind *find_version(
-    const struct admission_chain *chain, const struct doc *rules, bool is_equivalent)
+    const struct admission_request *request, const struct doc *rules, bool is_equivalent)
 {
     const struct schema_kind *equivalent = NULL;
 
     for (uint32_t i = 0; i < tree_count(rules); i++) {
-        if (!fits(&rules->elements[i], &chain->request)) {
+        if (!fits(&rules->elements[i], request)) {
             continue;
         }
-        if (names_version(&rules->elements[i], chain->request.resource)) {
-            return chain->request.resource;
+        if (names_version(&rules->elements[i], request->resource)) {
+            return request->resource;
         }
         if (is_equivalent && equivalent == NULL) {
-            equivalent = find_equivalent(chain->request.resource, &rules->elements[i]);
+            equivalent = find_equivalent(request->resource, &rules->elements[i]);
         }
     }
     return equivalent;
@@ -127,39 +127,51 @@ static bool selects(const struct label_selector *selector, const struct doc *obj
            label_selector_matches(selector, tree_at(object, "metadata.labels"));
 }
 
-static enum err select_namespace(
-    const struct label_selector *selector, struct admission_chain *chain, bool *out_is_match)
+/* All of a match except the selector of namespaces. */
+static const struct schema_kind *match_request(
+    const struct admission_match *match, const struct admission_request *request)
 {
-    const struct admission_request *request = &chain->request;
-    const struct doc *namespace =
-        request->object != NULL && request->subresource == NULL ? request->object : request->old;
-    enum err err = ERR_OK;
+    const struct schema_kind *resource =
+        match->is_unrestricted ? request->resource
+                               : find_version(request, match->rules, match->is_equivalent);
 
-    if (selector->count == 0 ||
-        (!request->resource->is_namespaced && request->resource->builtin != KIND_NAMESPACE)) {
-        *out_is_match = true;
-        return ERR_OK;
+    return resource != NULL &&
+                   find_version(request, match->excluded, match->is_equivalent) == NULL &&
+                   (match->objects.count == 0 || selects(&match->objects, request->object) ||
+                       selects(&match->objects, request->old))
+               ? resource
+               : NULL;
+}
+
+static bool selects_namespace(const struct admission_match *match,
+    const struct admission_request *request, const struct doc *namespace)
+{
+    if (request->resource->builtin == KIND_NAMESPACE) {
+        namespace = request->object != NULL && request->subresource == NULL ? request->object
+                                                                            : request->old;
+    } else if (!request->resource->is_namespaced) {
+        return true;
     }
-    if (request->resource->is_namespaced) {
-        err = admission_chain_namespace(chain, &namespace);
-    }
-    *out_is_match = label_selector_matches(selector, tree_at(namespace, "metadata.labels"));
-    return err;
+    return label_selector_matches(&match->namespaces, tree_at(namespace, "metadata.labels"));
 }
 
 enum err admission_match_test(const struct admission_match *match, struct admission_chain *chain,
     const struct schema_kind **out_resource)
 {
-    const struct admission_request *request = &chain->request;
-    const struct schema_kind *resource =
-        match->is_unrestricted ? request->resource
-                               : find_version(chain, match->rules, match->is_equivalent);
-    bool is_match = resource != NULL &&
-                    find_version(chain, match->excluded, match->is_equivalent) == NULL &&
-                    (match->objects.count == 0 || selects(&match->objects, request->object) ||
-                        selects(&match->objects, request->old));
-    enum err err = is_match ? select_namespace(&match->namespaces, chain, &is_match) : ERR_OK;
+    const struct schema_kind *resource = match_request(match, &chain->request);
+    const struct doc *namespace = NULL;
+    enum err err = ERR_OK;
 
-    *out_resource = is_match ? resource : NULL;
+    if (resource != NULL && match->namespaces.count > 0) {
+        err = admission_chain_namespace(chain, &namespace);
+        resource = selects_namespace(match, &chain->request, namespace) ? resource : NULL;
+    }
+    *out_resource = resource;
     return err;
+}
+
+bool admission_match_holds(const struct admission_match *match,
+    const struct admission_request *request, const struct doc *namespace)
+{
+    return match_request(match, request) != NULL && selects_namespace(match, request, namespace);
 }

@@ -7,10 +7,12 @@
 #ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_REQUEST_H
 #define WRITER_ADMISSION_DYNAMIC_ADMISSION_REQUEST_H
 
+#include "base/buffer.h"
 #include "schema/removal.h"
 #include "schema/schema.h"
 
 #define ADMISSION_GROUP "admissionregistration.k8s.io"
+#define ADMISSION_ANNOTATIONS_MAX (32u << 10)
 #define ADMISSION_SUSPENSIONS "admissionsuspensions" /* A resource of the group reckon.dev. */
 
 struct rbac_user; /* security/rbac.h */
@@ -68,6 +70,12 @@ struct admission_mutation {
 struct admission_report {
     struct doc annotations; /* Audit annotations: an object of strings, or null. */
     struct admission_mutation *first_mutation, *last_mutation;
+    bool is_denied; /* By a policy or webhook. */
 };
+
+/* Append the audit annotations as a MessagePack map of at most ADMISSION_ANNOTATIONS_MAX bytes;
+ * nothing if there are none. Those that do not fit are left out, and counted in one more.
+ * ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err admission_report_pack(const struct admission_report *report, struct buffer *out);
 
 #endif

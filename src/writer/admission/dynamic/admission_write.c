@@ -131,8 +131,7 @@ static bool is_changed(const struct admission *admission, const char *path)
     return !doc_is_equal(tree_at(admission->old, path), tree_at(admission->object, path));
 }
 
-/* The subresource through which Kubernetes' controller makes this change; NULL for none. */
-static const char *part_of_controller(const struct admission *admission)
+const char *admission_write_part(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
     enum builtin kind = admission->kind->builtin;
@@ -149,7 +148,7 @@ static const char *part_of_controller(const struct admission *admission)
     return text_is(writing->source.caller.user,
                "system:serviceaccount:kube-system:horizontal-pod-autoscaler")
                ? "scale"
-               : NULL;
+               : "";
 }
 
 /* A new object with the name, namespace, uid and revision of `object`. */
@@ -166,34 +165,9 @@ static struct doc reference_to(struct tree *tree, const struct doc *object)
     return reference;
 }
 
-/* The annotations that rules give to the Binding go to the pod. */
-static enum err admit_binding(struct admission_chain *chain, struct doc *pod)
+static const char *replicas_path(const struct schema_kind *kind)
 {
-    struct tree *tree = &chain->writing->tree;
-    struct doc binding = reference_to(tree, pod), target = doc_object();
-    struct doc metadata = tree_shallow(tree, tree_at(pod, "metadata"));
-    struct doc annotations = tree_shallow(tree, tree_at(&metadata, "annotations"));
-    const struct doc *added;
-    enum err err;
-
-    tree_set(tree, &target, "kind", doc_text("Node"));
-    tree_set_some(tree, &target, "name", tree_text(tree_at(pod, "spec"), "nodeName"));
-    tree_set(tree, &binding, "target", target);
-    chain->request.operation = ADMISSION_CREATE;
-    chain->request.kind = builtin_kind(KIND_BINDING);
-    chain->request.object = &binding;
-    chain->request.old = NULL;
-    err = run_both(chain);
-    chain->request.object = NULL;
-    added = tree_at(&binding, "metadata.annotations");
-    for (uint32_t i = 0; i < tree_count(added); i++) {
-        tree_set_bytes(tree, &annotations, doc_key(&added->members[i]), added->members[i].value);
-    }
-    if (tree_count(added) > 0) {
-        tree_set(tree, &metadata, "annotations", annotations);
-        tree_set(tree, pod, "metadata", metadata);
-    }
-    return err;
+    return kind->custom != NULL ? kind->custom->spec_replicas_path : "spec.replicas";
 }
 
 static struct doc scale_of(struct tree *tree, const char *path, const struct doc *object)
@@ -201,7 +175,7 @@ static struct doc scale_of(struct tree *tree, const char *path, const struct doc
     const struct doc *wanted = tree_at(object, path);
     struct doc scale = reference_to(tree, object), spec = doc_object(), status = doc_object();
 
-    if (wanted != NULL && wanted->integer != 0) {
+    if (wanted != NULL && wanted->type == DOC_INT && wanted->integer != 0) {
         tree_set(tree, &spec, "replicas", *wanted);
     }
     tree_set(tree, &status, "replicas", doc_int(tree_int(tree_at(object, "status"), "replicas")));
@@ -210,34 +184,92 @@ static struct doc scale_of(struct tree *tree, const char *path, const struct doc
     return scale;
 }
 
-static enum err admit_scale(struct admission_chain *chain, const struct admission *admission)
+void admission_write_present(struct tree *tree, struct admission_request *request,
+    struct bytes part, struct admission_stand_in *stand_in)
 {
-    const struct schema_custom *custom = admission->kind->custom;
-    const char *path = custom != NULL ? custom->spec_replicas_path : "spec.replicas";
-    struct tree *tree = &chain->writing->tree;
-    struct doc old = scale_of(tree, path, admission->old);
-    struct doc scale = scale_of(tree, path, admission->object), copy;
-    struct doc *field = &copy;
-    struct bytes rest = bytes_of_string(path), name;
-    enum err err;
+    const struct schema_kind *kind = request->resource;
+    struct doc target = doc_object();
 
-    chain->request.kind = builtin_kind(KIND_SCALE);
-    chain->request.object = &scale;
-    chain->request.old = &old;
-    err = run_both(chain);
-    chain->request.object = NULL;
-    chain->request.old = NULL;
-    if (err != ERR_OK || chain->changes == 0) {
-        return err;
+    request->subresource = schema_subresource_find(kind, part);
+    if (request->subresource == NULL) {
+        return;
     }
-    err = doc_copy(admission->object, tree->arena, &copy);
-    while (err == ERR_OK && field != NULL && text_next(&rest, '.', &name)) {
+    if (text_is(part, "scale")) {
+        stand_in->old = scale_of(tree, replicas_path(kind), request->old);
+        stand_in->object = scale_of(tree, replicas_path(kind), request->object);
+        request->old = &stand_in->old;
+    } else if (text_is(part, "binding") || text_is(part, "eviction")) {
+        stand_in->object = reference_to(tree, request->old);
+        if (text_is(part, "binding")) {
+            tree_set(tree, &target, "kind", doc_text("Node"));
+            tree_set_some(
+                tree, &target, "name", tree_text(tree_at(request->object, "spec"), "nodeName"));
+            tree_set(tree, &stand_in->object, "target", target);
+        }
+        request->operation = ADMISSION_CREATE;
+        request->old = NULL;
+    } else {
+        return;
+    }
+    request->kind = schema_subresource_kind(kind, request->subresource);
+    request->object = &stand_in->object;
+}
+
+/* The annotations that rules give to a Binding go to the pod. */
+static void take_binding(struct tree *tree, const struct doc *binding, struct doc *pod)
+{
+    const struct doc *added = tree_at(binding, "metadata.annotations");
+    struct doc metadata = tree_shallow(tree, tree_at(pod, "metadata"));
+    struct doc annotations = tree_shallow(tree, tree_at(&metadata, "annotations"));
+
+    for (uint32_t i = 0; i < tree_count(added); i++) {
+        tree_set_bytes(tree, &annotations, doc_key(&added->members[i]), added->members[i].value);
+    }
+    if (annotations.count > 0) {
+        tree_set(tree, &metadata, "annotations", annotations);
+        tree_set(tree, pod, "metadata", metadata);
+    }
+}
+
+static void take_scale(
+    struct tree *tree, const struct doc *scale, const struct admission *admission)
+{
+    struct bytes rest = bytes_of_string(replicas_path(admission->kind)), name;
+    struct doc copy, *field = &copy;
+
+    if (tree->err == ERR_OK) {
+        tree->err = doc_copy(admission->object, tree->arena, &copy);
+    }
+    while (tree->err == ERR_OK && field != NULL && text_next(&rest, '.', &name)) {
         field = tree_member_bytes(field, name);
     }
-    if (err == ERR_OK && field != NULL) {
-        *field = doc_int(tree_int(tree_at(&scale, "spec"), "replicas"));
+    if (tree->err == ERR_OK && field != NULL) {
+        *field = doc_int(tree_int(tree_at(scale, "spec"), "replicas"));
         *admission->object = copy;
     }
+}
+
+static enum err mutate_for_controller(
+    struct admission_chain *chain, const struct admission *admission)
+{
+    struct tree *tree = &chain->writing->tree;
+    struct admission_request own = chain->request;
+    struct admission_stand_in stand_in;
+    enum err err;
+
+    admission_write_present(
+        tree, &chain->request, bytes_of_string(admission_write_part(admission)), &stand_in);
+    if (chain->request.object == admission->object) {
+        return admission_chain_mutate(chain, NULL, NULL);
+    }
+    err = run_both(chain);
+    if (err == ERR_OK && chain->changes > 0 && chain->request.operation == ADMISSION_CREATE) {
+        take_binding(tree, &stand_in.object, admission->object);
+    } else if (err == ERR_OK && chain->changes > 0) {
+        take_scale(tree, &stand_in.object, admission);
+    }
+    chain->request = own;
+    chain->is_active = false;
     return err;
 }
 
@@ -265,8 +297,6 @@ enum err admission_write_mutate_change(
 {
     struct admission_request request =
         request_of(ADMISSION_UPDATE, admission->kind, admission->old);
-    bool is_controller = admission->writing->source.caller.is_controller;
-    enum err err;
 
     request.object = admission->object;
     request.old = admission->old;
@@ -275,19 +305,14 @@ enum err admission_write_mutate_change(
         chain->is_active = false;
         return ERR_OK;
     }
-    part = is_controller ? part_of_controller(admission) : part;
+    if (admission->writing->source.caller.is_controller) {
+        return mutate_for_controller(chain, admission);
+    }
     if (part != NULL) {
         chain->request.subresource =
             schema_subresource_find(admission->kind, bytes_of_string(part));
     }
-    if (!is_controller || chain->request.subresource == NULL ||
-        (strcmp(part, "binding") != 0 && strcmp(part, "scale") != 0)) {
-        return admission_chain_mutate(chain, NULL, NULL);
-    }
-    err = strcmp(part, "binding") == 0 ? admit_binding(chain, admission->object)
-                                       : admit_scale(chain, admission);
-    chain->is_active = false;
-    return err;
+    return admission_chain_mutate(chain, NULL, NULL);
 }
 
 enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,

@@ -21,6 +21,19 @@ MUST_USE enum err admission_write_mutate_new(
 MUST_USE enum err admission_write_mutate_change(
     struct admission_chain *chain, const struct admission *admission, const char *part);
 
+/* The subresource through which Kubernetes' controllers make this change; empty for none. */
+const char *admission_write_part(const struct admission *admission);
+
+/* Storage for the Scale, Binding or Eviction that stands in for an object. */
+struct admission_stand_in {
+    struct doc object, old;
+};
+
+/* Turn `request`, an update of an object, into the request for its subresource `part`. Nothing
+ * changes if the kind has no such subresource. */
+void admission_write_present(struct tree *tree, struct admission_request *request,
+    struct bytes part, struct admission_stand_in *stand_in);
+
 /* Both phases for the deletion of `object`. */
 MUST_USE enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,
     const struct removal_options *options, const struct doc *object);

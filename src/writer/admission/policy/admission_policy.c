@@ -115,7 +115,10 @@ enum err admission_policy_create_typed(const struct doc *object, const struct ce
     struct admission_policy *policy = allocate();
     enum err err = doc_copy(object, &policy->arena, &policy->object);
 
+    policy->slow = arena_alloc(&policy->arena, sizeof *policy->slow);
+    err = policy->slow == NULL ? ERR_NO_MEMORY : err;
     if (err == ERR_OK) {
+        once_init(policy->slow);
         policy->spec = tree_at(&policy->object, "spec");
         policy->name = tree_text(tree_at(&policy->object, "metadata"), "name");
         err = compile(policy, object_type, params_type);
@@ -148,6 +151,25 @@ void admission_policy_destroy(struct admission_policy **policy)
     arena_deinit(&(*policy)->arena);
     free(*policy);
     *policy = NULL;
+}
+
+bool admission_policy_names(const struct admission_policy *policy, struct bytes plural)
+{
+    const struct doc *rules = policy->match.rules;
+
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        const struct doc *patterns = tree_at(&rules->elements[i], "resources");
+
+        for (uint32_t k = 0; k < tree_count(patterns); k++) {
+            struct bytes rest = doc_bytes(&patterns->elements[k]), resource;
+
+            if (text_next(&rest, '/', &resource) &&
+                (text_is(resource, "*") || bytes_are_equal(resource, plural))) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 const struct location *admission_policy_locate(const struct admission_policy *policy,

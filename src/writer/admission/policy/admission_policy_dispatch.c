@@ -289,6 +289,7 @@ static enum err try_bindings(struct policy_call *call, const struct object *stor
     enum builtin kind = call->is_mutating ? KIND_MUTATING_ADMISSION_POLICY_BINDING
                                           : KIND_VALIDATING_ADMISSION_POLICY_BINDING;
     enum err result = ERR_OK, err = ERR_OK;
+    uint64_t cost = call->chain->cost;
     struct object *object;
     struct view_list list;
 
@@ -301,6 +302,9 @@ static enum err try_bindings(struct policy_call *call, const struct object *stor
         }
     }
     publish_annotations(call);
+    if (call->chain->cost - cost > ADMISSION_POLICY_SLOW_COST) {
+        (void)!once_offer(call->policy->slow, call->policy->slow);
+    }
     return result;
 }
 
@@ -323,4 +327,29 @@ enum err admission_policy_dispatch(struct policy_call *call)
         }
     }
     return result;
+}
+
+bool admission_policy_is_slow(const struct view *view, const struct schema_kind *kind)
+{
+    static const enum builtin kinds[] = {
+        KIND_MUTATING_ADMISSION_POLICY, KIND_VALIDATING_ADMISSION_POLICY};
+    const struct object *object;
+    struct view_list list;
+
+    if (!admission_chain_has_rules(view)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        admission_chain_list(view, builtin_kind(kinds[i])->plural, &list);
+        while ((object = view_list_next(&list)) != NULL) {
+            const struct admission_policy *policy =
+                (const struct admission_policy *)object_derived(object);
+
+            if (policy != NULL && once_get(policy->slow) != NULL &&
+                admission_policy_names(policy, bytes_of_string(kind->plural))) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

@@ -5,6 +5,7 @@
 #ifndef WRITER_ADMISSION_POLICY_ADMISSION_POLICY_IMPL_H
 #define WRITER_ADMISSION_POLICY_ADMISSION_POLICY_IMPL_H
 
+#include "base/once.h"
 #include "writer/admission/dynamic/admission_conditions.h"
 #include "writer/admission/dynamic/admission_expression.h"
 #include "writer/admission/dynamic/admission_match.h"
@@ -27,6 +28,7 @@ struct admission_policy {
     struct doc object;
     const struct doc *spec;
     struct bytes name;
+    struct once *slow; /* Set once an evaluation has been expensive. */
     struct admission_match match;
     struct admission_conditions conditions;
     struct admission_expression *expressions[POLICY_PARTS];

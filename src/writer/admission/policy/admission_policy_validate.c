@@ -9,8 +9,6 @@
 
 enum { MESSAGE_MAX = 5 << 10, ANNOTATION_MAX = 10 << 10, VALUES_MAX = 16 /* Of one annotation. */ };
 
-#define FAILURE_KEY "validation.policy.admission.k8s.io/validation_failure"
-
 static struct bytes trim(struct bytes text)
 {
     while (text.size > 0 && text.base[text.size - 1] <= ' ') {
@@ -40,7 +38,8 @@ static void audit(const struct policy_call *call, uint32_t index, struct bytes m
     }
     text = tree_copy_text(tree, buffer_bytes(&json));
     if (tree->err == ERR_OK) {
-        admission_chain_annotate(call->chain, bytes_of_string(FAILURE_KEY), doc_bytes(&text));
+        admission_chain_annotate(
+            call->chain, bytes_of_string(ADMISSION_POLICY_FAILURE_KEY), doc_bytes(&text));
     }
 }
 

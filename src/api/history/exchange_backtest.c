@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/history/exchange_backtest.h"
+
+#include "api/exchange_access.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "state/registry/registry.h"
+
+/* The query shows only writes that the user may read. A policy can disclose more than these: its
+ * parameters, Namespaces, and who has which permissions. False: 403 was answered. */
+static bool may_list(struct exchange *exchange, const char *group, const char *resource)
+{
+    const struct rbac_action action = {.verb = bytes_of_string("list"),
+        .group = bytes_of_string(group),
+        .resource = bytes_of_string(resource)};
+
+    if (!exchange_may(exchange, &action)) {
+        exchange_forbid(exchange, &action);
+        return false;
+    }
+    return true;
+}
+
+static bool may_read_params(struct exchange *exchange, const struct doc *object)
+{
+    const struct doc *given = tree_at(object, "spec.paramKind");
+    const struct schema_kind *kind;
+
+    if (given == NULL) {
+        return true;
+    }
+    kind = registry_kind_typed(
+        exchange->shared->window.view, tree_text(given, "apiVersion"), tree_text(given, "kind"));
+    return kind != NULL ? may_list(exchange, kind->group, kind->plural)
+                        : may_list(exchange, "*", "*");
+}
+
+static bool mentions(const struct buffer *json, const char *word)
+{
+    return memmem(json->base, json->size, word, strlen(word)) != NULL;
+}
+
+static bool may_test(struct exchange *exchange, const struct doc *object)
+{
+    static const char rbac[] = "rbac.authorization.k8s.io";
+    AUTO(buffer_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
+    enum err err = doc_json_encode(object, DOC_JSON_COMPACT, &json);
+
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return false;
+    }
+    if (!text_begins(tree_text(object, "apiVersion"), ADMISSION_GROUP)) {
+        return true;
+    }
+    if ((mentions(&json, "namespaceObject") ||
+            tree_count(tree_at(object, "spec.matchConstraints.namespaceSelector")) > 0 ||
+            tree_count(tree_at(object, "spec.matchResources.namespaceSelector")) > 0) &&
+        !may_list(exchange, "", "namespaces")) {
+        return false;
+    }
+    return may_read_params(exchange, object) &&
+           (!mentions(&json, "authorizer") || (may_list(exchange, rbac, "clusterrolebindings") &&
+                                                  may_list(exchange, rbac, "rolebindings")));
+}
+
+void exchange_backtest(struct exchange *exchange)
+{
+    struct error error = {0};
+    const struct doc *items;
+
+    if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &exchange->doc, &error) !=
+        ERR_OK) {
+        exchange_fail(
+            exchange, failure_bad(&exchange->arena, "the body is not JSON: %s", error.text));
+        return;
+    }
+    items = tree_at(&exchange->doc, "items");
+    if (items == NULL || items->type != DOC_ARRAY) {
+        exchange_fail(
+            exchange, failure_bad(&exchange->arena, "the body must be a List with items"));
+        return;
+    }
+    for (uint32_t i = 0; i < items->count; i++) {
+        if (!may_test(exchange, &items->elements[i])) {
+            return;
+        }
+    }
+    exchange_tell(exchange);
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * POST /record/backtest: a history query whose body is a List of the objects to test.
+ *
+ * Thread   the front's thread.
+ */
+#ifndef API_HISTORY_EXCHANGE_BACKTEST_H
+#define API_HISTORY_EXCHANGE_BACKTEST_H
+
+#include "api/exchange_impl.h"
+
+void exchange_backtest(struct exchange *exchange);
+
+#endif

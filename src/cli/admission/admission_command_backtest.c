@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reckon backtest: sends the objects of a file to /record/backtest, and prints the findings. */
+#include "cli/admission/admission_command.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "cli/shown_print.h"
+#include "server/data_dir.h"
+
+enum { FINDINGS = 100 };
+
+static void add_object(struct tree *tree, struct doc *items, const struct doc *object)
+{
+    const struct doc *listed = tree_at(object, "items");
+
+    if (listed == NULL || listed->type != DOC_ARRAY) {
+        tree_append(tree, items, *object);
+        return;
+    }
+    for (uint32_t i = 0; i < listed->count; i++) {
+        tree_append(tree, items, listed->elements[i]);
+    }
+}
+
+/* A List of the documents in the file. */
+static struct doc read_objects(struct admission_command *command)
+{
+    AUTO(buffer_deinit) struct buffer file = {.size_max = DOC_YAML_SIZE_MAX};
+    AUTO(doc_yaml_destroy) struct doc_yaml *yaml = NULL;
+    struct doc items = doc_array(), list = doc_object(), text, object;
+    struct tree *tree = &command->tree;
+    enum err err;
+
+    if (tree->err == ERR_OK) {
+        tree->err =
+            data_dir_read_path(command->env, command->arguments->filename, &file, &command->error);
+    }
+    text = tree_copy_text(tree, buffer_bytes(&file));
+    if (tree->err != ERR_OK) {
+        return list;
+    }
+    err = doc_yaml_create(doc_bytes(&text), &yaml, &command->error);
+    while (err == ERR_OK &&
+           (err = doc_yaml_next(yaml, tree->arena, &object, &command->error)) == ERR_OK) {
+        if (object.type != DOC_NULL) {
+            add_object(tree, &items, &object);
+        }
+    }
+    if (err != ERR_NOT_FOUND) {
+        error_prefix(&command->error, "%s", command->arguments->filename);
+        tree->err = err;
+    }
+    tree_set(tree, &list, "items", items);
+    return list;
+}
+
+static struct bytes make_path(struct admission_command *command)
+{
+    const struct arguments *arguments = command->arguments;
+    struct bytes since = bytes_of_string(arguments->period != NULL ? arguments->period : "");
+    bool is_duration = since.size > 0 && since.base[0] != '-' &&
+                       strchr("smhd", since.base[since.size - 1]) != NULL;
+
+    return text_format(&command->arena, "/record/backtest?from=%s%.*s&namespace=%.*s&limit=%llu%s",
+        is_duration ? "-" : "", TEXT_OF(admission_command_escape(command, since)),
+        TEXT_OF(admission_command_escape(
+            command, bytes_of_string(arguments->namespace != NULL ? arguments->namespace : ""))),
+        (unsigned long long)(arguments->findings != 0 ? arguments->findings : FINDINGS),
+        arguments->show_secrets ? "&secrets=true" : "");
+}
+
+static void add_finding(struct text_table *table, const struct doc *item)
+{
+    const struct doc *who = tree_at(item, "who"), *object = tree_at(item, "object");
+    struct bytes namespace = tree_text(object, "namespace"), part = tree_text(item, "subresource");
+
+    text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
+    text_table_add(table, tree_text(who, "time"));
+    text_table_add(table, tree_text(who, tree_at(who, "reactor") != NULL ? "reactor" : "user"));
+    text_table_format(table, "%.*s%s%.*s", TEXT_OF(tree_text(item, "operation")),
+        part.size > 0 ? " " : "", TEXT_OF(part));
+    text_table_format(table, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
+        TEXT_OF(tree_text(object, "name")), namespace.size > 0 ? " -n " : "", TEXT_OF(namespace));
+    text_table_add(table, tree_text(item, "outcome"));
+    text_table_add(table, tree_text(item, "message"));
+    text_table_end_line(table);
+}
+
+static void add_findings(struct text_table *table, const struct doc *items)
+{
+    static const char *const heads[] = {
+        "REVISION", "TIME", "WHO", "OPERATION", "OBJECT", "OUTCOME", "MESSAGE"};
+
+    for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
+        text_table_add(table, bytes_of_string(heads[i]));
+    }
+    text_table_end_line(table);
+    for (uint32_t i = 0; i < items->count; i++) {
+        add_finding(table, &items->elements[i]);
+    }
+}
+
+static void summarize(const struct doc *answer, char out_text[ERROR_TEXT_MAX])
+{
+    const struct doc *counts = tree_at(answer, "counts");
+    long long refused = tree_int(counts, "refused"), warned = tree_int(counts, "warned");
+    long long audited = tree_int(counts, "audited"), pruned = tree_int(counts, "pruned");
+
+    (void)snprintf(out_text, ERROR_TEXT_MAX,
+        "Checked %lld writes after revision %lld: %lld refused, %lld warned, %lld audited, %lld "
+        "pruned.\n%s%s",
+        (long long)tree_int(answer, "checked"), (long long)tree_int(answer, "from"), refused,
+        warned, audited, pruned,
+        refused + warned + audited + pruned > tree_count(tree_at(answer, "items"))
+            ? "Only the first are listed: use --limit N to list more.\n"
+            : "",
+        tree_int(answer, "skippedSecrets") > 0
+            ? "Writes of Secrets were skipped: use --show-secrets to check them.\n"
+            : "");
+}
+
+static void print_encoded(struct admission_command *command, const struct doc *answer)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
+    bool is_json = strcmp(command->arguments->output, "json") == 0;
+
+    command->tree.err =
+        is_json ? doc_json_encode(answer, DOC_JSON_PRETTY, &text) : doc_yaml_encode(answer, &text);
+    shown_text_print(stdout, buffer_bytes(&text), true);
+    (void)fputs(is_json ? "\n" : "", stdout);
+}
+
+enum exit_code run_backtest(const struct arguments *arguments)
+{
+    const char *output = arguments->output;
+    char summary[ERROR_TEXT_MAX] = "";
+    struct admission_command command;
+    struct doc objects, answer;
+    enum exit_code code;
+
+    if (arguments->filename == NULL ||
+        (output != NULL && strcmp(output, "json") != 0 && strcmp(output, "yaml") != 0)) {
+        (void)fprintf(stderr, "reckon backtest: %s\n",
+            arguments->filename == NULL ? "-f FILE is required" : "-o takes json or yaml");
+        return EXIT_CODE_USAGE;
+    }
+    admission_command_init(&command, arguments);
+    objects = read_objects(&command);
+    answer = admission_command_call(&command, make_path(&command), &objects);
+    if (command.tree.err == ERR_OK && output != NULL) {
+        print_encoded(&command, &answer);
+    } else if (command.tree.err == ERR_OK) {
+        if (tree_count(tree_at(&answer, "items")) > 0) {
+            add_findings(&command.table, tree_at(&answer, "items"));
+        }
+        summarize(&answer, summary);
+    }
+    code = admission_command_finish(&command, "backtest");
+    (void)fputs(summary, stdout);
+    return code;
+}

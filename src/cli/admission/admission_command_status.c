@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reckon admission status: the rules in the order in which they run, and what is wrong with them.
+ */
+#include "cli/admission/admission_command.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "schema/builtin.h"
+#include "writer/admission/dynamic/admission_match.h"
+#include "writer/admission/dynamic/admission_suspension.h"
+
+struct status {
+    struct admission_command command;
+    struct doc suspensions;
+    char now[TIMESTAMP_SIZE + 1];
+};
+
+static struct bytes name_of(const struct doc *object)
+{
+    return tree_text(tree_at(object, "metadata"), "name");
+}
+
+/* The suspension that ends last; NULL if there is none. */
+static const struct doc *find_suspension(
+    const struct status *status, const char *resource, struct bytes name)
+{
+    struct bytes end = bytes_of_string(status->now);
+    const struct doc *found = NULL;
+
+    for (uint32_t i = 0; i < status->suspensions.count; i++) {
+        const struct doc *suspension = &status->suspensions.elements[i];
+
+        if (admission_suspension_covers(suspension, bytes_of_string(resource), name, end)) {
+            found = suspension;
+            end = tree_text(suspension, "expirationTimestamp");
+        }
+    }
+    return found;
+}
+
+/* `part` is the webhook, or the spec of the policy. */
+static void add_row(struct status *status, const char *resource, const struct doc *rule,
+    const struct doc *part, const char *note)
+{
+    const struct doc *suspension = find_suspension(status, resource, name_of(rule));
+    struct text_table *table = &status->command.table;
+    struct bytes webhook = tree_text(part, "name");
+
+    text_table_format(table, "%s/%.*s", resource, TEXT_OF(name_of(rule)));
+    text_table_add(table, webhook.size > 0 ? webhook : bytes_of_string("-"));
+    text_table_add(table, tree_text(part, "failurePolicy"));
+    if (suspension != NULL) {
+        text_table_format(table, "suspended until %.*s (%.*s)%s%s",
+            TEXT_OF(tree_text(suspension, "expirationTimestamp")),
+            TEXT_OF(tree_text(suspension, "reason")), note != NULL ? "; " : "",
+            note != NULL ? note : "");
+    } else {
+        text_table_add(table, bytes_of_string(note != NULL ? note : "active"));
+    }
+    text_table_end_line(table);
+}
+
+/* -- Webhooks ---------------------------------------------------------------------------------- */
+
+/* By a field selector, so that a missing object is no error. Null if there is none. */
+static struct doc find_object(
+    struct admission_command *command, struct bytes path, struct bytes name)
+{
+    struct doc found = admission_command_list(
+        command, text_format(&command->arena, "%.*s?fieldSelector=metadata.name%%3D%.*s",
+                     TEXT_OF(path), TEXT_OF(admission_command_escape(command, name))));
+
+    return found.count > 0 ? found.elements[0] : doc_null();
+}
+
+/* A pod of the Service, or else one that has nothing but the labels that it selects. */
+static struct doc find_pod(
+    struct admission_command *command, struct bytes path, const struct doc *labels)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = LABEL_SELECTOR_SIZE_MAX};
+    struct doc pods = doc_array(), pod = doc_object(), metadata = doc_object();
+    struct label_selector selector;
+
+    if (label_selector_read_map(labels, &command->arena, &selector) == ERR_OK &&
+        label_selector_write(&selector, &text) == ERR_OK) {
+        pods = admission_command_list(command,
+            text_format(&command->arena, "%.*s/pods?limit=1&labelSelector=%.*s", TEXT_OF(path),
+                TEXT_OF(admission_command_escape(command, buffer_bytes(&text)))));
+    }
+    tree_set(&command->tree, &metadata, "labels", *labels);
+    tree_set(&command->tree, &pod, "metadata", metadata);
+    return pods.count > 0 ? pods.elements[0] : pod;
+}
+
+/* Once such a webhook has no pod, none can be created. NULL if nothing is wrong. */
+static const char *find_fault(struct admission_command *command, const struct doc *webhook)
+{
+    const struct doc *reference = tree_at(webhook, "clientConfig.service");
+    struct bytes name = tree_text(reference, "namespace");
+    struct bytes path = text_format(&command->arena, "/api/v1/namespaces/%.*s",
+        TEXT_OF(admission_command_escape(command, name)));
+    struct doc service, namespace, pod;
+    struct admission_request request = {.operation = ADMISSION_CREATE,
+        .resource = builtin_kind(KIND_POD),
+        .kind = builtin_kind(KIND_POD),
+        .namespace = name,
+        .object = &pod};
+    struct admission_match match;
+
+    if (reference == NULL) {
+        return NULL;
+    }
+    service = find_object(command, text_format(&command->arena, "%.*s/services", TEXT_OF(path)),
+        tree_text(reference, "name"));
+    if (service.type == DOC_NULL) {
+        return "its Service does not exist";
+    }
+    if (!text_is(tree_text(webhook, "failurePolicy"), "Fail") ||
+        tree_at(&service, "spec.selector") == NULL ||
+        admission_match_read(webhook, true, &command->arena, &match) != ERR_OK) {
+        return NULL;
+    }
+    namespace = find_object(command, bytes_of_string("/api/v1/namespaces"), name);
+    pod = find_pod(command, path, tree_at(&service, "spec.selector"));
+    if (!admission_match_holds(&match, &request, &namespace)) {
+        return NULL;
+    }
+    return tree_count(tree_at(webhook, "matchConditions")) > 0
+               ? "blocks its own pods when it is down, unless its matchConditions exclude them"
+               : "blocks its own pods when it is down";
+}
+
+static void add_webhooks(struct status *status, const char *resource, const struct doc *rules)
+{
+    for (uint32_t i = 0; i < rules->count; i++) {
+        const struct doc *webhooks = tree_at(&rules->elements[i], "webhooks");
+
+        for (uint32_t k = 0; k < tree_count(webhooks); k++) {
+            add_row(status, resource, &rules->elements[i], &webhooks->elements[k],
+                find_fault(&status->command, &webhooks->elements[k]));
+        }
+    }
+}
+
+/* -- Policies ---------------------------------------------------------------------------------- */
+
+static const char *judge_policy(const struct doc *policy, const struct doc *bindings)
+{
+    for (uint32_t i = 0; i < bindings->count; i++) {
+        if (bytes_are_equal(tree_text(tree_at(&bindings->elements[i], "spec"), "policyName"),
+                name_of(policy))) {
+            return tree_at(policy, "status.typeChecking.expressionWarnings") != NULL
+                       ? "has type errors: see status.typeChecking"
+                       : NULL;
+        }
+    }
+    return "has no binding, and so no effect";
+}
+
+static void add_policies(struct status *status, const char *resource, const struct doc *rules)
+{
+    struct doc bindings = admission_command_list(&status->command,
+        bytes_of_string(resource[0] == 'm'
+                            ? ADMISSION_COMMAND_RULES "mutatingadmissionpolicybindings"
+                            : ADMISSION_COMMAND_RULES "validatingadmissionpolicybindings"));
+
+    for (uint32_t i = 0; i < rules->count; i++) {
+        add_row(status, resource, &rules->elements[i], tree_at(&rules->elements[i], "spec"),
+            judge_policy(&rules->elements[i], &bindings));
+    }
+}
+
+enum exit_code run_admission_status(const struct arguments *arguments)
+{
+    static const char *const heads[] = {"RULE", "WEBHOOK", "ON FAILURE", "STATE"};
+    struct status status;
+    struct admission_command *command = &status.command;
+
+    admission_command_init(command, arguments);
+    timestamp_write(command->env != NULL ? env_wall_ms(command->env) : 0, status.now);
+    status.suspensions =
+        admission_command_list(command, bytes_of_string(ADMISSION_COMMAND_SUSPENSIONS));
+    for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
+        text_table_add(&command->table, bytes_of_string(heads[i]));
+    }
+    text_table_end_line(&command->table);
+    for (size_t i = 0; admission_suspension_resources[i] != NULL; i++) {
+        const char *resource = admission_suspension_resources[i];
+        struct doc rules = admission_command_list(
+            command, text_format(&command->arena, ADMISSION_COMMAND_RULES "%s", resource));
+
+        if (strstr(resource, "webhook") != NULL) {
+            add_webhooks(&status, resource, &rules);
+        } else if (rules.count > 0) {
+            add_policies(&status, resource, &rules);
+        }
+    }
+    return admission_command_finish(command, "admission status");
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* From a logged change back to the request that policies saw. */
+#include "history/backtest/backtest_impl.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "history/replay/marker.h"
+
+static struct origin_request logged_request(const struct past_change *change)
+{
+    return change->origin != NULL && change->origin->has_request ? change->origin->request
+                                                                 : (struct origin_request){0};
+}
+
+static bool is_of(const struct change *change, struct bytes group, struct bytes resource)
+{
+    struct object_key key;
+
+    return object_key_decode(change_key(change), &key) == ERR_OK &&
+           bytes_are_equal(key.group, group) && bytes_are_equal(key.resource, resource);
+}
+
+bool backtest_request_is(
+    const struct past_change *change, const struct change_list *all, uint32_t index)
+{
+    bool is_controller = change->header->causes.reactor.size > 0;
+    bool is_rollback = change->origin != NULL && change->origin->back != 0;
+    struct origin_request logged = logged_request(change);
+    struct object_key key;
+
+    if (object_key_decode(change->key, &key) != ERR_OK) {
+        return false;
+    }
+    if (is_controller && text_is(key.resource, "events") && change->after != NULL) {
+        return false; /* The events that controllers record skip admission. */
+    }
+    if (text_is(logged.subresource, "eviction")) {
+        return text_is(key.resource, "pods");
+    }
+    if (index == 0 || (!is_controller && !is_rollback)) {
+        return is_of(&all->items[0], key.group, key.resource);
+    }
+    return is_of(&all->items[0], key.group, key.resource) ||
+           (!text_is(key.resource, "ipaddresses") &&
+               (!text_is(key.resource, "resourcequotas") || change->before == NULL));
+}
+
+struct admission_caller backtest_request_caller(struct backtest_request *request)
+{
+    const struct entry_header *header = request->change->header;
+    char name[CONTROLLER_USER_MAX];
+
+    if (header->causes.reactor.size > 0) {
+        (void)snprintf(name, sizeof name, "%.*s", TEXT_OF(header->causes.reactor));
+        return controller_user_init(&request->controller, name);
+    }
+    if (text_is(header->actor.user, MARKER_SERVER)) {
+        return (struct admission_caller){0};
+    }
+    return (struct admission_caller){.user = header->actor.user,
+        .groups = header->actor.groups,
+        .groups_count = header->actor.groups_count};
+}
+
+static bool is_terminating(const struct doc *object)
+{
+    return tree_at(object, "metadata.deletionTimestamp") != NULL;
+}
+
+/* An object also goes when an update removes its last finalizer. */
+static bool is_deletion(const struct backtest_request *request, struct bytes verb)
+{
+    if (request->old.type == DOC_NULL) {
+        return false;
+    }
+    if (text_is(verb, "update") || text_is(verb, "patch")) {
+        return false;
+    }
+    if (request->object.type != DOC_NULL) {
+        return text_begins(verb, "delete") ||
+               (is_terminating(&request->object) && !is_terminating(&request->old));
+    }
+    return text_begins(verb, "delete") || !is_terminating(&request->old) ||
+           tree_count(tree_at(&request->old, "metadata.finalizers")) == 0;
+}
+
+/* Admission came before the object got its new revision. */
+static void restore_metadata(struct backtest_request *request, struct tree *tree)
+{
+    bool is_gone = request->object.type == DOC_NULL;
+    struct doc object = tree_shallow(tree, is_gone ? &request->old : &request->object);
+    struct doc metadata = tree_shallow(tree, tree_at(&object, "metadata"));
+
+    (void)doc_object_remove(&metadata, bytes_of_string("resourceVersion"));
+    tree_set_some(tree, &metadata, "resourceVersion",
+        tree_text(tree_at(&request->old, "metadata"), "resourceVersion"));
+    if (is_gone) {
+        (void)doc_object_remove(&metadata, bytes_of_string("finalizers"));
+    }
+    tree_set(tree, &object, "metadata", metadata);
+    request->object = object;
+}
+
+void backtest_request_rebuild(struct backtest_request *request, struct writing *writing)
+{
+    struct origin_request logged = logged_request(request->change);
+    bool is_deleted = is_deletion(request, logged.verb), is_new = request->old.type == DOC_NULL;
+    const struct admission admission = {.writing = writing,
+        .kind = request->kind,
+        .old = &request->old,
+        .object = &request->object};
+    struct admission_request *made = &request->request;
+
+    restore_metadata(request, &writing->tree);
+    *made = (struct admission_request){.operation = is_new ? ADMISSION_CREATE : ADMISSION_UPDATE,
+        .resource = request->kind,
+        .kind = request->kind,
+        .namespace = tree_text(tree_at(&request->object, "metadata"), "namespace"),
+        .name = tree_text(tree_at(&request->object, "metadata"), "name"),
+        .object = &request->object,
+        .old = is_new ? NULL : &request->old};
+    if (is_deleted && logged.subresource.size == 0) {
+        request->removal = (struct removal_options){.grace_seconds = REMOVAL_GRACE_DEFAULT};
+        made->operation = ADMISSION_DELETE;
+        made->object = NULL;
+        made->removal = &request->removal;
+    } else if (!is_new) {
+        /* The entries of controllers and nodes do not name a subresource. */
+        admission_write_present(&writing->tree, made,
+            logged.verb.size > 0 ? logged.subresource
+                                 : bytes_of_string(admission_write_part(&admission)),
+            &request->stand_in);
+    }
+}
