@@ -31,6 +31,12 @@ jobs:
           # The sanitizers of GCC 12 and Clang 14 crash with more address space randomization.
           sudo sysctl --write vm.mmap_rnd_bits=28
 
+      # tests/programs installs third-party programs from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
+          init-shell: none
+
       # Hosted runners have no Debian image, so the tests run as root in a Debian container:
       #   --privileged     tests create namespaces, mounts, bridges and nftables rules, and run runc
       #   --cgroupns=host  cgroup v2 delegates controllers only from a cgroup without processes,
@@ -49,6 +55,7 @@ jobs:
             --sysctl net.ipv6.conf.all.disable_ipv6=0 \
             --shm-size 1g \
             --env CI=true \
+            --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
             --volume "$PWD:/src" --workdir /src \
             debian:12 ./check ${FULL:+--full}
 

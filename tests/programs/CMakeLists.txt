@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# Third-party programs and public manifests against real servers. Exit code 77: no micromamba.
+if(RECKON_FUZZ OR RECKON_SANITIZE STREQUAL "thread" OR NOT TARGET reckon)
+    return()
+endif()
+
+file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+foreach(script ${scripts})
+    string(REGEX REPLACE "_test\\.py$" "" name ${script})
+    add_test(NAME programs/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon>)
+    set_tests_properties(programs/${name} PROPERTIES LABELS programs ${computes}
+        SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
+    # Their data is not in the repository. ctest lists a disabled test as not run, and unlike a
+    # skipped one it does not fail CI.
+    if(name MATCHES "^public_" AND NOT EXISTS ${PROJECT_SOURCE_DIR}/../shared)
+        set_tests_properties(programs/${name} PROPERTIES DISABLED TRUE)
+    endif()
+endforeach()

@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Installs programs from conda-forge into RECKON_CACHE, one environment for each entry below."""
+
+import fcntl
+import hashlib
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+PACKAGES = {
+    "flux": ["flux>=2.6,<3"],
+    "helm": ["kubernetes-helm>=4,<5"],
+    "kubernetes": ["kubernetes-server>=1.34,<2", "etcd>=3.4,<4"],
+    "opa": ["opa>=1.17,<2"],
+    "opentofu": ["opentofu>=1.10,<2", "terraform-provider-kubernetes>=3,<4"],
+    "traefik": ["traefik>=3.7,<4"],
+}
+
+
+def install(name):
+    """The directory of the environment. Exits with 77 (skipped) if micromamba is missing."""
+    cache = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon")) / "conda"
+    digest = hashlib.sha256(" ".join(PACKAGES[name]).encode()).hexdigest()[:8]
+    prefix = cache / ("%s-%s" % (name, digest))
+    complete = prefix / "complete"
+    if complete.exists():
+        return prefix
+    if shutil.which("micromamba") is None:
+        print("not tested: micromamba is needed to install " + ", ".join(PACKAGES[name]))
+        sys.exit(77)
+    cache.mkdir(parents=True, exist_ok=True)
+    with open(cache / "lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not complete.exists():
+            shutil.rmtree(prefix, ignore_errors=True)
+            subprocess.run(["micromamba", "create", "--quiet", "--yes", "--root-prefix",
+                            cache / "root", "--prefix", prefix, "--override-channels",
+                            "--channel", "conda-forge", *PACKAGES[name]], check=True)
+            complete.touch()
+    return prefix
