@@ -1,0 +1,361 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Custom resources in reckon and in kube-apiserver with etcd, one after the other.
+
+docs/reference/performance.md describes the method.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import contextlib
+import copy
+import ctypes
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import re
+import socket
+import statistics
+import sys
+import tempfile
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/programs"))
+
+import harness  # noqa: E402
+from harness import DEFINITIONS, PATIENCE_S, expect, server_group  # noqa: E402
+
+ROUTES = "/apis/gateway.networking.k8s.io/v1/namespaces/default/httproutes"
+CONNECTIONS = 16
+DEFINITION_BYTES_MAX = 256 << 10
+QUIET_S, QUIET_SHARE = 0.5, 0.1  # A server is quiet if it uses less of a core for this long.
+POLL_S = 0.02
+
+
+def cpu_seconds(process):
+    clock = ctypes.c_int()
+    expect(ctypes.CDLL(None).clock_getcpuclockid(process.pid, ctypes.byref(clock)) == 0,
+           "%s runs" % process.args[0])
+    return time.clock_gettime(clock.value)
+
+
+class Server:
+    """What is measured in both systems. `api` and `store` name processes of `group`."""
+
+    def __init__(self, group, port, api, store=None):
+        self.group, self.port, self.api, self.store = group, port, api, store
+        self.connection = self.connect()
+
+    def connect(self):
+        return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.group.tls,
+                                           timeout=PATIENCE_S)
+
+    def ask(self, method, path, body=None, connection=None):
+        connection = connection or self.connection
+        try:
+            connection.request(method, path, body and json.dumps(body), {
+                "Accept": "application/json", "Content-Type":
+                "application/merge-patch+json" if method == "PATCH" else "application/json"})
+            response = connection.getresponse()
+            return response.status, response.read()
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            return 0, repr(error).encode()
+
+    def must(self, method, path, body=None):
+        code, text = self.ask(method, path, body)
+        expect(200 <= code < 300, "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+        return text
+
+    def retry(self, method, path, body=None, connection=None):
+        """Repeat a request until it succeeds. Returns the number of failures."""
+        end = time.monotonic() + PATIENCE_S
+        for failures in itertools.count():
+            code, text = self.ask(method, path, body, connection)
+            if 200 <= code < 300 or code == 409 and failures > 0:
+                return failures
+            expect(code in (0, 403, 404, 429, 500, 503, 504) and time.monotonic() < end,
+                   "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+            time.sleep(POLL_S)
+
+    def retry_all(self, requests, connections):
+        def work(share):
+            with contextlib.closing(self.connect()) as connection:
+                for method, path, body in share:
+                    self.retry(method, path, body, connection)
+
+        with concurrent.futures.ThreadPoolExecutor(connections) as pool:
+            list(pool.map(work, [requests[first::connections] for first in range(connections)]))
+
+    def api_cpu(self):
+        return cpu_seconds(self.group.processes[self.api])
+
+    def total_cpu(self):
+        return self.api_cpu() + (cpu_seconds(self.group.processes[self.store]) if self.store else 0)
+
+    def memory_mib(self):
+        status = pathlib.Path("/proc/%d/status" % self.group.processes[self.api].pid).read_text()
+        return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) / 1024
+
+    def settle(self):
+        """Wait until the API server is quiet. Returns its CPU time at the start of the quiet."""
+        for _ in range(int(PATIENCE_S / QUIET_S)):
+            before = self.api_cpu()
+            time.sleep(QUIET_S)
+            if self.api_cpu() - before < QUIET_S * QUIET_SHARE:
+                return before
+        raise SystemExit("the server does not become quiet")
+
+    def restart(self):
+        self.connection.close()
+        process = self.group.processes.pop(self.api)
+        process.terminate()
+        process.wait(timeout=PATIENCE_S)
+        if self.store:
+            self.group.start_api()
+        else:
+            self.group.start(self.api)
+        self.retry("GET", "/readyz")
+
+
+@contextlib.contextmanager
+def reckon_server(options):
+    with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
+            server_group.Group(options.reckon, folder) as group:
+        group.begin(1)
+        yield Server(group, 6443, 1)
+
+
+@contextlib.contextmanager
+def kubernetes_server(_options):
+    with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
+            harness.Kubernetes(folder) as group:
+        group.start_etcd()
+        group.start_api()
+        group.wait_for_path("/readyz")
+        group.wait_for_path("/api/v1/namespaces/default")
+        yield Server(group, group.ports["api"], "kube-apiserver", "etcd")
+
+
+def read_created(stream):
+    """Read one response. http.client is too slow to keep all connections to reckon busy."""
+    status = stream.readline()
+    head = b"".join(iter(stream.readline, b"\r\n")).lower() if status else b""
+    length = re.search(rb"content-length: (\d+)", head)
+    body = stream.read(int(length[1])) if length else b""
+    while b"chunked" in head:
+        size = int(stream.readline(), 16)
+        body += stream.read(size + 2)
+        if size == 0:
+            break
+    expect(b" 201 " in status, "a route is created: %s %s" % (status, body[:500]))
+
+
+def create_routes(server, route, numbers):
+    """Keep one create in flight on each connection. Returns the CPU seconds for each."""
+    requests = collections.deque()
+    for number in numbers:
+        body = json.dumps({**route, "metadata": {"name": "r%d" % number}}).encode()
+        requests.append(b"POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: bench\r\n"
+                        b"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
+                        % (ROUTES.encode(), len(body), body))
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(server.group.tls.wrap_socket(
+            socket.create_connection(("127.0.0.1", server.port), PATIENCE_S),
+            server_hostname="127.0.0.1")) for _ in range(min(CONNECTIONS, len(numbers)))]
+        busy = collections.deque((one, stack.enter_context(one.makefile("rb")))
+                                 for one in connections)
+        before = server.total_cpu()
+        for connection in connections:
+            connection.sendall(requests.popleft())
+        while busy:
+            connection, stream = busy.popleft()
+            read_created(stream)
+            if requests:
+                connection.sendall(requests.popleft())
+                busy.append((connection, stream))
+        return (server.total_cpu() - before) / len(numbers)
+
+
+def without_rules(value):
+    if isinstance(value, dict):
+        return {key: without_rules(part) for key, part in value.items()
+                if key != "x-kubernetes-validations"}
+    return [without_rules(part) for part in value] if isinstance(value, list) else value
+
+
+def in_group(definition, group):
+    spec = {**definition["spec"], "group": group}
+    return {**definition, "metadata": {"name": spec["names"]["plural"] + "." + group}, "spec": spec}
+
+
+def measure_first_object(server, definition, route, samples):
+    times, failures = [], []
+    for number in range(samples):
+        group = "first%d.example.com" % number
+        server.settle()
+        started = time.monotonic()
+        server.must("POST", DEFINITIONS, in_group(definition, group))
+        failures.append(server.retry("POST", "/apis/%s/v1/namespaces/default/httproutes" % group,
+                                     {**route, "apiVersion": group + "/v1"}))
+        times.append(time.monotonic() - started)
+    yield "definition to first object", "wall time", statistics.median(times) * 1e3, "ms"
+    yield "definition to first object", "failed creates", sum(failures), "requests"
+
+
+def measure_objects(server, options):
+    route = json.loads(harness.shared("extend/route.json").read_text())
+    definition = next(one for one in harness.gateway_api()[0]
+                      if one["spec"]["names"]["kind"] == "HTTPRoute")
+    breaks_a_rule = copy.deepcopy(route)
+    breaks_a_rule["metadata"]["name"] = "invalid"
+    breaks_a_rule["spec"]["rules"][0]["matches"][0]["path"]["value"] = "relative"
+
+    def measure_creates(case, numbers, code):
+        harness.wait_for("the schema is in effect", lambda: server.ask(
+            "POST", ROUTES + "?dryRun=All", breaks_a_rule)[0] == code)
+        warm_up = max(1, len(numbers) // 20)
+        create_routes(server, route, numbers[:warm_up])
+        server.settle()
+        return case, "CPU time", create_routes(server, route, numbers[warm_up:]) * 1e3, "ms"
+
+    half = options.objects // 2
+    server.must("POST", DEFINITIONS, definition)
+    yield measure_creates("create with CEL rules", range(half), 422)
+    server.must("PATCH", "%s/%s" % (DEFINITIONS, definition["metadata"]["name"]),
+                {"spec": without_rules(definition["spec"])})
+    yield measure_creates("create without CEL rules", range(half, options.objects), 201)
+
+    def measure_lists(query, samples):
+        times = []
+        for _ in range(samples):
+            server.settle()
+            before = server.total_cpu()
+            text = server.must("GET", ROUTES + query)
+            times.append(server.total_cpu() - before)
+        expect(len(json.loads(text)["items"]) == options.objects, "the list is complete")
+        return statistics.median(times) * 1e3
+
+    case = "list of %d" % options.objects
+    yield case, "CPU time, first", measure_lists("", 1), "ms"
+    yield case, "CPU time, repeated", measure_lists("", options.samples), "ms"
+    yield (case, "CPU time, resourceVersion=0",
+           measure_lists("?resourceVersion=0", options.samples), "ms")
+    yield case, "memory", server.memory_mib(), "MiB"
+    yield from measure_first_object(server, definition, route, options.samples)
+
+
+def real_definitions():
+    """The public definitions, again and again under other groups."""
+    public = [one for one in harness.public_definitions()
+              if len(json.dumps(one, separators=(",", ":"))) < DEFINITION_BYTES_MAX]
+    for number in itertools.count():
+        for one in public:
+            yield in_group(one, "%s.copy%d.example.com" % (one["spec"]["group"], number))
+
+
+def stored_collection(definition):
+    spec = definition["spec"]
+    version = next(one["name"] for one in spec["versions"] if one["storage"])
+    return "/apis/%s/%s/%s" % (spec["group"], version, spec["names"]["plural"])
+
+
+def measure_openapi(server, samples):
+    """CPU seconds from a change of a small definition until OpenAPI v2 with it has been read."""
+    def probe(marker):
+        return harness.resource(
+            "apiextensions.k8s.io/v1", "CustomResourceDefinition", "probes.example.com", spec={
+                "group": "example.com", "scope": "Cluster",
+                "names": {"kind": "Probe", "plural": "probes"},
+                "versions": [{"name": "v1", "served": True, "storage": True, "schema": {
+                    "openAPIV3Schema": {"type": "object", "description": marker}}}]})
+
+    times = []
+    for number in range(1 + samples):  # The first builds the whole document and is not counted.
+        marker = "probe version %d." % number
+        server.settle()
+        before = server.api_cpu()
+        server.must(*(("PATCH", DEFINITIONS + "/probes.example.com") if number
+                      else ("POST", DEFINITIONS)), probe(marker))
+        time.sleep(0.2)  # kube-apiserver learns of the change through a watch.
+        harness.wait_for("OpenAPI v2 has the change",
+                         lambda: marker.encode() in server.must("GET", "/openapi/v2"))
+        times.append(server.api_cpu() - before)
+    server.must("DELETE", DEFINITIONS + "/probes.example.com")
+    harness.wait_for("the probe is deleted",
+                     lambda: server.ask("GET", DEFINITIONS + "/probes.example.com")[0] == 404)
+    return statistics.median(times[1:])
+
+
+def measure_definitions(server, options):
+    source, defined = real_definitions(), []
+    for count in sorted(options.definitions):
+        added = list(itertools.islice(source, count - len(defined)))
+        server.retry_all([("POST", DEFINITIONS, one) for one in added], 2)
+        defined += added
+        for one in added[-1:]:
+            server.retry("GET", stored_collection(one))
+        server.settle()
+        server.restart()
+        case = "%d definitions" % count
+        yield case, "start, CPU time", server.settle() * 1e3, "ms"
+        yield case, "memory after the start", server.memory_mib(), "MiB"
+        yield (case, "OpenAPI v2 after a change, CPU time",
+               measure_openapi(server, options.samples) * 1e3, "ms")
+        server.retry_all([("GET", stored_collection(one), None) for one in defined], CONNECTIONS)
+        yield case, "memory in use", server.memory_mib(), "MiB"
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--quick", action="store_true",
+                        help="other defaults: 1,000 objects, 20 definitions, 1 sample")
+    parser.add_argument("--objects", type=int, help="routes to create and list (default 10000)")
+    parser.add_argument("--definitions", type=int, nargs="+", metavar="COUNT",
+                        help="numbers of definitions (default 0 100 500)")
+    parser.add_argument("--samples", type=int, help="repetitions for medians (default 3)")
+    parser.add_argument("--only", choices=["objects", "definitions"], help="run one part")
+    parser.add_argument("--no-peer", action="store_true", help="measure reckon alone")
+    parser.add_argument("--reckon", default=ROOT / "build/release/reckon", help="the binary")
+    parser.add_argument("--out", default=os.devnull, help="file for the figures, as JSON lines")
+    parser.set_defaults(**({"objects": 1000, "definitions": [20], "samples": 1}
+                           if parser.parse_args().quick else
+                           {"objects": 10000, "definitions": [0, 100, 500], "samples": 3}))
+    options = parser.parse_args()
+    if options.objects < 4 or options.samples < 1 or min(options.definitions) < 0:
+        parser.error("at least 4 objects, 1 sample and 0 definitions are needed")
+    return options
+
+
+def main():
+    options = parse_options()
+    harness.shared("extend")
+    harness.enter(*([] if options.no_peer else ["kubernetes"]))
+    row = "%-28s %-36s %10s %10s %-8s %s"
+    print(row % ("case", "metric", "reckon", "Kubernetes", "unit", "Kubernetes / reckon"))
+    with open(options.out, "w", encoding="utf-8") as out:
+        for name, measure in ("objects", measure_objects), ("definitions", measure_definitions):
+            if options.only not in (None, name):
+                continue
+            with reckon_server(options) as server:
+                ours = list(measure(server, options))
+            with contextlib.ExitStack() as stack:
+                theirs = itertools.repeat(None) if options.no_peer else (
+                    figure[2] for figure in
+                    measure(stack.enter_context(kubernetes_server(options)), options))
+                for (case, metric, value, unit), peer in zip(ours, theirs):
+                    print(row % (case, metric, "%.2f" % value, "" if peer is None else
+                                 "%.2f" % peer, unit, "%.1f" % (peer / value)
+                                 if peer and value else ""), flush=True)
+                    print(json.dumps({
+                        "bench": "custom-resources", "case": case, "metric": metric,
+                        "value": value, "unit": unit,
+                        "peer": None if peer is None else "kube-apiserver",
+                        "ratio": value / peer if peer else None}), file=out, flush=True)
+
+
+if __name__ == "__main__":
+    main()
