@@ -8,6 +8,7 @@
 #include "api/exchange_registered.h"
 #include "api/exchange_special.h"
 #include "api/history/exchange_backtest.h"
+#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -66,6 +67,7 @@ void exchange_destroy(struct exchange **pointer)
     exchange_watch_deinit(exchange);
     exchange_flow_deinit(exchange);
     exchange_relay_deinit(exchange);
+    exchange_conversion_deinit(exchange);
     exchange_webhook_deinit(exchange);
     tls_context_destroy(&exchange->registered_tls);
     exchange_socket_deinit(exchange);

@@ -36,7 +36,10 @@ bool exchange_try_again(struct exchange *exchange)
     exchange->patch = attempt->patch;
     exchange->admission = (struct admission_report){0};
     exchange->is_admitted = false;
-    exchange_webhook_rewind(exchange);
+    exchange->webhooks.blocks = 0;
+    if (exchange->webhooks.cache.calls.count == 0) {
+        exchange->webhooks.now_ms = 0; /* No webhook has seen the time and the random bytes. */
+    }
     arena_release(&exchange->arena, attempt->mark);
     exchange_read(exchange, false, attempt->on_step);
     return true;

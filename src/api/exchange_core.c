@@ -43,6 +43,13 @@ void exchange_note_held(struct exchange *exchange)
     budget_hold(core_held(exchange->shared->core), &exchange->held, size);
 }
 
+bool exchange_is_canceled(const struct exchange *exchange)
+{
+    const struct exchange *origin = exchange->sink_data;
+
+    return exchange->is_twin && beacon_see(&origin->errand.canceled) != 0;
+}
+
 size_t exchange_room(const struct exchange *exchange)
 {
     return budget_is_spent(core_held(exchange->shared->core)) ? EXCHANGE_QUEUE_SCARCE

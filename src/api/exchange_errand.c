@@ -82,13 +82,6 @@ static void on_arrived(struct env_job *job)
     exchange_start(twin);
 }
 
-bool exchange_is_canceled(const struct exchange *exchange)
-{
-    const struct exchange *origin = exchange->sink_data;
-
-    return exchange->is_twin && beacon_see(&origin->errand.canceled) != 0;
-}
-
 /* -- Here -------------------------------------------------------------------------------------- */
 
 static void on_returned(struct env_job *job)

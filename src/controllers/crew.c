@@ -295,25 +295,6 @@ static struct writing_source context_of(struct crew *crew, const struct view *vi
         .arena = &crew->arena};
 }
 
-/* Whether the command at `place` waits for webhooks, or was dealt with in an earlier run. */
-static bool skips_command(struct task *task, uint32_t place, enum err result)
-{
-    struct crew *crew = task->station->crew;
-    struct frozen_run *run = task->frozen != NULL ? task->frozen : &crew->run;
-    uint8_t *byte = &run->is_handled[place / CHAR_BIT], bit = (uint8_t)(1U << place % CHAR_BIT);
-
-    if (result == ERR_PENDING) {
-        run->is_pending = true;
-        return true;
-    }
-    if (place != 0 && (*byte & bit) != 0) {
-        release_notes(task, place, false, crew->look.now_ms);
-        return true;
-    }
-    *byte |= bit;
-    return false;
-}
-
 /* A command of the trial that the crew holds over `data`, a task. */
 static enum err on_command(void *data, uint32_t place, enum err result, struct buffer *body)
 {
@@ -323,7 +304,10 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
         .causes = task->causes,
         .causes_count = task->causes_count};
 
-    if (skips_command(task, place, result)) {
+    if (crew_skips_command(task, place, result)) {
+        if (place != 0) {
+            release_notes(task, place, false, crew->look.now_ms);
+        }
         return ERR_OK;
     }
     if (task->frozen != NULL && task->frozen->view != NULL) {
@@ -446,33 +430,6 @@ static enum err run_anew(
     return err == ERR_OK ? reconcile_run(reconcile) : err;
 }
 
-/* The reactor's memory may have moved on to newer views, so a repeated run goes without it. */
-static enum err run_again(
-    struct crew *crew, const struct frozen_run *run, struct reconcile *reconcile)
-{
-    struct reactor_input *input = &reconcile->input;
-    void *memory = NULL;
-    enum err err = run->result;
-
-    crew->look = run->look;
-    buffer_clear(&crew->measured);
-    if (err == ERR_OK && run->measured.size > 0) {
-        err = buffer_append(&crew->measured, run->measured.base, run->measured.size);
-    }
-    input->view = run->view;
-    input->now_ms = run->look.now_ms;
-    input->silent_ms = run->look.silent_ms;
-    input->measured = buffer_bytes(&crew->measured);
-    input->memory = &memory;
-    reconcile->is_over_quota = run->look.trigger == ORIGIN_QUOTA;
-    err = err == ERR_OK ? reconcile_run(reconcile) : err;
-    if (memory != NULL) {
-        reconcile->reactor->forget(memory);
-    }
-    input->memory = NULL;
-    return err;
-}
-
 static void note_failure(struct task *task, enum err err, struct bytes refusal)
 {
     struct crew *crew = task->station->crew;
@@ -522,7 +479,8 @@ static uint32_t look(struct task *task, struct view *view, uint64_t now_ms)
     if (crew->ops->on_look != NULL) {
         crew->ops->on_look(crew->data);
     }
-    err = run->view != NULL ? run_again(crew, run, &reconcile) : run_anew(task, run, &reconcile);
+    err =
+        run->view != NULL ? crew_run_again(crew, run, &reconcile) : run_anew(task, run, &reconcile);
     crew->reconcile = NULL;
     task->is_refused = reconcile.is_refused;
     if (err != ERR_OK) {

@@ -164,6 +164,13 @@ void crew_walk(struct crew *crew, const struct view *view);
 /* The state of the run that begins: the task's frozen one, or a new one. */
 struct frozen_run *crew_begin_run(struct task *task);
 
+/* Repeat a run that has a view, with its frozen input. */
+MUST_USE enum err crew_run_again(
+    struct crew *crew, const struct frozen_run *run, struct reconcile *reconcile);
+
+/* Whether the command at `place` waits for webhooks, or was dealt with in an earlier run. */
+bool crew_skips_command(struct task *task, uint32_t place, enum err result);
+
 /* If `run`, which used `view`, is pending, freeze it and call the webhooks. An error ends it. */
 MUST_USE enum err crew_end_run(struct task *task, struct frozen_run *run, struct view *view);
 

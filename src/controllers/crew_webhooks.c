@@ -49,6 +49,47 @@ struct frozen_run *crew_begin_run(struct task *task)
     return task->frozen;
 }
 
+/* The reactor's memory may have moved on to newer views, so a repeated run goes without it. */
+enum err crew_run_again(
+    struct crew *crew, const struct frozen_run *run, struct reconcile *reconcile)
+{
+    struct reactor_input *input = &reconcile->input;
+    void *memory = NULL;
+    enum err err = run->result;
+
+    crew->look = run->look;
+    buffer_clear(&crew->measured);
+    if (err == ERR_OK && run->measured.size > 0) {
+        err = buffer_append(&crew->measured, run->measured.base, run->measured.size);
+    }
+    input->view = run->view;
+    input->now_ms = run->look.now_ms;
+    input->silent_ms = run->look.silent_ms;
+    input->measured = buffer_bytes(&crew->measured);
+    input->memory = &memory;
+    reconcile->is_over_quota = run->look.trigger == ORIGIN_QUOTA;
+    err = err == ERR_OK ? reconcile_run(reconcile) : err;
+    if (memory != NULL) {
+        reconcile->reactor->forget(memory);
+    }
+    input->memory = NULL;
+    return err;
+}
+
+bool crew_skips_command(struct task *task, uint32_t place, enum err result)
+{
+    struct frozen_run *run = task->frozen != NULL ? task->frozen : &task->station->crew->run;
+    uint8_t *byte = &run->is_handled[place / CHAR_BIT], bit = (uint8_t)(1U << place % CHAR_BIT);
+    bool was_handled = place != 0 && (*byte & bit) != 0;
+
+    if (result == ERR_PENDING) {
+        run->is_pending = true;
+        return true;
+    }
+    *byte |= bit;
+    return was_handled;
+}
+
 /* Keep the input of the run that has just ended. */
 static enum err freeze(struct task *task, struct view *view)
 {

@@ -17,7 +17,6 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/gate.h"
-#include "base/ip.h"
 #include "security/openssl.h"
 #include "security/tls_acceptance.h"
 
@@ -147,38 +146,6 @@ static void init_once(void)
 
 /* -- Contexts -- */
 
-static bool is_ip_address(const char *host)
-{
-    struct ip ip;
-
-    return ip_read(bytes_of_string(host), &ip);
-}
-
-static enum err verify_host(X509_STORE_CTX *store, const char *host, struct error *error)
-{
-    X509 *certificate = X509_STORE_CTX_get0_cert(store);
-    int matches;
-
-    if (X509_verify_cert(store) != 1) {
-        int code = X509_STORE_CTX_get_error(store);
-        bool is_unknown = code == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
-                          code == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
-                          code == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
-
-        return error_set(error, ERR_UNAUTHORIZED, "tls: failed to verify certificate: x509: %s",
-            is_unknown ? "certificate signed by unknown authority"
-                       : X509_verify_cert_error_string(code));
-    }
-    matches = is_ip_address(host) ? X509_check_ip_asc(certificate, host, 0)
-                                  : X509_check_host(certificate, host, 0,
-                                        X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL);
-    if (matches != 1) {
-        return error_set(error, ERR_UNAUTHORIZED,
-            "tls: failed to verify certificate: x509: certificate is not valid for %s", host);
-    }
-    return ERR_OK;
-}
-
 /* OpenSSL's hook in place of X509_verify_cert(): 0 ends the handshake with an alert. */
 static int verify_peer(X509_STORE_CTX *store, void *data)
 {
@@ -190,7 +157,7 @@ static int verify_peer(X509_STORE_CTX *store, void *data)
         return 1;
     }
     if (rules->host[0] != '\0') {
-        return verify_host(store, rules->host, &session->refusal) == ERR_OK;
+        return tls_acceptance_judge_host(store, rules->host, &session->refusal) == ERR_OK;
     }
     return tls_acceptance_judge(&rules->acceptance, store, &session->peer, &session->refusal) ==
                    ERR_OK
@@ -586,7 +553,7 @@ static enum err start(
         return ERR_OK;
     }
     /* RFC 6066, 3: only DNS names are sent. */
-    if (rules->host[0] != '\0' && !is_ip_address(rules->host) &&
+    if (rules->host[0] != '\0' && !tls_acceptance_is_ip_address(rules->host) &&
         SSL_set_tlsext_host_name(session->ssl, rules->host) != 1) {
         ERR_clear_error();
         return ERR_NO_MEMORY;

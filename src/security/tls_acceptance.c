@@ -2,7 +2,10 @@
 #include "security/tls_acceptance.h"
 
 #include <openssl/evp.h>
+#include <openssl/x509v3.h>
 #include <string.h>
+
+#include "base/ip.h"
 
 /* Of the certificates that the peer has shown, the authority with our fingerprint; NULL: none. */
 static X509 *find_pinned(const struct tls_acceptance *rules, const struct stack_st_X509 *shown)
@@ -99,5 +102,37 @@ enum err tls_acceptance_judge(const struct tls_acceptance *rules, X509_STORE_CTX
         return refusal->code;
     }
     *out_peer = peer;
+    return ERR_OK;
+}
+
+bool tls_acceptance_is_ip_address(const char *host)
+{
+    struct ip ip;
+
+    return ip_read(bytes_of_string(host), &ip);
+}
+
+enum err tls_acceptance_judge_host(X509_STORE_CTX *store, const char *host, struct error *error)
+{
+    X509 *certificate = X509_STORE_CTX_get0_cert(store);
+    int matches;
+
+    if (X509_verify_cert(store) != 1) {
+        int code = X509_STORE_CTX_get_error(store);
+        bool is_unknown = code == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+                          code == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+                          code == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+
+        return error_set(error, ERR_UNAUTHORIZED, "tls: failed to verify certificate: x509: %s",
+            is_unknown ? "certificate signed by unknown authority"
+                       : X509_verify_cert_error_string(code));
+    }
+    matches = tls_acceptance_is_ip_address(host) ? X509_check_ip_asc(certificate, host, 0)
+                                                 : X509_check_host(certificate, host, 0,
+                                                       X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL);
+    if (matches != 1) {
+        return error_set(error, ERR_UNAUTHORIZED,
+            "tls: failed to verify certificate: x509: certificate is not valid for %s", host);
+    }
     return ERR_OK;
 }

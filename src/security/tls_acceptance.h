@@ -31,4 +31,11 @@ struct tls_acceptance {
 MUST_USE enum err tls_acceptance_judge(const struct tls_acceptance *rules, X509_STORE_CTX *store,
     struct pki_identity *out_peer, struct error *refusal);
 
+bool tls_acceptance_is_ip_address(const char *host);
+
+/* Verify the chain in `store`, and that its certificate is valid for `host`, a DNS name or IP
+ * address. ERR_UNAUTHORIZED, in the words of Go's TLS library, which users of Kubernetes know. */
+MUST_USE enum err tls_acceptance_judge_host(
+    X509_STORE_CTX *store, const char *host, struct error *error);
+
 #endif

@@ -14,6 +14,7 @@
 #include "controllers/scheduler/scheduler.h"
 #include "log/client.h"
 #include "log/entry.h"
+#include "server/api_host.h"
 #include "state/object_peek.h"
 
 _Static_assert(CREW_CAUSES_MAX <= ENTRY_CAUSES_MAX && RECORDER_CAUSES_MAX <= ENTRY_CAUSES_MAX,
@@ -332,9 +333,11 @@ static enum err send_decided(struct reactor_host *host, struct deciding *decidin
     if (deciding->calls.cache == NULL) {
         return replica_propose(options->replica, &deciding->proposal);
     }
-    return options->call_webhooks != NULL && options->call_webhooks(options->data, &deciding->calls)
-               ? ERR_OK
-               : ERR_UNAVAILABLE;
+    if (options->api == NULL || *options->api == NULL) {
+        return ERR_UNAVAILABLE;
+    }
+    api_host_call_webhooks(*options->api, &deciding->calls);
+    return ERR_OK;
 }
 
 /* Propose some of what was decided; returns whether that was all. What was decided before the

@@ -15,12 +15,12 @@
 #ifndef SERVER_REACTOR_HOST_H
 #define SERVER_REACTOR_HOST_H
 
-#include "api/front.h"
 #include "log/replica.h"
 #include "server/authority.h"
 #include "server/scheduler_metrics.h"
 #include "server/state_machine.h"
 
+struct api_host;
 struct reactor_host;
 
 struct reactor_host_options {
@@ -28,9 +28,7 @@ struct reactor_host_options {
     struct replica *replica;
     struct state_machine *machine;
     const struct authority *authority; /* Outlives the host. */
-    /* Make webhook calls, as front_call_webhooks() does. False, or NULL: nobody can. */
-    bool (*call_webhooks)(void *data, struct front_webhook_job *job);
-    void *data;
+    struct api_host *const *api;       /* Makes webhook calls. NULL, or NULL inside: they fail. */
 };
 
 /* ERR_NO_MEMORY. */

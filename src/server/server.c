@@ -463,21 +463,10 @@ static enum err make_api(struct server *server, struct error *error)
     return err;
 }
 
-static bool call_webhooks(void *data, struct front_webhook_job *job)
-{
-    struct server *server = data;
-
-    if (server->api != NULL) {
-        api_host_call_webhooks(server->api, job);
-    }
-    return server->api != NULL;
-}
-
 static enum err make_reactors(struct server *server, struct error *error)
 {
     struct reactor_host_options options = {.env = server->env,
-        .call_webhooks = call_webhooks,
-        .data = server,
+        .api = &server->api,
         .replica = server->replica,
         .machine = server->machine,
         .authority = &server->authority};

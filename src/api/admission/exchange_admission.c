@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/admission/exchange_admission.h"
 
+#include "api/answer.h"
 #include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
@@ -77,6 +78,10 @@ bool exchange_admit(struct exchange *exchange, enum admission_operation operatio
     if (admission_chain_has_rules(exchange->view)) {
         if (!exchange_begin_writing(exchange, &writing)) {
             return false;
+        }
+        if (operation == ADMISSION_CREATE && route->namespace.size > 0) {
+            answer_set_deep(
+                &writing.tree, object, "metadata", "namespace", doc_string(route->namespace));
         }
         err = writing_admit(&writing, &request);
         if (err != ERR_OK) {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "api/exchange_impl.h"
-#include "api/webhook/exchange_webhook_conversion.h"
 #include "base/check.h"
 #include "base/sha256.h"
 #include "writer/admission/dynamic/admission_chain.h"
@@ -89,16 +88,6 @@ enum err exchange_repeat_signature(
     return ERR_OK;
 }
 
-void exchange_webhook_rewind(struct exchange *exchange)
-{
-    struct exchange_webhooks *webhooks = &exchange->webhooks;
-
-    webhooks->blocks = 0;
-    if (webhooks->cache.calls.count == 0) {
-        webhooks->now_ms = 0;
-    }
-}
-
 /* -- Waiting ----------------------------------------------------------------------------------- */
 
 static bool is_unwanted(struct webhook_batch *batch)
@@ -170,7 +159,6 @@ void exchange_webhook_deinit(struct exchange *exchange)
     struct exchange_webhooks *webhooks = &exchange->webhooks;
 
     webhook_client_cancel(&webhooks->batch);
-    exchange_conversion_deinit(exchange);
     webhook_cache_deinit(&webhooks->cache);
     while (webhooks->signatures != NULL) {
         struct exchange_signature *signature = webhooks->signatures;

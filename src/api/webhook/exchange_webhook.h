@@ -53,9 +53,6 @@ bool exchange_send_batch(struct exchange *exchange, struct webhook_cache *cache,
 /* Begin the attempt anew after webhooks have responded; or answer that it lost too often. */
 void exchange_resume_attempt(struct exchange *exchange);
 
-/* The next attempt begins. */
-void exchange_webhook_rewind(struct exchange *exchange);
-
 void exchange_webhook_deinit(struct exchange *exchange);
 
 #endif

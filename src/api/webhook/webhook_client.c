@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/webhook/webhook_client_pool.h"
+#include "api/webhook/webhook_client_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/utf8.h"

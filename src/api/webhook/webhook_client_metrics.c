@@ -194,16 +194,16 @@ static void write_failed_open(struct samples samples)
 }
 
 static void write_all(const struct webhook_client_metrics *metrics, struct samples samples,
-    void (*write)(struct samples samples))
+    void (*write_series)(struct samples samples))
 {
     for (size_t i = 0; i < WEBHOOK_CLIENT_METRICS_SERIES_MAX; i++) {
         samples.series = once_get(&metrics->series[i]);
         if (samples.series != NULL) {
-            write(samples);
+            write_series(samples);
         }
     }
     samples.series = &metrics->overflow;
-    write(samples);
+    write_series(samples);
 }
 
 void webhook_client_metrics_write(

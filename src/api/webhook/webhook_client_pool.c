@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "api/webhook/webhook_client_pool.h"
+#include "api/webhook/webhook_client_impl.h"
 
 #include <stdio.h>
 #include <stdlib.h>

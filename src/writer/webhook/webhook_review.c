@@ -190,13 +190,13 @@ static const struct doc *find_response(
     const struct doc *response = tree_at(review, "response");
     struct bytes version = tree_text(review, "apiVersion"), kind = tree_text(review, "kind");
 
-    if (!call->target.is_v1beta1 &&
-        (!text_is(version, version_of(call)) || !text_is(kind, kind_of(call)))) {
+    if (response == NULL || response->type != DOC_OBJECT) {
+        (void)fail(decoder, "%swebhook response was absent", prefix);
+    } else if (!call->target.is_v1beta1 &&
+               (!text_is(version, version_of(call)) || !text_is(kind, kind_of(call)))) {
         (void)fail(decoder, "%sexpected webhook response of %s, Kind=%s, got %.*s%s, Kind=%.*s",
             prefix, version_of(call), kind_of(call), TEXT_OF(excerpt(decoder, version)),
             version.size == 0 ? "/" : "", TEXT_OF(excerpt(decoder, kind)));
-    } else if (response == NULL || response->type != DOC_OBJECT) {
-        (void)fail(decoder, "%swebhook response was absent", prefix);
     } else if (!call->target.is_v1beta1 && !bytes_are_equal(tree_text(response, "uid"), uid)) {
         (void)fail(decoder, "%sexpected response.uid=\"%.*s\", got \"%.*s\"", prefix, TEXT_OF(uid),
             TEXT_OF(excerpt(decoder, tree_text(response, "uid"))));

@@ -9,6 +9,7 @@ import base64
 import concurrent.futures
 import json
 import re
+import socket
 import subprocess
 import threading
 
@@ -54,7 +55,8 @@ def mutates_then_validates(cluster):
         expect(made["metadata"]["labels"] == {"seen": "yes"}, made)
         expect("name" not in mutated and "uid" not in mutated["object"]["metadata"], mutated)
         expect(checked["object"]["metadata"]["uid"] == made["metadata"]["uid"], checked)
-        expect(checked["name"] == made["metadata"]["name"] and checked["oldObject"] is None, checked)
+        expect(checked["name"] == made["metadata"]["name"] and checked["oldObject"] is None,
+               checked)
         expect(cluster.webhooks.seen[-1][1] == "admission.k8s.io/v1beta1", cluster.webhooks.seen)
         status = cluster.call("POST", MAPS, named("full", data={"a": "b"}), code=422)
         expect(status["message"] == 'admission webhook "check.example.com" denied the request: '
@@ -82,7 +84,8 @@ def mutates_then_validates(cluster):
 
 def reinvokes_after_a_later_change(cluster):
     def count(request):
-        return add_label(request, "count", str(len(request["object"]["metadata"].get("labels", {}))))
+        labels = request["object"]["metadata"].get("labels", {})
+        return add_label(request, "count", str(len(labels)))
 
     with cluster.webhook("mutating", "a-again", count, rule("configmaps"),
                          reinvocationPolicy="IfNeeded"), \
@@ -109,6 +112,8 @@ def validates_in_parallel(cluster):
 def obeys_the_failure_policy(cluster):
     other = webhook_cluster.webhook_server.make_certificate(cluster.folder + "/other", "DNS:other")
     released = threading.Event()
+    closed = socket.socket()
+    closed.bind(("127.0.0.1", 0))
     cases = [
         ("expected response.uid=", lambda _: allow(uid="other"), {}),
         ("an error on the server (\"oops\")", lambda _: (500, b"oops"), {}),
@@ -119,14 +124,16 @@ def obeys_the_failure_policy(cluster):
         ("certificate signed by unknown authority", None,
          {"clientConfig": {"url": cluster.client("bad")["url"]}}),
         ("certificate is not valid for localhost", None, {"clientConfig": {
-            **cluster.client("bad"), "url": "https://localhost:%d" % cluster.webhooks.server_port}}),
-        ("connection refused", None, {"clientConfig": {"url": "https://127.0.0.1:1"}}),
+            **cluster.client("bad"),
+            "url": "https://localhost:%d" % cluster.webhooks.server_port}}),
+        ("connection refused", None, {"clientConfig": {
+            "url": "https://127.0.0.1:%d" % closed.getsockname()[1]}}),
         ('service "none" not found', None,
          {"clientConfig": {"service": {"namespace": "default", "name": "none"}}})]
     for number, (text, function, fields) in enumerate(cases):
         with cluster.webhook("mutating", "bad", function, rule("configmaps"), **fields):
             message = cluster.refusal(500, "POST", MAPS, named("failed"))
-        expect(message.startswith('Internal error occurred: failed calling webhook "bad.example.com"')
+        expect(message.startswith('Internal error occurred: failed calling webhook "bad.example')
                and text in message, (text, message))
         with cluster.webhook("mutating", "bad", function, rule("configmaps"),
                              failurePolicy="Ignore", **fields):
@@ -140,7 +147,8 @@ def obeys_the_failure_policy(cluster):
 def a_hanging_webhook_delays_nothing_else(cluster):
     released = threading.Event()
     with cluster.webhook("validating", "hang", lambda _: released.wait() and allow(),
-                         rule("configmaps pods"), objectSelector={"matchLabels": {"app": "hang"}}), \
+                         rule("configmaps pods"),
+                         objectSelector={"matchLabels": {"app": "hang"}}), \
             cluster.webhook("validating", "well", lambda _: allow(), rule("configmaps pods")), \
             concurrent.futures.ThreadPoolExecutor(20) as pool:
         cluster.call("POST", SETS, replica_set("hang", 2))
@@ -190,7 +198,8 @@ def calls_once_for_every_verb(cluster):
         expect_call("CREATE configmaps", lambda: cluster.k(
             "apply", "--server-side", "-f", cluster.folder + "/map.json"))
         then = cluster.revision()
-        expect_call("UPDATE configmaps", lambda: cluster.call("PUT", MAPS + "/verbs", named("verbs")))
+        expect_call("UPDATE configmaps",
+                    lambda: cluster.call("PUT", MAPS + "/verbs", named("verbs")))
         expect_call("UPDATE configmaps", lambda: cluster.merge("cm verbs", {"data": {"b": "c"}}))
         expect_call("UPDATE configmaps", lambda: cluster.call("POST", "/record/rollback", {
             "to": then, "objects": [{"namespace": "default", "resource": "configmaps",
@@ -198,22 +207,28 @@ def calls_once_for_every_verb(cluster):
         expect_call("DELETE configmaps", lambda: cluster.call("DELETE", MAPS + "/verbs"))
         for number in range(3):
             cluster.call("POST", MAPS, {"metadata": {"name": "c%d" % number, "labels": {"c": "c"}}})
-        expect_call("DELETE configmaps", lambda: cluster.call("DELETE", MAPS + "?labelSelector=c"), 3)
+        expect_call("DELETE configmaps",
+                    lambda: cluster.call("DELETE", MAPS + "?labelSelector=c"), 3)
         expect_call("CREATE services", lambda: cluster.call("POST", CORE + "services", named(
             "verbs", spec={"type": "NodePort", "ports": [{"port": 80}]})))
         expect_call("CREATE secrets", lambda: cluster.call("POST", SECRETS, token))
         expect_call("UPDATE certificatesigningrequests/approval",
                     lambda: cluster.k("certificate", "approve", "someone"))
-        expect_call("UPDATE replicasets/scale", lambda: cluster.k("scale", "rs/scaled", "--replicas=0"))
+        expect_call("UPDATE replicasets/scale",
+                    lambda: cluster.k("scale", "rs/scaled", "--replicas=0"))
         expect_call("CREATE serviceaccounts/token", lambda: cluster.k("create", "token", "default"))
         expect_call("CREATE pods", lambda: cluster.call("POST", PODS, named(
             "verbs", spec={**POD_SPEC, "schedulerName": "none"})))
         expect_call("CREATE pods/binding", lambda: cluster.call(
             "POST", PODS + "/verbs/binding", named("verbs", target={"name": "nowhere"})))
-        expect_call("CONNECT pods/exec", lambda: cluster.ask(1, "POST", PODS + "/verbs/exec?command=a"))
+        expect_call("CONNECT pods/exec",
+                    lambda: cluster.ask(1, "POST", PODS + "/verbs/exec?command=a"))
         expect_call("CONNECT pods/proxy", lambda: cluster.ask(1, "GET", PODS + "/verbs/proxy/a"))
-        expect_call("CREATE pods/eviction", lambda: cluster.call("POST", PODS + "/verbs/eviction", named(
-            "verbs", apiVersion="policy/v1", kind="Eviction")))
+        expect_call("CREATE pods/eviction", lambda: cluster.call(
+            "POST", PODS + "/verbs/eviction", named("verbs", apiVersion="policy/v1",
+                                                    kind="Eviction")))
+        evicted = cluster.webhooks.requests("last")[0]["object"]
+        expect(evicted["metadata"] == {"name": "verbs", "namespace": "default"}, evicted)
 
 
 def keeps_secret_values_out_of_the_log(cluster):
@@ -231,7 +246,7 @@ def keeps_secret_values_out_of_the_log(cluster):
             webhook_cluster.crd_cluster.owned_by(owner, "owned"))})
         expect(made["data"] == {"a": value, "copy": value}, made)
         cluster.call("DELETE", MAPS + "/owner")
-        wait_for("the garbage collector is denied", lambda: "withheld" in cluster.k("get", "events"))
+        wait_for("the collector is denied", lambda: "withheld" in cluster.k("get", "events"))
     expect(cluster.webhooks.requests("leak")[-1]["oldObject"]["data"]["a"] == value, "decrypted")
     wait_for("the Secret is collected", lambda: not cluster.exists(SECRETS + "/owned"))
     found = subprocess.run(["grep", "-rlaF", "-e", value, "-e", "kept out of the log",

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Custom resources whose versions are converted by a webhook: `spec.note` of v1 is `spec.text` of v2.
+"""Conversion webhooks of custom resources: `spec.note` of v1 is `spec.text` of v2.
 
     conversion_webhooks_test.py RECKON [CASE...]
 """
@@ -36,7 +36,8 @@ def down(_):
 def define(cluster, kind, review="v1"):
     crd = definition(kind)
     crd["spec"]["versions"].append({**copy.deepcopy(crd["spec"]["versions"][0]), "name": "v2",
-                                    "storage": False, "selectableFields": [{"jsonPath": ".spec.text"}]})
+                                    "storage": False,
+                                    "selectableFields": [{"jsonPath": ".spec.text"}]})
     spec_fields(crd, 1)["text"] = spec_fields(crd, 1).pop("note")
     crd["spec"]["conversion"] = {"strategy": "Webhook", "webhook": {
         "clientConfig": cluster.client(kind), "conversionReviewVersions": [review]}}
@@ -72,7 +73,8 @@ def writes_convert_to_the_storage_version(cluster):
     stored = cluster.call("GET", path("Write", "a"))
     expect(stored["spec"] == {"color": "blue", "note": "one"} and
            "finalizers" not in stored["metadata"] and sizes(cluster, "Write") == [1], stored)
-    cluster.edit(v2("Write", "a"), lambda found: found["spec"].update(text=found["spec"]["text"] * 2))
+    cluster.edit(v2("Write", "a"),
+                 lambda found: found["spec"].update(text=found["spec"]["text"] * 2))
     cluster.merge("writes.v2.example.com a", {"spec": {"color": "red"}})
     cluster.k("scale", "writes.v2.example.com/a", "--replicas=3")
     expect(cluster.call("GET", v2("Write", "a/scale"))["spec"] == {"replicas": 3}, "the scale")
@@ -134,7 +136,8 @@ def watches_convert(cluster):
     cluster.kill(1)
     cluster.start(1)
     wait_for("the server is back", lambda: cluster.exists(path("Watch", "c")))
-    expect(events(open_get(cluster, resumed), 2) == [("ADDED", "c"), ("ADDED", "d")], "from the log")
+    expect(events(open_get(cluster, resumed), 2) == [("ADDED", "c"), ("ADDED", "d")],
+           "changes are read from the log")
 
 
 def results_are_checked(cluster):
@@ -160,10 +163,12 @@ def results_are_checked(cluster):
         message = cluster.refusal(500, "GET", v2("Check", "a"))
         expect(message.startswith("conversion webhook for example.com/v1, Kind=Check ") and
                text in message, (text, message))
-    expect("Kind=Check" in cluster.refusal(500, "POST", v2("Check"), in_v2("Check", "b")), "a write")
+    expect("Kind=Check" in cluster.refusal(500, "POST", v2("Check"), in_v2("Check", "b")),
+           "a write fails too")
     cluster.webhooks.hooks["Check"] = changed(lambda found: found[0]["metadata"].update(
         labels={"by": "webhook"}))
-    expect(cluster.call("GET", v2("Check", "a"))["metadata"]["labels"] == {"by": "webhook"}, "label")
+    expect(cluster.call("GET", v2("Check", "a"))["metadata"]["labels"] == {"by": "webhook"},
+           "labels may be changed")
 
 
 def admission_sees_the_version_of_its_rule(cluster):
@@ -193,19 +198,21 @@ def much_works_without_the_webhook(cluster):
     cluster.edit(CRDS + "/downs.example.com", store_v2)
     cluster.webhooks.hooks["Down"] = down
     then = cluster.revision()
-    expect("down" in cluster.refusal(500, "GET", v2("Down", "", "down")), "a list needs the webhook")
+    expect("down" in cluster.refusal(500, "GET", v2("Down", "", "down")), "a list needs it")
     expect(len(json.load(open_get(cluster, v2("Down", "", "down"), METADATA_ONLY))["items"]) == 2,
            "a list of metadata does not")
     cluster.call("DELETE", "/api/v1/namespaces/down/configmaps/o")
-    wait_for("the dependent is collected", lambda: not cluster.exists(path("Down", "owned", "down")))
-    wait_for("the quota follows", lambda: cluster.call("GET", "/api/v1/namespaces/down/resourcequotas/q")[
-        "status"]["used"] == {"count/downs.example.com": "1"})
+    wait_for("the dependent is collected",
+             lambda: not cluster.exists(path("Down", "owned", "down")))
+    wait_for("the quota follows", lambda: cluster.call(
+        "GET", "/api/v1/namespaces/down/resourcequotas/q")["status"]["used"] == {
+            "count/downs.example.com": "1"})
     cluster.call("DELETE", "/api/v1/namespaces/down")
     wait_for("the namespace is gone", lambda: not cluster.exists("/api/v1/namespaces/down"))
     past = subprocess.run(cluster.kubectl_command(1, "get", "--raw", "/at/%d%s" % (
         then, v2("Down", "kept", "down"))), check=True, capture_output=True, text=True)
-    expect(json.loads(past.stdout)["apiVersion"] == "example.com/v1" and '"note":"then"' in past.stdout
-           and "call no conversion webhooks" in past.stderr, past)
+    expect(json.loads(past.stdout)["apiVersion"] == "example.com/v1" and
+           '"note":"then"' in past.stdout and "call no conversion webhooks" in past.stderr, past)
 
 
 webhook_cluster.main(1, [

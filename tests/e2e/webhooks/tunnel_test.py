@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A server without a route to a pod reaches it through its node's agent: as a webhook, as an extension
-API server, and through the proxies of pods and Services.
+"""A server without a route to a pod reaches it through its node's agent: as a webhook, as an
+extension API server, and through the proxies of pods and Services.
 
     tunnel_test.py RECKON
 

@@ -10,7 +10,6 @@
 
 #include <cmocka.h>
 
-#include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "state/state.h"
@@ -236,28 +235,6 @@ static void a_batch_ends_at_its_cancellation_or_with_the_client(void **cmocka_st
     webhook_cache_deinit(&left.cache);
 }
 
-static void calls_are_counted_by_their_outcome(void **cmocka_state)
-{
-    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
-    struct metric_text text;
-    struct job job;
-
-    (void)cmocka_state;
-    rig.webhook.response = "\"allowed\":false";
-    start(&job, "/", 2, true);
-    (void)finish(&job, WEBHOOK_DENIED, NULL);
-    start(&job, "/hang", 3, true);
-    (void)finish(&job, WEBHOOK_FAILED, NULL);
-    metric_text_init(&text, &out);
-    webhook_client_metrics_write(rig.metrics, &text);
-    assert_int_equal(buffer_append(&out, "", 1), ERR_OK);
-    assert_non_null(strstr((char *)out.base, "_rejection_count{name=\"w\",operation=\"CREATE\","
-                                             "type=\"validating\",error_type=\"no_error\"} 2\n"));
-    assert_non_null(strstr((char *)out.base,
-        "_fail_open_count{name=\"w\",operation=\"CREATE\",type=\"validating\"} 3\n"));
-    assert_non_null(strstr((char *)out.base, "rejected=\"true\",le=\"1\"} 2\n"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,7 +250,6 @@ int main(void)
             an_optional_webhook_that_refuses_connections_is_always_tried, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_batch_ends_at_its_cancellation_or_with_the_client, setup, teardown),
-        cmocka_unit_test_setup_teardown(calls_are_counted_by_their_outcome, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

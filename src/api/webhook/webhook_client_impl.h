@@ -5,8 +5,8 @@
  * Owner    the webhook client; only the files webhook_client*.c include this.
  * Thread   loop thread.
  */
-#ifndef API_WEBHOOK_WEBHOOK_CLIENT_POOL_H
-#define API_WEBHOOK_WEBHOOK_CLIENT_POOL_H
+#ifndef API_WEBHOOK_WEBHOOK_CLIENT_IMPL_H
+#define API_WEBHOOK_WEBHOOK_CLIENT_IMPL_H
 
 #include "api/backend/backend.h"
 #include "api/webhook/webhook_client.h"
