@@ -190,7 +190,7 @@ static void write_rejections(struct samples samples)
 
 static void write_failed_open(struct samples samples)
 {
-    write_counter(samples, NULL, &samples.series->failed_open);
+    write_counter(samples, "", &samples.series->failed_open);
 }
 
 static void write_all(const struct webhook_client_metrics *metrics, struct samples samples,

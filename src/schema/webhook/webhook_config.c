@@ -9,7 +9,7 @@ enum { HTTPS_PORT = 443, ASCII_DELETE = 0x7f };
 
 static struct bytes part_of(struct bytes text, size_t start, size_t end)
 {
-    return start == end ? (struct bytes){0} : bytes_of(text.base + start, end - start);
+    return start == end ? bytes_of_string("") : bytes_of(text.base + start, end - start);
 }
 
 /* The index of the first `separator`, or the size of the text. */

@@ -139,6 +139,7 @@ def obeys_the_failure_policy(cluster):
                              failurePolicy="Ignore", **fields):
             cluster.call("POST", MAPS, named("ignored-%d" % number))
     released.set()
+    expect(cluster.webhooks.server_names == {None, "localhost"}, "only DNS names are sent as SNI")
     with cluster.webhook("mutating", "bad", lambda _: allow(add("/no/such", 1)), rule("configmaps"),
                          failurePolicy="Ignore"):
         expect("cannot apply the patch" in cluster.refusal(500, "POST", MAPS, named("x")), "patch")
@@ -322,8 +323,29 @@ def injects_once_while_the_leader_dies(cluster):
            not re.search(r"webhook.*containers\[app\]", blame), blame)
 
 
+def the_leader_stops_while_calls_hang(cluster):
+    """A large request is worked on by another thread than the one that has its connection."""
+    released = threading.Event()
+    with cluster.webhook("mutating", "stuck", lambda _: released.wait() and allow(),
+                         rule("configmaps pods")), \
+            concurrent.futures.ThreadPoolExecutor(2) as pool:
+        leader = wait_for("there is a leader", lambda: leader_of(cluster))
+        cluster.call("POST", SETS, replica_set("stuck", 1))
+        for size in (1, 200000):
+            pool.submit(cluster.create, leader, "stuck-%d" % size, size)
+        wait_for("all calls hang", lambda: len(cluster.webhooks.requests("stuck")) >= 3)
+        cluster.processes[leader].terminate()
+        expect(cluster.processes.pop(leader).wait() == 0, "it stops in good order")
+        released.set()
+        cluster.start(leader)
+        wait_for("the cluster is back", lambda: cluster.exists(SETS + "/stuck"))
+        wait_for("the next leader creates the pod", lambda: pods_of(cluster, "stuck"))
+    expect(not cluster.exists(MAPS + "/stuck-200000"), "what was not admitted is not stored")
+
+
 webhook_cluster.main(3, [
     mutates_then_validates, reinvokes_after_a_later_change, validates_in_parallel,
     obeys_the_failure_policy, a_hanging_webhook_delays_nothing_else, calls_once_for_every_verb,
     keeps_secret_values_out_of_the_log, tells_a_controller_of_a_denial,
-    admits_the_bindings_of_the_scheduler, injects_once_while_the_leader_dies])
+    admits_the_bindings_of_the_scheduler, injects_once_while_the_leader_dies,
+    the_leader_stops_while_calls_hang])

@@ -87,6 +87,8 @@ class Server(http.server.ThreadingHTTPServer):
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(folder + "/tls.crt", folder + "/tls.key")
         self.hooks, self.seen, self.connections = {}, [], 0
+        self.server_names = set()
+        self.tls.sni_callback = lambda _socket, name, _context: self.server_names.add(name)
 
     def finish_request(self, request, client_address):
         self.connections += 1
