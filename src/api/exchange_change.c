@@ -10,7 +10,8 @@ static void on_written(struct exchange *exchange)
 {
     const struct core_write *write = &exchange->write;
     bool is_lost =
-        write->is_committed && (write->result == ERR_CONFLICT || write->result == ERR_NOT_FOUND);
+        write->is_committed && (write->result == ERR_CONFLICT || write->result == ERR_NOT_FOUND ||
+                                   write->result == ERR_STALE);
 
     if (write->result == ERR_OK) {
         if (exchange_set_revision(exchange)) {

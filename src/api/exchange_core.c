@@ -257,10 +257,7 @@ static void on_write_done(struct core_write *write)
     if (!exchange_stop_waiting(exchange)) {
         return;
     }
-    if (write->result != ERR_STALE || exchange->attempt.on_step == NULL ||
-        !exchange_try_again(exchange)) {
-        exchange->on_step(exchange);
-    }
+    exchange->on_step(exchange);
 }
 
 static void propose(struct exchange *exchange, exchange_step_fn on_step, enum core_write_kind kind)

@@ -23,7 +23,8 @@ static void on_written(struct exchange *exchange)
         if (exchange_set_revision(exchange)) {
             exchange_answer_object(exchange, 201, &exchange->doc);
         }
-    } else if (is_taken && (exchange->route.verb != ROUTE_CREATE || exchange->is_joint) &&
+    } else if ((write->result == ERR_STALE ||
+                   (is_taken && (exchange->route.verb != ROUTE_CREATE || exchange->is_joint))) &&
                exchange_try_again(exchange)) {
         return; /* What there was none of is there now, or what came with it went to another. */
     } else if (is_taken) {

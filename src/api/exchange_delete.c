@@ -215,7 +215,8 @@ static void answer_deleted(struct exchange *exchange)
 /* Others changed or deleted something first. */
 static bool is_lost(const struct core_write *write)
 {
-    return write->is_committed && (write->result == ERR_CONFLICT || write->result == ERR_NOT_FOUND);
+    return write->is_committed && (write->result == ERR_CONFLICT ||
+                                      write->result == ERR_NOT_FOUND || write->result == ERR_STALE);
 }
 
 static void on_written(struct exchange *exchange)

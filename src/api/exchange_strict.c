@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_write_impl.h"
 
+#include "api/admission/exchange_admission.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
@@ -205,6 +206,9 @@ bool exchange_report_unknown(
     struct fault *faults;
     uint32_t count;
 
+    if (kind->custom != NULL && unknown->count > 0) {
+        exchange_admission_note_pruned(exchange, unknown);
+    }
     if (text_is(validation, "Ignore") ||
         unknown->count + exchange->duplicates.count + exchange->patch.unknown.count == 0) {
         return true;

@@ -17,7 +17,7 @@ static void on_written(struct exchange *exchange)
     const struct core_write *write = &exchange->write;
     bool is_judged = write->is_committed || write->kind == CORE_WRITE_HEARTBEAT;
     bool is_lost = is_judged && (write->result == ERR_CONFLICT || write->result == ERR_NOT_FOUND ||
-                                    write->result == ERR_EXISTS);
+                                    write->result == ERR_EXISTS || write->result == ERR_STALE);
 
     if (write->result == ERR_OK) {
         if (!write->is_committed || exchange_set_revision(exchange)) {

@@ -19,7 +19,6 @@
 #include "state/command.h"
 #include "state/object_key.h"
 #include "state/origin.h"
-#include "writer/webhook/webhook_record.h"
 
 /* As documents and JSON, what is packed in one entry takes far more than its bytes. */
 #define ARENA_MAX ((size_t)4 << 30)
@@ -600,35 +599,10 @@ static void set_remark(struct maker *maker, struct doc *object, const struct ori
     }
 }
 
-/* The paths that admission webhooks and policies changed. */
-static void set_mutations(struct maker *maker, struct doc *object, struct bytes record)
-{
-    const struct webhook_record_change *change;
-    struct webhook_record_reader reader;
-    struct doc array = doc_array();
-
-    webhook_record_reader_init(&reader, record);
-    while ((change = webhook_record_next(&reader)) != NULL && maker->err == ERR_OK) {
-        struct doc mutation = doc_object();
-        struct object_key key;
-
-        set(maker, &mutation, change->is_webhook ? "webhook" : "policy", doc_string(change->by));
-        if (object_key_decode(change->key, &key) == ERR_OK) {
-            set_key(maker, &mutation, &key);
-        }
-        set(maker, &mutation, "path", doc_string(change->path));
-        append(maker, &array, mutation);
-    }
-    if (array.count > 0) {
-        set(maker, object, "mutations", array);
-    }
-}
-
 static void set_origin(struct maker *maker, struct doc *object)
 {
     struct object_key_bytes about;
     struct origin origin = read_origin(&maker->body, &about);
-    struct doc annotations;
 
     if (origin.has_look) {
         const uint8_t *copy = arena_copy(&maker->arena, origin.look.about);
@@ -639,10 +613,8 @@ static void set_origin(struct maker *maker, struct doc *object)
     if (origin.has_request) {
         set(maker, object, "request", make_request(maker, &origin.request));
     }
-    set_mutations(maker, object, origin.admitted);
-    if (origin.annotations.size > 0 &&
-        doc_msgpack_decode(origin.annotations, &maker->arena, &annotations, NULL) == ERR_OK) {
-        set(maker, object, "annotations", annotations);
+    if (maker->err == ERR_OK) {
+        maker->err = log_text_admission(&origin, &maker->arena, object);
     }
     set_remark(maker, object, &origin);
 }

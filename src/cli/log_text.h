@@ -9,8 +9,10 @@
 #define CLI_LOG_TEXT_H
 
 #include "base/buffer.h"
+#include "base/doc.h"
 #include "base/error.h"
 #include "log/archive.h"
+#include "state/origin.h"
 
 struct log_text_options {
     bool has_bodies; /* Show what the operations carry. */
@@ -35,5 +37,10 @@ bool log_text_is_wanted(const struct archive_entry *entry, const char *user, con
 
 /* Append a time as RFC 3339 has it, in UTC with milliseconds. */
 MUST_USE enum err log_text_time(uint64_t time_ms, struct buffer *out);
+
+/* Add what admission recorded in `origin` to the JSON form of its entry: "mutations" and
+ * "annotations". ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err log_text_admission(
+    const struct origin *origin, struct arena *arena, struct doc *entry);
 
 #endif

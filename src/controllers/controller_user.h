@@ -2,6 +2,8 @@
 /*
  * The user as which a controller appears to admission policies and webhooks: the one that its
  * counterpart in Kubernetes has.
+ *
+ * Owner    the caller's storage.
  */
 #ifndef CONTROLLERS_CONTROLLER_USER_H
 #define CONTROLLERS_CONTROLLER_USER_H

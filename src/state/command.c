@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "state/command.h"
 
+#include "state/guard.h"
+
 enum { HEAD_VALUES = 7 };
 
 /* A put and a delta have a payload behind the head. */
@@ -187,6 +189,14 @@ bool command_reader_next(struct command_reader *reader, struct operation *out_op
     return true;
 }
 
+static bool always_holds(const void *data, struct bytes key, uint64_t revision)
+{
+    (void)data;
+    (void)key;
+    (void)revision;
+    return true;
+}
+
 enum err command_reader_end(struct command_reader *reader)
 {
     if (reader->left > 0) {
@@ -195,6 +205,9 @@ enum err command_reader_end(struct command_reader *reader)
     if (!reader->refuses_guards && pack_reader_next(&reader->pack) == PACK_ARRAY &&
         reader->guards.size == 0 && reader->origin.size == 0) {
         reader->guards = pack_read_value(&reader->pack);
+        if (guard_test(reader->guards, always_holds, NULL) != ERR_OK) {
+            pack_reader_fail(&reader->pack, ERR_MALFORMED);
+        }
     }
     if (reader->has_origin) {
         if (pack_reader_next(&reader->pack) != PACK_MAP) {

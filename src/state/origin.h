@@ -19,6 +19,7 @@
 
 #define ORIGIN_TEXT_MAX 1024u
 #define ORIGIN_MEASURED_MAX (1u << 20)
+#define ORIGIN_PRUNED "pruned.reckon.dev" /* The annotation that names pruned fields. */
 #define ORIGIN_SEED_SIZE 16
 #define ORIGIN_SILENT UINT64_MAX /* Nothing is known to have been heard. */
 

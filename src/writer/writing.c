@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/writing.h"
 
-#include "base/auto.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/uuid.h"
 #include "crd/crd_validate.h"
 #include "schema/builtin.h"
-#include "schema/form.h"
 #include "schema/generation.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
-#include "state/object_custom.h"
-#include "state/object_doc.h"
+#include "state/level.h"
 #include "state/object_heartbeat.h"
 #include "state/object_peek.h"
 #include "writer/admission/admission_rules.h"
@@ -23,16 +20,8 @@
 #include "writer/custom/custom_writing.h"
 #include "writer/metadata.h"
 #include "writer/part.h"
-#include "writer/secret.h"
-#include "writer/webhook/webhook_conversion.h"
-#include "writer/writing_guard.h"
 
-enum {
-    SALT_SIZE = 16,
-    SUFFIX_SIZE = 5,
-    GENERATED_MAX = 58, /* Bytes kept of generateName. */
-    CAPACITY_MIN = 4
-};
+enum { SALT_SIZE = 16 };
 
 void writing_init(struct writing *writing, const struct writing_source *source)
 {
@@ -52,116 +41,39 @@ static void fill_chance(const struct writing *writing, void *base, size_t size)
     writing->source.on_chance_wanted(writing->source.data, base, size);
 }
 
-struct bytes writing_name(struct writing *writing, struct bytes prefix)
+/* -- The command ------------------------------------------------------------------------------- */
+
+static bool changes_rules(const struct writing *writing)
 {
-    static const char letters[] = "bcdfghjklmnpqrstvwxz2456789";
-    uint8_t chance[SUFFIX_SIZE];
-    char suffix[SUFFIX_SIZE + 1];
+    for (uint32_t i = 0; i < writing->count; i++) {
+        const struct object_key *key = &writing->operations[i].key;
 
-    fill_chance(writing, chance, sizeof chance);
-    for (int i = 0; i < SUFFIX_SIZE; i++) {
-        suffix[i] = letters[chance[i] % (sizeof letters - 1)];
-    }
-    suffix[SUFFIX_SIZE] = '\0';
-    prefix.size = prefix.size < GENERATED_MAX ? prefix.size : GENERATED_MAX;
-    return text_format(writing->source.arena, "%.*s%s", TEXT_OF(prefix), suffix);
-}
-
-/* -- Operations -------------------------------------------------------------------------------- */
-
-enum err writing_add(struct writing *writing, const struct operation *operation)
-{
-    if (writing->count == writing->capacity) {
-        uint32_t capacity = writing->capacity == 0 ? CAPACITY_MIN : 2 * writing->capacity;
-        struct operation *grown = arena_alloc_array(writing->source.arena, capacity, sizeof *grown);
-        if (grown == NULL || writing->count == COMMAND_OPERATIONS_MAX) {
-            return grown == NULL ? ERR_NO_MEMORY : ERR_TOO_BIG;
+        if (text_is(key->group, ADMISSION_GROUP) ||
+            (text_is(key->group, LEVEL_GROUP) && text_is(key->resource, ADMISSION_SUSPENSIONS))) {
+            return true;
         }
-        if (writing->count > 0) {
-            memcpy(grown, writing->operations, writing->count * sizeof *grown);
-        }
-        writing->operations = grown;
-        writing->capacity = capacity;
     }
-    if (object_key_validate(&operation->key) != ERR_OK) {
-        return ERR_MALFORMED;
-    }
-    writing->operations[writing->count++] = *operation;
-    return ERR_OK;
+    return false;
 }
 
-static enum err to_stored(struct writing *writing, const struct schema_kind *kind,
-    const struct doc *object, struct doc *out_stored)
+/* Every change of an admission rule rewrites the epoch, and every admitted write guards it. So no
+ * write takes effect that was admitted under older rules. */
+static enum err guard_epoch(struct writing *writing)
 {
-    struct arena *arena = writing->source.arena;
-    struct doc converted = *object;
-    enum err err;
+    static const uint8_t uid[OBJECT_UID_SIZE] = {[OBJECT_UID_SIZE - 1] = 1};
+    static const uint8_t empty_map[] = {0x80};
+    const struct operation rewrite = {.kind = OPERATION_PUT,
+        .key = guard_admission_epoch(),
+        .uid = uid,
+        .payload = bytes_of(empty_map, sizeof empty_map)};
+    enum err err = ERR_OK;
 
-    if (kind->custom == NULL) {
-        return form_to_stored(kind, object, arena, out_stored);
-    }
-    if (!writing->source.converts_to_storage || kind == kind->custom->storage ||
-        !webhook_conversion_is_used(writing, kind)) {
-        return object_custom_write(kind, object, arena, out_stored);
-    }
-    err = webhook_conversion_apply(writing, kind, kind->custom->storage, &converted);
-    return err == ERR_OK ? object_custom_write(kind->custom->storage, &converted, arena, out_stored)
-                         : err;
-}
+    if (writing->is_admitted) {
+        const struct object *epoch = view_get(writing->source.view, &rewrite.key);
 
-/* The payload that makes `object` of `before`, or a new one where that is NULL. */
-static enum err set_payload(struct writing *writing, const struct schema_kind *kind,
-    const struct object *before, const struct doc *object, struct operation *operation)
-{
-    struct arena *arena = writing->source.arena;
-    struct arena_mark mark = arena_mark(arena);
-    AUTO(buffer_deinit) struct buffer payload = {0};
-    bool is_delta = false;
-    struct doc stored;
-    uint8_t *copy;
-    enum err err = to_stored(writing, kind, object, &stored);
-
-    buffer_init(&payload, OBJECT_BODY_MAX);
-    if (err == ERR_OK && writing->source.seal != NULL && secret_has(kind)) {
-        err = secret_close(writing->source.seal, operation->uid, &stored, arena, &stored);
+        err = writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch));
     }
-    if (err == ERR_OK) {
-        err = before == NULL ? object_doc_pack(&stored, arena, &payload)
-                             : object_doc_pack_change(view_logged(writing->source.view, before),
-                                   &stored, arena, &payload, &is_delta);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    arena_release(arena, mark); /* What was made on the way is of no more use. */
-    copy = arena_copy(arena, buffer_bytes(&payload));
-    operation->kind = is_delta ? OPERATION_DELTA : OPERATION_PUT;
-    operation->payload = bytes_of(copy, payload.size);
-    return copy == NULL ? ERR_NO_MEMORY : ERR_OK;
-}
-
-enum err writing_put(struct writing *writing, const struct schema_kind *kind,
-    const struct object *before, const uint8_t *uid, const struct doc *object)
-{
-    const struct doc *metadata = doc_get(object, bytes_of_string("metadata"));
-    struct operation operation = {.key = {.group = bytes_of_string(kind->stored_group),
-                                      .resource = bytes_of_string(kind->plural),
-                                      .name = tree_text(metadata, "name")},
-        .uid = before != NULL ? object_uid(before) : uid,
-        .is_expecting = true,
-        .expected_revision = before != NULL ? object_revision(before) : 0};
-    enum err err = set_payload(writing, kind, before, object, &operation);
-
-    if (kind->is_namespaced) {
-        operation.key.namespace = tree_text(metadata, "namespace");
-    }
-    return err == ERR_OK ? writing_add(writing, &operation) : err;
-}
-
-enum err writing_put_again(struct writing *writing, uint32_t place, const struct schema_kind *kind,
-    const struct object *before, const struct doc *object)
-{
-    return set_payload(writing, kind, before, object, &writing->operations[place]);
+    return err == ERR_OK && changes_rules(writing) ? writing_add(writing, &rewrite) : err;
 }
 
 enum err writing_encode(struct writing *writing, struct buffer *out_body)
@@ -172,7 +84,7 @@ enum err writing_encode(struct writing *writing, struct buffer *out_body)
     if (err != ERR_OK || writing->count == 0) {
         return err;
     }
-    err = writing_guard_epoch(writing);
+    err = guard_epoch(writing);
     if (err != ERR_OK) {
         return err;
     }
@@ -515,13 +427,14 @@ static enum err excuse(struct writing *writing, const struct writing_change *cha
 static enum err check_change(struct writing *writing, const struct writing_change *change,
     const struct doc *held, const struct doc *object)
 {
+    bool is_excusable = writing->issues.count == 0; /* What admission has found is not. */
     enum err err;
 
     if (!change->is_whole && part_is_of_spec(change->part)) {
         held = object; /* What a part may not change was not taken. */
     }
     err = validate(writing, change->kind, object, held);
-    if (err == ERR_INVALID) {
+    if (err == ERR_INVALID && is_excusable) {
         err = excuse(writing, change, object, held);
         err = err == ERR_OK ? judge(writing) : err;
     }

@@ -71,7 +71,7 @@ struct writing {
     uint32_t guards_count;
     bool is_admitted;                       /* Some write was subject to policies and webhooks. */
     bool is_denied;                         /* After ERR_FORBIDDEN: by a policy or webhook. */
-    struct admission_answer *answers;       /* Cached by admission_authorizer.c. */
+    struct admission_answer *answers;       /* Cached by admission_chain_authorize(). */
     struct issues issues;                   /* After ERR_INVALID: what is wrong with the object. */
     struct failure failure;                 /* After ERR_FORBIDDEN: why it is refused. */
     struct admission_quota admission_quota; /* What it takes of quotas. */

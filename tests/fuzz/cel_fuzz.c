@@ -27,7 +27,8 @@ static void run(struct bytes source, bool is_unchecked)
     AUTO(arena_deinit) struct arena arena = {0};
     AUTO(cel_program_destroy) struct cel_program *program = NULL;
     struct cel_variable variables[] = {{"self", &object}, {"x", cel_type_of(CEL_DYN)}};
-    struct cel_environment environment = {variables, 2, is_unchecked};
+    struct cel_environment environment = {
+        .variables = variables, .count = 2, .is_unchecked = is_unchecked};
     struct doc doc;
     const struct doc *values[] = {&doc, &doc};
     struct cel_evaluation first = {.values = values, .arena = &arena, .cost_max = 10000},

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "state/command.h"
+#include "state/guard.h"
 #include "state/origin.h"
 #include "state/state.h"
 
@@ -68,6 +69,33 @@ static void check_origin(struct bytes body)
     CHECK(bytes_are_equal(buffer_bytes(&first), buffer_bytes(&second)));
 }
 
+static bool is_missing(const void *data, struct bytes key, uint64_t revision)
+{
+    struct object_key decoded;
+
+    (void)data;
+    CHECK(object_key_decode(key, &decoded) == ERR_OK);
+    return revision == 0;
+}
+
+/* Guards name only valid keys, and are what a purge leaves of them. */
+static void check_guards(struct bytes body)
+{
+    AUTO(buffer_deinit) struct buffer stripped = {.size_max = SIZE_MAX};
+    struct command_reader reader, left;
+    struct operation operation;
+
+    command_reader_init(&reader, body);
+    if (command_strip(&reader, &stripped) != ERR_OK) {
+        return;
+    }
+    command_reader_init_stripped(&left, buffer_bytes(&stripped));
+    while (command_reader_next(&left, &operation)) {
+    }
+    CHECK(command_reader_end(&left) == ERR_OK);
+    CHECK(guard_test(left.guards, is_missing, NULL) == guard_test(reader.guards, is_missing, NULL));
+}
+
 static void check_digest(const struct state *state)
 {
     AUTO(view_release) struct view *view = state_view(state);
@@ -93,6 +121,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     check_round_trip(body);
     check_origin(body);
+    check_guards(body);
     if (command_operation_count(body, &count) != ERR_OK) {
         count = 1;
     }

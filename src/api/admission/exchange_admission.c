@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/admission/exchange_admission.h"
 
-#include "api/answer.h"
-#include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
-#include "api/exchange_write_impl.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "schema/builtin.h"
-#include "writer/admission/dynamic/admission_chain.h"
+#include "schema/issues.h"
+#include "state/origin.h"
 
-enum { WARNING_MAX = 1 << 10, WARNINGS_MAX = EXCHANGE_HEADERS_MAX / 2 };
+enum { PRUNED_MAX = 1 << 10, WARNING_MAX = 1 << 10, WARNINGS_MAX = EXCHANGE_HEADERS_MAX / 2 };
 
 static bool is_allowed(
     void *exchange, const struct rbac_user *user, const struct rbac_action *action)
@@ -56,59 +53,22 @@ struct admission_caller exchange_admission_caller(struct exchange *exchange)
         .on_warning = on_warning};
 }
 
-bool exchange_admit(struct exchange *exchange, enum admission_operation operation,
-    struct doc *object, const struct doc *old)
+void exchange_admission_note_pruned(struct exchange *exchange, const struct issues *unknown)
 {
-    const struct route *route = &exchange->route;
-    struct admission_request request = {.operation = operation,
-        .resource = route->kind,
-        .subresource = route->subresource,
-        .namespace = route->namespace,
-        .name = route->name,
-        .object = object,
-        .old = old};
-    struct writing writing;
-    enum err err;
-
-    if (route->subresource != NULL) {
-        request.kind = schema_subresource_kind(route->kind, route->subresource);
-    } else {
-        request.resource = request.kind = builtin_kind(KIND_BINDING); /* POST bindings. */
-    }
-    if (admission_chain_has_rules(exchange->view)) {
-        if (!exchange_begin_writing(exchange, &writing)) {
-            return false;
-        }
-        if (operation == ADMISSION_CREATE && route->namespace.size > 0) {
-            answer_set_deep(
-                &writing.tree, object, "metadata", "namespace", doc_string(route->namespace));
-        }
-        err = writing_admit(&writing, &request);
-        if (err != ERR_OK) {
-            exchange_fail_writing(exchange, &writing, err, route->name);
-            return false;
-        }
-    }
-    if (operation == ADMISSION_CONNECT) {
-        exchange_audit_answer(exchange, 0); /* A stream has no response that would record them. */
-        exchange->admission.annotations = doc_null();
-    }
-    exchange->is_admitted = true;
-    return true;
-}
-
-bool exchange_admit_proxy(struct exchange *exchange)
-{
-    struct bytes rest = exchange->proxied, path = {0};
-    struct doc options = doc_object();
+    struct doc *annotations = &exchange->admission.annotations;
+    struct bytes text = bytes_of_string("");
+    uint32_t named = 0;
     struct tree tree;
 
-    tree_init(&tree, &exchange->arena);
-    (void)text_next(&rest, '?', &path);
-    tree_set_some(&tree, &options, "path", path);
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
-        return false;
+    while (named < unknown->count && text.size + unknown->items[named].field.size < PRUNED_MAX) {
+        text = text_format(&exchange->arena, "%.*s%s%.*s", TEXT_OF(text), named > 0 ? ", " : "",
+            TEXT_OF(unknown->items[named].field));
+        named++;
     }
-    return exchange_admit(exchange, ADMISSION_CONNECT, &options, NULL);
+    tree_init(&tree, &exchange->arena);
+    *annotations = annotations->type == DOC_OBJECT ? *annotations : doc_object();
+    tree_set(&tree, annotations, ORIGIN_PRUNED,
+        named == unknown->count ? doc_string(text)
+                                : tree_format(&tree, "%.*s%s%u more", TEXT_OF(text),
+                                      named > 0 ? " and " : "", unknown->count - named));
 }

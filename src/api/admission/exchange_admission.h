@@ -24,4 +24,7 @@ bool exchange_admit(struct exchange *exchange, enum admission_operation operatio
 /* The same for a request through a proxy. */
 bool exchange_admit_proxy(struct exchange *exchange);
 
+/* Name the fields that were pruned from a custom resource in an audit annotation. */
+void exchange_admission_note_pruned(struct exchange *exchange, const struct issues *unknown);
+
 #endif

@@ -104,7 +104,10 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         .refused = is_refused ? code : 0,
         .verb = bytes_of_string(route_verb_name(route->verb))};
 
-    /* The entry of a write has its annotations itself. */
+    /* The entry of a write has its annotations itself, and without one nothing was pruned. */
+    if (exchange->admission.annotations.type == DOC_OBJECT) {
+        (void)doc_object_remove(&exchange->admission.annotations, bytes_of_string(ORIGIN_PRUNED));
+    }
     if (!is_written && admission_report_pack(&exchange->admission, &annotations) == ERR_OK) {
         sight.annotations = buffer_bytes(&annotations);
     }

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reckon backtest: sends the objects of a file to /record/backtest, and prints the findings. */
-#include "cli/admission/admission_command.h"
-
 #include <stdio.h>
 
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "cli/admission/admission_command.h"
 #include "cli/shown_print.h"
 #include "server/data_dir.h"
 

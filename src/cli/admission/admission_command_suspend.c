@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reckon admission suspend and resume. */
-#include "cli/admission/admission_command.h"
-
 #include <stdio.h>
 
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "cli/admission/admission_command.h"
 #include "state/when.h"
 #include "writer/admission/dynamic/admission_suspension.h"
 

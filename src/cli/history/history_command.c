@@ -308,6 +308,10 @@ static struct bytes what_of(struct history_writing *writing, const struct doc *i
                             ? tree_text(item, "change")
                             : history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX);
 
+    if (tree_text(who, "pruned").size > 0) {
+        what = text_format(
+            arena, "%.*s (pruned: %.*s)", TEXT_OF(what), TEXT_OF(tree_text(who, "pruned")));
+    }
     if (tree_int(who, "back") != 0) {
         what = text_format(
             arena, "back to %lld: %.*s", (long long)tree_int(who, "back"), TEXT_OF(what));

@@ -2,6 +2,7 @@
 #include "history/query/query.h"
 
 #include "base/check.h"
+#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "history/diff/diff_patch.h"
@@ -87,7 +88,7 @@ struct doc query_who(
     const struct causes *causes = &change->header->causes;
     uint64_t time_ms = change->header->time_ms;
     char time[TIMESTAMP_SIZE + 1];
-    struct doc who = doc_object();
+    struct doc who = doc_object(), annotations;
 
     timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, time);
     tree_set(tree, &who, "revision", doc_int((int64_t)change->revision));
@@ -105,6 +106,11 @@ struct doc query_who(
     }
     if (change->origin != NULL && change->origin->back != 0) {
         tree_set(tree, &who, "back", doc_int((int64_t)change->origin->back));
+    }
+    if (change->origin != NULL && change->origin->annotations.size > 0 &&
+        doc_msgpack_decode(change->origin->annotations, tree->arena, &annotations, NULL) ==
+            ERR_OK) {
+        set_text(tree, &who, "pruned", tree_text(&annotations, ORIGIN_PRUNED));
     }
     if (history_query->flags & QUERY_ACTORS) {
         set_text(tree, &who, "address", actor->source);

@@ -5,8 +5,8 @@
  *
  * Results are documents, and are the same on a server and offline. The author of a change is given
  * as "who", an object with "revision", "entry", "time", "user", "with" (the command or program)
- * and, if present, "session", "reason", "because" (the entry and revision that caused a
- * controller's decision) and "reactor" (the controller).
+ * and, if present, "session", "reason", "pruned" (fields that a schema dropped), "because" (the
+ * entry and revision that caused a controller's decision) and "reactor" (the controller).
  *
  * Owner    results belong to the arena they are allocated in.
  * Thread   as for point-in-time reads (history/replay/past.h).

@@ -74,9 +74,12 @@ enum err command_body_strip(const struct command_body *body, struct buffer *out)
     enum err err;
 
     command_body_read(body, &reader);
-    if (!body->is_packed) {
-        return command_strip(&reader, out);
-    }
     err = command_strip(&reader, &left);
-    return err == ERR_OK ? command_pack_make_stripped(buffer_bytes(&left), out) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* A purge holds one value for each entry, so operations with guards need the packed form. */
+    return body->is_packed || reader.guards.size > 0
+               ? command_pack_make_stripped(buffer_bytes(&left), out)
+               : buffer_append(out, left.base, left.size);
 }

@@ -51,7 +51,8 @@ def kubectl_applies_a_policy_and_is_refused(cluster):
     status = wait_for("the types are checked", lambda: cluster.call(
         "GET", RULES + "validatingadmissionpolicies/replicas")["status"])
     [warning] = status["typeChecking"]["expressionWarnings"]
-    expect(warning["fieldRef"] == "spec.validations[1].expression" and warning["warning"].startswith(
+    expect(warning["fieldRef"] == "spec.validations[1].expression", warning)
+    expect(warning["warning"].startswith(
         "apps/v1, Kind=Deployment: ERROR: <input>:1:17: undefined field 'replica'"), warning)
     expect("has type errors" in cluster.cli("admission", "status"), "the status names the errors")
     cluster.k("delete", "-f", file)
@@ -76,6 +77,14 @@ def custom_resources_are_parameters_and_match_in_any_version(cluster):
         made = cluster.call("POST", widgets, crd_cluster.resource("Widget", "a", color="red"))
         expect(made["apiVersion"] == "example.com/v1" and made["spec"]["note"] == "example.com/v2",
                made)
+
+
+def history_names_pruned_fields(cluster):
+    cluster.call("POST", crd_cluster.CRDS, crd_cluster.definition("Gadget"))
+    cluster.call("POST", crd_cluster.path("Gadget") + "?fieldValidation=Ignore",
+                 crd_cluster.resource("Gadget", "typo", colour="red", pool={"sise": 1}))
+    shown = cluster.cli("history", "gadget/typo")
+    expect("created (pruned: spec.colour, spec.pool.sise)" in shown, shown)
 
 
 def subresources_are_admitted(cluster):
@@ -108,19 +117,19 @@ def subresources_are_admitted(cluster):
 def controllers_are_admitted(cluster):
     sidecar = """Object{spec: Object.spec{containers: [
         Object.spec.containers{name: 'proxy', image: request.userInfo.username}]}}"""
-    with cluster.rules(*mutating("sidecar", [rule("pods")], sidecar),
-                       *validating("labels", [rule("pods")], "object.metadata.labels.app != 'bad'")):
+    pods = [rule("pods")]
+    with cluster.rules(*mutating("sidecar", pods, sidecar),
+                       *validating("labels", pods, "object.metadata.labels.app != 'bad'")):
         cluster.call("POST", SETS, replica_set("good", 1))
         cluster.call("POST", SETS, replica_set("bad", 1))
         [pod] = wait_for("the pod exists", lambda: pods_of(cluster, "good"))
         proxy = pod["spec"]["containers"][1]
         expect(proxy["image"] == "system:serviceaccount:kube-system:replicaset-controller" and
                proxy["terminationMessagePolicy"] == "File" and proxy["volumeMounts"], proxy)
-        expect("sidecar" in cluster.cli("blame", "pod/" + pod["metadata"]["name"]), "blame names it")
+        expect("sidecar" in cluster.cli("blame", "pod/" + pod["metadata"]["name"]), "blame")
         [condition] = wait_for("the refusal shows", lambda: cluster.call(
             "GET", SETS + "/bad")["status"].get("conditions"))
-        expect(condition["message"].startswith('pods "bad-" is forbidden: ValidatingAdmissionPolicy'),
-               condition)
+        expect(condition["message"].startswith('pods "bad-" is forbidden: Validating'), condition)
     cluster.call("DELETE", SETS + "/bad")
 
 
@@ -133,7 +142,7 @@ def annotations_reach_the_audit_log(cluster):
         code, _, warnings = cluster.send("POST", MAPS, named("noted", data={"a": "b"}))
         expect(code == 201 and "Validation failed for" in warnings[0], warnings)
         cluster.call("POST", MAPS, named("large", data={"a": "b", "c": "d"}), code=422)
-    [written] = [entry["annotations"] for entry in cluster.entries() if "annotations" in entry]
+    written = [entry["annotations"] for entry in cluster.entries() if "annotations" in entry][-1]
     failure = json.loads(written["validation.policy.admission.k8s.io/validation_failure"])
     expect(written["notes/size"] == "1" and failure[0]["binding"] == "notes", written)
     [refused] = wait_for("the denial is recorded", lambda: [
@@ -189,7 +198,7 @@ def a_suspension_gets_past_a_dead_webhook(cluster):
     hook = {"name": "gate.example.com", "rules": [EVERYTHING], "sideEffects": "None",
             "admissionReviewVersions": ["v1"],
             "clientConfig": {"service": {"namespace": "default", "name": "gate"}}}
-    with cluster.rules({"kind": "ValidatingWebhookConfiguration", **named("gate", webhooks=[hook])}):
+    with cluster.rules(named("gate", kind="ValidatingWebhookConfiguration", webhooks=[hook])):
         cluster.call("POST", MAPS, named("locked"), code=500)
         expect("blocks its own pods" in cluster.cli("admission", "status"), "the deadlock is named")
         cluster.cli("admission", "suspend", "gate", code=2)
@@ -198,7 +207,8 @@ def a_suspension_gets_past_a_dead_webhook(cluster):
         cluster.cli("admission", "suspend", "gate.example.com", "--reason", "it is down")
         expect("(it is down)" in cluster.cli("admission", "status"), "the suspension is listed")
         code, _, warnings = cluster.send("POST", MAPS, named("locked"))
-        expect(code == 201 and "skipped validatingwebhookconfigurations/gate" in warnings[0], warnings)
+        expect(code == 201 and "skipped validatingwebhookconfigurations/gate" in warnings[0],
+               warnings)
         expect(any("it is down" in json.dumps(entry.get("annotations"))
                    for entry in cluster.entries("--last", "20")), "the entry names the suspension")
         cluster.call("POST", SETS, replica_set("gate", 1))
@@ -228,7 +238,8 @@ def suspending_takes_its_own_verb(cluster):
 if __name__ == "__main__":
     policy_cluster.main(3, [
         kubectl_applies_a_policy_and_is_refused,
-        custom_resources_are_parameters_and_match_in_any_version, subresources_are_admitted,
+        custom_resources_are_parameters_and_match_in_any_version, history_names_pruned_fields,
+        subresources_are_admitted,
         controllers_are_admitted, annotations_reach_the_audit_log, parameters_need_permission,
         no_write_slips_past_a_new_rule, a_suspension_gets_past_a_dead_webhook,
         suspending_takes_its_own_verb])

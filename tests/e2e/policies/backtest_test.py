@@ -133,7 +133,8 @@ def a_crd_refuses_and_prunes(cluster):
     crd = crd_cluster.definition("Widget")
     cluster.call("POST", crd_cluster.CRDS, crd)
     for name, spec in ("fine", {}), ("noted", {"note": "x"}), ("pink", {"color": "pink"}):
-        cluster.call("POST", crd_cluster.path("Widget"), crd_cluster.resource("Widget", name, **spec))
+        cluster.call("POST", crd_cluster.path("Widget"),
+                     crd_cluster.resource("Widget", name, **spec))
     del crd_cluster.spec_fields(crd)["note"]
     crd_cluster.spec_fields(crd)["color"]["enum"] = ["blue"]
     pruned, refused = backtest(cluster, "1h", crd)["items"]

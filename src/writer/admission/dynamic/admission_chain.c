@@ -5,20 +5,6 @@
 #include "writer/admission/policy/admission_policy.h"
 #include "writer/webhook/webhook.h"
 
-bool admission_chain_has_rules(const struct view *view)
-{
-    /* With its terminating zero, the group is the prefix of its keys. */
-    const struct bytes prefix = bytes_of(ADMISSION_GROUP, sizeof ADMISSION_GROUP);
-    struct object_map_cursor cursor;
-    const struct object *first;
-    struct bytes key;
-
-    object_map_seek(&cursor, view_map(view), prefix);
-    first = object_map_next(&cursor);
-    key = first == NULL ? bytes_of(NULL, 0) : object_key_encoded(first);
-    return key.size > prefix.size && memcmp(key.base, prefix.base, prefix.size) == 0;
-}
-
 /* A broken rule must never keep anybody from repairing or suspending it. */
 static bool is_exempt(const struct schema_kind *resource)
 {

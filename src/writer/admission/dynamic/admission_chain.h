@@ -17,6 +17,8 @@
 
 #include "writer/writing.h"
 
+#define ADMISSION_CHAIN_PATHS_MAX 64
+
 /* The request as a rule sees it, in the version that the rule matched. */
 struct admission_subject {
     const struct schema_kind *resource;
@@ -26,6 +28,7 @@ struct admission_subject {
 };
 
 struct admission_invocation;
+struct cel_access; /* cel/cel_value.h */
 
 struct admission_chain {
     struct writing *writing;
@@ -57,8 +60,7 @@ MUST_USE enum err admission_chain_mutate(
     struct admission_chain *chain, admission_chain_fill_fn on_fill, void *data);
 MUST_USE enum err admission_chain_validate(struct admission_chain *chain);
 
-/* -- For policies and webhooks (admission_chain_rule.c, admission_chain_subject.c) --------------
- */
+/* -- For policies and webhooks ----------------------------------------------------------------- */
 
 /* Walk the objects of a resource of ADMISSION_GROUP, in the order of their names. */
 void admission_chain_list(
@@ -90,6 +92,15 @@ MUST_USE enum err admission_chain_namespace(
 MUST_USE enum err admission_chain_replace(struct admission_chain *chain,
     const struct admission_subject *subject, const struct doc *patched, bool is_webhook,
     struct bytes by, struct error *error);
+
+/* The first ADMISSION_CHAIN_PATHS_MAX paths at which two objects differ: an array of JSON pointers.
+ * Elements that were inserted into a list are named by their index in `after`. */
+struct doc admission_chain_paths(
+    struct tree *tree, const struct doc *before, const struct doc *after);
+
+/* Whether the caller, or the service account that `access` names, has that access. A failure is
+ * recorded in writing->tree. */
+bool admission_chain_authorize(struct writing *writing, const struct cel_access *access);
 
 void admission_chain_warn(struct admission_chain *chain, struct bytes text);
 

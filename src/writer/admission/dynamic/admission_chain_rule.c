@@ -15,6 +15,20 @@ struct admission_invocation {
     struct admission_invocation *next;
 };
 
+bool admission_chain_has_rules(const struct view *view)
+{
+    /* With its terminating zero, the group is the prefix of its keys. */
+    const struct bytes prefix = bytes_of(ADMISSION_GROUP, sizeof ADMISSION_GROUP);
+    struct object_map_cursor cursor;
+    const struct object *first;
+    struct bytes key;
+
+    object_map_seek(&cursor, view_map(view), prefix);
+    first = object_map_next(&cursor);
+    key = first == NULL ? bytes_of(NULL, 0) : object_key_encoded(first);
+    return key.size > prefix.size && memcmp(key.base, prefix.base, prefix.size) == 0;
+}
+
 static void list_resource(
     const struct view *view, const char *group, const char *resource, struct view_list *out_list)
 {

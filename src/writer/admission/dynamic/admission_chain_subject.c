@@ -10,7 +10,6 @@
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "state/object_doc.h"
-#include "writer/admission/dynamic/admission_paths.h"
 #include "writer/webhook/webhook_conversion.h"
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -338,7 +337,7 @@ enum err admission_chain_replace(struct admission_chain *chain,
     if (err != ERR_OK || doc_is_equal(&after, &subject->object)) {
         return err;
     }
-    paths = admission_paths_changed(tree, &subject->object, &after);
+    paths = admission_chain_paths(tree, &subject->object, &after);
     after = tree_filter(tree, &after, is_untyped_member, NULL);
     err = subject->kind == NULL ? ERR_OK : convert(chain, subject->kind, request->kind, &after);
     if (err != ERR_OK) {

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "writer/admission/dynamic/admission_expression.h"
+#include "writer/admission/dynamic/admission_expression_impl.h"
 
 #include "base/text.h"
-#include "writer/admission/dynamic/admission_authorizer.h"
-#include "writer/admission/dynamic/admission_types.h"
 
 enum slot { OBJECT, OLD_OBJECT, REQUEST, NAMESPACE, PARAMS, AUTHORIZER, REQUEST_RESOURCE, NAMED };
 
@@ -201,7 +199,7 @@ static bool is_allowed(void *data, const struct cel_access *access)
 {
     const struct admission_scope *scope = data;
 
-    return admission_authorizer_allows(scope->chain->writing, access);
+    return admission_chain_authorize(scope->chain->writing, access);
 }
 
 static enum err run(const struct admission_expression *expression, struct admission_scope *scope,

@@ -3,7 +3,8 @@
 
 #include "base/text.h"
 #include "base/timestamp.h"
-#include "writer/admission/dynamic/admission_authorizer.h"
+#include "cel/cel_value.h"
+#include "writer/admission/dynamic/admission_chain.h"
 
 enum { CLOCK_SKEW_S = 60, REASON_MAX = 1024 };
 
@@ -34,7 +35,7 @@ static enum err authorize(const struct admission *admission)
     for (size_t i = 0; admission_suspension_resources[i] != NULL; i++) {
         access.resource = bytes_of_string(admission_suspension_resources[i]);
         if ((only.size == 0 || bytes_are_equal(only, access.resource)) &&
-            !admission_authorizer_allows(writing, &access)) {
+            !admission_chain_authorize(writing, &access)) {
             writing->failure = failure_forbidden(writing->source.arena, admission->kind,
                 tree_text(tree_at(admission->object, "metadata"), "name"),
                 text_format(writing->source.arena,

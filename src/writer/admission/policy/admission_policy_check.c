@@ -7,7 +7,6 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/registry/registry.h"
-#include "writer/admission/dynamic/admission_authorizer.h"
 
 void admission_policy_check_expressions(const struct doc *object, struct issues *issues)
 {
@@ -52,7 +51,7 @@ static bool may_read(
 
     access.group = bytes_of_string(kind != NULL ? kind->group : "*");
     access.resource = bytes_of_string(kind != NULL ? kind->plural : "*");
-    return writing->source.caller.user.size == 0 || admission_authorizer_allows(writing, &access);
+    return writing->source.caller.user.size == 0 || admission_chain_authorize(writing, &access);
 }
 
 enum err admission_policy_check(const struct admission *admission)

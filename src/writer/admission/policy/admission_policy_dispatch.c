@@ -112,7 +112,10 @@ static enum err run_with(
     struct doc params;
     enum err err = object_doc_of(object, kind, OBJECT_DOC_TYPED, &arena, &params);
 
-    if (err == ERR_OK && secret_has(kind) && source->secret_keys.find != NULL) {
+    if (err == ERR_OK && secret_has(kind)) {
+        if (source->secret_keys.find == NULL) {
+            return fail_setup(call, "a Secret cannot be the parameter for a write by a controller");
+        }
         err = secret_open(&source->secret_keys, object_uid(object), &params, &arena, &params);
     }
     call->params_object = object;

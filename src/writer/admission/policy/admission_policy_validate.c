@@ -20,13 +20,23 @@ static struct bytes trim(struct bytes text)
     return text;
 }
 
+/* The log has the values of Secrets only in encrypted form. */
+static struct bytes for_log(const struct policy_call *call, struct bytes text)
+{
+    bool may_disclose =
+        secret_has(call->resource) ||
+        text_is(tree_text(tree_at(call->policy->spec, "paramKind"), "kind"), "Secret");
+
+    return may_disclose && text.size > 0 ? bytes_of_string("(withheld)") : text;
+}
+
 static void audit(const struct policy_call *call, uint32_t index, struct bytes message)
 {
     AUTO(buffer_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
     struct tree *tree = &call->chain->writing->tree;
     struct doc failure = doc_object(), list = doc_array(), text;
 
-    tree_set(tree, &failure, "message", doc_string(message));
+    tree_set(tree, &failure, "message", doc_string(for_log(call, message)));
     tree_set(tree, &failure, "policy", doc_string(call->policy->name));
     tree_set(tree, &failure, "binding", doc_string(call->binding->name));
     tree_set(tree, &failure, "expressionIndex", doc_int(index));
@@ -161,7 +171,7 @@ static enum err run_annotations(struct policy_call *call, const struct admission
                          ? ERR_OK
                          : admission_policy_deny(call, bytes_of(NULL, 0), why);
         } else if (value.kind == CEL_STRING) {
-            collect(call, tree_text(annotation, "key"), trim(cel_bytes(value)));
+            collect(call, tree_text(annotation, "key"), for_log(call, trim(cel_bytes(value))));
         }
     }
     return result;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The CEL types of the variables and initializers that admission expressions can use.
+ * The CEL types of the variables and initializers that admission expressions can use. Private to
+ * the files admission_expression*.c.
  *
  * Owner    nobody: constants.
  */
-#ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_TYPES_H
-#define WRITER_ADMISSION_DYNAMIC_ADMISSION_TYPES_H
+#ifndef WRITER_ADMISSION_DYNAMIC_ADMISSION_EXPRESSION_IMPL_H
+#define WRITER_ADMISSION_DYNAMIC_ADMISSION_EXPRESSION_IMPL_H
 
-#include "cel/cel_type.h"
+#include "writer/admission/dynamic/admission_expression.h"
 
 /* Of `request` and `namespaceObject`. */
 extern const struct cel_type admission_types_request, admission_types_namespace;

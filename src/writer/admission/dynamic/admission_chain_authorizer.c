@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "writer/admission/dynamic/admission_authorizer.h"
-
+/* The answers of the CEL variable `authorizer`. */
 #include "base/auto.h"
 #include "base/text.h"
+#include "cel/cel_value.h"
+#include "writer/admission/dynamic/admission_chain.h"
 #include "writer/view_rbac.h"
 
 enum { RULES_MEMORY_MAX = 256 << 20, ANSWERS_MAX = 64 /* That are searched. */ };
@@ -51,7 +52,7 @@ static bool ask_view(struct writing *writing, struct bytes question, const struc
     return answer->is_allowed;
 }
 
-bool admission_authorizer_allows(struct writing *writing, const struct cel_access *access)
+bool admission_chain_authorize(struct writing *writing, const struct cel_access *access)
 {
     const struct admission_caller *caller = &writing->source.caller;
     struct arena *arena = writing->source.arena;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "writer/admission/dynamic/admission_paths.h"
-
+/* The paths at which two versions of an object differ. */
 #include "base/text.h"
+#include "writer/admission/dynamic/admission_chain.h"
 
 struct walk {
     struct tree *tree;
@@ -36,7 +36,7 @@ static void compare(
 static void descend(struct walk *walk, struct bytes path, struct bytes key,
     const struct doc *before, const struct doc *after)
 {
-    if (walk->paths.count < ADMISSION_PATHS_MAX && !doc_is_equal(before, after)) {
+    if (walk->paths.count < ADMISSION_CHAIN_PATHS_MAX && !doc_is_equal(before, after)) {
         compare(walk, below(walk->tree, path, key), before, after);
     }
 }
@@ -52,7 +52,7 @@ static void compare_lists(
         old_count--;
         count--;
     }
-    for (uint32_t i = 0; i < count && walk->paths.count < ADMISSION_PATHS_MAX; i++) {
+    for (uint32_t i = 0; i < count && walk->paths.count < ADMISSION_CHAIN_PATHS_MAX; i++) {
         descend(walk, path, text_format(walk->tree->arena, "%u", i),
             i < old_count ? &before->elements[i] : NULL, &after->elements[i]);
     }
@@ -84,7 +84,7 @@ static void compare(
     }
 }
 
-struct doc admission_paths_changed(
+struct doc admission_chain_paths(
     struct tree *tree, const struct doc *before, const struct doc *after)
 {
     struct walk walk = {.tree = tree, .paths = doc_array()};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "writer/admission/dynamic/admission_types.h"
+#include "writer/admission/dynamic/admission_expression_impl.h"
 
 #include "base/text.h"
 

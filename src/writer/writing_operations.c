@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What admission adds to a command: operations, guards and generated names. Nothing is admitted. */
+#include "base/auto.h"
+#include "base/text.h"
+#include "schema/form.h"
+#include "state/level.h"
+#include "state/object_custom.h"
+#include "state/object_doc.h"
+#include "writer/webhook/webhook_conversion.h"
+#include "writer/writing.h"
+
+enum {
+    SUFFIX_SIZE = 5,
+    GENERATED_MAX = 58, /* Bytes kept of generateName. */
+    CAPACITY_MIN = 4,
+    RECENT_MAX = 16 /* Guards that a new one is compared with; a repeated one is harmless. */
+};
+
+struct bytes writing_name(struct writing *writing, struct bytes prefix)
+{
+    static const char letters[] = "bcdfghjklmnpqrstvwxz2456789";
+    uint8_t chance[SUFFIX_SIZE];
+    char suffix[SUFFIX_SIZE + 1];
+
+    writing->source.on_chance_wanted(writing->source.data, chance, sizeof chance);
+    for (int i = 0; i < SUFFIX_SIZE; i++) {
+        suffix[i] = letters[chance[i] % (sizeof letters - 1)];
+    }
+    suffix[SUFFIX_SIZE] = '\0';
+    prefix.size = prefix.size < GENERATED_MAX ? prefix.size : GENERATED_MAX;
+    return text_format(writing->source.arena, "%.*s%s", TEXT_OF(prefix), suffix);
+}
+
+enum err writing_add(struct writing *writing, const struct operation *operation)
+{
+    if (writing->count == writing->capacity) {
+        uint32_t capacity = writing->capacity == 0 ? CAPACITY_MIN : 2 * writing->capacity;
+        struct operation *grown = arena_alloc_array(writing->source.arena, capacity, sizeof *grown);
+        if (grown == NULL || writing->count == COMMAND_OPERATIONS_MAX) {
+            return grown == NULL ? ERR_NO_MEMORY : ERR_TOO_BIG;
+        }
+        if (writing->count > 0) {
+            memcpy(grown, writing->operations, writing->count * sizeof *grown);
+        }
+        writing->operations = grown;
+        writing->capacity = capacity;
+    }
+    if (object_key_validate(&operation->key) != ERR_OK) {
+        return ERR_MALFORMED;
+    }
+    writing->operations[writing->count++] = *operation;
+    return ERR_OK;
+}
+
+static enum err to_stored(struct writing *writing, const struct schema_kind *kind,
+    const struct doc *object, struct doc *out_stored)
+{
+    struct arena *arena = writing->source.arena;
+    struct doc converted = *object;
+    enum err err;
+
+    if (kind->custom == NULL) {
+        return form_to_stored(kind, object, arena, out_stored);
+    }
+    if (!writing->source.converts_to_storage || kind == kind->custom->storage ||
+        !webhook_conversion_is_used(writing, kind)) {
+        return object_custom_write(kind, object, arena, out_stored);
+    }
+    err = webhook_conversion_apply(writing, kind, kind->custom->storage, &converted);
+    return err == ERR_OK ? object_custom_write(kind->custom->storage, &converted, arena, out_stored)
+                         : err;
+}
+
+/* The payload that makes `object` of `before`, or a new one where that is NULL. */
+static enum err set_payload(struct writing *writing, const struct schema_kind *kind,
+    const struct object *before, const struct doc *object, struct operation *operation)
+{
+    struct arena *arena = writing->source.arena;
+    struct arena_mark mark = arena_mark(arena);
+    AUTO(buffer_deinit) struct buffer payload = {0};
+    bool is_delta = false;
+    struct doc stored;
+    uint8_t *copy;
+    enum err err = to_stored(writing, kind, object, &stored);
+
+    buffer_init(&payload, OBJECT_BODY_MAX);
+    if (err == ERR_OK && writing->source.seal != NULL && secret_has(kind)) {
+        err = secret_close(writing->source.seal, operation->uid, &stored, arena, &stored);
+    }
+    if (err == ERR_OK) {
+        err = before == NULL ? object_doc_pack(&stored, arena, &payload)
+                             : object_doc_pack_change(view_logged(writing->source.view, before),
+                                   &stored, arena, &payload, &is_delta);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    arena_release(arena, mark); /* What was made on the way is of no more use. */
+    copy = arena_copy(arena, buffer_bytes(&payload));
+    operation->kind = is_delta ? OPERATION_DELTA : OPERATION_PUT;
+    operation->payload = bytes_of(copy, payload.size);
+    return copy == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+enum err writing_put(struct writing *writing, const struct schema_kind *kind,
+    const struct object *before, const uint8_t *uid, const struct doc *object)
+{
+    const struct doc *metadata = doc_get(object, bytes_of_string("metadata"));
+    struct operation operation = {.key = {.group = bytes_of_string(kind->stored_group),
+                                      .resource = bytes_of_string(kind->plural),
+                                      .name = tree_text(metadata, "name")},
+        .uid = before != NULL ? object_uid(before) : uid,
+        .is_expecting = true,
+        .expected_revision = before != NULL ? object_revision(before) : 0};
+    enum err err = set_payload(writing, kind, before, object, &operation);
+
+    if (kind->is_namespaced) {
+        operation.key.namespace = tree_text(metadata, "namespace");
+    }
+    return err == ERR_OK ? writing_add(writing, &operation) : err;
+}
+
+enum err writing_put_again(struct writing *writing, uint32_t place, const struct schema_kind *kind,
+    const struct object *before, const struct doc *object)
+{
+    return set_payload(writing, kind, before, object, &writing->operations[place]);
+}
+
+static bool is_same_key(const struct object_key *a, const struct object_key *b)
+{
+    return bytes_are_equal(a->name, b->name) && bytes_are_equal(a->namespace, b->namespace) &&
+           bytes_are_equal(a->resource, b->resource) && bytes_are_equal(a->group, b->group);
+}
+
+enum err writing_guard(struct writing *writing, const struct object_key *key, uint64_t revision)
+{
+    uint32_t count = writing->guards_count;
+
+    if (view_level(writing->source.view) < LEVEL_EXTENSIONS) {
+        return ERR_OK;
+    }
+    for (uint32_t i = count > RECENT_MAX ? count - RECENT_MAX : 0; i < count; i++) {
+        if (writing->guards[i].revision == revision && is_same_key(&writing->guards[i].key, key)) {
+            return ERR_OK;
+        }
+    }
+    if (count == GUARD_COUNT_MAX) {
+        return ERR_TOO_BIG;
+    }
+    /* The array doubles whenever the count is a power of two. */
+    if ((count & (count - 1)) == 0) {
+        struct guard *grown = arena_alloc_array(
+            writing->source.arena, count == 0 ? 1 : 2 * (size_t)count, sizeof *grown);
+
+        if (grown == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        for (uint32_t i = 0; i < count; i++) {
+            grown[i] = writing->guards[i];
+        }
+        writing->guards = grown;
+    }
+    writing->guards[writing->guards_count++] = (struct guard){.key = *key, .revision = revision};
+    return ERR_OK;
+}

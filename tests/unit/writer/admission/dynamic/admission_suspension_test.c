@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "support/admission_rig.h"
+
+static const char *suspension(struct admission_rig *rig, const char *fields, uint64_t for_ms)
+{
+    char end[TIMESTAMP_SIZE + 1];
+
+    timestamp_write(rig->crew.now_ms + for_ms, end);
+    return (const char *)text_format(&rig->crew.arena,
+        "{apiVersion: reckon.dev/v1, kind: AdmissionSuspension, metadata: {name: s}, reason: why, "
+        "expirationTimestamp: '%s', %s}",
+        end, fields)
+        .base;
+}
+
+static void a_suspension_covers_its_rule_until_it_expires(void **state)
+{
+    struct admission_rig *rig = *state;
+
+    admission_rig_validate(rig, "p", "validations: [{expression: 'false'}],", "");
+    crew_rig_put(&rig->crew, suspension(rig, "rule: q", 5000));
+    assert_int_equal(admission_rig_write(rig, ADMISSION_RIG_MAP), ERR_FORBIDDEN);
+    crew_rig_put(&rig->crew, suspension(rig, "rule: p, resource: mutatingadmissionpolicies", 5000));
+    assert_int_equal(admission_rig_write(rig, ADMISSION_RIG_MAP), ERR_FORBIDDEN);
+    crew_rig_put(&rig->crew, suspension(rig, "rule: p", 5000));
+    assert_int_equal(admission_rig_write(rig, ADMISSION_RIG_MAP), ERR_OK);
+    assert_int_equal(rig->warnings.count, 1);
+    assert_non_null(doc_get(&rig->report.annotations,
+        bytes_of_string("suspended.reckon.dev/validatingadmissionpolicies/p")));
+    rig->crew.now_ms += 5000;
+    assert_int_equal(admission_rig_write(rig, ADMISSION_RIG_MAP), ERR_FORBIDDEN);
+}
+
+static void a_suspension_is_short_and_needs_its_verb(void **state)
+{
+    struct admission_rig *rig = *state;
+    static const struct bytes masters = {(const uint8_t *)"system:masters", 14};
+
+    assert_int_equal(admission_rig_write(rig, suspension(rig, "rule: '*'", 5000)), ERR_FORBIDDEN);
+    rig->caller.groups = &masters;
+    rig->caller.groups_count = 1;
+    assert_int_equal(
+        admission_rig_write(rig, suspension(rig, "rule: '*'", UINT64_C(24) * 3600000)), ERR_OK);
+    admission_rig_assert_refused(
+        rig, suspension(rig, "rule: '*'", UINT64_C(25) * 3600000), "at most 24 hours from now");
+    assert_int_equal(
+        admission_rig_write(rig, suspension(rig, "rule: p, resource: pods", 5000)), ERR_INVALID);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_suspension_covers_its_rule_until_it_expires,
+            admission_rig_setup, admission_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_suspension_is_short_and_needs_its_verb, admission_rig_setup, admission_rig_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
