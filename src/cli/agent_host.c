@@ -325,6 +325,9 @@ static enum err make_parts(struct agent_host *host, struct error *error)
         error_prefix(error, "--insecure-registry");
     }
     if (err == ERR_OK) {
+        err = csi_create_root(CSI_ROOT, error);
+    }
+    if (err == ERR_OK) {
         err = runtime_oci_create(host->env, &runtime, &host->runtime, error);
     }
     if (err == ERR_OK) {

@@ -179,7 +179,6 @@ class Services(grpc.GenericRpcHandler):
 
 
 def serve(driver, path):
-    os.makedirs(os.path.dirname(path), exist_ok=True)
     if os.path.exists(path):
         os.unlink(path)
     server = grpc.server(futures.ThreadPoolExecutor(16))
@@ -193,6 +192,8 @@ def main():
     name, node, folder = sys.argv[1:]
     driver = Driver(name, node, folder)
     os.makedirs(folder, exist_ok=True)
+    if not os.path.isdir(os.path.dirname(driver.socket)):
+        os.mkdir(os.path.dirname(driver.socket))  # Its parent is the node's to create.
     registration = "%s/plugins_registry/%s-reg.sock" % (ROOT, name)
     servers = [serve(driver, driver.socket), serve(driver, registration)]
 

@@ -32,7 +32,7 @@ def put(here, kind, name, group="v1", **parts):
 
 
 def host(name, path):
-    return {"name": name, "hostPath": {"path": path}}
+    return {"name": name, "hostPath": {"path": path, "type": "Directory"}}
 
 
 def install(here, **spec):
@@ -43,7 +43,9 @@ def install(here, **spec):
         "selector": {"matchLabels": {"app": "driver"}},
         "template": {"metadata": {"labels": {"app": "driver"}}, "spec": {
             "terminationGracePeriodSeconds": 2,
-            "volumes": [host("machine", "/"), host("kubelet", "/var/lib/kubelet")],
+            "volumes": [host("machine", "/"), host("kubelet", "/var/lib/kubelet"),
+                        *(host(name.replace("_", "-"), "/var/lib/kubelet/" + name)
+                          for name in ("plugins", "plugins_registry", "pods"))],
             "containers": [{
                 "name": "driver", "image": machine.image()[0] + ":1",
                 "securityContext": {"privileged": True},

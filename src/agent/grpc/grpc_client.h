@@ -14,7 +14,16 @@
 
 #define GRPC_CLIENT_PREFIX_SIZE 5 /* Before each message: a compression flag and the length. */
 
-enum grpc_status { GRPC_STATUS_OK = 0, GRPC_STATUS_UNIMPLEMENTED = 12 };
+enum grpc_status {
+    GRPC_STATUS_OK = 0,
+    GRPC_STATUS_CANCELED = 1,
+    GRPC_STATUS_DEADLINE_EXCEEDED = 4,
+    GRPC_STATUS_NOT_FOUND = 5,
+    GRPC_STATUS_RESOURCE_EXHAUSTED = 8,
+    GRPC_STATUS_ABORTED = 10,
+    GRPC_STATUS_UNIMPLEMENTED = 12,
+    GRPC_STATUS_UNAVAILABLE = 14,
+};
 
 struct grpc_request {
     const char *authority;  /* "host:port". */

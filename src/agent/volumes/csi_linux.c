@@ -3,11 +3,13 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/grpc/grpc_client.h"
 #include "agent/volumes/csi_call_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/auto.h"
@@ -50,6 +52,32 @@ static enum err make_folders(
     return err == ERR_OK && chmod(gate, 0750) != 0 ? fail(error, gate) : err;
 }
 
+/* Remove the directory and its parents, `levels` in all, as far as they are empty. */
+static void remove_empty(const char *path, int levels, struct arena *arena)
+{
+    for (int i = 0; i < levels && path != NULL; i++) {
+        const char *end = strrchr(path, '/');
+
+        (void)rmdir(path);
+        path = end == NULL ? NULL
+                           : (const char *)text_format(arena, "%.*s", (int)(end - path), path).base;
+    }
+}
+
+enum err csi_create_root(const char *root, struct error *error)
+{
+    static const char *const names[] = {"", "/plugins", "/plugins_registry", "/pods"};
+    char path[VOLUMES_PATH_MAX];
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        (void)snprintf(path, sizeof path, "%s%s", root, names[i]);
+        if (mkdir(path, 0750) != 0 && errno != EEXIST) {
+            return fail(error, path);
+        }
+    }
+    return ERR_OK;
+}
+
 /* Names from the API become parts of paths. */
 static bool is_name(const char *text)
 {
@@ -58,9 +86,11 @@ static bool is_name(const char *text)
 
 /* -- Questions --------------------------------------------------------------------------------- */
 
-static struct grpc_line line_to(const struct csi_driver_way *way, const char *socket)
+static struct grpc_line line_to(
+    const struct csi_driver_way *way, const char *socket, uint64_t *out_status)
 {
-    return (struct grpc_line){.socket = socket, .timeout_ms = CALL_MS, .stop = way->stop};
+    return (struct grpc_line){
+        .socket = socket, .timeout_ms = CALL_MS, .stop = way->stop, .out_status = out_status};
 }
 
 /* The first way in which the volume may be used counts, as with the kubelet. */
@@ -187,6 +217,54 @@ static bool read_note(const char *path, struct note *note)
     return is_whole;
 }
 
+/* Find the note of a mount, other than the note at `own`, that has this volume staged: at
+ * `staging`, or anywhere if that is NULL. Several PersistentVolumes can have one handle. */
+static enum err find_staged(const char *root, const char *own, const struct place *volume,
+    const char *staging, struct note *out_note)
+{
+    char pattern[VOLUMES_PATH_MAX];
+    glob_t notes = {0};
+    enum err err;
+
+    (void)snprintf(pattern, sizeof pattern, "%s/pods/*/volumes/kubernetes.io~csi/*/reckon", root);
+    err = glob(pattern, 0, NULL, &notes) == GLOB_NOSPACE ? ERR_NO_MEMORY : ERR_NOT_FOUND;
+    for (size_t i = 0; err == ERR_NOT_FOUND && i < notes.gl_pathc; i++) {
+        if (strcmp(notes.gl_pathv[i], own) == 0 || !read_note(notes.gl_pathv[i], out_note)) {
+            continue;
+        }
+        if (staging != NULL
+                ? strcmp(out_note->staging, staging) == 0
+                : out_note->staging[0] != '\0' && strcmp(out_note->driver, volume->driver) == 0 &&
+                      strcmp(out_note->handle, volume->handle) == 0) {
+            err = ERR_OK;
+        }
+    }
+    globfree(&notes);
+    return err;
+}
+
+/* CSI allows one staging path per volume, so a path that is in use stays. NULL without memory. */
+static const char *choose_staging(
+    const struct csi_volume *volume, const struct place *place, struct arena *arena)
+{
+    const char *own = path_of(arena, place->folder, "reckon");
+    struct note *note = arena_alloc(arena, sizeof *note);
+    enum err err;
+
+    if (own == NULL || note == NULL) {
+        return NULL;
+    }
+    err = read_note(own, note) && note->staging[0] != '\0'
+              ? ERR_OK
+              : find_staged(volume->way.root, own, place, NULL, note);
+    if (err != ERR_NOT_FOUND) {
+        return err == ERR_OK ? note->staging : NULL;
+    }
+    return (const char *)text_format(arena, "%s/plugins/kubernetes.io/csi/%s/%s/globalmount",
+        volume->way.root, place->driver, volume->name)
+        .base;
+}
+
 /* -- Mounting ---------------------------------------------------------------------------------- */
 
 /* VolumeCapability: a device, or files with these options, used in this way. */
@@ -219,10 +297,10 @@ static void put_capability(
     protobuf_put_head(writer, number, writer->size - begin);
 }
 
-static enum err stage(
-    const struct csi_volume *volume, const struct place *place, struct error *error)
+static enum err stage(const struct csi_volume *volume, const struct place *place,
+    uint64_t *out_status, struct error *error)
 {
-    struct grpc_line line = line_to(&volume->way, place->socket);
+    struct grpc_line line = line_to(&volume->way, place->socket, out_status);
     AUTO(csi_call_deinit) struct csi_call call;
     enum err err = make_folders(volume->way.root, "plugins/kubernetes.io", place->staging, error);
 
@@ -239,10 +317,10 @@ static enum err stage(
     return csi_call_ask(&call, "/csi.v1.Node/NodeStageVolume", error);
 }
 
-static enum err publish(
-    const struct csi_volume *volume, const struct place *place, struct error *error)
+static enum err publish(const struct csi_volume *volume, const struct place *place,
+    uint64_t *out_status, struct error *error)
 {
-    struct grpc_line line = line_to(&volume->way, place->socket);
+    struct grpc_line line = line_to(&volume->way, place->socket, out_status);
     AUTO(csi_call_deinit) struct csi_call call;
 
     csi_call_init(&call, &line);
@@ -286,20 +364,51 @@ static enum err find_place(
     if (place->socket == NULL || place->target == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    line = line_to(&volume->way, place->socket);
+    line = line_to(&volume->way, place->socket, NULL);
     err = find_abilities(&line, &place->abilities, error);
     if (can(place, CAN_GIVE_GROUP) && volume->group != VOLUME_NO_GROUP) {
         (void)snprintf(place->group, sizeof place->group, "%lld", (long long)volume->group);
     }
     place->staging =
-        !can(place, CAN_STAGE) || volume->is_inline
-            ? ""
-            : (const char *)text_format(arena, "%s/plugins/kubernetes.io/csi/%s/%s/globalmount",
-                  root, place->driver, volume->name)
-                  .base;
+        !can(place, CAN_STAGE) || volume->is_inline ? "" : choose_staging(volume, place, arena);
     return err == ERR_OK && place->staging == NULL
                ? error_set(error, ERR_NO_MEMORY, "out of memory")
                : err;
+}
+
+/* Whether the driver has answered that the call failed and is not in progress. */
+static bool is_final_error(uint64_t status)
+{
+    return status != GRPC_STATUS_OK && status != GRPC_STATUS_CANCELED &&
+           status != GRPC_STATUS_DEADLINE_EXCEEDED && status != GRPC_STATUS_RESOURCE_EXHAUSTED &&
+           status != GRPC_STATUS_ABORTED && status != GRPC_STATUS_UNAVAILABLE;
+}
+
+/* The note comes first, because a call without an answer may have mounted something. If the very
+ * first call fails for good, there is nothing to undo, and the driver may refuse to. */
+static enum err stage_and_publish(const struct csi_volume *volume, const struct place *place,
+    struct arena *arena, struct error *error)
+{
+    const char *note = path_of(arena, place->folder, "reckon");
+    bool is_first = note != NULL && access(note, F_OK) != 0;
+    bool is_staged = place->staging[0] != '\0';
+    uint64_t status = GRPC_STATUS_OK;
+    enum err err = write_note(place, arena, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = is_staged ? stage(volume, place, &status, error) : publish(volume, place, &status, error);
+    if (is_first && is_final_error(status) && !volume_disk_is_mount(place->target) &&
+        !(is_staged && volume_disk_is_mount(place->staging))) {
+        (void)unlink(note);
+        (void)rmdir(place->target);
+        remove_empty(place->folder, 4, arena);
+        if (is_staged) {
+            remove_empty(place->staging, 2, arena);
+        }
+    }
+    return err == ERR_OK && is_staged ? publish(volume, place, NULL, error) : err;
 }
 
 enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
@@ -312,13 +421,7 @@ enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
         err = make_folders(volume->way.root, "pods", place.folder, error);
     }
     if (err == ERR_OK) {
-        err = write_note(&place, arena, error);
-    }
-    if (err == ERR_OK && place.staging[0] != '\0') {
-        err = stage(volume, &place, error);
-    }
-    if (err == ERR_OK) {
-        err = publish(volume, &place, error);
+        err = stage_and_publish(volume, &place, arena, error);
     }
     if (err == ERR_OK) {
         *out_mount = (struct csi_mount){.path = place.target, .has_group = place.group[0] != '\0'};
@@ -338,7 +441,7 @@ enum err csi_expand(
     if (err != ERR_OK || !can(&place, CAN_EXPAND)) {
         return err;
     }
-    line = line_to(&volume->way, place.socket);
+    line = line_to(&volume->way, place.socket, NULL);
     csi_call_init(&call, &line);
     csi_call_put_map(&call, 6, volume->expand_secrets);
     put_capability(&call, 5, volume->spec, &place);
@@ -355,61 +458,48 @@ enum err csi_expand(
 
 /* -- Taking back ------------------------------------------------------------------------------- */
 
-/* Have the driver undo what it did at `path`. */
+/* Have the driver undo what it did at `path`. A volume that it does not know needs nothing undone,
+ * unless it is still mounted. */
 static enum err undo(const struct grpc_line *line, const char *method, const char *handle,
     const char *path, struct error *error)
 {
     AUTO(csi_call_deinit) struct csi_call call;
+    uint64_t status = GRPC_STATUS_OK;
+    struct error cause;
+    enum err err;
 
     csi_call_init(&call, line);
+    call.line.out_status = &status;
     csi_call_put_text(&call, 2, path);
     csi_call_put_text(&call, 1, handle);
-    return csi_call_ask(&call, method, error);
+    err = csi_call_ask(&call, method, &cause);
+    if (err == ERR_OK || (status == GRPC_STATUS_NOT_FOUND && !volume_disk_is_mount(path))) {
+        return ERR_OK;
+    }
+    return error_set(error, err, "%s", cause.text);
 }
 
 /* A volume of a pod, whose note was read. */
 struct kept {
     const struct csi_driver_way *way;
-    const char *pod_uid, *name, *folder;
+    const char *folder;
     const struct note *note;
 };
 
-/* Whether another pod of this node has the volume, which is staged for all. */
-static bool is_shared(const struct kept *kept, struct arena *arena)
+/* Whether another mount of this node uses the staged volume. `own` is the path of our note. */
+static bool is_shared(const struct kept *kept, const char *own, struct arena *arena)
 {
-    const char *pods = path_of(arena, kept->way->root, "pods");
     struct note *other = arena_alloc(arena, sizeof *other);
-    DIR *dir = pods == NULL ? NULL : opendir(pods);
-    struct dirent *entry;
-    bool is_found = pods == NULL || other == NULL;
 
-    while (dir != NULL && !is_found && (entry = readdir(dir)) != NULL) {
-        const char *note = (const char *)text_format(
-            arena, "%s/%s/volumes/kubernetes.io~csi/%s/reckon", pods, entry->d_name, kept->name)
-                               .base;
-
-        is_found = entry->d_name[0] != '.' && strcmp(entry->d_name, kept->pod_uid) != 0 &&
-                   (note == NULL || (read_note(note, other) &&
-                                        strcmp(other->staging, kept->note->staging) == 0));
-    }
-    if (dir != NULL) {
-        closedir(dir);
-    }
-    return is_found;
-}
-
-static const char *folder_of(const char *path, struct arena *arena)
-{
-    const char *end = strrchr(path, '/');
-
-    return (const char *)text_format(arena, "%.*s", end == NULL ? 0 : (int)(end - path), path).base;
+    return other == NULL ||
+           find_staged(kept->way->root, own, NULL, kept->note->staging, other) != ERR_NOT_FOUND;
 }
 
 static enum err unpublish_one(const struct kept *kept, struct arena *arena, struct error *error)
 {
     const struct note *note = kept->note;
     struct grpc_line line =
-        line_to(kept->way, kept->way->socket != NULL ? kept->way->socket : note->socket);
+        line_to(kept->way, kept->way->socket != NULL ? kept->way->socket : note->socket, NULL);
     const char *path = path_of(arena, kept->folder, "reckon");
     const char *target = path_of(arena, kept->folder, "mount");
     enum err err;
@@ -418,10 +508,9 @@ static enum err unpublish_one(const struct kept *kept, struct arena *arena, stru
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     err = undo(&line, "/csi.v1.Node/NodeUnpublishVolume", note->handle, target, error);
-    if (err == ERR_OK && note->staging[0] != '\0' && !is_shared(kept, arena)) {
+    if (err == ERR_OK && note->staging[0] != '\0' && !is_shared(kept, path, arena)) {
         err = undo(&line, "/csi.v1.Node/NodeUnstageVolume", note->handle, note->staging, error);
-        (void)rmdir(note->staging);
-        (void)rmdir(folder_of(note->staging, arena));
+        remove_empty(note->staging, 2, arena);
     }
     if (err == ERR_OK && unlink(path) != 0) {
         err = fail(error, path);
@@ -429,7 +518,6 @@ static enum err unpublish_one(const struct kept *kept, struct arena *arena, stru
     /* What is not empty is somebody's, and stays. A device has stood in place of a file. */
     (void)unlink(target);
     (void)rmdir(target);
-    (void)rmdir(kept->folder);
     return err;
 }
 
@@ -448,14 +536,11 @@ enum err csi_unpublish(const struct csi_driver_way *way, const char *name, const
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     if (read_note(path, note)) { /* Else it was taken back before. */
-        const struct kept kept = {
-            .way = way, .pod_uid = pod_uid, .name = name, .folder = folder, .note = note};
+        const struct kept kept = {.way = way, .folder = folder, .note = note};
 
         err = unpublish_one(&kept, arena, error);
     }
-    (void)rmdir(path_of(arena, volumes, "kubernetes.io~csi"));
-    (void)rmdir(volumes);
-    (void)rmdir((const char *)text_format(arena, "%s/pods/%s", way->root, pod_uid).base);
+    remove_empty(folder, 4, arena);
     return err;
 }
 
@@ -484,7 +569,8 @@ enum err csi_find(const char *root, const char *pod_uid, struct arena *arena,
         }
         out_volumes[*out_count] =
             (struct csi_kept){.driver = (const char *)text_format(arena, "%s", note->driver).base,
-                .name = (const char *)text_format(arena, "%s", entry->d_name).base};
+                .name = (const char *)text_format(arena, "%s", entry->d_name).base,
+                .handle = (const char *)text_format(arena, "%s", note->handle).base};
         err = out_volumes[*out_count].driver == NULL || out_volumes[*out_count].name == NULL
                   ? ERR_NO_MEMORY
                   : ERR_OK;

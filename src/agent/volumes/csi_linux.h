@@ -25,6 +25,9 @@
 #define CSI_ROOT "/var/lib/kubelet"
 #define CSI_VOLUMES_MAX 64 /* Of a pod. */
 
+/* Create `root` and the directories in it that drivers' manifests expect the kubelet to create. */
+MUST_USE enum err csi_create_root(const char *root, struct error *error);
+
 /* How a driver is reached. */
 struct csi_driver_way {
     const char *root;   /* CSI_ROOT. */
@@ -65,7 +68,8 @@ MUST_USE enum err csi_expand(
 /* A volume that a driver has mounted for a pod. */
 struct csi_kept {
     const char *driver;
-    const char *name; /* The PersistentVolume's. */
+    const char *name;   /* The PersistentVolume's. */
+    const char *handle; /* The driver's ID of the volume; NULL if unknown. */
 };
 
 /* What drivers have mounted for the pod. ERR_TOO_MANY, ERR_NO_MEMORY. */

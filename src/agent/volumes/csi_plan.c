@@ -404,6 +404,6 @@ bool csi_plan_gives_group(const struct csi_plan *plan)
     if (text_is(policy, "None") || text_is(policy, "File")) {
         return text_is(policy, "File");
     }
-    return plan->is_inline || (tree_text(source_of(plan), "fsType").size > 0 &&
-                                  (tree_has(modes, &once) || tree_has(modes, &one_pod)));
+    return tree_text(source_of(plan), "fsType").size > 0 &&
+           (plan->is_inline || tree_has(modes, &once) || tree_has(modes, &one_pod));
 }

@@ -16,7 +16,13 @@
 #include "base/utf8.h"
 #include "schema/syntax.h"
 
-enum { CALL_MS = 10000, RETRY_MIN_MS = 500, RETRY_MAX_MS = 120000, FILE_MAX = 108 };
+enum {
+    CALL_MS = 10000,
+    SLOW_CALL_MS = 120000,
+    RETRY_MIN_MS = 500,
+    RETRY_MAX_MS = 120000,
+    FILE_MAX = 108
+};
 
 /* A socket in the folder. Another one at the same path is another one. */
 struct slot {
@@ -25,6 +31,7 @@ struct slot {
     struct timespec made;
     bool is_seen;
     bool is_registered;
+    bool is_slow;      /* NodeGetInfo has timed out once, and gets SLOW_CALL_MS. */
     uint64_t retry_ms; /* When it is asked again, where it is not registered. */
     uint32_t delay_ms;
     uint64_t order;               /* Of registration. */
@@ -75,11 +82,12 @@ static enum err read_topology(struct bytes topology, struct csi_driver *driver, 
 }
 
 /* Ask the driver itself. */
-static enum err read_node(
-    const struct csi_registry *registry, struct csi_driver *driver, struct error *error)
+static enum err read_node(const struct csi_registry *registry, struct csi_driver *driver,
+    bool is_slow, struct error *error)
 {
-    const struct grpc_line line = {
-        .socket = driver->socket, .timeout_ms = CALL_MS, .stop = registry->stop};
+    const struct grpc_line line = {.socket = driver->socket,
+        .timeout_ms = is_slow ? SLOW_CALL_MS : CALL_MS,
+        .stop = registry->stop};
     AUTO(csi_call_deinit) struct csi_call call;
     struct bytes answer, name;
     enum err err;
@@ -171,7 +179,13 @@ static enum err register_driver(
     }
     err = read_about(buffer_bytes(&call.answer), socket, &slot->driver, error);
     if (err == ERR_OK) {
-        err = read_node(registry, &slot->driver, error);
+        err = read_node(registry, &slot->driver, slot->is_slow, error);
+    }
+    /* The kubelet waits two minutes. The first try is short, so that other drivers register first;
+     * the registrar is not told of it, because it exits on a failure. */
+    if (err == ERR_TIMEOUT && !slot->is_slow) {
+        slot->is_slow = true;
+        return err;
     }
     if (err == ERR_CANCELED) {
         return err;
@@ -293,8 +307,8 @@ static bool renew_slot(const struct csi_registry *registry, struct slot *slot)
         return false;
     }
     slot->renew_ms = command_now_ms() + slot->period_ms;
-    has_changed =
-        read_node(registry, &now, &error) == ERR_OK && now.volumes_max != slot->driver.volumes_max;
+    has_changed = read_node(registry, &now, slot->is_slow, &error) == ERR_OK &&
+                  now.volumes_max != slot->driver.volumes_max;
     if (has_changed) {
         slot->driver.volumes_max = now.volumes_max;
     }

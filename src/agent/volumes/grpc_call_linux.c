@@ -142,6 +142,9 @@ enum err grpc_call(const struct grpc_line *line, const char *method, struct byte
             err = receive(&call, error);
         }
     }
+    if (err == ERR_OK && call.client.has_status && line->out_status != NULL) {
+        *line->out_status = call.client.status;
+    }
     return err == ERR_OK ? read_response(&call.client, out_answer, error) : err;
 }
 

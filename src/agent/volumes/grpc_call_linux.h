@@ -18,6 +18,7 @@ struct grpc_line {
     const char *socket; /* Where the service listens. */
     uint32_t timeout_ms;
     const struct grpc_stop *stop; /* Ends the call early; NULL: nothing does. */
+    uint64_t *out_status;         /* Gets the gRPC status code, if one arrives; may be NULL. */
 };
 
 /* Call `method` ("/csi.v1.Node/NodeGetInfo") with a protobuf message, and append the one that

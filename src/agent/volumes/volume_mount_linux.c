@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
 #include "agent/volumes/csi_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
+#include "base/trace.h"
 #include "schema/quantity.h"
 
 enum { FOLDER_MODE = 0777, SHARE_MS = 120000 };
@@ -29,21 +31,39 @@ static enum err fail(struct error *error, const char *path)
 
 /* -- Folders ----------------------------------------------------------------------------------- */
 
+/* A remount sets all flags anew (mount(2)), so those of the source are repeated. */
+static int remount_read_only(const char *path)
+{
+    struct statvfs about;
+
+    if (statvfs(path, &about) != 0) {
+        return -1;
+    }
+    return mount(NULL, path, NULL,
+        MS_REMOUNT | MS_BIND | MS_RDONLY | ((about.f_flag & ST_NOSUID) != 0 ? MS_NOSUID : 0) |
+            ((about.f_flag & ST_NODEV) != 0 ? MS_NODEV : 0) |
+            ((about.f_flag & ST_NOEXEC) != 0 ? MS_NOEXEC : 0),
+        NULL);
+}
+
 static enum err bind(const struct volume_mount *mount_, const char *source, struct error *error)
 {
-    unsigned long flags = MS_REMOUNT | MS_BIND | MS_RDONLY;
+    enum err err;
 
     if (mount(source, mount_->path, NULL, MS_BIND | MS_REC, NULL) != 0) {
         return fail(error, source);
     }
-    return !mount_->is_read_only || mount(NULL, mount_->path, NULL, flags, NULL) == 0
-               ? ERR_OK
-               : fail(error, mount_->path);
+    if (!mount_->is_read_only || remount_read_only(mount_->path) == 0) {
+        return ERR_OK;
+    }
+    err = fail(error, mount_->path);
+    (void)umount2(mount_->path, MNT_DETACH); /* The next try would accept the writable mount. */
+    return err;
 }
 
 /* Have a file, or a folder, be its group's as well (Kubernetes, "Configure volume permission and
  * ownership change policy for Pods"). */
-static int give(int root, const char *name, gid_t group, bool can_write)
+static int give(int root, const char *name, gid_t group)
 {
     /* A pod may put links in the way meanwhile: none is followed. */
     struct open_how how = {.flags = O_PATH | O_NOFOLLOW | O_CLOEXEC,
@@ -58,8 +78,7 @@ static int give(int root, const char *name, gid_t group, bool can_write)
     }
     snprintf(path, sizeof path, "/proc/self/fd/%d", file);
     if (fstat(file, &about) == 0 && fchownat(file, "", (uid_t)-1, group, AT_EMPTY_PATH) == 0) {
-        mode_t mode = about.st_mode | (can_write ? 0660 : 0440) |
-                      (S_ISDIR(about.st_mode) ? S_ISGID | 0110 : 0);
+        mode_t mode = about.st_mode | 0660 | (S_ISDIR(about.st_mode) ? S_ISGID | 0110 : 0);
 
         result = S_ISLNK(about.st_mode) ? 0 : chmod(path, mode & 07777);
     }
@@ -67,23 +86,30 @@ static int give(int root, const char *name, gid_t group, bool can_write)
     return result;
 }
 
-static int give_all(const char *path, gid_t group, bool can_write)
+/* As the kubelet does, log the files that cannot be changed (root_squash) and go on. */
+static int give_all(const char *path, gid_t group)
 {
     char start[VOLUMES_PATH_MAX];
     char *const paths[] = {start, NULL};
     int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     FTS *walk;
     FTSENT *entry;
-    int result = 0;
+    size_t failures = 0;
+    int cause = 0;
 
     snprintf(start, sizeof start, "%s", path);
     walk = root < 0 ? NULL : fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
-    while (walk != NULL && result == 0 && (entry = fts_read(walk)) != NULL) {
+    while (walk != NULL && (entry = fts_read(walk)) != NULL) {
         const char *name = entry->fts_path + strlen(start);
 
-        if (entry->fts_info != FTS_DP) {
-            result = give(root, name[0] == '/' ? name + 1 : ".", group, can_write);
+        if (entry->fts_info != FTS_DP && give(root, name[0] == '/' ? name + 1 : ".", group) != 0) {
+            cause = errno;
+            failures++;
         }
+    }
+    if (failures > 0) {
+        trace(TRACE_WARNING, "agent", "fsGroup: cannot change %zu files in %s: %s", failures, path,
+            strerror(cause));
     }
     if (walk != NULL) {
         (void)fts_close(walk);
@@ -91,7 +117,7 @@ static int give_all(const char *path, gid_t group, bool can_write)
     if (root >= 0) {
         close(root);
     }
-    return walk == NULL ? -1 : result;
+    return walk == NULL ? -1 : 0;
 }
 
 static enum err give_to_group(
@@ -99,7 +125,7 @@ static enum err give_to_group(
 {
     struct stat about;
 
-    if (mount->group == VOLUME_NO_GROUP) {
+    if (mount->group == VOLUME_NO_GROUP || mount->is_read_only) {
         return ERR_OK;
     }
     if (stat(path, &about) != 0) {
@@ -109,8 +135,7 @@ static enum err give_to_group(
         (about.st_mode & (S_ISGID | 0770)) == (S_ISGID | 0770)) {
         return ERR_OK;
     }
-    return give_all(path, (gid_t)mount->group, !mount->is_read_only) == 0 ? ERR_OK
-                                                                          : fail(error, path);
+    return give_all(path, (gid_t)mount->group) == 0 ? ERR_OK : fail(error, path);
 }
 
 /* A folder of the node's own, made with those on the way to it. */

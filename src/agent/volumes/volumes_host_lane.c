@@ -24,7 +24,8 @@ bool volumes_host_finds_driver(
         return false;
     }
     *out_volume = (struct csi_kept){.driver = volume_text(answer, "spec.csi.driver", arena),
-        .name = volume_text(answer, "metadata.name", arena)};
+        .name = volume_text(answer, "metadata.name", arena),
+        .handle = volume_text(answer, "spec.csi.volumeHandle", arena)};
     return out_volume->driver != NULL && out_volume->name != NULL;
 }
 
@@ -56,6 +57,13 @@ void volumes_host_add(struct volumes_call *call, const struct csi_kept *volume)
     }
 }
 
+static bool is_same_volume(const struct csi_kept *one, const struct csi_kept *other)
+{
+    return strcmp(one->name, other->name) == 0 ||
+           (one->handle != NULL && other->handle != NULL &&
+               strcmp(one->handle, other->handle) == 0 && strcmp(one->driver, other->driver) == 0);
+}
+
 /* The worker that has the volume already, else one without work, else a new one; where there are
  * enough, the one with the least. A driver has its share of them: others go on while it hangs. */
 static struct volumes_lane *find_lane(struct volumes_host *host, const struct csi_kept *volume)
@@ -67,7 +75,7 @@ static struct volumes_lane *find_lane(struct volumes_host *host, const struct cs
     for (struct list *link = host->calls.next; link != &host->calls; link = link->next) {
         const struct volumes_call *call = LIST_ITEM(link, struct volumes_call, link);
 
-        if (call->lane != NULL && strcmp(call->volume->name, volume->name) == 0) {
+        if (call->lane != NULL && is_same_volume(call->volume, volume)) {
             return call->lane;
         }
         if (call->lane != NULL && strcmp(call->volume->driver, volume->driver) == 0) {

@@ -305,6 +305,12 @@ static enum err plan_mount(
         return error_set(
             &call->error, cause.code, "volume \"%.63s\": %.400s", wanted->volume, cause.text);
     }
+    if (target[0] != '/') { /* The kubelet takes it as relative to the root. */
+        target = (const char *)text_format(&call->arena, "/%s", target).base;
+    }
+    if (target == NULL) {
+        return error_set(&call->error, ERR_NO_MEMORY, "out of memory");
+    }
     wanted->source =
         plan.type == VOLUME_HOST_PATH ? plan.host_path : join(call, pod_dir(call), plan.name);
     call->mounts[place] = (struct runtime_mount){

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volumes/csi_linux.h"
 
+#include <fcntl.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -169,9 +170,71 @@ static void what_a_driver_refuses_is_told_in_its_words(void **cmocka_state)
         ERR_INVALID);
 }
 
+static void the_kubelets_directories_are_created(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(csi_create_root(at("root"), &error), ERR_OK);
+    assert_int_equal(csi_create_root(at("root"), &error), ERR_OK);
+    assert_int_equal(rmdir(at("root/plugins")), 0);
+    assert_int_equal(rmdir(at("root/plugins_registry")), 0);
+    assert_int_equal(rmdir(at("root/pods")), 0);
+    assert_int_equal(csi_create_root(at("no/root"), &error), ERR_NOT_FOUND);
+}
+
+static void a_volume_that_was_never_published_leaves_nothing_to_undo(void **cmocka_state)
+{
+    const char *path;
+
+    (void)cmocka_state;
+    assert_int_equal(publish("one", SPEC("unknown"), &path), ERR_IO);
+    assert_int_equal(access(at("pods/one"), F_OK), -1);
+    assert_int_equal(take_back("one"), ERR_OK);
+}
+
+static void not_found_ends_an_unmount_only_if_nothing_is_mounted(void **cmocka_state)
+{
+    const char *path;
+    int busy;
+
+    (void)cmocka_state;
+    assert_int_equal(publish("one", SPEC("v"), &path), ERR_OK);
+    busy = open(path, O_RDONLY | O_CLOEXEC); /* The driver answers NotFound to every failure. */
+    assert_int_equal(take_back("one"), ERR_IO);
+    assert_int_equal(close(busy), 0);
+    assert_int_equal(umount(path), 0);
+    assert_int_equal(take_back("one"), ERR_OK);
+    assert_int_equal(access(at("pods/one"), F_OK), -1);
+}
+
+static void volumes_with_one_handle_are_staged_once(void **cmocka_state)
+{
+    const char *staging = at("plugins/kubernetes.io/csi/paper.example.com/pv/globalmount");
+    struct doc doc = wire_vector_json(SPEC("v"), &arena);
+    const struct csi_volume twin = {
+        .way.root = dir, .pod_uid = "two", .name = "twin", .spec = &doc, .group = VOLUME_NO_GROUP};
+    struct csi_mount made;
+    const char *path;
+
+    (void)cmocka_state;
+    assert_int_equal(publish("one", SPEC("v"), &path), ERR_OK);
+    assert_int_equal(csi_publish(&twin, &arena, &made, &error), ERR_OK);
+    assert_int_equal(take_back("one"), ERR_OK);
+    assert_int_equal(csi_publish(&twin, &arena, &made, &error), ERR_OK);
+    assert_int_equal(access(at("plugins/kubernetes.io/csi/paper.example.com/twin"), F_OK), -1);
+    assert_true(volume_disk_is_mount(staging));
+    assert_int_equal(take_back("two"), ERR_OK);
+    assert_int_equal(access(staging, F_OK), -1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_kubelets_directories_are_created, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_volume_that_was_never_published_leaves_nothing_to_undo, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            not_found_ends_an_unmount_only_if_nothing_is_mounted, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(volumes_with_one_handle_are_staged_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_driver_mounts_for_each_pod_and_takes_back, set_up, tear_down),
         cmocka_unit_test_setup_teardown(

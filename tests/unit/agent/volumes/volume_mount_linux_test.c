@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -184,9 +185,48 @@ static void a_block_volume_is_a_node_with_the_devices_numbers(void **cmocka_stat
         error.text, "the volume type is not supported by this node as a block device");
 }
 
+static void a_read_only_volume_keeps_its_owners_and_mount_flags(void **cmocka_state)
+{
+    struct doc source = wire_vector_json(
+        (const char *)text_format(&arena, "{\"local\":{\"path\":\"%s\"}}", at("disk")).base,
+        &arena);
+    struct volume_mount volume = {
+        .data_dir = dir, .source = &source, .path = at("a"), .group = 77, .is_read_only = true};
+    const unsigned long flags = ST_RDONLY | ST_NOSUID | ST_NODEV | ST_NOEXEC;
+    struct statvfs mounted;
+    struct stat about;
+
+    (void)cmocka_state;
+    assert_int_equal(mkdir(at("disk"), 0700), 0);
+    assert_int_equal(mount("none", at("disk"), "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL), 0);
+    assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
+    assert_int_equal(stat(at("a"), &about), 0);
+    assert_int_equal(about.st_gid, 0);
+    assert_int_equal(statvfs(at("a"), &mounted), 0);
+    assert_int_equal(mounted.f_flag & flags, flags);
+}
+
+static void files_that_cannot_change_their_group_do_not_fail_the_mount(void **cmocka_state)
+{
+    struct doc source = wire_vector_json(
+        (const char *)text_format(&arena, "{\"local\":{\"path\":\"%s\"}}", at("disk")).base,
+        &arena);
+    struct volume_mount volume = {.data_dir = dir, .source = &source, .path = at("a"), .group = 77};
+
+    (void)cmocka_state;
+    assert_int_equal(mkdir(at("disk"), 0700), 0);
+    assert_int_equal(mount("none", at("disk"), "tmpfs", MS_RDONLY, NULL), 0);
+    assert_int_equal(volume_mount(&volume, &arena, &error), ERR_OK);
+    assert_true(volume_disk_is_mount(at("a")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_read_only_volume_keeps_its_owners_and_mount_flags, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            files_that_cannot_change_their_group_do_not_fail_the_mount, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_folder_of_the_node_stays_when_the_pod_goes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(data_is_safe_behind_a_link_in_the_path, set_up, tear_down),
