@@ -196,7 +196,7 @@ const struct manifest_entry *manifest_select(
         if (strcmp(entry->variant, variant) == 0) {
             return entry;
         }
-        if (found == NULL) {
+        if (found == NULL || strverscmp(entry->variant, found->variant) < 0) {
             found = entry;
         }
     }

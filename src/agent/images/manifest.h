@@ -54,8 +54,9 @@ struct manifest {
 MUST_USE enum err manifest_decode(
     struct bytes text, struct arena *arena, struct manifest *out_manifest, struct error *error);
 
-/* The entry of a list for this platform: the first whose variant is the wanted one, else the first
- * of any, else the first that names no platform. NULL where there is none. */
+/* The entry of a list for this platform: the first whose variant is the wanted one, else the one
+ * with the lowest variant, which runs on most CPUs, else the first that names no platform. NULL
+ * where there is none. */
 const struct manifest_entry *manifest_select(
     const struct manifest *list, const char *os, const char *architecture, const char *variant);
 

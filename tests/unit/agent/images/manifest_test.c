@@ -71,6 +71,15 @@ static void a_list_is_searched_by_platform(void **cmocka_state)
     entry = manifest_select(&manifest, "linux", "arm64", "");
     assert_non_null(entry);
     assert_string_equal(entry->manifest.digest, "sha256:" HEX "2");
+    assert_int_equal(decode(&arena,
+                         "{\"schemaVersion\":2,\"manifests\":["
+                         "{\"digest\":\"sha256:" HEX "1\",\"size\":1,\"platform\":"
+                         "{\"os\":\"linux\",\"architecture\":\"amd64\",\"variant\":\"v3\"}},"
+                         "{\"digest\":\"sha256:" HEX "2\",\"size\":1,\"platform\":"
+                         "{\"os\":\"linux\",\"architecture\":\"amd64\",\"variant\":\"v1\"}}]}",
+                         &manifest),
+        ERR_OK);
+    assert_string_equal(manifest_select(&manifest, "linux", "amd64", "")->variant, "v1");
 }
 
 static void what_is_no_manifest_is_refused(void **cmocka_state)
