@@ -141,8 +141,8 @@ static struct bytes read_profile(const struct doc *own, const struct doc *pod, c
     return tree_text(profile, "type");
 }
 
-/* As pods said it before there was a field for it. */
-static bool has_armor_annotation(const struct pod_spec *spec, struct bytes container)
+/* The annotation that preceded the field appArmorProfile; empty if there is none. */
+static struct bytes find_apparmor_annotation(const struct pod_spec *spec, struct bytes container)
 {
     const struct doc *annotations = tree_at(spec->pod, "metadata.annotations");
 
@@ -151,13 +151,51 @@ static bool has_armor_annotation(const struct pod_spec *spec, struct bytes conta
         struct bytes key = doc_key(&annotations->members[i]);
         size_t before = strlen(ARMOR_ANNOTATION);
 
-        if (text_begins(key, ARMOR_ANNOTATION) &&
+        if (text_begins(key, ARMOR_ANNOTATION) && value->type == DOC_STRING &&
             bytes_are_equal(bytes_of(key.base + before, key.size - before), container)) {
-            return value->type == DOC_STRING && value->count > 0 &&
-                   !text_is(doc_bytes(value), "unconfined");
+            return doc_bytes(value);
         }
     }
-    return false;
+    return bytes_of(NULL, 0);
+}
+
+/* The container's field takes precedence over its annotation, and that over the pod's field. */
+static enum err read_apparmor(const struct pod_spec *spec, const struct doc *container,
+    struct arena *arena, struct runtime_security *security, struct error *error)
+{
+    static const char prefix[] = "localhost/";
+    const struct doc *own = tree_at(container, "securityContext.appArmorProfile");
+    const struct doc *field =
+        own != NULL ? own : tree_at(spec->pod, "spec.securityContext.appArmorProfile");
+    struct bytes annotation = find_apparmor_annotation(spec, tree_text(container, "name"));
+    bool is_annotated = own == NULL && annotation.size > 0;
+    struct bytes type = is_annotated ? annotation : tree_text(field, "type");
+    struct bytes name = tree_text(field, "localhostProfile");
+
+    if (type.size == 0) {
+        return ERR_OK;
+    }
+    if (text_is(type, is_annotated ? "unconfined" : "Unconfined")) {
+        security->apparmor = RUNTIME_APPARMOR_UNCONFINED;
+        return ERR_OK;
+    }
+    if (text_is(type, is_annotated ? "runtime/default" : "RuntimeDefault")) {
+        security->apparmor = RUNTIME_APPARMOR_DEFAULT;
+        return ERR_OK;
+    }
+    if (is_annotated) {
+        size_t skipped = text_begins(type, prefix) ? strlen(prefix) : type.size;
+
+        name = bytes_of(type.base + skipped, type.size - skipped);
+    }
+    if (name.size == 0) {
+        return error_set(error, ERR_INVALID,
+            "invalid AppArmor profile \"%.*s\": it names no profile", TEXT_OF(type));
+    }
+    security->apparmor = RUNTIME_APPARMOR_LOCALHOST;
+    security->apparmor_profile = container_config_text(arena, name);
+    return security->apparmor_profile != NULL ? ERR_OK
+                                              : error_set(error, ERR_NO_MEMORY, "out of memory");
 }
 
 /* Who asks for more safety than we can give does not get less without a word. */
@@ -166,16 +204,10 @@ static enum err refuse_profiles(
 {
     const struct doc *pod = tree_at(spec->pod, "spec.securityContext");
     const struct doc *own = tree_at(container, "securityContext");
-    struct bytes armor = read_profile(own, pod, "appArmorProfile");
 
     if (tree_is_word(read_profile(own, pod, "seccompProfile"), "Localhost")) {
         return error_set(
             error, ERR_UNSUPPORTED, "this node has no seccomp profiles of type Localhost");
-    }
-    if (armor.size > 0 ? !tree_is_word(armor, "Unconfined")
-                       : has_armor_annotation(spec, tree_text(container, "name"))) {
-        return error_set(error, ERR_UNSUPPORTED,
-            "Cannot enforce AppArmor: AppArmor is not supported by this node");
     }
     return ERR_OK;
 }
@@ -255,7 +287,8 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     if (err == ERR_OK) {
         err = read_security(spec, container, arena, &out->security);
     }
-    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
+    return err == ERR_OK ? read_apparmor(spec, container, arena, &out->security, error)
+                         : error_set(error, err, "%s", err_text(err));
 }
 
 /* Whether the pod sets that sysctl itself; its name may have slashes, too. */

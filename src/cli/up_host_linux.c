@@ -14,6 +14,7 @@
 
 #include "agent/network/forward_rules_linux.h"
 #include "agent/network/nftables_linux.h"
+#include "agent/runtime/cgroup_root_linux.h"
 #include "agent/volumes/csi_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
@@ -199,13 +200,29 @@ static enum err open_route(struct rtnetlink *host, const struct rtnetlink_route 
     return err;
 }
 
+/* In a container, its processes must leave the root cgroup before pods can have limits. Nodes
+ * cannot move them, because each has a PID namespace of its own. */
+static enum err enable_controllers(struct error *error)
+{
+    enum err err;
+
+    if (!cgroup_root_is_v2(CGROUP_ROOT)) {
+        return ERR_OK;
+    }
+    err = cgroup_root_check(CGROUP_ROOT, CGROUP_ROOT_CONTROLLERS, error);
+    return err == ERR_OK ? cgroup_root_enable(CGROUP_ROOT, CGROUP_ROOT_CONTROLLERS, error) : err;
+}
+
 enum err up_host_open(const struct up_record *record, bool *out_is_routed, struct error *error)
 {
     AUTO(rtnetlink_close) struct rtnetlink host = {0};
     struct rtnetlink_route route = {.network = ip_of_v4(PODS), .prefix = PODS_PREFIX};
     struct error ignored = {0};
-    enum err err = rtnetlink_open(&host, error);
+    enum err err = enable_controllers(error);
 
+    if (err == ERR_OK) {
+        err = rtnetlink_open(&host, error);
+    }
     if (err == ERR_OK) {
         err = open_bridge(&host, record, &route.link, error);
     }

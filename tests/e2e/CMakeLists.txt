@@ -37,6 +37,8 @@ foreach(name past up volumes csi mounts pods streams debug mistakes lost_node cu
         autoscaling)
     e2e_test(${name} ${name})
 endforeach()
+# A node that has crun instead of runc.
+e2e_test(crun crun)
 # A cluster to try things in, made of another one.
 e2e_test(fork fork)
 # The page of `reckon browse`, in a browser.

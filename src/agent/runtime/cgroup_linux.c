@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
+#include "agent/runtime/cgroup_root_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -24,6 +25,8 @@ enum {
     KILL_TIMEOUT_MS = 10000,
     KILL_PAUSE_MS = 5,
     DEPTH_MAX = 8,
+    SHARES_PER_CPU = 1024,
+    SHARES_MAX = 262144,
 };
 
 /* Those that we need. */
@@ -102,25 +105,38 @@ static const struct mount *find_mount(const struct cgroup *cgroup, const char *c
     return NULL;
 }
 
-enum err cgroup_create(const char *parent, struct cgroup **out_cgroup, struct error *error)
+/* With version 2, whatever else is mounted below the root is not ours. */
+static enum err find_mounts(struct cgroup *cgroup, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
-    struct cgroup *cgroup = calloc(1, sizeof *cgroup);
     struct bytes rest;
     struct bytes line;
     enum err err;
 
-    if (cgroup == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "cgroups: out of memory");
+    if (cgroup->is_v2) {
+        cgroup->mounts[cgroup->mounts_count++] = (struct mount){.path = CGROUP_ROOT, .is_v2 = true};
+        return cgroup_root_check(CGROUP_ROOT, CGROUP_ROOT_CONTROLLERS, error);
     }
-    (void)snprintf(cgroup->parent, sizeof cgroup->parent, "%s", parent);
     buffer_init(&text, TEXT_MAX);
     err = folder_read("/proc/self/mountinfo", &text, error);
     rest = buffer_bytes(&text);
     while (err == ERR_OK && text_next(&rest, '\n', &line)) {
         read_mount(cgroup, line);
     }
-    cgroup->is_v2 = cgroup->mounts_count == 1 && cgroup->mounts[0].is_v2;
+    return err;
+}
+
+enum err cgroup_create(const char *parent, struct cgroup **out_cgroup, struct error *error)
+{
+    struct cgroup *cgroup = calloc(1, sizeof *cgroup);
+    enum err err;
+
+    if (cgroup == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "cgroups: out of memory");
+    }
+    (void)snprintf(cgroup->parent, sizeof cgroup->parent, "%s", parent);
+    cgroup->is_v2 = cgroup_root_is_v2(CGROUP_ROOT);
+    err = find_mounts(cgroup, error);
     for (size_t i = 0; i < sizeof CONTROLLERS / sizeof *CONTROLLERS && err == ERR_OK; i++) {
         if (find_mount(cgroup, CONTROLLERS[i]) == NULL) {
             err = error_set(error, ERR_UNSUPPORTED,
@@ -159,8 +175,10 @@ bool cgroup_has_swap_limit(const struct cgroup *cgroup)
     const struct mount *mount = find_mount(cgroup, "memory");
     char path[FOLDER_PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s/memory.memsw.limit_in_bytes", mount->path);
-    return cgroup->is_v2 || folder_has(path);
+    /* The files exist only with swap accounting, and that of version 2 not in the root. */
+    (void)snprintf(path, sizeof path, "%s/%s/%s", mount->path, cgroup->is_v2 ? cgroup->parent : "",
+        cgroup->is_v2 ? "memory.swap.max" : "memory.memsw.limit_in_bytes");
+    return folder_has(path);
 }
 
 void cgroup_path(const struct cgroup *cgroup, const char *pod_uid, const char *container,
@@ -196,7 +214,6 @@ static enum err write_value(const struct mount *mount, const char *path, const c
 /* Have the controllers of version 2 in the groups below `path`. */
 static enum err delegate(const struct mount *mount, const char *path, struct error *error)
 {
-    static const char controllers[] = "+cpu +memory +pids";
     char whole[FOLDER_PATH_MAX];
     enum err err = folder_path(whole, error, "%s%s/cgroup.subtree_control", mount->path, path);
     AUTO(folder_close) int fd = -1;
@@ -205,7 +222,7 @@ static enum err delegate(const struct mount *mount, const char *path, struct err
         return err;
     }
     fd = open(whole, O_WRONLY | O_CLOEXEC);
-    return fd >= 0 && folder_write_all(fd, bytes_of_string(controllers)) == ERR_OK
+    return fd >= 0 && folder_write_all(fd, bytes_of_string(CGROUP_ROOT_CONTROLLERS)) == ERR_OK
                ? ERR_OK
                : folder_fail(error, "write", whole);
 }
@@ -239,19 +256,26 @@ static enum err make_group(
     }
 }
 
+/* From [2, 262144] to [1, 10000], as Kubernetes does. */
+static long long weight_of(uint64_t shares)
+{
+    return (long long)(1 + (shares - 2) * 9999 / (SHARES_MAX - 2));
+}
+
 static enum err limit_v2(struct cgroup *cgroup, const char *path,
     const struct runtime_sandbox *sandbox, struct error *error)
 {
     const struct mount *mount = find_mount(cgroup, "");
-    enum err err = delegate(mount, "", error);
+    enum err err = cgroup_root_enable(mount->path, CGROUP_ROOT_CONTROLLERS, error);
 
     if (err == ERR_OK) {
         err = make_group(mount, path, true, error);
     }
     if (err == ERR_OK && sandbox->cpu_shares >= 2) {
-        /* From [2, 262144] to [1, 10000], as Kubernetes does. */
-        err = write_value(mount, path, "cpu.weight",
-            (long long)(1 + (sandbox->cpu_shares - 2) * 9999 / 262142), error);
+        err = write_value(mount, path, "cpu.weight", weight_of(sandbox->cpu_shares), error);
+    }
+    if (err == ERR_OK && cgroup_has_swap_limit(cgroup)) { /* The kubelet's NoSwap. */
+        err = write_value(mount, path, "memory.swap.max", 0, error);
     }
     if (err == ERR_OK && sandbox->cpu_quota_us > 0) {
         err = write_value(mount, path, "cpu.max", sandbox->cpu_quota_us, error);
@@ -292,14 +316,30 @@ static enum err limit_v1(struct cgroup *cgroup, const char *path,
     return err;
 }
 
+/* Against the system's services, all pods together weigh as much as the node has CPUs. */
+static enum err weigh_parent(struct cgroup *cgroup, struct error *error)
+{
+    const struct mount *mount = find_mount(cgroup, "cpu");
+    long cpus = sysconf(_SC_NPROCESSORS_ONLN);
+    uint64_t shares = (uint64_t)(cpus < 1 ? 1 : cpus) * SHARES_PER_CPU;
+    char path[CGROUP_PATH_MAX];
+
+    shares = shares < SHARES_MAX ? shares : SHARES_MAX;
+    (void)snprintf(path, sizeof path, "/%s", cgroup->parent);
+    return cgroup->is_v2 ? write_value(mount, path, "cpu.weight", weight_of(shares), error)
+                         : write_value(mount, path, "cpu.shares", (long long)shares, error);
+}
+
 enum err cgroup_make_pod(
     struct cgroup *cgroup, const struct runtime_sandbox *sandbox, struct error *error)
 {
     char path[CGROUP_PATH_MAX];
+    enum err err;
 
     cgroup_path(cgroup, sandbox->pod_uid, NULL, path);
-    return cgroup->is_v2 ? limit_v2(cgroup, path, sandbox, error)
-                         : limit_v1(cgroup, path, sandbox, error);
+    err = cgroup->is_v2 ? limit_v2(cgroup, path, sandbox, error)
+                        : limit_v1(cgroup, path, sandbox, error);
+    return err == ERR_OK ? weigh_parent(cgroup, error) : err;
 }
 
 /* -- A process of our own ---------------------------------------------------------------------- */

@@ -262,9 +262,14 @@ enum err conmon_start(const struct conmon_container *container, int pid, struct 
     const char *const args[] = {
         container->runc, "--root", container->root, "start", container->id, NULL};
     char path[FOLDER_PATH_MAX];
+    char state[FOLDER_PATH_MAX];
     enum err err = folder_path(path, error, "%s/%s/exec.fifo", container->root, container->id);
 
-    if (err != ERR_OK || read_start_pipe(path, pid)) {
+    if (err == ERR_OK) {
+        err = folder_path(state, error, "%s/%s/state.json", container->root, container->id);
+    }
+    /* crun has a pipe of the same name that works in the other direction, and no state.json. */
+    if (err != ERR_OK || (folder_has(state) && read_start_pipe(path, pid))) {
         return err;
     }
     if (conmon_start_ticks(pid) == 0) {

@@ -17,6 +17,7 @@
 #include "agent/runtime/log_link_linux.h"
 #include "agent/runtime/namespaces_linux.h"
 #include "agent/runtime/used_images_linux.h"
+#include "agent/runtime/watch_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -159,6 +160,22 @@ static void begin_log_links(struct engine *engine, const char *dir, const char *
     }
 }
 
+/* Pods can run without these settings, so a failure is only logged. */
+static void prepare_kernel(struct engine *engine)
+{
+    struct error error;
+
+    engine->apparmor =
+        (struct apparmor){.sys = "/sys", .parser = "apparmor_parser", .dir = engine->dir};
+    if (apparmor_load_default(&engine->apparmor, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "AppArmor: %s", error.text);
+    }
+    if (cgroup_is_v2(engine->cgroup) && watch_raise_limit(WATCH_INSTANCES_PATH, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "cannot raise fs.inotify.max_user_instances to %d: %s",
+            WATCH_INSTANCES_MIN, error.text);
+    }
+}
+
 static enum err set_up(
     struct engine *engine, const struct engine_options *options, struct error *error)
 {
@@ -197,6 +214,9 @@ static enum err set_up(
     }
     if (err == ERR_OK) {
         err = cgroup_create(options->cgroup_parent, &engine->cgroup, error);
+    }
+    if (err == ERR_OK) {
+        prepare_kernel(engine);
     }
     return err == ERR_OK ? image_store_create(images, &engine->store, error) : err;
 }

@@ -237,6 +237,10 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
     if (err == ERR_OK) {
         err = read_machine(&container->security, &machine, &config, error);
     }
+    if (err == ERR_OK) {
+        err = apparmor_choose(
+            &engine->apparmor, &container->security, &config.apparmor_profile, error);
+    }
     if (err == ERR_OK && container->message_path != NULL) {
         err = engine_container_path(engine, id, NULL, path, error);
         err = err == ERR_OK ? last_words_make(path, paths->message, error) : err;

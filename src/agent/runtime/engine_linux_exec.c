@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -20,6 +20,7 @@
 enum {
     ARGS_MAX = 1024,
     READY_TIMEOUT_MS = 60000,
+    READY_POLL_MS = 2,
     LOG_MAX = 64 << 10,
     TERMINAL_PATH_MAX = 64,
     MESSAGE_SHOWN_MAX = 400,
@@ -29,7 +30,6 @@ enum {
 struct launch {
     struct engine_exec *out;
     int ends[3];                      /* What the program gets; -1: nothing. */
-    int watch;                        /* Of the folder where the pid file appears. */
     char terminal[TERMINAL_PATH_MAX]; /* "" without one. */
     char log[FOLDER_PATH_MAX];
     char pid_file[FOLDER_PATH_MAX];
@@ -41,7 +41,6 @@ static void launch_deinit(struct launch *launch)
     for (int i = 0; i < 3; i++) {
         folder_close(&launch->ends[i]);
     }
-    folder_close(&launch->watch);
 }
 
 /* -- Preparation ------------------------------------------------------------------------------- */
@@ -91,12 +90,6 @@ static enum err prepare(
     }
     if (err == ERR_OK) {
         err = folder_path(launch->pid_file, launch->error, "%s/pid", out->dir);
-    }
-    if (err == ERR_OK) {
-        launch->watch = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-        if (launch->watch < 0 || inotify_add_watch(launch->watch, out->dir, IN_MOVED_TO) < 0) {
-            err = folder_fail(launch->error, "watch", out->dir);
-        }
     }
     if (err == ERR_OK && exec->has_tty) {
         return open_terminal(launch);
@@ -182,32 +175,25 @@ static enum err refuse(struct launch *launch)
     return error_set(launch->error, ERR_IO, "OCI runtime exec failed: %.*s", TEXT_OF(message));
 }
 
+/* Poll for the pid file: inotify instances are scarce on a full node, and crun fills the file only
+ * after it has created it. The interval grows with the wait. */
 static enum err await_ready(struct launch *launch)
 {
-    struct pollfd ready[] = {
-        {.fd = launch->watch, .events = POLLIN}, {.fd = launch->out->process, .events = POLLIN}};
-    uint64_t until = command_now_ms() + READY_TIMEOUT_MS;
+    struct pollfd ended = {.fd = launch->out->process, .events = POLLIN};
+    uint64_t begin = command_now_ms();
 
-    for (;;) {
-        uint64_t now = command_now_ms();
-        int count = poll(ready, 2, now < until ? (int)(until - now) : 0);
+    for (uint64_t waited = 0; waited < READY_TIMEOUT_MS; waited = command_now_ms() - begin) {
+        bool has_ended = poll(&ended, 1, READY_POLL_MS + (int)(waited / 32)) > 0;
+        struct stat about;
 
-        if (count == 0) {
-            return error_set(
-                launch->error, ERR_TIMEOUT, "the OCI runtime did not start the command");
-        }
-        if (folder_has(launch->pid_file)) {
+        if (stat(launch->pid_file, &about) == 0 && about.st_size > 0) {
             return ERR_OK;
         }
-        if ((ready[1].revents & POLLIN) != 0) {
+        if (has_ended) {
             return refuse(launch);
         }
-        if ((ready[0].revents & POLLIN) != 0) {
-            char drain[4096];
-
-            (void)!read(launch->watch, drain, sizeof drain); /* What it says is looked at above. */
-        }
     }
+    return error_set(launch->error, ERR_TIMEOUT, "the OCI runtime did not start the command");
 }
 
 /* Note which process the command is. */
@@ -248,7 +234,7 @@ enum err engine_exec_start(struct engine *engine, const struct runtime_exec *exe
     struct engine_exec *out_exec, struct error *error)
 {
     AUTO(launch_deinit)
-    struct launch launch = {.ends = {-1, -1, -1}, .watch = -1, .error = error};
+    struct launch launch = {.ends = {-1, -1, -1}, .error = error};
     struct engine_exec made = {.io = {-1, -1, -1, -1}, .process = -1};
     AUTO(arena_deinit) struct arena arena = {0};
     struct runtime_record record;

@@ -7,6 +7,7 @@
 #ifndef AGENT_RUNTIME_ENGINE_LINUX_IMPL_H
 #define AGENT_RUNTIME_ENGINE_LINUX_IMPL_H
 
+#include "agent/runtime/apparmor_linux.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "agent/runtime/conmon_linux.h"
 #include "agent/runtime/engine_linux.h"
@@ -19,6 +20,7 @@ struct engine {
     struct env *env;
     struct image_store *store;
     struct cgroup *cgroup;
+    struct apparmor apparmor;
     const char *const *plain_http;
     const char *handlers;    /* As of engine_options. */
     const char *log_links;   /* The same. */

@@ -181,8 +181,12 @@ static struct doc write_user(struct writer *writer)
 
     put(writer, &doc, "uid", doc_int(user->uid));
     put(writer, &doc, "gid", doc_int(user->gid));
+    /* Without this entry, a setgid program would drop the primary group (CVE-2023-25173). */
+    push(writer, &groups, doc_int(user->gid));
     for (size_t i = 0; i < user->groups_count; i++) {
-        push(writer, &groups, doc_int(user->groups[i]));
+        if (user->groups[i] != user->gid) {
+            push(writer, &groups, doc_int(user->groups[i]));
+        }
     }
     put(writer, &doc, "additionalGids", groups);
     return doc;
@@ -272,6 +276,9 @@ static struct doc write_process(struct writer *writer)
                     ? writer->config->oom_score_min
                     : container->oom_score_adj));
     put(writer, &process, "noNewPrivileges", doc_bool(container->security.no_new_privileges));
+    if (writer->config->apparmor_profile != NULL) {
+        put(writer, &process, "apparmorProfile", doc_text(writer->config->apparmor_profile));
+    }
     return process;
 }
 

@@ -43,10 +43,11 @@ struct oci_config {
     const char *resolv_conf;
     const char *hostname;
     const char *node_name; /* Of the machine, whose name a pod in its network has; NULL: unknown. */
-    const char *architecture; /* Of the machine: "amd64". */
-    const char *kernel;       /* Of the machine: its release. */
-    struct bytes seccomp;     /* The system's list of allowed calls, for who has_seccomp. */
-    const char *message;      /* File for what the container says last; NULL: none. */
+    const char *architecture;     /* Of the machine: "amd64". */
+    const char *kernel;           /* Of the machine: its release. */
+    struct bytes seccomp;         /* The system's list of allowed calls, for who has_seccomp. */
+    const char *message;          /* File for what the container says last; NULL: none. */
+    const char *apparmor_profile; /* Loaded in the kernel; NULL: unconfined. */
     bool is_cgroup_v2;
     int oom_score_min;       /* Of what this machine lets us set. */
     bool has_swap_limit;     /* Memory and swap can be limited together. */

@@ -102,6 +102,13 @@ struct runtime_security {
     bool has_seccomp;                    /* With the runtime's own profile. */
     const char *const *add_capabilities; /* "NET_ADMIN", "ALL"; NULL-ended; NULL for none. */
     const char *const *drop_capabilities;
+    enum {
+        RUNTIME_APPARMOR_UNSET, /* The default profile, if the node has AppArmor. */
+        RUNTIME_APPARMOR_DEFAULT,
+        RUNTIME_APPARMOR_LOCALHOST,
+        RUNTIME_APPARMOR_UNCONFINED,
+    } apparmor;
+    const char *apparmor_profile; /* The name of a LOCALHOST profile; NULL otherwise. */
 };
 
 struct runtime_container {

@@ -162,7 +162,7 @@ enum err runtime_copy_container(struct arena *arena, const struct runtime_contai
 {
     struct runtime_container copy = *container;
     const char **texts[] = {&copy.pod_uid, &copy.name, &copy.image_id, &copy.dir, &copy.log_path,
-        &copy.target_id, &copy.message_path, &copy.stop_signal};
+        &copy.target_id, &copy.message_path, &copy.stop_signal, &copy.security.apparmor_profile};
     const char *const **lists[] = {&copy.command, &copy.args, &copy.env};
     enum err err = copy_each(arena, texts, sizeof texts / sizeof *texts);
 

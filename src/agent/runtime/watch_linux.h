@@ -13,6 +13,8 @@
 
 #define WATCH_NAMES_MAX 64
 #define WATCH_PROCESSES_MAX 512
+#define WATCH_INSTANCES_PATH "/proc/sys/fs/inotify/max_user_instances"
+#define WATCH_INSTANCES_MIN 8192
 
 struct watch;
 
@@ -23,7 +25,12 @@ struct watch_outcome {
     bool has_ended[WATCH_PROCESSES_MAX];
 };
 
-/* Names of files that are moved into `dir` from now on. */
+/* Raise the limit in the file `path`, WATCH_INSTANCES_PATH, to WATCH_INSTANCES_MIN if it is lower.
+ * With cgroup v2 every conmon holds an inotify instance, and the kernel's default is 128. */
+MUST_USE enum err watch_raise_limit(const char *path, struct error *error);
+
+/* Names of files that are moved into `dir` from now on. If no inotify instance is left, waits
+ * report `has_missed` every second instead. */
 MUST_USE enum err watch_create(const char *dir, struct watch **out_watch, struct error *error);
 
 /* Leaves NULL; accepts NULL inside. */

@@ -101,11 +101,6 @@ static void safety_that_a_node_cannot_give_is_refused(void **cmocka_state)
         {"\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seccompProfile\":{"
          "\"type\":\"Localhost\",\"localhostProfile\":\"a.json\"}}}]",
             "this node has no seccomp profiles of type Localhost"},
-        {"\"securityContext\":{\"appArmorProfile\":{\"type\":\"RuntimeDefault\"}},"
-         "\"containers\":[{\"name\":\"c\"}]",
-            "Cannot enforce AppArmor: AppArmor is not supported by this node"},
-        {"\"containers\":[{\"name\":\"old\"}]",
-            "Cannot enforce AppArmor: AppArmor is not supported by this node"},
         {"\"hostUsers\":false,\"containers\":[{\"name\":\"c\"}]",
             "hostUsers: user namespaces are not supported by this node"},
     };
@@ -250,9 +245,50 @@ static void users_may_listen_on_any_port_and_ping_in_a_pods_own_network(void **c
         (const char *const[]){"net.ipv4.ping_group_range=1 0", port, NULL});
 }
 
+#define APPARMOR(profile) "\"securityContext\":{\"appArmorProfile\":{" profile "}}"
+
+static void apparmor_comes_from_the_container_then_its_annotation_then_the_pod(void **cmocka_state)
+{
+    static const struct {
+        const char *spec;
+        int kind;
+        const char *profile;
+    } cases[] = {
+        {"\"containers\":[{\"name\":\"c\"}]", RUNTIME_APPARMOR_UNSET, NULL},
+        {APPARMOR("\"type\":\"RuntimeDefault\"") ",\"containers\":[{\"name\":\"c\"}]",
+            RUNTIME_APPARMOR_DEFAULT, NULL},
+        {APPARMOR("\"type\":\"RuntimeDefault\"") ",\"containers\":[{\"name\":\"old\"}]",
+            RUNTIME_APPARMOR_LOCALHOST, "x"},
+        {"\"containers\":[{\"name\":\"old\"," APPARMOR("\"type\":\"Unconfined\"") "}]",
+            RUNTIME_APPARMOR_UNCONFINED, NULL},
+        {"\"containers\":[{\"name\":\"c\"," APPARMOR(
+             "\"type\":\"Localhost\",\"localhostProfile\":\"y\"") "}]",
+            RUNTIME_APPARMOR_LOCALHOST, "y"},
+    };
+    const char *const env[] = {NULL};
+    struct runtime_container container;
+    struct error error;
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        begin(cases[i].spec);
+        assert_int_equal(
+            container_config_fill(&spec, 0, env, 0, &arena, &container, &error), ERR_OK);
+        assert_int_equal(container.security.apparmor, cases[i].kind);
+        if (cases[i].profile != NULL) {
+            assert_string_equal(container.security.apparmor_profile, cases[i].profile);
+        }
+        arena_deinit(&arena);
+    }
+    assert_int_equal(fill(APPARMOR("\"type\":\"Localhost\"") ",\"containers\":[{\"name\":\"c\"}]",
+                         &container, &error),
+        ERR_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(apparmor_comes_from_the_container_then_its_annotation_then_the_pod),
         cmocka_unit_test(a_container_gets_what_its_spec_says),
         cmocka_unit_test(a_container_that_says_nothing_is_the_images),
         cmocka_unit_test(safety_that_a_node_cannot_give_is_refused),

@@ -120,7 +120,7 @@ static const struct use {
         "allowPrivilegeEscalation procMount seccompProfile appArmorProfile"},
     {"v1.Capabilities", "agent/container_config.c", "add drop"},
     {"v1.SeccompProfile", "agent/container_config.c", "type"},
-    {"v1.AppArmorProfile", "agent/container_config.c", "type"},
+    {"v1.AppArmorProfile", "agent/container_config.c", "type localhostProfile"},
     {"v1.EphemeralContainer", "agent/pod_spec.c",
         "name image imagePullPolicy restartPolicy restartPolicyRules lifecycle livenessProbe "
         "readinessProbe startupProbe"},
@@ -188,7 +188,6 @@ static const struct moot {
     {"v1.EphemeralContainer", "resizePolicy", "the same"},
     {"v1.PodSecurityContext", "seLinuxChangePolicy", "labels are refused"},
     {"v1.SeccompProfile", "localhostProfile", "profiles of type Localhost are refused"},
-    {"v1.AppArmorProfile", "localhostProfile", "the same"},
     {"v1.ObjectFieldSelector", "apiVersion", "there is one version"},
     {"v1.PodSchedulingGate", "name", "any gate keeps the pod waiting"},
 };

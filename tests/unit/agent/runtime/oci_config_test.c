@@ -325,6 +325,27 @@ static void the_security_context_chooses_the_user(void **cmocka_state)
     assert_int_equal(find_user(scene, &user), ERR_FORBIDDEN);
 }
 
+static void the_primary_group_is_also_a_supplementary_group(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+
+    scene->user = (struct image_user){.gid = 3000, .groups = {7, 3000}, .groups_count = 2};
+    assert_int_equal(write_config(scene), ERR_OK);
+    assert_int_equal(doc_lookup(&scene->doc, "process.user.additionalGids")->count, 2);
+    assert_int_equal(doc_lookup(&scene->doc, "process.user.additionalGids.0")->integer, 3000);
+}
+
+static void the_apparmor_profile_is_passed_on(void **cmocka_state)
+{
+    struct scene *scene = *cmocka_state;
+
+    assert_int_equal(write_config(scene), ERR_OK);
+    assert_null(doc_lookup(&scene->doc, "process.apparmorProfile"));
+    scene->config.apparmor_profile = "strict";
+    assert_int_equal(write_config(scene), ERR_OK);
+    assert_true(is_at(scene, "process.apparmorProfile", "strict"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_scene, close_scene)
 
 static void a_device_is_allowed_as_it_was_given(void **cmocka_state)
@@ -355,6 +376,8 @@ static void a_device_is_allowed_as_it_was_given(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(the_primary_group_is_also_a_supplementary_group),
+        TEST(the_apparmor_profile_is_passed_on),
         TEST(commands_and_arguments_go_together),
         TEST(words_that_are_no_text_are_mended),
         TEST(the_containers_variables_win),

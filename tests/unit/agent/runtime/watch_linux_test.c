@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/inotify.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -13,8 +15,18 @@
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "agent/runtime/watch_linux.h"
+#include "base/auto.h"
+#include "base/text.h"
 
 static char dir[64];
+static bool is_inotify_exhausted;
+
+/* Replaces libc's: the real limit is shared with all processes of the user. */
+int inotify_init1(int flags)
+{
+    errno = EMFILE;
+    return is_inotify_exhausted ? -1 : (int)syscall(SYS_inotify_init1, flags);
+}
 
 static void put(const char *name)
 {
@@ -90,9 +102,50 @@ static int remove_dir(void **cmocka_state)
     return folder_remove(dir, &error) != ERR_OK;
 }
 
+static void without_inotify_the_caller_is_told_to_scan(void **cmocka_state)
+{
+    static struct watch_outcome outcome;
+    struct watch *watch;
+    struct error error = {0};
+    (void)cmocka_state;
+
+    is_inotify_exhausted = true;
+    assert_int_equal(watch_create(dir, &watch, &error), ERR_OK);
+    is_inotify_exhausted = false;
+    for (int i = 0; i < 2; i++) {
+        watch_wait(watch, NULL, 0, &outcome);
+        assert_true(outcome.has_missed);
+    }
+    watch_destroy(&watch);
+}
+
+static void the_inotify_limit_is_raised_and_never_lowered(void **cmocka_state)
+{
+    static const char *const cases[][2] = {{"128\n", "8192\n"}, {"65536\n", "65536\n"}};
+    char path[FOLDER_PATH_MAX];
+    struct error error = {0};
+    (void)cmocka_state;
+
+    assert_int_equal(folder_path(path, &error, "%s/limit", dir), ERR_OK);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        AUTO(buffer_deinit) struct buffer text = {0};
+
+        buffer_init(&text, 1 << 16);
+        assert_int_equal(
+            folder_write(path, bytes_of_string(cases[i][0]), 0600, false, &error), ERR_OK);
+        assert_int_equal(watch_raise_limit(path, &error), ERR_OK);
+        assert_int_equal(folder_read(path, &text, &error), ERR_OK);
+        assert_true(text_is(buffer_bytes(&text), cases[i][1]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            without_inotify_the_caller_is_told_to_scan, make_dir, remove_dir),
+        cmocka_unit_test_setup_teardown(
+            the_inotify_limit_is_raised_and_never_lowered, make_dir, remove_dir),
         cmocka_unit_test_setup_teardown(files_processes_and_wakes_are_seen, make_dir, remove_dir),
         cmocka_unit_test_setup_teardown(more_files_than_fit_come_in_turns, make_dir, remove_dir),
     };

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/runtime/apparmor_linux.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/images/folder_linux.h"
+#include "agent/runtime/command_linux.h"
+#include "base/auto.h"
+#include "base/text.h"
+
+#define ABI_PATH "/etc/apparmor.d/abi/3.0"
+#define PROFILES_PATH "kernel/security/apparmor/profiles" /* Below /sys. */
+
+enum { FILE_MAX = 16 << 20, PARSER_TIMEOUT_MS = 60000 };
+
+/* Everything is allowed except: mounting; signalling and tracing processes outside containers;
+ * writing to /proc, apart from the directories of processes and the shm* sysctls; writing to /sys,
+ * apart from cgroups; and reading kernel memory, firmware tables and power counters. */
+static const char DEFAULT_RULES[] =
+    "profile " APPARMOR_DEFAULT_PROFILE " flags=(attach_disconnected,mediate_deleted) {\n"
+    "  capability,\n"
+    "  file,\n"
+    "  network,\n"
+    "  unix,\n"
+    "  umount,\n"
+    "  deny mount,\n"
+    "  signal (receive),\n"
+    "  signal (send) peer=" APPARMOR_DEFAULT_PROFILE ",\n"
+    "  ptrace (readby, tracedby),\n"
+    "  ptrace (read, trace) peer=" APPARMOR_DEFAULT_PROFILE ",\n"
+    "  deny /proc/* w,\n"
+    "  deny /proc/{[^0-9s]*,s[^y]*,sysvipc}/** w,\n"
+    "  deny /proc/sys/[^k]** w,\n"
+    "  deny /proc/sys/kernel/{[^s],s[^h],sh[^m]}** w,\n"
+    "  deny /proc/{kcore,kmem,mem,sysrq-trigger} rwklx,\n"
+    "  deny /sys/{[^f],f[^s],fs/[^c],fs/c[^g]}** wklx,\n"
+    "  deny /sys/{firmware,kernel/security,devices/virtual/powercap}/** rwklx,\n"
+    "}\n";
+
+static enum err read_sys(
+    const struct apparmor *apparmor, const char *name, struct buffer *out, struct error *error)
+{
+    char path[FOLDER_PATH_MAX];
+    enum err err = folder_path(path, error, "%s/%s", apparmor->sys, name);
+
+    buffer_init(out, FILE_MAX);
+    return err == ERR_OK ? folder_read(path, out, error) : err;
+}
+
+/* In a container the module may be enabled while securityfs, which loads profiles, is absent. */
+static bool is_in_kernel(const struct apparmor *apparmor)
+{
+    AUTO(buffer_deinit) struct buffer enabled = {0};
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    return read_sys(apparmor, "module/apparmor/parameters/enabled", &enabled, &ignored) == ERR_OK &&
+           text_begins(buffer_bytes(&enabled), "Y") &&
+           folder_path(path, &ignored, "%s/" PROFILES_PATH, apparmor->sys) == ERR_OK &&
+           folder_has(path);
+}
+
+static bool find_parser(const struct apparmor *apparmor, char out_path[FOLDER_PATH_MAX])
+{
+    if (apparmor->parser[0] != '/') {
+        return command_find(apparmor->parser, out_path, FOLDER_PATH_MAX);
+    }
+    (void)snprintf(out_path, FOLDER_PATH_MAX, "%s", apparmor->parser);
+    return folder_has(out_path);
+}
+
+/* The kernel lists one profile per line: "NAME (MODE)". ERR_NOT_FOUND. */
+static enum err find_loaded(const struct apparmor *apparmor, const char *name, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer profiles = {0};
+    enum err err = read_sys(apparmor, PROFILES_PATH, &profiles, error);
+    struct bytes rest = buffer_bytes(&profiles);
+    struct bytes line;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    while (text_next(&rest, '\n', &line)) {
+        const uint8_t *end = line.size == 0 ? NULL : memrchr(line.base, ' ', line.size);
+
+        if (end != NULL && text_is(bytes_of(line.base, (size_t)(end - line.base)), name)) {
+            return ERR_OK;
+        }
+    }
+    return error_set(
+        error, ERR_NOT_FOUND, "the AppArmor profile \"%.200s\" is not loaded on this node", name);
+}
+
+enum err apparmor_load_default(const struct apparmor *apparmor, struct error *error)
+{
+    char parser[FOLDER_PATH_MAX];
+    char path[FOLDER_PATH_MAX];
+    char text[sizeof DEFAULT_RULES + 64];
+    const char *const args[] = {parser, "--replace", "--skip-cache", path, NULL};
+    enum err err;
+
+    if (!is_in_kernel(apparmor)) {
+        return ERR_OK;
+    }
+    if (!find_parser(apparmor, parser)) {
+        return error_set(error, ERR_UNSUPPORTED,
+            "apparmor_parser is not installed (Debian: apt install apparmor)");
+    }
+    /* A fixed ABI keeps newer parsers from denying classes of access that the rules do not name. */
+    (void)snprintf(text, sizeof text, "%s%s", folder_has(ABI_PATH) ? "abi \"" ABI_PATH "\",\n" : "",
+        DEFAULT_RULES);
+    err = folder_path(path, error, "%s/" APPARMOR_DEFAULT_PROFILE ".apparmor", apparmor->dir);
+    if (err == ERR_OK) {
+        err = folder_write(path, bytes_of_string(text), 0644, false, error);
+    }
+    if (err == ERR_OK) {
+        err = command_run(args, PARSER_TIMEOUT_MS, error);
+    }
+    if (err != ERR_OK) {
+        error_prefix(error, "cannot load the AppArmor profile " APPARMOR_DEFAULT_PROFILE);
+    }
+    return err;
+}
+
+/* An administrator may have unloaded it since the agent started. */
+static enum err ensure_default(const struct apparmor *apparmor, struct error *error)
+{
+    struct error ignored;
+
+    return find_loaded(apparmor, APPARMOR_DEFAULT_PROFILE, &ignored) == ERR_OK
+               ? ERR_OK
+               : apparmor_load_default(apparmor, error);
+}
+
+enum err apparmor_choose(const struct apparmor *apparmor, const struct runtime_security *security,
+    const char **out_profile, struct error *error)
+{
+    char parser[FOLDER_PATH_MAX];
+    const char *profile = NULL;
+    bool is_enabled = is_in_kernel(apparmor);
+    enum err err = ERR_OK;
+
+    if (!is_enabled && (security->apparmor == RUNTIME_APPARMOR_DEFAULT ||
+                           security->apparmor == RUNTIME_APPARMOR_LOCALHOST)) {
+        return error_set(
+            error, ERR_UNSUPPORTED, "Cannot enforce AppArmor: AppArmor is not enabled on the host");
+    }
+    if (security->apparmor == RUNTIME_APPARMOR_LOCALHOST) {
+        profile = security->apparmor_profile;
+        err = find_loaded(apparmor, profile, error);
+    } else if (!security->is_privileged && (security->apparmor == RUNTIME_APPARMOR_DEFAULT ||
+                                               (security->apparmor == RUNTIME_APPARMOR_UNSET &&
+                                                   is_enabled && find_parser(apparmor, parser)))) {
+        profile = APPARMOR_DEFAULT_PROFILE;
+        err = ensure_default(apparmor, error);
+    }
+    if (err == ERR_OK) {
+        *out_profile = profile;
+    }
+    return err;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/runtime/apparmor_linux.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/images/folder_linux.h"
+#include "agent/runtime/command_linux.h"
+
+#define PROFILES "kernel/security/apparmor/profiles"
+#define ENABLED "module/apparmor/parameters/enabled"
+
+static char dir[64];
+static char parser[FOLDER_PATH_MAX];
+static struct error error;
+static const struct apparmor apparmor = {.sys = dir, .parser = parser, .dir = dir};
+
+static void put(const char *name, const char *text)
+{
+    char path[FOLDER_PATH_MAX];
+
+    assert_int_equal(folder_path(path, &error, "%s/%s", dir, name), ERR_OK);
+    *strrchr(path, '/') = '\0';
+    assert_int_equal(folder_make(path, &error), ERR_OK);
+    assert_int_equal(folder_path(path, &error, "%s/%s", dir, name), ERR_OK);
+    assert_int_equal(folder_write(path, bytes_of_string(text), 0700, false, &error), ERR_OK);
+}
+
+/* A directory in place of /sys, and a parser that lists the profile there. */
+static int set_up(void **cmocka_state)
+{
+    (void)cmocka_state;
+    (void)snprintf(dir, sizeof dir, "/tmp/reckon-apparmor-XXXXXX");
+    assert_non_null(mkdtemp(dir));
+    (void)snprintf(parser, sizeof parser, "%s/parser", dir);
+    put(ENABLED, "Y\n");
+    put(PROFILES, "my profile (enforce)\nreckon-default-2 (complain)\n");
+    put("parser", "#!/bin/sh\necho 'reckon-default (enforce)' >> ${0%/*}/" PROFILES "\n");
+    return 0;
+}
+
+static int tear_down(void **cmocka_state)
+{
+    (void)cmocka_state;
+    return folder_remove(dir, &error) != ERR_OK;
+}
+
+/* The profile, "unconfined", or the error's text. */
+static const char *choose(struct runtime_security security)
+{
+    const char *profile;
+
+    if (apparmor_choose(&apparmor, &security, &profile, &error) != ERR_OK) {
+        return error.text;
+    }
+    return profile != NULL ? profile : "unconfined";
+}
+
+#define CHOOSE(kind, ...)                                                                          \
+    choose((struct runtime_security){.apparmor = RUNTIME_APPARMOR_##kind, __VA_ARGS__})
+
+static void containers_get_the_default_profile_unless_they_opt_out(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_string_equal(CHOOSE(UNSET), "reckon-default");
+    put("parser", "#!/bin/sh\nexit 1\n"); /* It is loaded only once. */
+    assert_string_equal(CHOOSE(DEFAULT), "reckon-default");
+    assert_string_equal(CHOOSE(UNCONFINED), "unconfined");
+    assert_string_equal(CHOOSE(UNSET, .is_privileged = true), "unconfined");
+    assert_string_equal(CHOOSE(DEFAULT, .is_privileged = true), "unconfined");
+}
+
+static void a_localhost_profile_must_be_loaded(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_string_equal(
+        CHOOSE(LOCALHOST, .apparmor_profile = "my profile", .is_privileged = true), "my profile");
+    assert_string_equal(CHOOSE(LOCALHOST, .apparmor_profile = "my"),
+        "the AppArmor profile \"my\" is not loaded on this node");
+}
+
+static void a_container_does_not_start_if_its_profile_fails_to_load(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("parser", "#!/bin/sh\necho 'syntax error' >&2; exit 1\n");
+    assert_non_null(strstr(CHOOSE(UNSET), "syntax error"));
+}
+
+static void without_apparmor_only_requested_profiles_are_an_error(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(remove(parser), 0);
+    assert_string_equal(CHOOSE(UNSET), "unconfined");
+    assert_non_null(strstr(CHOOSE(DEFAULT), "apparmor_parser is not installed"));
+    put(ENABLED, "N\n");
+    assert_int_equal(apparmor_load_default(&apparmor, &error), ERR_OK);
+    assert_string_equal(CHOOSE(UNSET), "unconfined");
+    assert_non_null(strstr(CHOOSE(DEFAULT), "not enabled on the host"));
+    assert_non_null(strstr(CHOOSE(LOCALHOST, .apparmor_profile = "my profile"), "not enabled"));
+}
+
+static void apparmor_parser_compiles_the_default_profile(void **cmocka_state)
+{
+    char real[256];
+    char script[512];
+
+    (void)cmocka_state;
+    if (!command_find("apparmor_parser", real, sizeof real)) {
+        skip();
+    }
+    (void)snprintf(script, sizeof script, "#!/bin/sh\nexec %s --skip-kernel-load \"$@\"\n", real);
+    put("parser", script);
+    if (apparmor_load_default(&apparmor, &error) != ERR_OK) {
+        fail_msg("%s", error.text);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            containers_get_the_default_profile_unless_they_opt_out, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_localhost_profile_must_be_loaded, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_container_does_not_start_if_its_profile_fails_to_load, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            without_apparmor_only_requested_profiles_are_an_error, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            apparmor_parser_compiles_the_default_profile, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
