@@ -29,6 +29,10 @@ add_compile_options(-Wall -Wextra $<$<BOOL:${RECKON_STRICT}>:-Werror> -Wshadow
     -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wvla -Wformat=2
     -Wno-missing-field-initializers -fno-strict-aliasing -fno-omit-frame-pointer
     -fstack-protector-strong -g)
+# Servers of different architectures must compute the same from one log.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    add_compile_options(-fsigned-char)
+endif()
 # The tests are some 650 programs: lld takes half as long for each as the compilers' own choice.
 find_program(LLD ld.lld)
 if(is_debug AND LLD)

@@ -2,6 +2,30 @@
 # The libraries that reckon links, one interface target per group.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
+
+# Name all that is missing at once; the searches below stop at the first.
+set(missing)
+foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl libnftables ldns
+        libnghttp2 re2)
+    execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --exists ${module} RESULT_VARIABLE status)
+    if(NOT status EQUAL 0)
+        list(APPEND missing ${module})
+    endif()
+endforeach()
+foreach(names wslay lmdb xxhash "msgpack-c|msgpackc" libarchive.a libldns.a libre2.a)
+    string(REPLACE "|" ";" alternatives ${names})
+    unset(found)
+    find_library(found NAMES ${alternatives} NO_CACHE)
+    if(NOT found)
+        list(APPEND missing ${names})
+    endif()
+endforeach()
+if(missing)
+    list(JOIN missing ", " missing)
+    message(FATAL_ERROR "These libraries or their development files are missing: ${missing}. On "
+        "Debian, run tools/install build; elsewhere see docs/getting-started/install.md.")
+endif()
+
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 # libcurl and libnftables are loaded by those who need them (base/library.h): only their headers.

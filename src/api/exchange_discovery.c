@@ -2,6 +2,7 @@
 #include "api/exchange_impl.h"
 
 #include "api/exchange_registered.h"
+#include "base/platform.h"
 #include "base/text.h"
 #include "schema/discovery.h"
 #include "state/fork.h"
@@ -39,7 +40,7 @@ static void answer_version(struct exchange *exchange)
         {"buildDate", "1970-01-01T00:00:00Z"},
         {"goVersion", ""},
         {"compiler", "gcc"},
-        {"platform", "linux/amd64"},
+        {"platform", "linux/" PLATFORM_ARCHITECTURE},
     };
     struct tree tree;
     struct doc doc = doc_object();

@@ -11,6 +11,7 @@
 
 #include "agent/images/keyring.h"
 #include "base/auto.h"
+#include "base/platform.h"
 #include "base/sha256.h"
 #include "base/text.h"
 
@@ -25,19 +26,7 @@ enum {
 
 const char *pull_architecture(void)
 {
-#if defined(__x86_64__)
-    return "amd64";
-#elif defined(__aarch64__)
-    return "arm64";
-#elif defined(__riscv) && __riscv_xlen == 64
-    return "riscv64";
-#elif defined(__powerpc64__)
-    return "ppc64le";
-#elif defined(__s390x__)
-    return "s390x";
-#else
-    return "unknown";
-#endif
+    return PLATFORM_ARCHITECTURE;
 }
 
 const char *pull_variant(void)
