@@ -6,12 +6,15 @@ install(TARGETS reckon RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/reckon.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon
     RENAME copyright)
-install(FILES server.yaml agent.yaml DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/reckon)
-
-foreach(unit reckon-server reckon-agent)
-    configure_file(${unit}.service.in ${unit}.service @ONLY)
-    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${unit}.service DESTINATION lib/systemd/system)
-endforeach()
+install(FILES server.yaml agent.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
+install(FILES reckon-pods.service DESTINATION lib/systemd/system)
+install(FILES sysctl.conf DESTINATION lib/sysctl.d RENAME 50-reckon.conf)
+install(CODE "
+    set(source_dir \"${CMAKE_CURRENT_SOURCE_DIR}\")
+    set(binary_dir \"${CMAKE_CURRENT_BINARY_DIR}\")
+    set(bindir \"${CMAKE_INSTALL_BINDIR}\")
+    set(sysconfdir \"${CMAKE_INSTALL_SYSCONFDIR}\")")
+install(SCRIPT install_services.cmake)
 
 # kubectl finds its plugins by their names: each is the subcommand of that name.
 foreach(name blame history rollback undelete why)
@@ -23,6 +26,7 @@ endforeach()
 # The program knows its own words.
 set(completions bash:bash-completion/completions/reckon zsh:zsh/vendor-completions/_reckon
     fish:fish/vendor_completions.d/reckon.fish)
+list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
 foreach(one ${completions})
     string(REGEX REPLACE ":.*" "" shell ${one})
     string(REGEX REPLACE ".*:" "" path ${one})
@@ -30,7 +34,8 @@ foreach(one ${completions})
     get_filename_component(name ${path} NAME)
     set(script ${CMAKE_CURRENT_BINARY_DIR}/${shell}/${name})
     file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${shell})
-    install(CODE "execute_process(COMMAND \"$<TARGET_FILE:reckon>\" completion ${shell}
+    install(CODE "execute_process(
+        COMMAND ${emulator} \"$<TARGET_FILE:reckon>\" completion ${shell}
         OUTPUT_FILE \"${script}\" COMMAND_ERROR_IS_FATAL ANY)")
     install(FILES ${script} DESTINATION ${CMAKE_INSTALL_DATADIR}/${folder})
 endforeach()
@@ -42,18 +47,18 @@ set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Container orchestrator that speaks the Ku
 set(CPACK_PACKAGE_DESCRIPTION "One program is the whole cluster: servers that keep every change as an
 entry of a replicated log, agents that run containers, and the Kubernetes API
 for kubectl and every other client.")
-set(CPACK_PACKAGING_INSTALL_PREFIX ${CMAKE_INSTALL_PREFIX})
+set(CPACK_SET_DESTDIR ON)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 # Libraries that are loaded when they are needed, and programs.
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "libcurl4, libnftables1, runc, conmon, ca-certificates")
-# The system calls of the seccomp profile RuntimeDefault.
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "golang-github-containers-common")
+# The parser of AppArmor profiles, and the system calls of the seccomp profile RuntimeDefault.
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "apparmor, golang-github-containers-common")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "kubernetes-client")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-foreach(script postinst prerm postrm conffiles)
+foreach(script postinst prerm postrm)
     list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${script})
 endforeach()
 include(CPack)

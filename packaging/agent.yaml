@@ -9,3 +9,6 @@ log-links: /var/log
 
 #name: node1
 #address: 10.0.0.11
+
+# A load balancer in front of the servers. By default the agent learns their addresses itself.
+#server: 10.0.0.1:6443

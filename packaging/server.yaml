@@ -1,10 +1,12 @@
 # Settings of reckon-server.service: the flags of `reckon server --help`, without the dashes.
 data: /var/lib/reckon/server
 
-# Where the Kubernetes API is served. Other machines need an address of this one here.
-api: 127.0.0.1:6443
+# The Kubernetes API is served on all interfaces, and advertised to pods and nodes at the host of
+# "listen" or, without that, at the address of the interface that has the default route.
+api: 0.0.0.0:6443
 
-# Where the other servers of the cluster reach this one.
+# Where other servers and joining nodes reach this one (default: 127.0.0.1:7420). If other machines
+# will join, set it before the first start.
 #listen: 10.0.0.1:7420
 
 # The first server starts a cluster. Others join with a token that `reckon member add` prints there.

@@ -17,6 +17,7 @@
 #include "agent/reclaim.h"
 #include "agent/service_range.h"
 #include "agent/service_source.h"
+#include "agent/shutdown/node_shutdown.h"
 #include "agent/stats/stats_collector.h"
 #include "api/client/reflector.h"
 #include "base/map.h"
@@ -50,10 +51,11 @@ struct agent {
     struct service_source *services; /* NULL: without a packet filter. */
     struct cluster_dns *names;
     struct pod_drain *pod_drain;
-    struct env_timer *timer;       /* Configures the network again; looks at routes. */
-    struct map workers;            /* By uid. */
-    struct orphans *found_orphans; /* Of an earlier agent. */
-    struct list orphans, commands; /* As of pod_worker_shared. */
+    struct node_shutdown *shutdown; /* NULL until the node shuts down. */
+    struct env_timer *timer;        /* Configures the network again; looks at routes. */
+    struct map workers;             /* By uid. */
+    struct orphans *found_orphans;  /* Of an earlier agent. */
+    struct list orphans, commands;  /* As of pod_worker_shared. */
     bool is_network_ready;
     bool is_configuring;
     bool is_routing;
@@ -132,7 +134,7 @@ static void on_pod_changed(
         if (pod_worker_spec(worker)->is_deleted || !pod_drain_hold(agent->pod_drain, key, now)) {
             pod_worker_update(worker, now);
         }
-    } else {
+    } else if (agent->shutdown == NULL) {
         add_worker(agent, now, false);
     }
 }
@@ -690,6 +692,7 @@ void agent_destroy(struct agent **pointer)
     if (agent == NULL) {
         return;
     }
+    node_shutdown_destroy(&agent->shutdown);
     eviction_manager_destroy(&agent->eviction_manager);
     stats_collector_destroy(&agent->stats_collector);
     volume_stats_destroy(&agent->volume_stats);
@@ -719,6 +722,26 @@ void agent_destroy(struct agent **pointer)
     env_timer_destroy(&agent->timer);
     orphans_destroy(&agent->found_orphans);
     free(agent);
+}
+
+enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void *data)
+{
+    const struct node_shutdown_options options = {.env = agent->options.env,
+        .on_pod_wanted = next_worker,
+        .pods_data = agent,
+        .on_done = on_done,
+        .data = data};
+
+    if (!agent->has_begun) {
+        return ERR_UNAVAILABLE;
+    }
+    node_set_ready(agent->node, false, "node is shutting down");
+    return node_shutdown_create(&options, &agent->shutdown);
+}
+
+struct service_feed *agent_feed(struct agent *agent)
+{
+    return agent->feed;
 }
 
 const struct pod_worker *agent_find(

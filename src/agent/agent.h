@@ -63,6 +63,13 @@ MUST_USE enum err agent_create(const struct agent_options *options, struct agent
 /* Leaves NULL; accepts NULL inside. Not from inside a callback of the client. */
 void agent_destroy(struct agent **agent);
 
+/* Mark the node as not ready and stop its pods (node_shutdown.h); no pod starts afterwards. At most
+ * once. ERR_UNAVAILABLE: the agent has not taken over the pods yet; ERR_NO_MEMORY. */
+MUST_USE enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void *data);
+
+/* The cluster's Services and EndpointSlices; lives as long as the agent. */
+struct service_feed *agent_feed(struct agent *agent);
+
 /* The pod of that namespace and name that is run here; NULL: none. */
 const struct pod_worker *agent_find(
     const struct agent *agent, struct bytes namespace, struct bytes name);

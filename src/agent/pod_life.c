@@ -210,6 +210,17 @@ static void on_evicted(struct step *step)
     }
 }
 
+static void on_shutdown(struct step *step)
+{
+    struct pod_life *life = step->life;
+    uint64_t end_ms = step->input->now_ms + step->input->grace_ms;
+
+    life->is_shutting_down = true;
+    if (life->grace_end_ms == 0 || end_ms < life->grace_end_ms) {
+        life->grace_end_ms = end_ms;
+    }
+}
+
 static void on_cleaned(struct step *step)
 {
     struct pod_life *life = step->life;
@@ -283,6 +294,9 @@ static void take_in(struct step *step)
         break;
     case POD_INPUT_EVICTED:
         on_evicted(step);
+        break;
+    case POD_INPUT_SHUTDOWN:
+        on_shutdown(step);
         break;
     case POD_INPUT_CLEANED:
         on_cleaned(step);
@@ -443,10 +457,55 @@ static void restart_all(struct step *step)
     life->is_restarting = is_alive;
 }
 
+/* End what runs: sidecars behind all others, the last first. */
+static void end_containers(struct step *step)
+{
+    const struct pod_spec *spec = step->spec;
+    struct pod_life *life = step->life;
+    bool is_alive = false;
+
+    for (uint32_t i = 0; i < spec->count; i++) {
+        if (!spec->containers[i].is_sidecar) {
+            pod_life_end_container(step, i, life->grace_end_ms);
+            is_alive = is_alive || pod_life_is_alive(&life->containers[i]);
+        }
+    }
+    for (uint32_t i = spec->count; i > 0 && !is_alive; i--) {
+        if (spec->containers[i - 1].is_sidecar) {
+            pod_life_end_container(step, i - 1, life->grace_end_ms);
+            is_alive = pod_life_is_alive(&life->containers[i - 1]);
+        }
+    }
+}
+
+/* A pod that restarts always stays on the node and starts again with the next agent. Any other
+ * fails, as with the kubelet: an exit code of 0 after SIGTERM does not mean that its work is done.
+ */
+static void shut_down(struct step *step)
+{
+    struct pod_life *life = step->life;
+
+    if (is_unwanted(life)) {
+        move(life, POD_STOPPING);
+    } else if (step->spec->restart != POD_RESTART_ALWAYS && !pod_life_is_still(life, step->spec)) {
+        give_up(
+            step, false, "Terminated", "Pod was terminated in response to imminent node shutdown.");
+        life->is_over = true;
+        life->is_disrupted = true;
+        move(life, POD_STOPPING);
+    } else {
+        end_containers(step);
+    }
+}
+
 static void run(struct step *step)
 {
     struct pod_life *life = step->life;
 
+    if (life->is_shutting_down) {
+        shut_down(step);
+        return;
+    }
     if (!is_unwanted(life)) {
         find_restart(step);
         if (life->is_restarting) {
@@ -463,30 +522,16 @@ static void run(struct step *step)
     }
 }
 
-/* End what runs: sidecars behind all others, the last first. */
 static void stop(struct step *step)
 {
-    const struct pod_spec *spec = step->spec;
     struct pod_life *life = step->life;
     uint64_t end_ms = step->input->now_ms + grace_ms(step);
-    bool is_alive = false;
 
     if (end_ms < life->grace_end_ms) {
         life->grace_end_ms = end_ms; /* The grace was shortened. */
     }
-    for (uint32_t i = 0; i < spec->count; i++) {
-        if (!spec->containers[i].is_sidecar) {
-            pod_life_end_container(step, i, life->grace_end_ms);
-            is_alive = is_alive || pod_life_is_alive(&life->containers[i]);
-        }
-    }
-    for (uint32_t i = spec->count; i > 0 && !is_alive; i--) {
-        if (spec->containers[i - 1].is_sidecar) {
-            pod_life_end_container(step, i - 1, life->grace_end_ms);
-            is_alive = pod_life_is_alive(&life->containers[i - 1]);
-        }
-    }
-    if (pod_life_is_still(life, spec)) {
+    end_containers(step);
+    if (pod_life_is_still(life, step->spec)) {
         life->not_before_ms = 0;
         life->failures = 0;
         move(life, POD_CLEANING);

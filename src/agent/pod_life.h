@@ -123,6 +123,7 @@ struct pod_life {
     bool is_failed;         /* How it ended, from STOPPING on, unless it was deleted. */
     bool is_over;           /* It ended by itself. */
     bool is_disrupted;      /* It was evicted for others. */
+    bool is_shutting_down;  /* The node is: its containers stop, and none starts. */
     bool is_rejected;       /* The node did not take it. */
     bool was_over;          /* It had when we first saw it: we know no more than its status. */
     const char *end_reason; /* "DeadlineExceeded", ...; NULL: none. */
@@ -184,7 +185,8 @@ enum pod_input_kind {
     POD_INPUT_HOOKED,
     POD_INPUT_EXITED,
     POD_INPUT_PROBED,
-    POD_INPUT_EVICTED, /* text: which limit of the pod's was exceeded, or what the node lacks. */
+    POD_INPUT_EVICTED,  /* text: which limit of the pod's was exceeded, or what the node lacks. */
+    POD_INPUT_SHUTDOWN, /* The node shuts down; grace_ms. */
     POD_INPUT_CLEANED,
     POD_INPUT_FORGOTTEN,
     POD_INPUTS
@@ -214,6 +216,7 @@ struct pod_input {
     enum pod_spec_probe probe; /* PROBED. */
     bool is_success;           /* PROBED. */
     bool is_decided;           /* PROBED: the threshold was reached. */
+    uint64_t grace_ms;         /* SHUTDOWN. */
     bool is_for_others;        /* EVICTED: the pod did nothing wrong. */
 };
 

@@ -388,7 +388,8 @@ static struct doc conditions(struct writer *writer, const char *phase)
     const struct doc *before = tree_at(writer->before, "conditions");
     bool is_over = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
     bool is_initialized = pod_life_is_initialized(writer->life, writer->spec);
-    bool is_ready = are_ready(writer) && is_initialized && !is_over;
+    bool is_ready =
+        are_ready(writer) && is_initialized && !is_over && !writer->life->is_shutting_down;
     bool is_open = are_gates_open(writer);
     const char *over = strcmp(phase, "Succeeded") == 0 ? "PodCompleted"
                        : is_over                       ? "PodFailed"

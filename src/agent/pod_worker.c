@@ -598,6 +598,11 @@ void pod_worker_vanish(struct pod_worker *worker)
     pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_VANISHED});
 }
 
+void pod_worker_shut_down(struct pod_worker *worker, uint64_t grace_ms)
+{
+    pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_SHUTDOWN, .grace_ms = grace_ms});
+}
+
 void pod_worker_exited(struct pod_worker *worker, const struct runtime_status *status)
 {
     struct pod_input input = input_of(worker, status, POD_INPUT_EXITED);

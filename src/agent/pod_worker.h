@@ -87,6 +87,12 @@ const struct pod_use *pod_worker_weight(const struct pod_worker *worker);
 /* The node needs what the pod uses: it fails, and `message` says why. */
 void pod_worker_evict(struct pod_worker *worker, const char *message);
 
+/* The node shuts down: stop the containers within `grace_ms`, and start none again. */
+void pod_worker_shut_down(struct pod_worker *worker, uint64_t grace_ms);
+
+/* Whether the API has yet to accept its newest status. */
+bool pod_worker_is_reporting(const struct pod_worker *worker);
+
 /* Whether it was evicted, or its time was over, and something of it is still there. */
 bool pod_worker_is_leaving(const struct pod_worker *worker);
 

@@ -189,3 +189,9 @@ void pod_worker_report(struct pod_worker *worker)
         forget(worker);
     }
 }
+
+bool pod_worker_is_reporting(const struct pod_worker *worker)
+{
+    return worker->status_request != NULL ||
+           (worker->is_status_due && !worker->life.was_over && !worker->life.is_vanished);
+}

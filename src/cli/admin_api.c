@@ -76,29 +76,35 @@ static void on_answered(void *data, const struct api_outcome *outcome)
     env_posix_stop(call->env);
 }
 
-static enum err request(struct connection *connection, struct api_ask ask, struct arena *arena,
-    struct doc *out_response, struct error *error)
+enum err admin_api_request(struct env *env, struct api_client *client, struct api_ask ask,
+    struct arena *arena, struct doc *out_response, struct error *error)
 {
-    struct call call = {
-        .env = connection->console.env, .arena = arena, .error = error, .err = ERR_CANCELED};
+    struct call call = {.env = env, .arena = arena, .error = error, .err = ERR_CANCELED};
     struct api_request *pending = NULL;
     enum err err;
 
     ask.on_answered = on_answered;
     ask.data = &call;
-    err = api_client_ask(connection->client, &ask, &pending);
+    err = api_client_ask(client, &ask, &pending);
     if (err != ERR_OK) {
         return error_set(error, err, "cannot send the request: %s", err_text(err));
     }
     env_posix_run(call.env);
     if (call.err == ERR_CANCELED) {
-        api_client_cancel(connection->client, &pending);
+        api_client_cancel(client, &pending);
         return error_set(error, ERR_CANCELED, "interrupted: the outcome is unknown");
     }
     if (call.err == ERR_OK) {
         *out_response = call.response;
     }
     return call.err;
+}
+
+static enum err request(struct connection *connection, struct api_ask ask, struct arena *arena,
+    struct doc *out_response, struct error *error)
+{
+    return admin_api_request(
+        connection->console.env, connection->client, ask, arena, out_response, error);
 }
 
 static enum err get(struct connection *connection, const char *path, struct arena *arena,

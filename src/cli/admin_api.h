@@ -9,6 +9,7 @@
 #ifndef CLI_ADMIN_API_H
 #define CLI_ADMIN_API_H
 
+#include "api/client/api_client.h"
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/doc.h"
@@ -20,6 +21,11 @@ MUST_USE enum err admin_api_address(
 
 /* Whether a server process has `dir` open. */
 bool admin_api_is_running(const char *dir);
+
+/* Send one request with any client, and run the loop of `env` until it is answered. Errors as of
+ * admin_api_call(). */
+MUST_USE enum err admin_api_request(struct env *env, struct api_client *client, struct api_ask ask,
+    struct arena *arena, struct doc *out_response, struct error *error);
 
 /* GET `path`, or POST the JSON `body` to it if that is not empty. The response is copied to
  * `arena`. ERR_UNAVAILABLE if the server is not running or does not respond; ERR_NOT_FOUND for 404;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon agent: runs until it is told to stop, or must; the node's pods run on.
+ * reckon agent: runs until it is told to stop, or must; the node's pods run on. SIGUSR1 stops the
+ * pods instead, and a SIGTERM that follows waits for that.
  */
 #include <limits.h>
 #include <signal.h>
@@ -25,8 +26,13 @@
 /* Memory is given back when the node has begun, and then at intervals. */
 enum { THRIFT_FIRST_MS = 5000, THRIFT_MS = 60000 };
 
+enum pods_phase { PODS_RUNNING, PODS_STOPPING, PODS_STOPPED };
+
 struct running {
     struct env *env;
+    struct agent_host *host;
+    enum pods_phase pods;
+    bool is_exit_due;   /* When the pods have stopped. */
     struct error error; /* Why it stopped. */
     char dir[PATH_MAX]; /* The data directory. */
 };
@@ -52,8 +58,34 @@ static void on_signal(void *data, int number)
 {
     struct running *running = data;
 
-    trace(TRACE_INFO, "agent", "stopping on signal %d; pods keep running", number);
-    env_posix_stop(running->env);
+    trace(TRACE_INFO, "agent", "stopping on signal %d%s", number,
+        running->pods == PODS_RUNNING ? "; pods keep running" : "");
+    running->is_exit_due = true;
+    if (running->pods != PODS_STOPPING) {
+        env_posix_stop(running->env);
+    }
+}
+
+static void on_pods_stopped(void *data)
+{
+    struct running *running = data;
+
+    trace(TRACE_INFO, "agent", "node shutdown is complete");
+    running->pods = PODS_STOPPED;
+    if (running->is_exit_due) {
+        env_posix_stop(running->env);
+    }
+}
+
+static void on_shutdown_signal(void *data, int number)
+{
+    struct running *running = data;
+
+    if (running->pods == PODS_RUNNING && running->host != NULL) {
+        trace(TRACE_INFO, "agent", "shutting the node down on signal %d", number);
+        running->pods = PODS_STOPPING;
+        agent_host_shut_down(running->host, on_pods_stopped);
+    }
 }
 
 /* The token from --join or the file of --token-file, which may be gone when it was used. */
@@ -97,7 +129,6 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
 {
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
     AUTO(folder_close) int lock = -1;
-    struct agent_host *host = NULL;
     enum err err = data_dir_make(running->env, options->dir, &running->error);
 
     if (err == ERR_OK) {
@@ -107,6 +138,7 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
         return err;
     }
     if (env_posix_on_signal(running->env, SIGTERM, on_signal, running) != ERR_OK ||
+        env_posix_on_signal(running->env, SIGUSR1, on_shutdown_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
         return error_set(&running->error, ERR_NO_MEMORY, "cannot install signal handlers");
     }
@@ -114,13 +146,13 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     if (err != ERR_OK) {
         return error_set(&running->error, err, "out of memory");
     }
-    err = agent_host_create(running->env, options, &host, &running->error);
+    err = agent_host_create(running->env, options, &running->host, &running->error);
     if (err != ERR_OK) {
         return err;
     }
     env_timer_start(timer, THRIFT_FIRST_MS, THRIFT_MS);
     env_posix_run(running->env);
-    agent_host_destroy(&host);
+    agent_host_destroy(&running->host);
     return running->error.code;
 }
 

@@ -13,6 +13,7 @@
 #include "agent/node_doc.h"
 #include "agent/renewal.h"
 #include "agent/revocations.h"
+#include "agent/runtime/cgroup_linux.h"
 #include "agent/runtime/runtime_oci.h"
 #include "agent/stream/node_server.h"
 #include "agent/stream/output_keeper.h"
@@ -25,6 +26,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "cli/host_list.h"
+#include "cli/node/api_servers.h"
 #include "security/pki.h"
 #include "security/tls.h"
 #include "server/data_dir.h"
@@ -45,9 +47,10 @@ struct agent_host {
     struct error error;
     char name[PKI_TEXT_MAX + 1];
     char address[HOST_TEXT_MAX];
-    char address6[HOST_TEXT_MAX]; /* "": none. */
-    struct host_list servers;
-    struct host_list registries; /* Without TLS. */
+    char address6[HOST_TEXT_MAX];   /* "": none. */
+    struct host_list given_servers; /* Of --server. */
+    struct api_servers *servers;    /* NULL with --server. */
+    struct host_list registries;    /* Without TLS. */
     struct host_facts facts;
     struct buffer hosts;
     struct tls_context *tls;        /* Towards the API. */
@@ -103,9 +106,20 @@ static void on_joined(
     env_timer_start(host->timer, 0, 0);
 }
 
-/* The address from which we reach one of the token's servers. */
+static bool is_loopback(const char *address)
+{
+    return text_begins(bytes_of_string(address), "127.") || strcmp(address, "::1") == 0;
+}
+
+static const struct host_list *servers_of(const struct agent_host *host)
+{
+    return host->servers != NULL ? api_servers_list(host->servers) : &host->given_servers;
+}
+
+/* The address from which we reach one of the servers; a loopback address is the last resort. */
 static enum err find_address(struct agent_host *host, struct error *error)
 {
+    const struct host_list *servers = servers_of(host);
     struct token token;
     enum err err = ERR_OK;
 
@@ -113,8 +127,15 @@ static enum err find_address(struct agent_host *host, struct error *error)
         snprintf(host->address, sizeof host->address, "%s", host->options.address);
         return ERR_OK;
     }
-    for (size_t i = 0; i < host->servers.count && host->address[0] == '\0'; i++) {
-        host_linux_address(host->servers.items[i], host->address);
+    for (size_t i = 0; i < servers->count; i++) {
+        char source[HOST_TEXT_MAX];
+
+        if (host->address[0] == '\0' || is_loopback(host->address)) {
+            host_linux_address(servers->items[i], source);
+            if (source[0] != '\0') {
+                memcpy(host->address, source, sizeof source);
+            }
+        }
     }
     if (host->address[0] == '\0' && host->options.token != NULL) {
         err = token_decode(bytes_of_string(host->options.token), &token, error);
@@ -187,17 +208,6 @@ static enum err set_tls(
                             : tls_context_renew(*context, options, error);
 }
 
-/* A certificate that was renewed has its key behind it. */
-static enum err read_key(struct agent_host *host, const struct buffer *certificate,
-    struct buffer *out_key, struct error *error)
-{
-    static const char word[] = "PRIVATE KEY-----";
-
-    return memmem(certificate->base, certificate->size, word, sizeof word - 1) != NULL
-               ? buffer_append(out_key, certificate->base, certificate->size)
-               : data_dir_read(host->env, host->options.dir, DATA_FILE_NODE_KEY, out_key, error);
-}
-
 static enum err make_tls(struct agent_host *host, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer authority = {0};
@@ -214,10 +224,7 @@ static enum err make_tls(struct agent_host *host, struct error *error)
     buffer_init(&key, DATA_FILE_SIZE_MAX);
     err = data_dir_read(host->env, dir, DATA_FILE_AUTHORITY_CERTIFICATE, &authority, error);
     if (err == ERR_OK) {
-        err = data_dir_read(host->env, dir, DATA_FILE_NODE_CERTIFICATE, &certificate, error);
-    }
-    if (err == ERR_OK) {
-        err = read_key(host, &certificate, &key, error);
+        err = data_dir_read_node(host->env, dir, &certificate, &key, error);
     }
     if (err == ERR_OK) {
         err = read_identity(host, buffer_bytes(&certificate), &identity, error);
@@ -285,34 +292,25 @@ static bool on_renewed(void *data, struct bytes certificate, struct bytes key)
 /* The servers' APIs: those of the flag, else those that the cluster told of. */
 static enum err find_servers(struct agent_host *host, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer known = {0};
-    struct bytes text;
-    enum err err;
+    const char *given = host->options.servers;
+    enum err err = given != NULL
+                       ? host_list_read(&host->given_servers, bytes_of_string(given), error)
+                       : api_servers_create(host->env, host->options.dir, &host->servers, error);
 
-    if (host->options.servers != NULL) {
-        text = bytes_of_string(host->options.servers);
-    } else {
-        buffer_init(&known, DATA_FILE_SIZE_MAX);
-        err = data_dir_read(host->env, host->options.dir, DATA_FILE_API_SERVERS, &known, error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        text = buffer_bytes(&known);
-    }
-    err = host_list_read(&host->servers, text, error);
     if (err != ERR_OK && err != ERR_TOO_MANY) { /* So many are enough. */
         return err;
     }
-    return host->servers.count > 0 ? ERR_OK
-                                   : error_set(error, ERR_INVALID,
-                                         "no server address is known: specify one with --server");
+    return servers_of(host)->count > 0
+               ? ERR_OK
+               : error_set(
+                     error, ERR_INVALID, "no server address is known: specify one with --server");
 }
 
 static enum err make_parts(struct agent_host *host, struct error *error)
 {
     const struct agent_host_options *from = &host->options;
     struct engine_options runtime = {.dir = from->dir,
-        .cgroup_parent = from->cgroup_parent != NULL ? from->cgroup_parent : AGENT_HOST_CGROUP,
+        .cgroup_parent = from->cgroup_parent != NULL ? from->cgroup_parent : CGROUP_PARENT_DEFAULT,
         .plain_http = host->registries.items,
         .handlers = from->runtime_handlers,
         .log_links = from->log_links};
@@ -463,8 +461,8 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .tls = host->tls,
         .server_name = API_NAME,
         .agent = "reckon-agent/" RECKON_VERSION,
-        .addresses = host->servers.items,
-        .addresses_count = host->servers.count};
+        .addresses = servers_of(host)->items,
+        .addresses_count = servers_of(host)->count};
     struct agent_options agent = {.env = host->env,
         .runtime = host->runtime,
         .network = host->network,
@@ -536,6 +534,9 @@ static enum err serve(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK) {
         err = make_agent(host, error);
+    }
+    if (err == ERR_OK && host->servers != NULL) {
+        api_servers_follow(host->servers, host->client, agent_feed(host->agent));
     }
     return err == ERR_OK ? make_keeper(host, error) : err;
 }
@@ -620,6 +621,7 @@ void agent_host_destroy(struct agent_host **pointer)
     output_keeper_destroy(&host->keeper);
     node_server_destroy(&host->server);
     node_guard_destroy(&host->guard);
+    api_servers_destroy(&host->servers);
     agent_destroy(&host->agent);
     revocations_destroy(&host->revocations);
     renewal_destroy(&host->renewal);
@@ -630,4 +632,13 @@ void agent_host_destroy(struct agent_host **pointer)
     buffer_deinit(&host->hosts);
     buffer_deinit(&host->trusted);
     free(host);
+}
+
+void agent_host_shut_down(struct agent_host *host, void (*on_done)(void *data))
+{
+    if (host->agent == NULL ||
+        agent_shut_down(host->agent, on_done, host->options.data) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "cannot stop the pods: the agent does not manage them yet");
+        on_done(host->options.data);
+    }
 }

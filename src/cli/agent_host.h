@@ -14,7 +14,6 @@
 #include "base/env.h"
 
 #define AGENT_HOST_CLUSTER_CIDR "10.244.0.0/16"
-#define AGENT_HOST_CGROUP "reckon"
 
 struct agent_host;
 
@@ -47,5 +46,9 @@ MUST_USE enum err agent_host_create(struct env *env, const struct agent_host_opt
 
 /* Leaves NULL; accepts NULL inside. Blocks until what the parts have under way is done. */
 void agent_host_destroy(struct agent_host **host);
+
+/* As agent_shut_down(), at most once. `on_done` gets the options' data; it is called at once if the
+ * agent has not started yet. */
+void agent_host_shut_down(struct agent_host *host, void (*on_done)(void *data));
 
 #endif

@@ -3,6 +3,7 @@
  * reckon doctor: what is wrong with this machine, or with a cluster that runs, and what to type.
  */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 
 #include "base/auto.h"
@@ -10,6 +11,7 @@
 #include "base/text.h"
 #include "cli/console_query.h"
 #include "cli/default_data.h"
+#include "cli/doctor/pod_checks_linux.h"
 #include "cli/doctor_machine_linux.h"
 #include "cli/history/console_fork.h"
 #include "cli/shown_print.h"
@@ -209,20 +211,25 @@ static enum err look_at_level(struct console *console, struct report *report, st
 struct nodes {
     uint32_t count;
     uint32_t ready;
-    char away[NAMES_SHOWN_MAX]; /* One that is not ready. */
+    char away[NAMES_SHOWN_MAX];     /* One that is not ready. */
+    uint32_t isolated_count;        /* With the condition NetworkUnavailable. */
+    char isolated[NAMES_SHOWN_MAX]; /* One of them ... */
+    char cause[NAMES_SHOWN_MAX];    /* ... and its message. */
+    uint32_t addressed_count;       /* Those that have reported an address. */
 };
 
-static bool is_ready(const struct doc *node)
+/* NULL unless the node has that condition and it is true. */
+static const struct doc *find_true(const struct doc *node, const char *type)
 {
     const struct doc *conditions = tree_at(node, "status.conditions");
 
     for (uint32_t i = 0; i < tree_count(conditions); i++) {
         const struct doc *condition = &conditions->elements[i];
-        if (tree_is_word(tree_text(condition, "type"), "Ready")) {
-            return tree_is_word(tree_text(condition, "status"), "True");
+        if (tree_is_word(tree_text(condition, "type"), type)) {
+            return tree_is_word(tree_text(condition, "status"), "True") ? condition : NULL;
         }
     }
-    return false;
+    return NULL;
 }
 
 static enum err on_node(void *data, const struct state_record *record, struct error *error)
@@ -230,6 +237,7 @@ static enum err on_node(void *data, const struct state_record *record, struct er
     AUTO(arena_deinit) struct arena arena = {0};
     struct nodes *nodes = data;
     struct object_key key;
+    const struct doc *unavailable;
     struct doc node;
     enum err err = object_key_decode(record->key, &key);
 
@@ -241,11 +249,67 @@ static enum err on_node(void *data, const struct state_record *record, struct er
         return err;
     }
     nodes->count++;
-    if (is_ready(&node)) {
+    nodes->addressed_count += tree_count(tree_at(&node, "status.addresses")) > 0;
+    unavailable = find_true(&node, "NetworkUnavailable");
+    if (unavailable != NULL) {
+        nodes->isolated_count++;
+        snprintf(nodes->isolated, sizeof nodes->isolated, "%.*s", TEXT_OF(key.name));
+        snprintf(
+            nodes->cause, sizeof nodes->cause, "%.*s", TEXT_OF(tree_text(unavailable, "message")));
+    }
+    if (find_true(&node, "Ready") != NULL) {
         nodes->ready++;
     } else {
         snprintf(nodes->away, sizeof nodes->away, "%.*s", TEXT_OF(key.name));
     }
+    return ERR_OK;
+}
+
+static void look_at_networks(const struct nodes *nodes, struct report *report)
+{
+    struct doctor_finding finding = {
+        .name = "node network", .text = "no node has the condition NetworkUnavailable"};
+
+    if (nodes->isolated_count > 0) {
+        finding.state = DOCTOR_TROUBLE;
+        snprintf(finding.text, sizeof finding.text,
+            "%u of %u nodes have the condition NetworkUnavailable; %s: %s", nodes->isolated_count,
+            nodes->count, nodes->isolated, nodes->cause);
+        snprintf(finding.next, sizeof finding.next, "kubectl describe node %s", nodes->isolated);
+    }
+    print_finding(report, &finding);
+}
+
+static enum err on_api_slice(void *data, const struct state_record *record, struct error *error)
+{
+    (void)record;
+    (void)error;
+    *(bool *)data = true;
+    return ERR_OK;
+}
+
+/* The slice exists only while a server has an address that pods can use. */
+static enum err look_at_api(struct console *console, struct report *report, struct error *error)
+{
+    struct state_query query = {.kind = STATE_QUERY_GET,
+        .key = object_key_of("discovery.k8s.io", "endpointslices", "default", "kubernetes")};
+    struct doctor_finding finding = {
+        .name = "API endpoints", .text = "the Service default/kubernetes has endpoints"};
+    bool has_endpoints = false;
+    enum err err = console_query_read(console, &query, on_api_slice, &has_endpoints, error);
+
+    if (err != ERR_OK && err != ERR_NOT_FOUND) {
+        return err;
+    }
+    *error = (struct error){0};
+    if (!has_endpoints) {
+        finding = (struct doctor_finding){.name = finding.name,
+            .state = DOCTOR_WARNING,
+            .text = "pods cannot reach the API: no server serves it at an IP address other than "
+                    "loopback; set \"api: 0.0.0.0:6443\" in /etc/reckon/server.yaml",
+            .next = "systemctl restart reckon-server reckon-agent"};
+    }
+    print_finding(report, &finding);
     return ERR_OK;
 }
 
@@ -273,7 +337,11 @@ static enum err look_at_nodes(struct console *console, struct report *report, st
         snprintf(finding.next, sizeof finding.next, "kubectl describe node %s", nodes.away);
     }
     print_finding(report, &finding);
-    return ERR_OK;
+    if (nodes.addressed_count == 0) {
+        return ERR_OK; /* No agent has ever run pods. */
+    }
+    look_at_networks(&nodes, report);
+    return look_at_api(console, report, error);
 }
 
 /* What is wrong with a fork is no matter of the other cluster. */
@@ -310,15 +378,31 @@ static enum err look_at_cluster(struct console *console, struct report *report, 
     return err == ERR_OK ? look_at_nodes(console, report, error) : err;
 }
 
+/* The agent's directory is `data` itself, or is named "agent" and lies in it or beside it. */
+static void look_at_pods(const char *data, struct report *report)
+{
+    static const char *const places[] = {"", "/agent", "/../agent"};
+    char dir[PATH_MAX];
+
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        if (snprintf(dir, sizeof dir, "%s%s", data, places[i]) < (int)sizeof dir &&
+            pod_checks_is_node(dir)) {
+            pod_checks_run(dir, print_finding, report);
+            return;
+        }
+    }
+}
+
 enum exit_code run_doctor(const struct arguments *arguments)
 {
     struct report report = {.is_json = arguments->json};
+    const char *data = arguments->data != NULL ? arguments->data : DEFAULT_DATA_ROOT;
 
     if (arguments->server == NULL) {
-        doctor_machine_look(
-            arguments->data != NULL ? arguments->data : DEFAULT_DATA_ROOT, print_finding, &report);
+        doctor_machine_look(data, print_finding, &report);
+        look_at_pods(data, &report);
     }
-    if (arguments->server != NULL || arguments->data != NULL) {
+    if (arguments->server != NULL || (arguments->data != NULL && !pod_checks_is_node(data))) {
         AUTO(console_close) struct console console = {0};
         struct error error = {0};
         enum err err = console_open(&console, arguments, &error);

@@ -10,15 +10,22 @@
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <sys/timex.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
+#include "agent/images/folder_linux.h"
 #include "agent/network/nftables_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/library.h"
+#include "base/text.h"
+#include "cli/doctor/port_owner_linux.h"
 
 /* A new server's journal has 128 MiB, and its archive grows. */
 enum { ROOM_LEAST_MIB = 256, ROOM_WANTED_MIB = 2048 };
+
+/* 110 pods of two containers each, their exec probes, and the rest of the machine. */
+enum { INOTIFY_WANTED = 512 };
 
 __attribute__((format(printf, 2, 3))) static void say(
     struct doctor_finding *finding, const char *format, ...)
@@ -88,6 +95,20 @@ static bool file_has(const char *path, const char *word)
     return is_found;
 }
 
+/* The kernel loads the module at the first mount. */
+static bool has_overlay(void)
+{
+    struct utsname system;
+    char path[PATH_MAX];
+
+    if (file_has("/proc/filesystems", "overlay")) {
+        return true;
+    }
+    return uname(&system) == 0 &&
+           snprintf(path, sizeof path, "/lib/modules/%s/modules.dep", system.release) > 0 &&
+           file_has(path, "/overlay.ko");
+}
+
 static void look_at_kernel(const char *dir, struct doctor_finding *finding)
 {
     int netfilter = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, 12 /* NETLINK_NETFILTER */);
@@ -99,7 +120,7 @@ static void look_at_kernel(const char *dir, struct doctor_finding *finding)
     if (netfilter >= 0) {
         close(netfilter);
     }
-    if (has_spaces && netfilter >= 0 && file_has("/proc/filesystems", "overlay")) {
+    if (has_spaces && netfilter >= 0 && has_overlay()) {
         say(finding, "namespaces, overlayfs and nftables are available");
         return;
     }
@@ -193,13 +214,12 @@ static void look_at_ports(const char *dir, struct doctor_finding *finding)
     } ports[] = {{7420, "--listen"}, {6443, "--api"}, {10250, "--port"}};
 
     (void)dir;
-    say(finding, "ports 7420, 6443 and 10250 are free for servers and nodes");
+    say(finding, "ports 7420, 6443 and 10250 are free or used by reckon");
     for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++) {
-        if (is_taken(ports[i].port)) {
+        if (is_taken(ports[i].port) && !port_owner_is(ports[i].port, "reckon")) {
             finding->state = DOCTOR_WARNING;
-            say(finding,
-                "port %u is in use; unless reckon is using it, choose another port with %s",
-                ports[i].port, ports[i].flag);
+            say(finding, "port %u is in use by another program%s; choose another port with %s",
+                ports[i].port, geteuid() == 0 ? "" : " or user", ports[i].flag);
             advise(finding, "ss -ltnp sport = :%u", ports[i].port);
             return;
         }
@@ -262,6 +282,42 @@ static void look_at_libraries(const char *dir, struct doctor_finding *finding)
     }
 }
 
+static void look_at_inotify(const char *dir, struct doctor_finding *finding)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+    struct bytes rest;
+    struct bytes line;
+    struct error error;
+    uint64_t limit = 0;
+
+    (void)dir;
+    (void)!folder_read("/proc/sys/fs/inotify/max_user_instances", &text, &error);
+    rest = buffer_bytes(&text);
+    if (!text_next(&rest, '\n', &line) || !text_read_uint(line, &limit)) {
+        say(finding, "the limit on inotify instances is not visible here");
+        return;
+    }
+    say(finding, "fs.inotify.max_user_instances is %llu; each container needs one",
+        (unsigned long long)limit);
+    if (limit < INOTIFY_WANTED) {
+        finding->state = DOCTOR_WARNING;
+        advise(finding, "sysctl -w fs.inotify.max_user_instances=8192");
+    }
+}
+
+/* Nothing on the machine needs it, so its absence is no warning. */
+static void look_at_kubectl(const char *dir, struct doctor_finding *finding)
+{
+    char path[PATH_MAX];
+
+    (void)dir;
+    if (command_find("kubectl", path, sizeof path)) {
+        say(finding, "kubectl is installed");
+    } else {
+        say(finding, "kubectl is not installed; Debian has it in the package kubernetes-client");
+    }
+}
+
 /* -- All of it --------------------------------------------------------------------------------- */
 
 void doctor_machine_look(const char *dir, doctor_finding_fn on_finding, void *data)
@@ -271,7 +327,8 @@ void doctor_machine_look(const char *dir, doctor_finding_fn on_finding, void *da
         void (*look)(const char *dir, struct doctor_finding *finding);
     } looks[] = {{"root", look_at_root}, {"runtime", look_at_runtime}, {"kernel", look_at_kernel},
         {"cgroups", look_at_cgroups}, {"disk", look_at_disk}, {"ports", look_at_ports},
-        {"docker", look_at_docker}, {"clock", look_at_clock}, {"libraries", look_at_libraries}};
+        {"docker", look_at_docker}, {"clock", look_at_clock}, {"libraries", look_at_libraries},
+        {"inotify", look_at_inotify}, {"kubectl", look_at_kubectl}};
 
     for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++) {
         struct doctor_finding finding = {.name = looks[i].name};

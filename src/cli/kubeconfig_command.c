@@ -10,6 +10,7 @@
 #include "cli/arguments.h"
 #include "cli/console.h"
 #include "cli/host_list.h"
+#include "cli/private_output_linux.h"
 #include "server/data_dir.h"
 #include "state/fork.h"
 
@@ -176,6 +177,7 @@ enum exit_code run_kubeconfig(const struct arguments *arguments)
             stderr, "reckon kubeconfig: %s\n", error.code != ERR_OK ? error.text : err_text(err));
         return err == ERR_INVALID ? EXIT_CODE_USAGE : EXIT_CODE_FAILED;
     }
+    private_output_protect(stdout);
     printf("%.*s", (int)text.size, (const char *)text.base);
     return EXIT_CODE_OK;
 }

@@ -95,13 +95,9 @@ static void close_parts(struct removal *removal)
 static enum err remove_group(const char *parent, struct error *error)
 {
     AUTO(cgroup_destroy) struct cgroup *cgroup = NULL;
-    char path[FOLDER_PATH_MAX];
     enum err err = cgroup_create(parent, &cgroup, error);
 
-    if (err == ERR_OK) {
-        err = folder_path(path, error, "/%s", parent);
-    }
-    return err == ERR_OK ? cgroup_remove(cgroup, path, error) : err;
+    return err == ERR_OK ? cgroup_remove_all(cgroup, error) : err;
 }
 
 static void remove_log_links(const struct engine_options *engine)
@@ -120,7 +116,7 @@ enum err node_removal_run(
 {
     const struct engine_options engine = {.dir = options->dir,
         .cgroup_parent =
-            options->cgroup_parent != NULL ? options->cgroup_parent : AGENT_HOST_CGROUP,
+            options->cgroup_parent != NULL ? options->cgroup_parent : CGROUP_PARENT_DEFAULT,
         .log_links = options->log_links};
     const struct bridge_linux_options bridge = {.dir = options->dir,
         .cluster_cidr =

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "agent/host/host_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/hoard.h"
@@ -179,6 +180,7 @@ enum exit_code run_server(const struct arguments *arguments)
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer token = {0};
     struct running running = {0};
+    char machine_address[HOST_TEXT_MAX];
     uint64_t days =
         arguments->retention_days != 0 ? arguments->retention_days : RETENTION_DAYS_DEFAULT;
     struct server_options options = {.dir = arguments->data,
@@ -186,6 +188,7 @@ enum exit_code run_server(const struct arguments *arguments)
         .advertise = arguments->advertise,
         .metrics = arguments->metrics,
         .api = is_api_off(arguments) ? NULL : arguments->serve_api,
+        .machine_address = machine_address,
         .has_default_api = arguments->serve_api == NULL,
         .token_auth_file = arguments->token_auth_file,
         .denies_external_ips = arguments->deny_external_ips,
@@ -206,6 +209,7 @@ enum exit_code run_server(const struct arguments *arguments)
     if (!has_valid_flags(arguments)) {
         return EXIT_CODE_USAGE;
     }
+    host_linux_primary_address(machine_address);
     hoard_memory(HOARD_SIZE);
     if (env_posix_create(&env) != ERR_OK) {
         fprintf(stderr, "reckon server: out of memory\n");

@@ -59,8 +59,9 @@ struct api_host {
     void *data;
     struct replica_read leading;
     struct proposal genesis;
-    bool is_beginning;               /* Either of them is under way. */
-    char address[ENV_HOST_MAX + 16]; /* As clients reach it. */
+    bool is_beginning;                 /* Either of them is under way. */
+    char address[ENV_HOST_MAX + 16];   /* As clients reach it. */
+    char advertise[ENV_HOST_MAX + 16]; /* Its host stands in for a wildcard. */
 };
 
 /* -- The beginning of a cluster ---------------------------------------------------------------- */
@@ -297,7 +298,7 @@ static enum err make_tls(struct api_host *host, struct error *error)
     buffer_init(&key, DATA_FILE_SIZE_MAX);
     if (err == ERR_OK) {
         err = authority_issue_api(host->options.env, host->options.authority, host->options.listen,
-            host->options.advertise, cluster, &certificate, &key, error);
+            host->advertise, cluster, &certificate, &key, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -341,6 +342,29 @@ static enum err read_user_tokens(struct api_host *host, struct error *error)
     return err;
 }
 
+static bool is_wildcard(const char *name)
+{
+    return strcmp(name, "0.0.0.0") == 0 || strcmp(name, "::") == 0;
+}
+
+/* A single server may keep its own port on loopback, where pods could not reach the API. */
+static void choose_advertise(struct api_host *host)
+{
+    const struct api_host_options *options = &host->options;
+    char name[ENV_HOST_MAX], own[ENV_HOST_MAX];
+    uint16_t port;
+    struct ip ip;
+
+    snprintf(host->advertise, sizeof host->advertise, "%s", options->advertise);
+    if (options->machine_address != NULL && options->machine_address[0] != '\0' &&
+        env_address_split(options->listen, name, &port, NULL) == ERR_OK && is_wildcard(name) &&
+        env_address_split(options->advertise, own, &port, NULL) == ERR_OK &&
+        (strcmp(own, "localhost") == 0 ||
+            (ip_read(bytes_of_string(own), &ip) && ip_special(&ip) != NULL))) {
+        snprintf(host->advertise, sizeof host->advertise, "%s:%u", options->machine_address, port);
+    }
+}
+
 /* A wildcard is no address that clients could use. */
 static enum err find_address(struct api_host *host, struct error *error)
 {
@@ -349,10 +373,10 @@ static enum err find_address(struct api_host *host, struct error *error)
     enum err err = env_address_split(front_address(host->fronts[0].front), name, &port, error);
 
     if (err == ERR_OK) {
-        err = env_address_split(host->options.advertise, own, &own_port, error);
+        err = env_address_split(host->advertise, own, &own_port, error);
     }
     if (err == ERR_OK) {
-        const char *used = strcmp(name, "0.0.0.0") == 0 || strcmp(name, "::") == 0 ? own : name;
+        const char *used = is_wildcard(name) ? own : name;
         snprintf(host->address, sizeof host->address,
             strchr(used, ':') != NULL ? "[%s]:%u" : "%s:%u", used, port);
         front_set_address(host->fronts[0].front, host->address);
@@ -475,6 +499,7 @@ enum err api_host_create(
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     host->options = *options;
+    choose_advertise(host);
     err = begin(host, error);
     if (err != ERR_OK) {
         api_host_destroy(&host);

@@ -31,6 +31,9 @@ struct api_host_options {
                                     the usual network. */
     bool denies_external_ips;    /* Services get no new ones. */
     const char *advertise;       /* Where the server itself is reached: one more name of it. */
+    /* The machine's IP address, advertised for an API on all interfaces where `advertise` is a
+     * loopback address. NULL or "": it has none. */
+    const char *machine_address;
     /* Appends what the server tells Prometheus of itself. */
     enum err (*on_figures_asked)(void *data, struct buffer *out);
     void *data;

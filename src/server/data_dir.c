@@ -185,6 +185,22 @@ enum err data_dir_update(struct env *env, const char *dir, enum data_file file,
     return data_dir_write(env, dir, file, content, error);
 }
 
+enum err data_dir_read_node(struct env *env, const char *dir, struct buffer *out_certificate,
+    struct buffer *out_key, struct error *error)
+{
+    static const char word[] = "PRIVATE KEY-----";
+    enum err err = data_dir_read(env, dir, DATA_FILE_NODE_CERTIFICATE, out_certificate, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* A certificate that was renewed has its key behind it. */
+    return out_certificate->size > 0 && memmem(out_certificate->base, out_certificate->size, word,
+                                            sizeof word - 1) != NULL
+               ? buffer_append(out_key, out_certificate->base, out_certificate->size)
+               : data_dir_read(env, dir, DATA_FILE_NODE_KEY, out_key, error);
+}
+
 enum err data_dir_write(struct env *env, const char *dir, enum data_file file, struct bytes content,
     struct error *error)
 {

@@ -29,6 +29,10 @@ MUST_USE enum err data_dir_make(struct env *env, const char *dir, struct error *
 MUST_USE enum err data_dir_read(
     struct env *env, const char *dir, enum data_file file, struct buffer *out, struct error *error);
 
+/* Append a node's certificate and its key to two empty buffers. Both may hold the key. */
+MUST_USE enum err data_dir_read_node(struct env *env, const char *dir,
+    struct buffer *out_certificate, struct buffer *out_key, struct error *error);
+
 MUST_USE enum err data_dir_write(struct env *env, const char *dir, enum data_file file,
     struct bytes content, struct error *error);
 

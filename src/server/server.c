@@ -446,6 +446,7 @@ static enum err make_api(struct server *server, struct error *error)
         .denies_external_ips = server->options.denies_external_ips,
         .service_cidr = server->options.service_cidr,
         .advertise = server->address,
+        .machine_address = server->options.machine_address,
         .on_figures_asked = on_metrics_asked,
         .data = server};
     enum err err = api_host_create(&options, &server->api, error);

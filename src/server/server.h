@@ -19,12 +19,13 @@
 struct server;
 
 struct server_options {
-    const char *dir;       /* Data directory. */
-    const char *listen;    /* NULL: where it was reached before. */
-    const char *advertise; /* Where others reach it; NULL: the bound address. */
-    const char *token;     /* To join with; NULL: start a cluster, or go on. */
-    const char *metrics;   /* Address of /metrics; NULL: none. */
-    const char *api;       /* Address of the Kubernetes API; NULL: see below. */
+    const char *dir;             /* Data directory. */
+    const char *listen;          /* NULL: where it was reached before. */
+    const char *advertise;       /* Where others reach it; NULL: the bound address. */
+    const char *token;           /* To join with; NULL: start a cluster, or go on. */
+    const char *metrics;         /* Address of /metrics; NULL: none. */
+    const char *api;             /* Address of the Kubernetes API; NULL: see below. */
+    const char *machine_address; /* As of api_host_options. */
     bool has_default_api; /* Without `api`: serve it at port 6443 of the listen address, if free. */
     const char *token_auth_file; /* Tokens of its users (user_tokens.h); NULL: none. */
     bool denies_external_ips;    /* Services get no new ones. */

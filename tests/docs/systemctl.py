@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for systemctl in tests: start, stop, restart, and enable or disable --now.
+"""Stands in for systemctl in tests: start, stop, restart, kill, is-active, and enable or
+disable --now.
 
 It runs the ExecStart line of the package's unit in $UNITS, and like Type=notify it returns when the
 service reports that it is ready. Failed services are not restarted.
@@ -54,6 +55,11 @@ def start(unit):
 
 def main():
     verb = [word for word in sys.argv[1:] if not word.startswith("reckon-")]
+    if verb == ["is-active", "--quiet"]:
+        sys.exit(3 if running(sys.argv[-1].removesuffix(".service")) is None else 0)
+    if verb == ["kill", "--kill-whom=main", "--signal=USR1"]:
+        signal.pidfd_send_signal(running(sys.argv[-1].removesuffix(".service")), signal.SIGUSR1)
+        return
     if verb not in (["start"], ["stop"], ["restart"], ["enable", "--now"], ["disable", "--now"],
                     ["kill", "--signal=KILL"], ["daemon-reload"]):
         sys.exit("systemctl %s is not supported here" % " ".join(verb))

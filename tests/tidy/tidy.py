@@ -355,7 +355,7 @@ def world(tree):
     printing = calls(PRINTING)
     surroundings = calls(SURROUNDINGS)
     for source in tree.c_files("src"):
-        if re.match(r"src/(base/env_\w+|(?:agent/\w+|cli)/\w+_linux(_\w+)?)\.[ch]$", source.path):
+        if re.match(r"src/(base/env_\w+|(agent|cli)/[\w/]+_linux(_\w+)?)\.[ch]$", source.path):
             continue
         yield from source.findings(banned, "{}() goes past struct env")
         if source.module != "cli":

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -18,7 +19,8 @@
 
 enum {
     FILE_MAX = 8192,
-    PODS_MAX = 110, /* As the kubelet's default. */
+    LINK_LOCAL_PREFIX = 0xa9fe, /* 169.254.0.0/16 */
+    PODS_MAX = 110,             /* As the kubelet's default. */
 };
 
 /* The file's beginning, NUL-ended; "" where it cannot be read. */
@@ -164,6 +166,61 @@ void host_linux_address(const char *address, char out_address[HOST_TEXT_MAX])
         close(fd);
     }
     freeaddrinfo(found);
+}
+
+/* The kernel lists the routes of one prefix by their metric (proc(5), /proc/net/route). */
+static void find_default_link(char out_name[IF_NAMESIZE])
+{
+    FILE *file = fopen("/proc/thread-self/net/route", "re");
+    char line[256];
+
+    out_name[0] = '\0';
+    while (file != NULL && out_name[0] == '\0' && fgets(line, sizeof line, file) != NULL) {
+        char name[IF_NAMESIZE];
+        char mask[9];
+
+        if (sscanf(line, "%15s %*s %*s %*s %*s %*s %*s %8s", name, mask) == 2 &&
+            strcmp(mask, "00000000") == 0) {
+            memcpy(out_name, name, sizeof name);
+        }
+    }
+    if (file != NULL) {
+        fclose(file);
+    }
+}
+
+static bool is_uplink(const struct ifaddrs *one)
+{
+    return (one->ifa_flags & (IFF_RUNNING | IFF_LOOPBACK)) == IFF_RUNNING &&
+           strncmp(one->ifa_name, "reckon", 6) != 0 && strncmp(one->ifa_name, "docker", 6) != 0;
+}
+
+void host_linux_primary_address(char out_address[HOST_TEXT_MAX])
+{
+    struct ifaddrs *list = NULL;
+    char link[IF_NAMESIZE];
+
+    out_address[0] = '\0';
+    find_default_link(link);
+    if (getifaddrs(&list) != 0) {
+        return;
+    }
+    for (const struct ifaddrs *one = list; one != NULL; one = one->ifa_next) {
+        const struct sockaddr_in *at = (const void *)one->ifa_addr;
+        bool is_default = strcmp(one->ifa_name, link) == 0;
+
+        if (at == NULL || at->sin_family != AF_INET ||
+            ntohl(at->sin_addr.s_addr) >> 16 == LINK_LOCAL_PREFIX) {
+            continue;
+        }
+        if (is_default || (out_address[0] == '\0' && is_uplink(one))) {
+            (void)inet_ntop(AF_INET, &at->sin_addr, out_address, HOST_TEXT_MAX);
+        }
+        if (is_default) {
+            break;
+        }
+    }
+    freeifaddrs(list);
 }
 
 /* Not for this link, or this machine, alone. */

@@ -21,6 +21,11 @@ void host_linux_load(const char *data_dir, struct host_load *out_load);
 /* The address from which this machine reaches `address` ("host:port"); "" where it does not. */
 void host_linux_address(const char *address, char out_address[HOST_TEXT_MAX]);
 
+/* The IPv4 address of the interface that has the default route or, without one, of the first
+ * interface with a carrier that is neither loopback nor a container bridge; "" where there is none.
+ */
+void host_linux_primary_address(char out_address[HOST_TEXT_MAX]);
+
 /* The address of IPv6 on the link that has `address`, by which others reach this machine; "" where
  * there is none. */
 void host_linux_address6(const char *address, char out_address[HOST_TEXT_MAX]);

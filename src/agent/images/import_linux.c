@@ -374,6 +374,10 @@ static enum err take_archive(struct import *import, const char *path, const char
         return folder_fail(import->error, "open", path);
     }
     err = unpack_layer(fd, work, NULL, NULL, import->error);
+    if (err == ERR_CORRUPT) {
+        *import->error = (struct error){0};
+        return error_set(import->error, err, "not a tar archive, or an empty or damaged one");
+    }
     if (err != ERR_OK) {
         return err;
     }

@@ -41,6 +41,7 @@ struct mount {
 
 struct cgroup {
     char parent[CGROUP_PATH_MAX / 2];
+    bool is_in_unit; /* `parent` lies in CGROUP_UNIT. */
     struct mount mounts[MOUNTS_MAX];
     size_t mounts_count;
     bool is_v2; /* All controllers are there. */
@@ -148,6 +149,10 @@ enum err cgroup_create(const char *parent, struct cgroup **out_cgroup, struct er
         cgroup_destroy(&cgroup);
         return err;
     }
+    if (strcmp(parent, CGROUP_PARENT_DEFAULT) == 0 && cgroup_has(cgroup, "/" CGROUP_UNIT)) {
+        cgroup->is_in_unit = true;
+        (void)snprintf(cgroup->parent, sizeof cgroup->parent, CGROUP_UNIT "/pods");
+    }
     *out_cgroup = cgroup;
     return ERR_OK;
 }
@@ -184,7 +189,14 @@ bool cgroup_has_swap_limit(const struct cgroup *cgroup)
 void cgroup_path(const struct cgroup *cgroup, const char *pod_uid, const char *container,
     char out_path[CGROUP_PATH_MAX])
 {
-    (void)snprintf(out_path, CGROUP_PATH_MAX, "/%s/%.64s%s%.64s", cgroup->parent, pod_uid,
+    const char *parent = cgroup->parent;
+
+    /* A pod that started before the unit existed stays where it is. */
+    (void)snprintf(out_path, CGROUP_PATH_MAX, "/" CGROUP_PARENT_DEFAULT "/%.64s", pod_uid);
+    if (cgroup->is_in_unit && cgroup_has(cgroup, out_path)) {
+        parent = CGROUP_PARENT_DEFAULT;
+    }
+    (void)snprintf(out_path, CGROUP_PATH_MAX, "/%s/%.64s%s%.64s", parent, pod_uid,
         container != NULL ? "/" : "", container != NULL ? container : "");
 }
 
@@ -360,6 +372,11 @@ enum err cgroup_put(struct cgroup *cgroup, const char *path, int pid, struct err
     return ERR_OK;
 }
 
+enum err cgroup_put_monitor(struct cgroup *cgroup, int pid, struct error *error)
+{
+    return cgroup->is_in_unit ? cgroup_put(cgroup, "/" CGROUP_UNIT "/conmon", pid, error) : ERR_OK;
+}
+
 bool cgroup_has(const struct cgroup *cgroup, const char *path)
 {
     char folder[FOLDER_PATH_MAX];
@@ -520,6 +537,18 @@ enum err cgroup_remove(struct cgroup *cgroup, const char *path, struct error *er
         }
     }
     return ERR_OK;
+}
+
+enum err cgroup_remove_all(struct cgroup *cgroup, struct error *error)
+{
+    char path[CGROUP_PATH_MAX];
+    enum err err;
+
+    (void)snprintf(path, sizeof path, "/%s", cgroup->parent);
+    err = cgroup_remove(cgroup, path, error);
+    return err == ERR_OK && cgroup->is_in_unit
+               ? cgroup_remove(cgroup, "/" CGROUP_PARENT_DEFAULT, error)
+               : err;
 }
 
 /* A number of the group: that behind `name` at the beginning of a line, or the file's only one. */

@@ -3,7 +3,8 @@
  * Control groups of pods, version 1 and 2.
  *
  * A pod's group is PARENT/POD in every hierarchy of version 1, or in the one of version 2; its
- * containers' groups, made by the OCI runtime, lie in it.
+ * containers' groups, made by the OCI runtime, lie in it. Where systemd has delegated CGROUP_UNIT,
+ * the default parent stands for CGROUP_UNIT/pods.
  *
  * Owner    create/destroy.
  * Thread   any; these block shortly.
@@ -16,6 +17,8 @@
 #include "agent/runtime/runtime.h"
 
 #define CGROUP_PATH_MAX 512 /* Below a hierarchy, with the terminating NUL. */
+#define CGROUP_PARENT_DEFAULT "reckon"
+#define CGROUP_UNIT "reckon.slice/reckon-pods.service"
 
 struct cgroup;
 
@@ -45,6 +48,9 @@ MUST_USE enum err cgroup_make_pod(
 /* Make the group `path`, in a pod's, and put the process into it. */
 MUST_USE enum err cgroup_put(struct cgroup *cgroup, const char *path, int pid, struct error *error);
 
+/* Move a container's conmon out of the agent's unit into CGROUP_UNIT, if that is in use. */
+MUST_USE enum err cgroup_put_monitor(struct cgroup *cgroup, int pid, struct error *error);
+
 /* Whether there is a group `path`. */
 bool cgroup_has(const struct cgroup *cgroup, const char *path);
 
@@ -54,6 +60,9 @@ bool cgroup_has_process(const struct cgroup *cgroup, const char *path);
 /* Kill every process in the group `path` and below, and remove the groups. Success where there are
  * none; ERR_BUSY where processes do not go. */
 MUST_USE enum err cgroup_remove(struct cgroup *cgroup, const char *path, struct error *error);
+
+/* The same for all pods and their parent. */
+MUST_USE enum err cgroup_remove_all(struct cgroup *cgroup, struct error *error);
 
 /* Whether a process of the container's group was killed for want of memory. */
 bool cgroup_was_out_of_memory(struct cgroup *cgroup, const char *path);

@@ -323,6 +323,20 @@ enum err conmon_kill(int pid, uint64_t start_ticks, int signal)
     return ERR_OK;
 }
 
+int conmon_pid(const char *bundle)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+    uint64_t pid;
+
+    return folder_path(path, &ignored, "%s/conmon.pid", bundle) == ERR_OK &&
+                   folder_read(path, &text, &ignored) == ERR_OK &&
+                   text_read_uint(buffer_bytes(&text), &pid) && pid <= INT32_MAX
+               ? (int)pid
+               : 0;
+}
+
 void conmon_await_end(const char *bundle)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
@@ -330,17 +344,14 @@ void conmon_await_end(const char *bundle)
     char path[FOLDER_PATH_MAX];
     struct error ignored;
     struct pollfd ended = {.events = POLLIN};
-    uint64_t pid;
+    int pid = conmon_pid(bundle);
 
-    buffer_init(&text, 64);
-    if (folder_path(path, &ignored, "%s/conmon.pid", bundle) != ERR_OK ||
-        folder_read(path, &text, &ignored) != ERR_OK ||
-        !text_read_uint(buffer_bytes(&text), &pid) || pid == 0 || pid > INT32_MAX) {
+    if (pid == 0) {
         return;
     }
-    process = open_pid((int)pid);
-    (void)snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
-    buffer_clear(&text);
+    buffer_init(&text, 64);
+    process = open_pid(pid);
+    (void)snprintf(path, sizeof path, "/proc/%d/comm", pid);
     if (process < 0 || folder_read(path, &text, &ignored) != ERR_OK ||
         !text_begins(buffer_bytes(&text), "conmon")) {
         return; /* The number is another process's by now. */

@@ -44,6 +44,9 @@ uint64_t conmon_start_ticks(int pid);
 /* Send a signal to the process, if it is still the one that began then. ERR_NOT_FOUND. */
 MUST_USE enum err conmon_kill(int pid, uint64_t start_ticks, int signal);
 
+/* The process id that the conmon of the bundle has written down; 0 where there is none. */
+int conmon_pid(const char *bundle);
+
 /* Wait until the conmon of the bundle has written everything and ended; one that does not is
  * killed. Its container must have ended. */
 void conmon_await_end(const char *bundle);

@@ -22,6 +22,7 @@
 #include "base/check.h"
 #include "base/number.h"
 #include "base/text.h"
+#include "base/trace.h"
 
 enum {
     START_FAILED_CODE = 128, /* As containerd says it. */
@@ -408,6 +409,17 @@ static void set_conmon(struct engine *engine, const struct runtime_record *recor
         .has_tty = record->has_tty};
 }
 
+/* The container runs all the same if this fails. */
+static void move_conmon(struct engine *engine, const char *bundle)
+{
+    struct error error = {0};
+    int pid = conmon_pid(bundle);
+
+    if (pid > 0 && cgroup_put_monitor(engine->cgroup, pid, &error) != ERR_OK) {
+        trace(TRACE_WARNING, "runtime", "conmon stays in the agent's cgroup: %s", error.text);
+    }
+}
+
 static enum err run(struct engine *engine, struct runtime_record *record, struct error *error)
 {
     struct runtime_status *status = &record->status;
@@ -435,6 +447,7 @@ static enum err run(struct engine *engine, struct runtime_record *record, struct
     if (err != ERR_OK) {
         return err;
     }
+    move_conmon(engine, bundle);
     record->start_ticks = conmon_start_ticks(status->pid);
     return conmon_start(&conmon, status->pid, error);
 }

@@ -15,7 +15,8 @@
 #include "base/check.h"
 
 /* A socket belongs to the namespace that it was made in, whoever uses it later. */
-static enum err make_socket(const char *netns, int family, int *out_socket, struct error *error)
+static enum err make_socket(
+    const char *netns, int family, int type, int *out_socket, struct error *error)
 {
     AUTO(folder_close) int home = -1;
     AUTO(folder_close) int there = -1;
@@ -29,7 +30,7 @@ static enum err make_socket(const char *netns, int family, int *out_socket, stru
                 "cannot enter the pod's network namespace: %s", strerrordesc_np(errno));
         }
     }
-    *out_socket = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    *out_socket = socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     code = errno;
     /* A thread that cannot come back would work for the wrong network from now on. */
     CHECK(home < 0 || setns(home, CLONE_NEWNET) == 0);
@@ -51,12 +52,12 @@ static int finish_connect(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno;
 }
 
-static enum err dial(const char *netns, const struct sockaddr *at, socklen_t size, int *out_socket,
-    struct error *error)
+static enum err dial(const char *netns, int type, const struct sockaddr *at, socklen_t size,
+    int *out_socket, struct error *error)
 {
     AUTO(folder_close) int fd = -1;
     int code = 0;
-    enum err err = make_socket(netns, at->sa_family, &fd, error);
+    enum err err = make_socket(netns, at->sa_family, type, &fd, error);
 
     if (err != ERR_OK) {
         return err;
@@ -79,14 +80,30 @@ enum err pod_dial(const char *netns, uint16_t port, int *out_socket, struct erro
     const struct sockaddr_in6 v6 = {
         .sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = IN6ADDR_LOOPBACK_INIT};
     struct error ignored;
-    enum err err = dial(netns, (const struct sockaddr *)&v4, sizeof v4, out_socket, error);
+    enum err err =
+        dial(netns, SOCK_STREAM, (const struct sockaddr *)&v4, sizeof v4, out_socket, error);
 
-    if (err != ERR_OK &&
-        dial(netns, (const struct sockaddr *)&v6, sizeof v6, out_socket, &ignored) == ERR_OK) {
+    if (err != ERR_OK && dial(netns, SOCK_STREAM, (const struct sockaddr *)&v6, sizeof v6,
+                             out_socket, &ignored) == ERR_OK) {
         err = ERR_OK;
     }
     if (err != ERR_OK) {
         error_prefix(error, "dial tcp4 127.0.0.1:%u: connect", port);
     }
     return err;
+}
+
+enum err pod_dial_address(
+    const char *netns, const struct pod_dial_target *target, int *out_socket, struct error *error)
+{
+    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(target->port)};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(target->port)};
+    int type = target->is_udp ? SOCK_DGRAM : SOCK_STREAM;
+
+    if (target->ip.size == IP_V4_SIZE) {
+        memcpy(&v4.sin_addr, target->ip.bytes, IP_V4_SIZE);
+        return dial(netns, type, (const struct sockaddr *)&v4, sizeof v4, out_socket, error);
+    }
+    memcpy(&v6.sin6_addr, target->ip.bytes, IP_V6_SIZE);
+    return dial(netns, type, (const struct sockaddr *)&v6, sizeof v6, out_socket, error);
 }

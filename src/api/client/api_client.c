@@ -445,6 +445,18 @@ static void on_timer_expired(void *data)
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
+/* The place in a new list of the server that has `place` now; any place if it is not in there. */
+static size_t new_place(
+    const struct api_client *client, size_t place, const char *const *addresses, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(addresses[i], client->addresses[place]) == 0) {
+            return i;
+        }
+    }
+    return place % count;
+}
+
 enum err api_client_set_addresses(
     struct api_client *client, const char *const *addresses, size_t count)
 {
@@ -456,11 +468,14 @@ enum err api_client_set_addresses(
             return ERR_INVALID;
         }
     }
+    client->address = new_place(client, client->address, addresses, count);
+    for (size_t i = 0; i < sizeof client->slots / sizeof client->slots[0]; i++) {
+        client->slots[i].address = new_place(client, client->slots[i].address, addresses, count);
+    }
     for (size_t i = 0; i < count; i++) {
         snprintf(client->addresses[i], ENV_ADDRESS_MAX, "%s", addresses[i]);
     }
     client->addresses_count = count;
-    client->address %= count;
     return ERR_OK;
 }
 

@@ -394,6 +394,32 @@ static void init_containers_run_again_after_the_node_has_restarted(void **cmocka
     assert_int_equal(runtime_paper_container(rig.paper, uid, "web")->status.attempt, 1);
 }
 
+static void on_shut_down(void *data)
+{
+    (*(int *)data)++;
+}
+
+static void a_shutdown_stops_pods_and_fails_those_that_do_not_restart(void **cmocka_state)
+{
+    int done = 0;
+
+    (void)cmocka_state;
+    make_pod("p", WEB);
+    make_pod("p2", "\"restartPolicy\":\"OnFailure\"," WEB);
+    await_text(POD, "status.phase", "Running");
+    await_text(POD "2", "status.phase", "Running");
+    assert_int_equal(agent_shut_down(rig.agent, on_shut_down, &done), ERR_OK);
+    posix_world_run_until(&rig.api.world, &done, 1);
+    await_text(POD "2", "status.reason", "Terminated");
+    await_text(POD, "status.containerStatuses.0.state.terminated.reason", "Error");
+    await_text(POD, "status.phase", "Running");
+    close_agent();
+    runtime_paper_restart(rig.paper);
+    open_agent();
+    await_text(POD, "status.conditions.2.status", "True");
+    await_text(POD "2", "status.phase", "Failed");
+}
+
 static void a_container_that_restarts_gets_its_files_as_they_are_now(void **cmocka_state)
 {
     const char *uid;
@@ -538,6 +564,8 @@ static void a_stored_pod_with_too_many_containers_fails_and_can_be_deleted(void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_shutdown_stops_pods_and_fails_those_that_do_not_restart, setup, teardown),
         cmocka_unit_test_setup_teardown(the_node_is_registered_and_ready, setup, teardown),
         cmocka_unit_test_setup_teardown(the_ways_to_other_nodes_are_followed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pod_runs_and_goes_when_it_is_deleted, setup, teardown),

@@ -34,7 +34,7 @@ static void every_look_says_what_it_saw(void **cmocka_state)
 
     (void)cmocka_state;
     doctor_machine_look("/var/lib/not/made/yet", count_finding, &count);
-    assert_int_equal(count, 9);
+    assert_int_equal(count, 11);
 }
 
 /* On some file systems nothing is ever free. */

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/shutdown/node_shutdown.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/trace.h"
+#include "schema/tree.h"
+
+enum {
+    POLL_MS = 50,
+    KILL_MS = 15000, /* After the grace period: for SIGKILL to work and volumes to be unmounted. */
+    REPORT_MS = 3000 /* For the last statuses to reach the API, which may be gone already. */
+};
+
+struct node_shutdown {
+    struct node_shutdown_options options;
+    struct env_timer *timer;
+    uint64_t end_ms;      /* Of all grace periods. */
+    uint64_t deadline_ms; /* Of the present wait. */
+    int64_t priority;     /* Pods up to this priority have been told to stop. */
+    bool is_reporting;    /* All priorities are done. */
+};
+
+static struct pod_worker *next_pod(const struct node_shutdown *shutdown, uint32_t *cursor)
+{
+    return shutdown->options.on_pod_wanted(shutdown->options.pods_data, cursor);
+}
+
+static int64_t priority_of(const struct pod_worker *worker)
+{
+    return tree_int(tree_at(pod_worker_spec(worker)->pod, "spec"), "priority");
+}
+
+/* The lowest priority above `floor`; INT64_MAX where no pod has one. */
+static int64_t priority_above(const struct node_shutdown *shutdown, int64_t floor)
+{
+    const struct pod_worker *worker;
+    int64_t lowest = INT64_MAX;
+    uint32_t cursor = 0;
+
+    while ((worker = next_pod(shutdown, &cursor)) != NULL) {
+        int64_t priority = priority_of(worker);
+
+        if (priority > floor && priority < lowest && pod_worker_life(worker)->stage < POD_ENDED) {
+            lowest = priority;
+        }
+    }
+    return lowest;
+}
+
+static bool is_waiting(const struct node_shutdown *shutdown)
+{
+    const struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    while ((worker = next_pod(shutdown, &cursor)) != NULL) {
+        const struct pod_life *life = pod_worker_life(worker);
+        bool is_stopped =
+            pod_life_is_still(life, pod_worker_spec(worker)) && life->stage != POD_CLEANING;
+
+        if (shutdown->is_reporting ? pod_worker_is_reporting(worker)
+                                   : life->is_shutting_down && !is_stopped) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void stop_priority(struct node_shutdown *shutdown, uint64_t now_ms)
+{
+    uint64_t share_ms = shutdown->end_ms > now_ms ? shutdown->end_ms - now_ms : 0;
+    uint64_t longest_ms = 0;
+    unsigned priorities_count = 1;
+    struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    for (int64_t at = priority_above(shutdown, shutdown->priority); at != INT64_MAX;
+         at = priority_above(shutdown, at)) {
+        priorities_count++;
+    }
+    share_ms /= priorities_count;
+    trace(TRACE_INFO, "agent", "stopping the pods of priority %" PRId64, shutdown->priority);
+    while ((worker = next_pod(shutdown, &cursor)) != NULL) {
+        const struct pod_spec *spec = pod_worker_spec(worker);
+        uint64_t grace_s = (uint64_t)(spec->is_deleted ? spec->delete_grace_s : spec->grace_s);
+        uint64_t grace_ms = grace_s > share_ms / 1000 ? share_ms : grace_s * 1000;
+
+        if (priority_of(worker) == shutdown->priority) {
+            longest_ms = grace_ms > longest_ms ? grace_ms : longest_ms;
+            pod_worker_shut_down(worker, grace_ms);
+        }
+    }
+    shutdown->deadline_ms = now_ms + longest_ms + KILL_MS;
+}
+
+static void on_timer_expired(void *data)
+{
+    struct node_shutdown *shutdown = data;
+    uint64_t now_ms = env_now_ms(shutdown->options.env);
+
+    if (is_waiting(shutdown)) {
+        if (now_ms < shutdown->deadline_ms) {
+            return;
+        }
+        trace(TRACE_WARNING, "agent", "shutdown: gave up waiting for %s",
+            shutdown->is_reporting ? "the API to accept the pods' statuses" : "some pods to stop");
+    }
+    if (shutdown->is_reporting) {
+        env_timer_stop(shutdown->timer);
+        shutdown->options.on_done(shutdown->options.data);
+        return;
+    }
+    shutdown->priority = priority_above(shutdown, shutdown->priority);
+    if (shutdown->priority != INT64_MAX) {
+        stop_priority(shutdown, now_ms);
+    } else {
+        shutdown->is_reporting = true;
+        shutdown->deadline_ms = now_ms + REPORT_MS;
+    }
+}
+
+enum err node_shutdown_create(
+    const struct node_shutdown_options *options, struct node_shutdown **out_shutdown)
+{
+    struct node_shutdown *shutdown = calloc(1, sizeof *shutdown);
+
+    if (shutdown == NULL ||
+        env_timer_create(options->env, on_timer_expired, shutdown, &shutdown->timer) != ERR_OK) {
+        free(shutdown);
+        return ERR_NO_MEMORY;
+    }
+    shutdown->options = *options;
+    shutdown->end_ms = env_now_ms(options->env) + NODE_SHUTDOWN_MAX_MS;
+    shutdown->priority = INT64_MIN;
+    env_timer_start(shutdown->timer, 0, POLL_MS);
+    *out_shutdown = shutdown;
+    return ERR_OK;
+}
+
+void node_shutdown_destroy(struct node_shutdown **shutdown)
+{
+    if (*shutdown != NULL) {
+        env_timer_destroy(&(*shutdown)->timer);
+        free(*shutdown);
+        *shutdown = NULL;
+    }
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Graceful node shutdown: stops the node's pods in ascending order of priority. Pods of equal
+ * priority stop together, and the next priority waits for them.
+ *
+ * Owner    create/destroy, before the workers.
+ * Thread   loop thread.
+ * Limit    NODE_SHUTDOWN_MAX_MS of grace periods in total. A priority gets at most an equal share
+ *          of the time that is left, so that no pod uses up the time of more important ones.
+ * Promise  on_done is called once, from a timer, unless the shutdown is destroyed first.
+ */
+#ifndef AGENT_SHUTDOWN_NODE_SHUTDOWN_H
+#define AGENT_SHUTDOWN_NODE_SHUTDOWN_H
+
+#include "agent/pod_worker.h"
+
+/* TimeoutStopSec of packaging/reckon-agent.service.in is longer. */
+#define NODE_SHUTDOWN_MAX_MS 600000
+
+struct node_shutdown;
+
+struct node_shutdown_options {
+    struct env *env;
+    /* Step through the node's pods: `cursor` is 0 at first; NULL behind the last one. */
+    struct pod_worker *(*on_pod_wanted)(void *pods_data, uint32_t *cursor);
+    void *pods_data;
+    void (*on_done)(void *data);
+    void *data;
+};
+
+/* Begin at once. ERR_NO_MEMORY. */
+MUST_USE enum err node_shutdown_create(
+    const struct node_shutdown_options *options, struct node_shutdown **out_shutdown);
+
+/* Leaves NULL; accepts NULL inside. */
+void node_shutdown_destroy(struct node_shutdown **shutdown);
+
+#endif

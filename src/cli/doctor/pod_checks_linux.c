@@ -1,0 +1,512 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/doctor/pod_checks_linux.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "agent/dns/dns_message.h"
+#include "agent/images/folder_linux.h"
+#include "agent/stream/pod_dial_linux.h"
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "cli/admin_api.h"
+#include "cli/admin_tls.h"
+#include "cli/node/api_servers.h"
+#include "schema/tree.h"
+#include "security/pki.h"
+#include "server/data_dir.h"
+
+#define NODE_PREFIX "system:node:"
+#define RUNNING_PODS "/api/v1/pods?limit=500&fieldSelector=status.phase%3DRunning"
+#define API_NAME "kubernetes.default.svc.cluster.local"
+
+enum {
+    ARENA_MAX = 512 << 20,
+    DISCARD_PORT = 9, /* RFC 863: a refusal proves the path, and disturbs no application. */
+    DNS_PORT = 53,
+    SERVICES_TRIED_MAX = 3,
+    CONNECTS_MAX = 3, /* To a Service, some of whose endpoints may be broken. */
+    REPLY_MAX = 4096
+};
+
+struct checks {
+    const char *dir;
+    struct env *env;
+    struct tls_context *tls;
+    struct api_client *client;
+    struct arena arena;
+    struct pki_identity identity;
+    const char *node;
+    struct doc policies;
+    struct doc slices;
+    struct doc local_pods;
+    const struct doc *source; /* The pod that connects. */
+    char netns[FOLDER_PATH_MAX];
+};
+
+static void checks_deinit(struct checks *checks)
+{
+    api_client_destroy(&checks->client);
+    tls_context_destroy(&checks->tls);
+    env_posix_destroy(&checks->env);
+    arena_deinit(&checks->arena);
+}
+
+__attribute__((format(printf, 3, 4))) static void report(
+    struct doctor_finding *finding, enum doctor_state state, const char *format, ...)
+{
+    va_list args;
+
+    finding->state = state;
+    va_start(args, format);
+    (void)vsnprintf(finding->text, sizeof finding->text, format, args);
+    va_end(args);
+    snprintf(finding->next, sizeof finding->next, "%s",
+        state == DOCTOR_FINE ? "" : "journalctl -u reckon-agent -n 50");
+}
+
+/* -- The API ----------------------------------------------------------------------------------- */
+
+static enum err load_credentials(struct checks *checks, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer ca = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(pki_secret_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err =
+        data_dir_read(checks->env, checks->dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, error);
+
+    if (err == ERR_OK) {
+        err = data_dir_read_node(checks->env, checks->dir, &certificate, &key, error);
+    }
+    if (err == ERR_OK) {
+        err = pki_identity_read(buffer_bytes(&certificate), &checks->identity, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!text_begins(bytes_of_string(checks->identity.common_name), NODE_PREFIX)) {
+        return error_set(error, ERR_INVALID, "pki/node.crt is not a node certificate");
+    }
+    checks->node = checks->identity.common_name + strlen(NODE_PREFIX);
+    return admin_tls_create_from(
+        buffer_bytes(&ca), buffer_bytes(&certificate), buffer_bytes(&key), &checks->tls, error);
+}
+
+static enum err connect_api(struct checks *checks, struct error *error)
+{
+    AUTO(api_servers_destroy) struct api_servers *servers = NULL;
+    struct api_client_options options = {.agent = "reckon/" RECKON_VERSION};
+    enum err err = env_posix_create(&checks->env);
+
+    if (err == ERR_OK) {
+        err = load_credentials(checks, error);
+    }
+    if (err == ERR_OK) {
+        err = api_servers_create(checks->env, checks->dir, &servers, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    options.env = checks->env;
+    options.tls = checks->tls;
+    options.addresses = api_servers_list(servers)->items;
+    options.addresses_count = api_servers_list(servers)->count;
+    return api_client_create(&options, &checks->client);
+}
+
+static enum err get(struct checks *checks, const char *path, struct doc *out, struct error *error)
+{
+    const struct api_ask ask = {.method = "GET", .target = path};
+
+    return admin_api_request(checks->env, checks->client, ask, &checks->arena, out, error);
+}
+
+static enum err get_service(struct checks *checks, struct bytes namespace, struct bytes name,
+    struct doc *out, struct error *error)
+{
+    char path[API_CLIENT_TARGET_MAX];
+
+    snprintf(path, sizeof path, "/api/v1/namespaces/%.*s/services/%.*s", TEXT_OF(namespace),
+        TEXT_OF(name));
+    return get(checks, path, out, error);
+}
+
+static struct bytes metadata_of(const struct doc *object, const char *key)
+{
+    return tree_text(tree_at(object, "metadata"), key);
+}
+
+/* -- Sources and targets ----------------------------------------------------------------------- */
+
+static bool has_policy(const struct checks *checks, const struct doc *object)
+{
+    const struct doc *items = tree_at(&checks->policies, "items");
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        if (bytes_are_equal(
+                metadata_of(&items->elements[i], "namespace"), metadata_of(object, "namespace"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The address of a pod that must be reachable. */
+static bool find_address(const struct checks *checks, const struct doc *pod, struct ip *out_ip)
+{
+    return !tree_is_true(tree_at(pod, "spec"), "hostNetwork") &&
+           tree_at(pod, "metadata.deletionTimestamp") == NULL && !has_policy(checks, pod) &&
+           ip_read(tree_text(tree_at(pod, "status"), "podIP"), out_ip);
+}
+
+static enum err find_source(struct checks *checks, struct error *error)
+{
+    char path[API_CLIENT_TARGET_MAX];
+    const struct doc *items;
+    struct ip ip;
+    enum err err =
+        get(checks, "/apis/networking.k8s.io/v1/networkpolicies", &checks->policies, error);
+
+    snprintf(path, sizeof path, "%s,spec.nodeName%%3D%s", RUNNING_PODS, checks->node);
+    if (err == ERR_OK) {
+        err = get(checks, path, &checks->local_pods, error);
+    }
+    if (err == ERR_OK) {
+        err = get(
+            checks, "/apis/discovery.k8s.io/v1/endpointslices?limit=500", &checks->slices, error);
+    }
+    items = err == ERR_OK ? tree_at(&checks->local_pods, "items") : NULL;
+    for (uint32_t i = 0; i < tree_count(items) && checks->source == NULL; i++) {
+        const struct doc *pod = &items->elements[i];
+
+        if (find_address(checks, pod, &ip) &&
+            folder_path(checks->netns, error, "%s/netns/%.*s", checks->dir,
+                TEXT_OF(metadata_of(pod, "uid"))) == ERR_OK &&
+            folder_has(checks->netns)) {
+            checks->source = pod;
+        }
+    }
+    return err;
+}
+
+static enum err try_connect(
+    const struct checks *checks, const struct pod_dial_target *target, struct error *error)
+{
+    AUTO(folder_close) int socket = -1;
+
+    return pod_dial_address(checks->netns, target, &socket, error);
+}
+
+/* False, with the finding, where the pod at `ip` on that node cannot be reached. */
+static bool reaches_pod(const struct checks *checks, const struct ip *ip, struct bytes node,
+    struct doctor_finding *finding)
+{
+    const struct pod_dial_target target = {.ip = *ip, .port = DISCARD_PORT};
+    struct error error = {0};
+    char address[IP_TEXT_MAX];
+    enum err err = try_connect(checks, &target, &error);
+
+    if (err == ERR_OK || err == ERR_REFUSED) {
+        return true;
+    }
+    ip_write(ip, address);
+    report(finding, DOCTOR_TROUBLE, "pod %.*s cannot reach the pod %s on node %.*s: %s",
+        TEXT_OF(metadata_of(checks->source, "name")), address, TEXT_OF(node), error.text);
+    return false;
+}
+
+static bool read_endpoint(const struct doc *endpoint, struct ip *out_ip)
+{
+    const struct doc *address = tree_at(endpoint, "addresses.0");
+
+    return tree_at(endpoint, "targetRef") != NULL && address != NULL &&
+           tree_is_true(tree_at(endpoint, "conditions"), "ready") &&
+           ip_read(doc_bytes(address), out_ip);
+}
+
+/* A node may not list other nodes' pods, but it knows those that are endpoints. */
+static bool find_remote(const struct checks *checks, const struct doc *route, struct ip *out_ip)
+{
+    const struct doc *slices = tree_at(&checks->slices, "items");
+    struct ip_network network;
+
+    if (!ip_network_read(tree_text(route, "podCIDR"), &network)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < tree_count(slices); i++) {
+        const struct doc *endpoints = tree_at(&slices->elements[i], "endpoints");
+
+        for (uint32_t k = 0; k < tree_count(endpoints); k++) {
+            if (read_endpoint(&endpoints->elements[k], out_ip) &&
+                ip_network_contains(&network, out_ip) &&
+                !has_policy(checks, &slices->elements[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* -- Checks ------------------------------------------------------------------------------------ */
+
+static enum err check_local(
+    struct checks *checks, struct doctor_finding *finding, struct error *error)
+{
+    const struct doc *items = tree_at(&checks->local_pods, "items");
+    struct ip ip;
+
+    (void)error;
+    report(finding, DOCTOR_FINE, "not tested: this node has no second pod");
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        const struct doc *pod = &items->elements[i];
+
+        if (pod != checks->source && find_address(checks, pod, &ip)) {
+            if (reaches_pod(checks, &ip, bytes_of_string(checks->node), finding)) {
+                report(finding, DOCTOR_FINE, "pod %.*s reaches pod %.*s on this node",
+                    TEXT_OF(metadata_of(checks->source, "name")),
+                    TEXT_OF(metadata_of(pod, "name")));
+            }
+            break;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err check_remote(
+    struct checks *checks, struct doctor_finding *finding, struct error *error)
+{
+    unsigned reached_count = 0;
+    struct doc routes;
+    struct ip ip;
+    enum err err = get(checks, "/apis/reckon.dev/v1/noderoutes?limit=500", &routes, error);
+    const struct doc *items = err == ERR_OK ? tree_at(&routes, "items") : NULL;
+
+    report(finding, DOCTOR_FINE, "not tested: no other node has a pod behind a Service");
+    for (uint32_t i = 0; i < tree_count(items) && reached_count < POD_CHECKS_NODES_MAX; i++) {
+        struct bytes node = metadata_of(&items->elements[i], "name");
+
+        if (text_is(node, checks->node) || !find_remote(checks, &items->elements[i], &ip)) {
+            continue;
+        }
+        if (!reaches_pod(checks, &ip, node, finding)) {
+            break;
+        }
+        reached_count++;
+        report(finding, DOCTOR_FINE, "pod %.*s reaches pods on %u other node%s",
+            TEXT_OF(metadata_of(checks->source, "name")), reached_count,
+            reached_count == 1 ? "" : "s");
+    }
+    return err;
+}
+
+/* The first TCP port of the slice at its first ready endpoint, and that port's name. */
+static bool find_endpoint(
+    const struct doc *slice, struct pod_dial_target *out_target, struct bytes *out_name)
+{
+    const struct doc *ports = tree_at(slice, "ports");
+    const struct doc *endpoints = tree_at(slice, "endpoints");
+
+    for (uint32_t i = 0; i < tree_count(ports) && out_target->port == 0; i++) {
+        if (text_is(tree_text(&ports->elements[i], "protocol"), "TCP")) {
+            out_target->port = (uint16_t)tree_int(&ports->elements[i], "port");
+            *out_name = tree_text(&ports->elements[i], "name");
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(endpoints) && out_target->port != 0; i++) {
+        if (read_endpoint(&endpoints->elements[i], &out_target->ip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The ClusterIP and the port of that name, where every node must serve them. */
+static bool find_frontend(
+    const struct doc *service, struct bytes port_name, struct pod_dial_target *out_target)
+{
+    const struct doc *spec = tree_at(service, "spec");
+    const struct doc *ports = tree_at(spec, "ports");
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        if (bytes_are_equal(tree_text(&ports->elements[i], "name"), port_name)) {
+            out_target->port = (uint16_t)tree_int(&ports->elements[i], "port");
+        }
+    }
+    return out_target->port != 0 && ip_read(tree_text(spec, "clusterIP"), &out_target->ip) &&
+           !text_is(tree_text(spec, "internalTrafficPolicy"), "Local");
+}
+
+static void try_service(const struct checks *checks, const struct doc *service,
+    const struct pod_dial_target *target, struct doctor_finding *finding)
+{
+    struct error error = {0};
+    enum err err = ERR_REFUSED;
+
+    for (int i = 0; i < CONNECTS_MAX && err == ERR_REFUSED; i++) {
+        error = (struct error){0};
+        err = try_connect(checks, target, &error);
+    }
+    report(finding, err == ERR_OK ? DOCTOR_FINE : DOCTOR_TROUBLE,
+        "pod %.*s %s Service %.*s/%.*s%s%s", TEXT_OF(metadata_of(checks->source, "name")),
+        err == ERR_OK ? "reaches" : "cannot reach", TEXT_OF(metadata_of(service, "namespace")),
+        TEXT_OF(metadata_of(service, "name")), err == ERR_OK ? "" : ": ", error.text);
+}
+
+/* Only a Service whose endpoint accepts a direct connection says something about the proxy. */
+static enum err check_service(
+    struct checks *checks, struct doctor_finding *finding, struct error *error)
+{
+    const struct doc *items = tree_at(&checks->slices, "items");
+    unsigned tried_count = 0;
+
+    (void)error;
+    report(finding, DOCTOR_FINE, "not tested: no Service has a pod that accepts TCP connections");
+    for (uint32_t i = 0; i < tree_count(items) && tried_count < SERVICES_TRIED_MAX; i++) {
+        const struct doc *slice = &items->elements[i];
+        struct bytes name =
+            tree_text(tree_at(slice, "metadata.labels"), "kubernetes.io/service-name");
+        struct pod_dial_target endpoint = {0};
+        struct pod_dial_target frontend = {0};
+        struct bytes port_name = {0};
+        struct error ignored = {0};
+        struct doc service;
+
+        if (name.size == 0 || has_policy(checks, slice) ||
+            !find_endpoint(slice, &endpoint, &port_name) ||
+            get_service(checks, metadata_of(slice, "namespace"), name, &service, &ignored) !=
+                ERR_OK ||
+            !find_frontend(&service, port_name, &frontend)) {
+            continue;
+        }
+        tried_count++;
+        if (try_connect(checks, &endpoint, &ignored) == ERR_OK) {
+            try_service(checks, &service, &frontend, finding);
+            break;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err check_api(
+    struct checks *checks, struct doctor_finding *finding, struct error *error)
+{
+    struct pod_dial_target target = {0};
+    struct doc service;
+    enum err err = get_service(
+        checks, bytes_of_string("default"), bytes_of_string("kubernetes"), &service, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!find_frontend(&service, bytes_of_string("https"), &target)) {
+        return error_set(error, ERR_INVALID, "the Service default/kubernetes has no port https");
+    }
+    try_service(checks, &service, &target, finding);
+    return ERR_OK;
+}
+
+static enum err resolve(
+    const struct checks *checks, const struct pod_dial_target *server, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer query = {.size_max = REPLY_MAX};
+    AUTO(folder_close) int socket = -1;
+    struct dns_ask ask = {.question = {.name = API_NAME, .type = DNS_A}};
+    uint8_t reply[REPLY_MAX];
+    struct dns_facts facts;
+    ssize_t size;
+    enum err err = pod_dial_address(checks->netns, server, &socket, error);
+
+    env_random(checks->env, &ask.id, sizeof ask.id);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (dns_message_ask(&ask, &query) != ERR_OK || send(socket, query.base, query.size, 0) < 0) {
+        return error_set(error, ERR_IO, "cannot send the query");
+    }
+    if (poll(&(struct pollfd){.fd = socket, .events = POLLIN}, 1, POD_DIAL_MS) != 1) {
+        return error_set(error, ERR_TIMEOUT, "no answer");
+    }
+    size = recv(socket, reply, sizeof reply, 0);
+    if (size < 0) {
+        return error_set(error, ERR_REFUSED, "the query was refused");
+    }
+    return dns_message_check(bytes_of(reply, (size_t)size), &ask, &facts) == ERR_OK &&
+                   facts.code == DNS_FOUND
+               ? ERR_OK
+               : error_set(error, ERR_PROTOCOL, "the answer is an error");
+}
+
+static enum err check_dns(
+    struct checks *checks, struct doctor_finding *finding, struct error *error)
+{
+    struct pod_dial_target server = {.port = DNS_PORT, .is_udp = true};
+    struct error failure = {0};
+    struct doc service;
+    enum err err = get_service(
+        checks, bytes_of_string("kube-system"), bytes_of_string("kube-dns"), &service, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!ip_read(tree_text(tree_at(&service, "spec"), "clusterIP"), &server.ip)) {
+        return error_set(error, ERR_INVALID, "the Service kube-system/kube-dns has no ClusterIP");
+    }
+    err = resolve(checks, &server, &failure);
+    report(finding, err == ERR_OK ? DOCTOR_FINE : DOCTOR_TROUBLE, "pod %.*s %s " API_NAME "%s%s",
+        TEXT_OF(metadata_of(checks->source, "name")), err == ERR_OK ? "resolves" : "cannot resolve",
+        err == ERR_OK ? "" : ": ", failure.text);
+    return ERR_OK;
+}
+
+/* -- All of them ------------------------------------------------------------------------------- */
+
+bool pod_checks_is_node(const char *dir)
+{
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    return folder_path(path, &ignored, "%s/pki/node.crt", dir) == ERR_OK && folder_has(path);
+}
+
+void pod_checks_run(const char *dir, doctor_finding_fn on_finding, void *data)
+{
+    static const struct {
+        const char *name;
+        enum err (*run)(struct checks *checks, struct doctor_finding *finding, struct error *error);
+    } all[] = {{"pod to pod", check_local}, {"pod to nodes", check_remote},
+        {"pod to svc", check_service}, {"pod to API", check_api}, {"pod DNS", check_dns}};
+    AUTO(checks_deinit) struct checks checks = {.dir = dir};
+    struct doctor_finding finding = {.name = "pod network"};
+    struct error error = {0};
+    enum err err;
+
+    arena_init(&checks.arena, ARENA_MAX);
+    err = connect_api(&checks, &error);
+    if (err == ERR_OK) {
+        err = find_source(&checks, &error);
+    }
+    if (err != ERR_OK) {
+        report(&finding, DOCTOR_WARNING, "not tested: cannot query the API as this node: %s",
+            error.code != ERR_OK ? error.text : err_text(err));
+    } else if (checks.source == NULL) {
+        report(&finding, DOCTOR_FINE,
+            "not tested: this node runs no pod with its own network in a namespace without "
+            "NetworkPolicies");
+    }
+    if (checks.source == NULL) {
+        on_finding(data, &finding);
+        return;
+    }
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        finding = (struct doctor_finding){.name = all[i].name};
+        error = (struct error){0};
+        if (all[i].run(&checks, &finding, &error) != ERR_OK) {
+            report(&finding, DOCTOR_WARNING, "not tested: %s", error.text);
+        }
+        on_finding(data, &finding);
+    }
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds out which program listens on a TCP port, from /proc.
+ *
+ * Thread   any; blocks.
+ */
+#ifndef CLI_DOCTOR_PORT_OWNER_LINUX_H
+#define CLI_DOCTOR_PORT_OWNER_LINUX_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Whether a process whose name begins with `program` listens on `port` in our network namespace.
+ * Only root sees the sockets of other users. */
+bool port_owner_is(uint16_t port, const char *program);
+
+#endif

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/shutdown/node_shutdown.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "support/posix_world.h"
+#include "support/wire_vector.h"
+
+enum { PODS_MAX = 3 };
+
+/* These stand in for the real workers, which tests/e2e/host/packaged_test.py uses. */
+struct pod_worker {
+    struct doc doc;
+    struct pod_spec spec;
+    struct pod_life life;
+    struct pod_life_container container;
+    uint64_t grace_ms;
+    int told;
+};
+
+static struct {
+    struct posix_world world;
+    struct arena arena;
+    struct pod_worker pods[PODS_MAX];
+    uint32_t count;
+    struct node_shutdown *shutdown;
+    int done;
+} rig;
+
+const struct pod_spec *pod_worker_spec(const struct pod_worker *worker)
+{
+    return &worker->spec;
+}
+
+const struct pod_life *pod_worker_life(const struct pod_worker *worker)
+{
+    return &worker->life;
+}
+
+bool pod_worker_is_reporting(const struct pod_worker *worker)
+{
+    (void)worker;
+    return false;
+}
+
+void pod_worker_shut_down(struct pod_worker *worker, uint64_t grace_ms)
+{
+    worker->life.is_shutting_down = true;
+    worker->grace_ms = grace_ms;
+    worker->told++;
+}
+
+static struct pod_worker *next_pod(void *data, uint32_t *cursor)
+{
+    (void)data;
+    return *cursor < rig.count ? &rig.pods[(*cursor)++] : NULL;
+}
+
+static void on_done(void *data)
+{
+    (void)data;
+    rig.done++;
+}
+
+static struct pod_worker *add_pod(int priority, int grace_s)
+{
+    struct pod_worker *pod = &rig.pods[rig.count++];
+    char text[256];
+
+    snprintf(text, sizeof text,
+        "{\"metadata\":{\"uid\":\"u\",\"name\":\"p\",\"namespace\":\"n\"},"
+        "\"spec\":{\"priority\":%d,"
+        "\"terminationGracePeriodSeconds\":%d,\"containers\":[{\"name\":\"c\"}]}}",
+        priority, grace_s);
+    pod->doc = wire_vector_json(text, &rig.arena);
+    assert_int_equal(pod_spec_read(&pod->doc, &pod->spec), ERR_OK);
+    pod->container.stage = CONTAINER_RUNNING;
+    pod->life = (struct pod_life){.stage = POD_RUNNING, .containers = &pod->container};
+    return pod;
+}
+
+static int setup(void **cmocka_state)
+{
+    struct node_shutdown_options options = {.on_pod_wanted = next_pod, .on_done = on_done};
+
+    (void)cmocka_state;
+    memset(&rig, 0, sizeof rig);
+    posix_world_init(&rig.world);
+    arena_init(&rig.arena, 1 << 20);
+    options.env = rig.world.env;
+    return node_shutdown_create(&options, &rig.shutdown) == ERR_OK ? 0 : 1;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    node_shutdown_destroy(&rig.shutdown);
+    posix_world_deinit(&rig.world);
+    arena_deinit(&rig.arena);
+    return 0;
+}
+
+static void a_higher_priority_waits_for_all_pods_of_a_lower_one(void **cmocka_state)
+{
+    struct pod_worker *high = add_pod(5, 30);
+    struct pod_worker *first = add_pod(-1, 7);
+    struct pod_worker *second = add_pod(-1, 30);
+
+    (void)cmocka_state;
+    posix_world_run_until(&rig.world, &first->told, 1);
+    assert_int_equal(first->grace_ms, 7000);
+    assert_int_equal(second->told, 1);
+    first->container.stage = CONTAINER_EXITED;
+    posix_world_run_for(&rig.world, 150);
+    assert_int_equal(high->told, 0);
+    second->container.stage = CONTAINER_EXITED;
+    posix_world_run_until(&rig.world, &high->told, 1);
+    assert_int_equal(rig.done, 0);
+    high->container.stage = CONTAINER_EXITED;
+    posix_world_run_until(&rig.world, &rig.done, 1);
+}
+
+static void a_long_grace_period_leaves_time_for_higher_priorities(void **cmocka_state)
+{
+    struct pod_worker *low = add_pod(0, 86400);
+
+    (void)cmocka_state;
+    add_pod(1, 30);
+    posix_world_run_until(&rig.world, &low->told, 1);
+    assert_in_range(low->grace_ms, NODE_SHUTDOWN_MAX_MS / 4, NODE_SHUTDOWN_MAX_MS / 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_higher_priority_waits_for_all_pods_of_a_lower_one, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_long_grace_period_leaves_time_for_higher_priorities, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
