@@ -1,0 +1,253 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The package on Debian 13's own kernel, with systemd, cgroup v2 and AppArmor.
+
+Started by tests/vm/run. A failed check is reported, and the following ones still run.
+"""
+
+import argparse
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import time
+import traceback
+import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e" / "host"))
+
+import workload  # noqa: E402
+from guest import ADDRESS, TIMEOUT_S, Guest  # noqa: E402
+
+UNIT = "/reckon.slice/reckon-pods.service"
+EVENTS = "/srv/shared/events"
+PODS = ("pod/high", "pod/low", "pod/stubborn")
+SYS_ADMIN = {"capabilities": {"add": ["SYS_ADMIN"]}}
+PROFILE = "profile vm-test flags=(attach_disconnected) { file, network, capability, signal, }"
+
+
+def kubectl(*words, check=True, data=None):
+    done = subprocess.run(["kubectl", "--kubeconfig", "kubeconfig", "--cache-dir", "cache", *words],
+                          input=data, capture_output=True, text=True, timeout=TIMEOUT_S + 60)
+    assert done.returncode == 0 or not check, "kubectl %s: %s" % (" ".join(words), done.stderr)
+    return done.stdout.strip()
+
+
+def field(name, path):
+    return kubectl("get", name, "-o", "jsonpath={%s}" % path, check=False)
+
+
+def inside(pod, command):
+    return kubectl("exec", pod, "--", "sh", "-c", command, check=False)
+
+
+def apply(*objects):
+    kubectl("apply", "-f", "-", data=workload.as_list(*objects))
+
+
+def wait_ready(*names):
+    kubectl("wait", "--for=condition=Ready", "--timeout=%ds" % TIMEOUT_S, *names)
+
+
+def container_ids():
+    return field("pods", ".items[*].status.containerStatuses[0].containerID")
+
+
+def is_served():
+    """Whether the LoadBalancer Service answers from outside of the machine."""
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with opener.open("http://%s/" % ADDRESS, timeout=10) as response:
+            return response.read() == b"low\n"
+    except OSError:
+        return False
+
+
+def cgroup_of(guest, pod):
+    """The directory of a pod's cgroup."""
+    return guest.run("find /sys/fs/cgroup -name " + field("pod/" + pod, ".metadata.uid")).strip()
+
+
+def start_cluster(guest):
+    """As in docs/getting-started/install.md."""
+    guest.run("systemctl enable --now reckon-server")
+    pathlib.Path("kubeconfig").write_text(
+        guest.run("reckon kubeconfig --data /var/lib/reckon/server"))
+    guest.run("reckon token create --data /var/lib/reckon/server >/etc/reckon/agent.token; "
+              "systemctl enable --now reckon-agent; "
+              "reckon image import httpd.tar --data /var/lib/reckon/agent")
+    wait_ready("node/vm")
+
+
+def check_previous_release(guest):
+    guest.run("dpkg -i previous.deb; "
+              "sed -i 's/^api: .*/api: %s:6443/' /etc/reckon/server.yaml" % ADDRESS)
+    settings = guest.run("cat /etc/reckon/*.yaml")
+    try:
+        start_cluster(guest)
+        apply(workload.pod("old"))
+        wait_ready("pod/old")
+        before = container_ids()
+        guest.run("dpkg -i reckon.deb")
+        assert guest.run("cat /etc/reckon/*.yaml") == settings
+        apply(workload.pod("recent"))
+        wait_ready("pod/recent")
+        assert container_ids().split()[0] == before and inside("old", "echo here") == "here"
+        assert cgroup_of(guest, "old").startswith("/sys/fs/cgroup/reckon/")
+        assert cgroup_of(guest, "recent").startswith("/sys/fs/cgroup" + UNIT)
+    finally:
+        guest.run("dpkg --purge reckon; rm -r /var/lib/reckon")
+    guest.run("test ! -e /sys/fs/cgroup/reckon")
+
+
+def check_installation(guest):
+    guest.run("dpkg -i reckon.deb")
+    assert int(guest.run("sysctl -n fs.inotify.max_user_instances")) >= 8192
+    start_cluster(guest)
+    assert field("node/vm", ".status.addresses[0].address") == ADDRESS
+
+
+def check_workload(guest):
+    kubectl("apply", "-f", "-", data=workload.manifest(os.path.dirname(EVENTS)))
+    wait_ready(*PODS, "pod/once")
+    guest.until(is_served, "the LoadBalancer")
+    found = [json.loads(line) for line in guest.run("reckon doctor --json").splitlines()]
+    # The guest has no time server.
+    assert [one for one in found if one["state"] != "fine" and one["name"] != "clock"] == []
+    assert [one["name"] for one in found if "not tested" in one["text"]] == ["pod to nodes"], found
+
+
+def check_cgroups(guest):
+    limits = {"limits": {"cpu": "500m", "memory": "64Mi"}}
+    apply(workload.pod("limited", container={"resources": limits}))
+    wait_ready("pod/limited")
+    guest.run("systemctl daemon-reload")
+    assert cgroup_of(guest, "limited").startswith("/sys/fs/cgroup%s/pods/" % UNIT)
+    assert inside("limited", "cd /sys/fs/cgroup; cat cpu.max memory.max").split() == [
+        "50000", "100000", str(64 << 20)]
+    assert inside("low", "cat /sys/fs/cgroup/memory.swap.max") == "0"
+    monitors = guest.run("for pid in $(pgrep -x conmon); do cat /proc/$pid/cgroup; done")
+    assert "reckon-agent" not in monitors, monitors
+    kubectl("delete", "pod/limited")
+
+
+def check_apparmor(guest):
+    guest.run("apparmor_parser --replace", PROFILE.encode())
+    contexts = {
+        "confined": SYS_ADMIN,
+        "unconfined": {**SYS_ADMIN, "appArmorProfile": {"type": "Unconfined"}},
+        "local": {"appArmorProfile": {"type": "Localhost", "localhostProfile": "vm-test"}},
+        "missing": {"appArmorProfile": {"type": "Localhost", "localhostProfile": "missing"}}}
+    apply(*(workload.pod(name, container={"securityContext": context})
+            for name, context in contexts.items()))
+    try:
+        wait_ready("pod/confined", "pod/unconfined", "pod/local")
+        labels = "cat /proc/1/attr/current /proc/self/attr/current"
+        mount = "mkdir /m && mount -t tmpfs none /m && echo mounted"
+        found = [inside(name, labels).splitlines() for name in ("low", "local", "unconfined")]
+        assert found[0] == ["reckon-default (enforce)"] * 2, found
+        assert found[1] == ["vm-test (enforce)"] * 2, found
+        assert len(found[2]) == 2 and all("unconfined" in label for label in found[2]), found
+        assert (inside("confined", mount), inside("unconfined", mount)) == ("", "mounted")
+        reason = field("pod/missing", ".status.containerStatuses[0].state.waiting.reason")
+        assert reason == "CreateContainerError", reason
+    finally:
+        kubectl("delete", "pod", *contexts)
+
+
+def check_firewall_reload(guest):
+    """Debian's nftables.conf begins with "flush ruleset"."""
+    guest.run("systemctl start nftables; systemctl reload nftables; modprobe br_netfilter")
+    guest.until(is_served, "the LoadBalancer")
+    guest.until(lambda: inside("low", "wget -T 10 -qO- http://high") == "high",
+                "a Service from a pod")
+    guest.until(lambda: "masquerade" in guest.run("nft list table ip reckon || true"),
+                "masquerading")
+
+
+def check_upgrade(guest):
+    before = container_ids()
+    since = guest.run("date +%s; systemctl restart reckon-agent; dpkg -i reckon.deb").split()[0]
+    guest.until(lambda: inside("low", "echo here") == "here", "the new agent")
+    assert container_ids() == before
+    guest.run("test ! -e " + EVENTS)
+    assert guest.ssh("systemctl restart reckon-pods").returncode != 0
+    assert "left-over" not in guest.run("journalctl -q -u reckon-agent --since @" + since)
+
+
+def wait_for_recovery(guest, before):
+    guest.until(lambda: len(set(container_ids().split()) - set(before.split())) >= len(PODS),
+                "new containers")
+    wait_ready("node/vm", *PODS)
+    guest.until(is_served, "the LoadBalancer")
+
+
+def check_reboot(guest):
+    before = container_ids()
+    guest.reboot()
+    wait_for_recovery(guest, before)
+    workload.check_events(guest.run("cat %s; rm %s; sync" % (EVENTS, EVENTS)))
+    assert field("pod/once", ".status.reason") == "Terminated"
+    assert "Waiting for process" not in pathlib.Path("console.log").read_text(errors="replace")
+    assert inside("low", "cat /proc/1/attr/current") == "reckon-default (enforce)"
+
+
+def check_power_cut(guest):
+    before = container_ids()
+    kubectl("create", "configmap", "last", "--from-literal=key=value")
+    guest.cut_power()
+    guest.boot()
+    wait_for_recovery(guest, before)
+    assert field("configmap/last", ".data.key") == "value"
+    guest.run("reckon log verify")
+
+
+def check_removal(guest):
+    guest.run("rm -f %s; dpkg --purge reckon" % EVENTS)
+    workload.check_events(guest.run("cat " + EVENTS))
+    left = guest.run("pgrep -a 'reckon|conmon|httpd|sleep' || true; ls -d /sys/fs/cgroup/* /etc/* |"
+                     " cat - /proc/mounts /proc/net/dev | grep reckon || true; "
+                     "nft list tables | grep reckon || true")
+    assert left == "", left
+
+
+def run_check(check, guest):
+    began = time.monotonic()
+    try:
+        check(guest)
+        outcome = "ok"
+    except (AssertionError, subprocess.SubprocessError):
+        traceback.print_exc()
+        outcome = "FAILED"
+        pathlib.Path(check.__name__ + ".log").write_bytes(guest.ssh("journalctl -q").stdout)
+    print("%s: %s (%d s)" % (check.__name__, outcome, time.monotonic() - began), flush=True)
+    return outcome == "ok"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name in ("image", "work", "package"):
+        parser.add_argument(name, type=os.path.abspath)
+    parser.add_argument("previous", nargs="?", type=os.path.abspath)
+    arguments = parser.parse_args()
+    checks = [check_installation, check_workload, check_cgroups, check_apparmor,
+              check_firewall_reload, check_upgrade, check_reboot, check_power_cut, check_removal]
+    os.chdir(arguments.work)
+    guest = Guest(arguments.image, arguments.work)
+    try:
+        guest.boot()
+        guest.upload(workload.write_image("."), "httpd.tar")
+        guest.upload(arguments.package, "reckon.deb")
+        if arguments.previous is not None:
+            guest.upload(arguments.previous, "previous.deb")
+            checks.insert(0, check_previous_release)
+        outcomes = [run_check(check, guest) for check in checks]
+    finally:
+        guest.cut_power()
+        os.remove("disk")
+    return 0 if all(outcomes) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
