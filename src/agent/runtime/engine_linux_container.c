@@ -197,6 +197,18 @@ static enum err find_processes(
     return err == ERR_OK ? folder_path(out_path, error, "/proc/%d/ns/pid", record.status.pid) : err;
 }
 
+static enum err find_devices(struct arena *arena, struct oci_config *config, struct error *error)
+{
+    enum err err =
+        config->container->security.is_privileged
+            ? devices_linux_list("/dev", arena, &config->devices, &config->devices_count, error)
+            : ERR_OK;
+
+    return err == ERR_OK ? devices_linux_add(config->container, arena, &config->devices,
+                               &config->devices_count, error)
+                         : err;
+}
+
 static enum err write_config(struct engine *engine, const struct runtime_container *container,
     const char *id, const struct image_config *image, struct error *error)
 {
@@ -252,11 +264,8 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
         config.pid = paths->pid;
     }
     arena_init(&devices, 4 << 20);
-    if (err == ERR_OK && container->security.is_privileged) {
-        err = devices_linux_list("/dev", &devices, &config.devices, &config.devices_count, error);
-    }
     if (err == ERR_OK) {
-        err = devices_linux_add(container, &devices, &config.devices, &config.devices_count, error);
+        err = find_devices(&devices, &config, error);
     }
     if (err == ERR_OK) {
         err = oci_config_write(&config, &text, error);

@@ -113,6 +113,7 @@ static void apparmor_parser_compiles_the_default_profile(void **cmocka_state)
 
     (void)cmocka_state;
     if (!command_find("apparmor_parser", real, sizeof real)) {
+        print_message("not tested: apparmor_parser is not installed\n");
         skip();
     }
     (void)snprintf(script, sizeof script, "#!/bin/sh\nexec %s --skip-kernel-load \"$@\"\n", real);

@@ -80,6 +80,7 @@ static void processes_leave_the_root_of_a_container(void **cmocka_state)
 
     (void)cmocka_state;
     if (cgroup_root_check(CGROUP_ROOT, controller, &error) != ERR_OK) {
+        print_message("not tested: cgroup v2 has neither memory nor hugetlb\n");
         skip();
     }
     (void)snprintf(root, sizeof root, CGROUP_ROOT "/reckon-root-test-%d", getpid());
