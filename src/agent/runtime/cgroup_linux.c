@@ -26,8 +26,11 @@ enum {
     KILL_PAUSE_MS = 5,
     DEPTH_MAX = 8,
     SHARES_PER_CPU = 1024,
+    SHARES_MIN = 2,
     SHARES_MAX = 262144,
 };
+
+#define BEST_EFFORT "besteffort" /* In the parent. */
 
 /* Those that we need. */
 static const char *const CONTROLLERS[] = {"cpu", "memory", "pids"};
@@ -186,18 +189,29 @@ bool cgroup_has_swap_limit(const struct cgroup *cgroup)
     return folder_has(path);
 }
 
+static void best_effort_path(
+    const struct cgroup *cgroup, const char *pod_uid, char out_path[CGROUP_PATH_MAX])
+{
+    (void)snprintf(out_path, CGROUP_PATH_MAX, "/%s/" BEST_EFFORT "/%.64s", cgroup->parent, pod_uid);
+}
+
 void cgroup_path(const struct cgroup *cgroup, const char *pod_uid, const char *container,
     char out_path[CGROUP_PATH_MAX])
 {
-    const char *parent = cgroup->parent;
+    size_t size;
 
-    /* A pod that started before the unit existed stays where it is. */
+    /* A pod stays where it was created: before the unit existed, or as BestEffort. */
     (void)snprintf(out_path, CGROUP_PATH_MAX, "/" CGROUP_PARENT_DEFAULT "/%.64s", pod_uid);
-    if (cgroup->is_in_unit && cgroup_has(cgroup, out_path)) {
-        parent = CGROUP_PARENT_DEFAULT;
+    if (!cgroup->is_in_unit || !cgroup_has(cgroup, out_path)) {
+        best_effort_path(cgroup, pod_uid, out_path);
     }
-    (void)snprintf(out_path, CGROUP_PATH_MAX, "/%s/%.64s%s%.64s", parent, pod_uid,
-        container != NULL ? "/" : "", container != NULL ? container : "");
+    if (!cgroup_has(cgroup, out_path)) {
+        (void)snprintf(out_path, CGROUP_PATH_MAX, "/%s/%.64s", cgroup->parent, pod_uid);
+    }
+    size = strlen(out_path);
+    if (container != NULL) {
+        (void)snprintf(out_path + size, CGROUP_PATH_MAX - size, "/%.64s", container);
+    }
 }
 
 /* -- A pod's group ----------------------------------------------------------------------------- */
@@ -328,16 +342,15 @@ static enum err limit_v1(struct cgroup *cgroup, const char *path,
     return err;
 }
 
-/* Against the system's services, all pods together weigh as much as the node has CPUs. */
-static enum err weigh_parent(struct cgroup *cgroup, struct error *error)
+/* Set the CPU weight of the parent, or of its child `below` ("/NAME"). */
+static enum err set_shares(
+    struct cgroup *cgroup, const char *below, uint64_t shares, struct error *error)
 {
     const struct mount *mount = find_mount(cgroup, "cpu");
-    long cpus = sysconf(_SC_NPROCESSORS_ONLN);
-    uint64_t shares = (uint64_t)(cpus < 1 ? 1 : cpus) * SHARES_PER_CPU;
     char path[CGROUP_PATH_MAX];
 
     shares = shares < SHARES_MAX ? shares : SHARES_MAX;
-    (void)snprintf(path, sizeof path, "/%s", cgroup->parent);
+    (void)snprintf(path, sizeof path, "/%s%s", cgroup->parent, below);
     return cgroup->is_v2 ? write_value(mount, path, "cpu.weight", weight_of(shares), error)
                          : write_value(mount, path, "cpu.shares", (long long)shares, error);
 }
@@ -345,13 +358,27 @@ static enum err weigh_parent(struct cgroup *cgroup, struct error *error)
 enum err cgroup_make_pod(
     struct cgroup *cgroup, const struct runtime_sandbox *sandbox, struct error *error)
 {
+    long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     char path[CGROUP_PATH_MAX];
+    bool is_best_effort;
     enum err err;
 
     cgroup_path(cgroup, sandbox->pod_uid, NULL, path);
+    is_best_effort = sandbox->cpu_shares == SHARES_MIN && sandbox->cpu_quota_us == 0 &&
+                     sandbox->memory_max == 0 && !cgroup_has(cgroup, path);
+    if (is_best_effort) {
+        best_effort_path(cgroup, sandbox->pod_uid, path);
+    }
     err = cgroup->is_v2 ? limit_v2(cgroup, path, sandbox, error)
                         : limit_v1(cgroup, path, sandbox, error);
-    return err == ERR_OK ? weigh_parent(cgroup, error) : err;
+    /* As with the kubelet, all BestEffort pods together have the lowest weight, and all pods
+     * together that of the node's CPUs. */
+    if (err == ERR_OK && is_best_effort) {
+        err = set_shares(cgroup, "/" BEST_EFFORT, SHARES_MIN, error);
+    }
+    return err == ERR_OK
+               ? set_shares(cgroup, "", (uint64_t)(cpus < 1 ? 1 : cpus) * SHARES_PER_CPU, error)
+               : err;
 }
 
 /* -- A process of our own ---------------------------------------------------------------------- */
@@ -598,9 +625,11 @@ void cgroup_remove_parent(struct cgroup *cgroup)
         char path[FOLDER_PATH_MAX];
         struct error ignored;
 
-        if (folder_path(path, &ignored, "%s/%s", cgroup->mounts[i].path, cgroup->parent) ==
-            ERR_OK) {
+        if (folder_path(path, &ignored, "%s/%s/" BEST_EFFORT, cgroup->mounts[i].path,
+                cgroup->parent) == ERR_OK) {
             (void)rmdir(path); /* Others may be in it. */
+            *strrchr(path, '/') = '\0';
+            (void)rmdir(path);
         }
     }
 }

@@ -3,8 +3,9 @@
  * Control groups of pods, version 1 and 2.
  *
  * A pod's group is PARENT/POD in every hierarchy of version 1, or in the one of version 2; its
- * containers' groups, made by the OCI runtime, lie in it. Where systemd has delegated CGROUP_UNIT,
- * the default parent stands for CGROUP_UNIT/pods.
+ * containers' groups, made by the OCI runtime, lie in it. That of a pod without CPU requests and
+ * without limits is PARENT/besteffort/POD. Where systemd has delegated CGROUP_UNIT, the default
+ * parent stands for CGROUP_UNIT/pods.
  *
  * Owner    create/destroy.
  * Thread   any; these block shortly.

@@ -14,6 +14,7 @@
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "base/auto.h"
+#include "base/text.h"
 
 static void a_pods_group_is_made_and_removed_with_what_runs_in_it(void **cmocka_state)
 {
@@ -77,9 +78,45 @@ static void a_pods_group_is_made_and_removed_with_what_runs_in_it(void **cmocka_
     assert_false(folder_has(file));
 }
 
+static void best_effort_pods_share_the_lowest_cpu_weight(void **cmocka_state)
+{
+    const struct runtime_sandbox idle = {.pod_uid = "idle", .cpu_shares = 2};
+    struct runtime_sandbox old = {.pod_uid = "old", .cpu_shares = 102};
+    AUTO(cgroup_destroy) struct cgroup *cgroup = NULL;
+    AUTO(buffer_deinit) struct buffer weight = {0};
+    char path[CGROUP_PATH_MAX];
+    char file[FOLDER_PATH_MAX];
+    char parent[64];
+    struct error error = {0};
+    (void)cmocka_state;
+
+    snprintf(parent, sizeof parent, "reckon-test-%d", getpid());
+    assert_int_equal(cgroup_create(parent, &cgroup, &error), ERR_OK);
+    assert_int_equal(cgroup_make_pod(cgroup, &idle, &error), ERR_OK);
+    assert_int_equal(cgroup_make_pod(cgroup, &old, &error), ERR_OK);
+    old.cpu_shares = 2; /* As a BestEffort pod of an earlier release, it stays where it is. */
+    assert_int_equal(cgroup_make_pod(cgroup, &old, &error), ERR_OK);
+    snprintf(file, sizeof file, "%s/%s/besteffort/%s", cgroup_mount(cgroup, "cpu"), parent,
+        cgroup_is_v2(cgroup) ? "cpu.weight" : "cpu.shares");
+    buffer_init(&weight, 1 << 16);
+    assert_int_equal(folder_read(file, &weight, &error), ERR_OK);
+    assert_true(text_is(buffer_bytes(&weight), cgroup_is_v2(cgroup) ? "1\n" : "2\n"));
+
+    cgroup_path(cgroup, "idle", NULL, path);
+    assert_non_null(strstr(path, "/besteffort/idle"));
+    assert_int_equal(cgroup_remove(cgroup, path, &error), ERR_OK);
+    cgroup_path(cgroup, "old", NULL, path);
+    assert_null(strstr(path, "besteffort"));
+    assert_int_equal(cgroup_remove(cgroup, path, &error), ERR_OK);
+    cgroup_remove_parent(cgroup);
+    snprintf(path, sizeof path, "/%s", parent);
+    assert_false(cgroup_has(cgroup, path));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(best_effort_pods_share_the_lowest_cpu_weight),
         cmocka_unit_test(a_pods_group_is_made_and_removed_with_what_runs_in_it)};
 
     if (geteuid() != 0) {
