@@ -16,8 +16,8 @@ static enum err convert_container(
 
     *out_doc = value.kind == CEL_LIST ? doc_array() : doc_object();
     for (size_t i = 0; i < value.count && err == ERR_OK; i++) {
-        struct cel_value key = cel_text(CEL_STRING, bytes_of(NULL, 0)), item;
-        struct doc doc;
+        struct cel_value key = cel_text(CEL_STRING, bytes_of(NULL, 0)), item = {0};
+        struct doc doc = {0};
 
         if (value.kind == CEL_LIST) {
             item = cel_element(context, value, i);

@@ -10,7 +10,7 @@ static bool is_latest(struct bytes image)
 {
     const uint8_t *slash = image.size == 0 ? NULL : memrchr(image.base, '/', image.size);
     size_t start = slash == NULL ? 0 : (size_t)(slash + 1 - image.base);
-    struct bytes last = bytes_of(image.base + start, image.size - start);
+    struct bytes last = start == 0 ? image : bytes_of(image.base + start, image.size - start);
     const uint8_t *colon;
 
     if (last.size == 0 || memchr(last.base, '@', last.size) != NULL) {

@@ -276,7 +276,7 @@ enum err admission_expression_evaluate_doc(const struct admission_expression *ex
 {
     struct arena *arena = scope->chain->writing->source.arena;
     struct cel_context context = {.arena = &scope->arena, .steps_left = DOC_STEPS_MAX};
-    struct cel_value value;
+    struct cel_value value = {0};
     struct doc doc;
     enum err err = admission_expression_evaluate(expression, scope, &value, out_why);
 

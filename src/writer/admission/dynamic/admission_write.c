@@ -7,6 +7,8 @@
 #include "state/object_heartbeat.h"
 #include "writer/metadata.h"
 
+#define ACCOUNTS "system:serviceaccount:kube-system:"
+
 static struct admission_request request_of(
     enum admission_operation operation, const struct schema_kind *kind, const struct doc *object)
 {
@@ -142,13 +144,14 @@ const char *admission_write_part(const struct admission *admission)
     if (kind == KIND_NAMESPACE && is_changed(admission, "spec.finalizers")) {
         return "finalize";
     }
-    if (is_alike_beside_status(&writing->tree, admission->old, admission->object)) {
+    /* The revision annotation of a Deployment is written with its status. */
+    if (is_alike_beside_status(&writing->tree, admission->old, admission->object) ||
+        (kind == KIND_DEPLOYMENT &&
+            text_is(writing->source.caller.user, ACCOUNTS "deployment-controller"))) {
         return "status";
     }
-    return text_is(writing->source.caller.user,
-               "system:serviceaccount:kube-system:horizontal-pod-autoscaler")
-               ? "scale"
-               : "";
+    return text_is(writing->source.caller.user, ACCOUNTS "horizontal-pod-autoscaler") ? "scale"
+                                                                                      : "";
 }
 
 /* A new object with the name, namespace, uid and revision of `object`. */

@@ -118,6 +118,20 @@ static void changes_to_a_scale_or_binding_reach_the_object(void **state)
     admission_rig_assert_doc(rig, tree_at(&rig->object, "spec.replicas"), "5");
 }
 
+static void the_revision_of_a_deployment_goes_with_its_status(void **state)
+{
+    struct admission_rig *rig = *state;
+
+    crew_rig_put(&rig->crew,
+        "{apiVersion: apps/v1, kind: Deployment, metadata: {name: d, namespace: default}}");
+    admission_rig_validate(rig, "p", SHOW, "");
+    rig->caller.user = bytes_of_string("system:serviceaccount:kube-system:deployment-controller");
+    assert_seen(rig,
+        update(
+            rig, "deployments", "d", "metadata", "annotations", admission_rig_yaml(rig, "{a: b}")),
+        "UPDATE status Deployment");
+}
+
 static void a_heartbeat_is_exempt(void **state)
 {
     struct admission_rig *rig = *state;
@@ -132,6 +146,8 @@ static void a_heartbeat_is_exempt(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_revision_of_a_deployment_goes_with_its_status,
+            admission_rig_setup, admission_rig_teardown),
         cmocka_unit_test_setup_teardown(a_new_object_gets_its_identity_between_the_phases,
             admission_rig_setup, admission_rig_teardown),
         cmocka_unit_test_setup_teardown(a_rule_changes_no_more_than_the_writer_could,
