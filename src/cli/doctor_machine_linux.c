@@ -15,6 +15,8 @@
 
 #include "agent/images/folder_linux.h"
 #include "agent/network/nftables_linux.h"
+#include "agent/runtime/cgroup_linux.h"
+#include "agent/runtime/cgroup_root_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/library.h"
@@ -136,19 +138,19 @@ static void look_at_kernel(const char *dir, struct doctor_finding *finding)
 
 static void look_at_cgroups(const char *dir, struct doctor_finding *finding)
 {
-    bool is_unified = access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0;
-    bool has_memory = is_unified ? file_has("/sys/fs/cgroup/cgroup.controllers", "memory")
-                                 : access("/sys/fs/cgroup/memory", F_OK) == 0;
+    AUTO(cgroup_destroy) struct cgroup *cgroup = NULL;
+    struct error error = {0};
 
     (void)dir;
-    if (has_memory) {
-        say(finding, "cgroup v%d", is_unified ? 2 : 1);
+    if (cgroup_create(CGROUP_PARENT_DEFAULT, &cgroup, &error) == ERR_OK &&
+        (!cgroup_is_v2(cgroup) ||
+            cgroup_root_check(CGROUP_ROOT, CGROUP_ROOT_CONTROLLERS, &error) == ERR_OK)) {
+        say(finding, "cgroup v%d", cgroup_is_v2(cgroup) ? 2 : 1);
         return;
     }
     finding->state = DOCTOR_WARNING;
-    say(finding,
-        "the memory cgroup controller is not available: container limits are not enforced");
-    advise(finding, "mount -t cgroup2 none /sys/fs/cgroup");
+    say(finding, "pods cannot start: %s", error.text);
+    advise(finding, "cat /proc/cgroups");
 }
 
 /* Of the folder, or of the one that it will be made in. */

@@ -126,7 +126,8 @@ def check_cgroups(guest):
     assert cgroup_of(guest, "limited").startswith("/sys/fs/cgroup%s/pods/" % UNIT)
     assert inside("limited", "cd /sys/fs/cgroup; cat cpu.max memory.max").split() == [
         "50000", "100000", str(64 << 20)]
-    assert inside("low", "cat /sys/fs/cgroup/memory.swap.max") == "0"
+    assert guest.run("cat %s/memory.swap.max" % cgroup_of(guest, "low")) == "0\n"
+    assert guest.run("cat /sys/fs/cgroup/reckon.slice/cpu.weight") == "39\n"
     monitors = guest.run("for pid in $(pgrep -x conmon); do cat /proc/$pid/cgroup; done")
     assert "reckon-agent" not in monitors, monitors
     kubectl("delete", "pod/limited")
