@@ -40,7 +40,7 @@ def add_server(member, new, voters):
 def install(network, count, node):
     """`count` servers, of which number `node` is also a node, with a Secret to lose."""
     servers = [network.add() for _ in range(count)]
-    servers[0].run(*commands(INSTALL, "Start the first server"))
+    servers[0].run("".join(commands(INSTALL, "Start the first server")))
     for voters, server in enumerate(servers[1:], 2):
         add_server(servers[0], server, voters)
     for server in servers:

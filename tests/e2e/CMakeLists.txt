@@ -56,6 +56,7 @@ e2e_test(tunnel webhooks/tunnel)
 e2e_test(admission_policies policies/admission_policies)
 e2e_test(backtest policies/backtest)
 e2e_test(packaged host/packaged)
+e2e_test(two_nodes host/two_nodes)
 
 # These also run without --full.
 foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)
