@@ -2,7 +2,7 @@
 #include "api/route.h"
 
 #include "base/text.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 const char *route_verb_name(enum route_verb verb)
 {

@@ -7,7 +7,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { EVENT_MEMORY_MAX = 1 << 20 };
 

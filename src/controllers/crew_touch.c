@@ -11,7 +11,7 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { WALK_PER_TURN = 1024 };
 

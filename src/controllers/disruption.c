@@ -14,7 +14,7 @@
 #include "schema/scale.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { OWNERS_MAX = 256, PERCENT = 100 };
 

@@ -20,7 +20,7 @@
 #include "controllers/roster.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 #define FOREGROUND "foregroundDeletion"
 #define ORPHAN "orphan"

@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "schema/moment.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { MS_PER_S = 1000 };
 

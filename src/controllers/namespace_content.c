@@ -10,7 +10,7 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 #define FINALIZER "kubernetes"
 

@@ -9,7 +9,7 @@
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "schema/label_selector.h"
 #include "schema/schema.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { PATH_MAX_SIZE = 64 << 10, SELECTOR_MAX = 32 << 10, NAME_MAX_SIZE = 64 };
 

@@ -15,7 +15,7 @@
 #include "schema/scale.h"
 #include "server/metric_question.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 #define MEASUREMENTS "/apis/reckon.dev/v1/measurements"
 #define PREFIX AUTOSCALER_METRIC_PREFIX

@@ -11,9 +11,4 @@ foreach(script ${scripts})
         ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon>)
     set_tests_properties(programs/${name} PROPERTIES LABELS programs ${computes}
         SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")
-    # Their data is not in the repository. ctest lists a disabled test as not run, and unlike a
-    # skipped one it does not fail CI.
-    if(name MATCHES "^public_" AND NOT EXISTS ${PROJECT_SOURCE_DIR}/../shared)
-        set_tests_properties(programs/${name} PROPERTIES DISABLED TRUE)
-    endif()
 endforeach()

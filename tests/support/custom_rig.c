@@ -12,7 +12,7 @@
 #include "controllers/roster.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/writing.h"
 
 int custom_rig_setup(void **cmocka_state)

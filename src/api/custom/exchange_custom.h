@@ -43,6 +43,9 @@ bool exchange_custom_ends_watch(const struct exchange *exchange, const struct ch
 /* Keep a CRD or tombstone, and so its kinds, until the exchange ends. */
 void exchange_custom_hold(struct exchange *exchange, struct object *definition);
 
+/* The same for the CRD of the route's kind. */
+void exchange_custom_use(struct exchange *exchange, struct object *definition);
+
 void exchange_custom_deinit(struct exchange *exchange);
 
 #endif

@@ -17,7 +17,7 @@
 #include "schema/openapi_v2_json.h"
 #include "schema/schema_decode.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { PLACE_SIZE_MAX = 324 }; /* "apis/", a subdomain, "/", a label. */
 

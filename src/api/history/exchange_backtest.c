@@ -5,7 +5,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 /* The query shows only writes that the user may read. A policy can disclose more than these: its
  * parameters, Namespaces, and who has which permissions. False: 403 was answered. */

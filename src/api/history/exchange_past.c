@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "schema/builtin.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { SEGMENTS = 2 }; /* "at" and WHEN. */
 

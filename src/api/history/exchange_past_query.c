@@ -10,7 +10,7 @@
 #include "api/history/past_access.h"
 #include "base/text.h"
 #include "state/fork.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 #define ANSWER_MAX (64u << 20)
 

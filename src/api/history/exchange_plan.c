@@ -11,7 +11,7 @@
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/secret.h"
 
 /* The server writes a Service's IPAddress in the user's entry, and this cluster allocates its own.

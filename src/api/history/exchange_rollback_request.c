@@ -6,7 +6,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { OBJECTS_MAX = 1024 };
 

@@ -9,7 +9,7 @@
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/secret.h"
 
 /* Rewrite an object, with `claim_ref` as its spec.claimRef unless that is NULL. The entry then

@@ -12,13 +12,13 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "controllers/autoscaler/autoscaler_impl.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "controllers/autoscaler/autoscaler_rule.h"
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
-#include "schema/label_selector.h"
 #include "schema/measurement.h"
 #include "schema/pod_resources.h"
 #include "schema/quantity.h"
@@ -26,7 +26,6 @@
 #include "state/object_doc.h"
 #include "state/object_figures.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
 
 #define MEMORY "reckon.dev/autoscaler"
 
@@ -35,25 +34,6 @@ enum {
     NEW_POD_S = 300,      /* So long a pod's processor time may be that of its start. */
     FIRST_READY_S = 30,   /* Who was never ready for so long is not ready yet. */
     TOLERANCE = 100000000 /* 0.1 */
-};
-
-/* One look at an autoscaler. */
-struct scaling {
-    const struct reactor_input *input;
-    struct reaction *reaction; /* NULL while measuring. */
-    struct tree tree;
-    struct doc doc;
-    struct bytes namespace;
-    const struct schema_kind *target_kind;
-    struct doc target;
-    int64_t current;
-    struct label_selector selector;
-    const struct object **pods;
-    uint32_t pods_count;
-    struct doc conditions, metrics; /* Of the new status. */
-    struct doc failure;             /* Of the first metric that failed; null: none did. */
-    const char *failure_reason;
-    struct bytes cause; /* The metric that wants most pods. */
 };
 
 /* -- What is worth looking at ------------------------------------------------------------------ */
@@ -65,142 +45,6 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     if (kind->builtin == KIND_HORIZONTAL_POD_AUTOSCALER && change->after != NULL) {
         reactor_touch(touch, change_key(change));
     }
-}
-
-/* -- What is scaled ---------------------------------------------------------------------------- */
-
-static enum err find_target(struct scaling *scaling)
-{
-    const struct doc *reference = tree_at(&scaling->doc, "spec.scaleTargetRef");
-    const struct schema_kind *kind = registry_kind_referenced(
-        scaling->input->view, tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
-    const struct object *object;
-    struct object_key key;
-    enum err err;
-
-    scaling->target = doc_null();
-    if (kind == NULL) {
-        return ERR_OK;
-    }
-    key = (struct object_key){.group = bytes_of_string(kind->group),
-        .resource = bytes_of_string(kind->plural),
-        .namespace = scaling->namespace,
-        .name = tree_text(reference, "name")};
-    kind = kind->custom != NULL ? registry_kind_of(scaling->input->view, &key) : kind;
-    if (kind == NULL || !scale_is_served(kind)) {
-        return ERR_OK;
-    }
-    err = lookup_object(scaling->input, &key, &scaling->target, &object);
-    if (err != ERR_OK || object == NULL) {
-        return err;
-    }
-    scaling->target_kind = kind;
-    scaling->current = scale_desired(kind, &scaling->target);
-    return scale_selector(kind, &scaling->target, scaling->input->arena, &scaling->selector);
-}
-
-static bool counts(const struct scaling *scaling, const struct object *pod)
-{
-    struct pod_facts facts;
-
-    if (!bytes_are_equal(lookup_key(pod).namespace, scaling->namespace) ||
-        !label_selector_matches_packed(
-            &scaling->selector, object_peek_value(pod, "metadata", "labels"))) {
-        return false;
-    }
-    pod_facts_read(pod, &facts);
-    return pod_facts_is_active(&facts);
-}
-
-static void add_candidate(struct scaling *scaling, const struct object *pod)
-{
-    if (scaling->pods == NULL) {
-        scaling->pods_count++;
-    } else if (counts(scaling, pod)) {
-        scaling->pods[scaling->pods_count++] = pod;
-    }
-}
-
-/* A label that all selected pods have; NULL if the selector names none. */
-static const struct label_requirement *find_label(const struct label_selector *selector)
-{
-    for (uint32_t i = 0; i < selector->count; i++) {
-        if (selector->items[i].op == LABEL_IN && selector->items[i].value_count == 1) {
-            return &selector->items[i];
-        }
-    }
-    return NULL;
-}
-
-static void walk_namespace(struct scaling *scaling)
-{
-    struct object_key_range range;
-    struct view_list list;
-    const struct object *pod;
-
-    if (object_key_range_of(
-            bytes_of(NULL, 0), bytes_of_string("pods"), scaling->namespace, &range) == ERR_OK &&
-        view_list_init(&list, scaling->input->view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
-        while ((pod = view_list_next(&list)) != NULL) {
-            add_candidate(scaling, pod);
-        }
-    }
-}
-
-static void walk_pods(struct scaling *scaling)
-{
-    const struct label_requirement *label = find_label(&scaling->selector);
-    uint8_t text[INDEX_LABEL_SIZE];
-    struct index_walk walk;
-    const struct object *pod;
-
-    scaling->pods_count = 0;
-    if (label == NULL && scaling->selector.count > 0) {
-        walk_namespace(scaling);
-    }
-    for (int i = 0; i < 2 && label != NULL; i++) {
-        view_find(&walk, scaling->input->view, INDEX_BY_LABEL,
-            i == 0 ? index_label(scaling->namespace, label->key, label->values[0], text)
-                   : index_labels_all(scaling->namespace, text));
-        while ((pod = index_walk_next(&walk)) != NULL) {
-            add_candidate(scaling, pod);
-        }
-    }
-}
-
-/* The first walk only counts the candidates. */
-static enum err find_pods(struct scaling *scaling)
-{
-    scaling->pods = NULL;
-    walk_pods(scaling);
-    scaling->pods =
-        arena_alloc_array(scaling->input->arena, scaling->pods_count, sizeof(struct object *));
-    walk_pods(scaling);
-    return scaling->pods == NULL ? ERR_NO_MEMORY : ERR_OK;
-}
-
-/* Read the autoscaler, what it scales and the pods of that. `scaling->doc` is null where it has
- * gone, `scaling->target` where that is not there. */
-static enum err begin(struct scaling *scaling, const struct reactor_input *input)
-{
-    const struct object *object;
-    struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
-
-    *scaling = (struct scaling){.input = input,
-        .namespace = key.namespace,
-        .conditions = doc_array(),
-        .metrics = doc_array()};
-    tree_init(&scaling->tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &scaling->doc, &object);
-    }
-    if (err == ERR_OK && object != NULL) {
-        err = find_target(scaling);
-    }
-    return err == ERR_OK && object != NULL && scaling->target.type == DOC_OBJECT
-               ? find_pods(scaling)
-               : err;
 }
 
 /* -- What was heard ---------------------------------------------------------------------------- */
@@ -236,7 +80,7 @@ static enum err write_pod(
 static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
 {
     struct scaling scaling;
-    enum err err = begin(&scaling, input);
+    enum err err = autoscaler_begin(&scaling, input);
 
     for (uint32_t i = 0; err == ERR_OK && i < scaling.pods_count; i++) {
         err = write_pod(input->view, scaling.pods[i], out_measured);
@@ -790,7 +634,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct autoscaler_memory memory;
     struct scaling scaling;
     int64_t least, most, desired;
-    enum err err = begin(&scaling, input);
+    enum err err = autoscaler_begin(&scaling, input);
 
     if (err != ERR_OK || scaling.doc.type != DOC_OBJECT) {
         return err;

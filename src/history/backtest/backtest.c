@@ -10,7 +10,7 @@
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { SCRATCH_MAX = 256 << 20, PRUNED_MAX = 8 /* Fields that one message names. */ };
 

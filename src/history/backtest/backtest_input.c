@@ -10,7 +10,7 @@
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 static struct bytes name_of(const struct doc *object)
 {

@@ -8,7 +8,7 @@
 #include "history/diff/diff_patch.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum err query_read_types(const struct past_log *log, struct view **out_types)
 {

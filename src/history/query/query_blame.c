@@ -6,7 +6,7 @@
 #include "schema/patch_json.h"
 #include "schema/places.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/webhook/webhook_record.h"
 
 enum { SCRATCH_MAX = 256 << 20, MUTATIONS_MAX = 1024, FLAGS = DIFF_LEAVES | DIFF_STATUS };

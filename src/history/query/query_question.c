@@ -11,7 +11,7 @@
 #include "history/query/query_history.h"
 #include "history/query/query_why.h"
 #include "schema/builtin.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "state/when.h"
 
 #define FIELD(name)                                                                                \

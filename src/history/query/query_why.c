@@ -10,7 +10,7 @@
 #include "state/command.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { SCRATCH_MAX = 256 << 20, NOWHERE = -1 };
 

@@ -7,7 +7,7 @@
 #include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 /* What happens to the pods of one workload, or to one pod without a controller. */
 struct workload {

@@ -8,7 +8,7 @@
 #include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
 #include "state/object_custom.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 bool rollback_custom_needs_definition(
     const struct rollback_source *source, const struct object_key *key)

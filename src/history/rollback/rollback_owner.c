@@ -6,7 +6,7 @@
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { OWNERS_DEEP = 4 };
 

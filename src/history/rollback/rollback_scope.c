@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { RANKS = 3 };
 

@@ -13,7 +13,7 @@
 #include "controllers/roster.h"
 #include "controllers/seeded_random.h"
 #include "history/rollback/rollback_impl.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "state/state.h"
 
 enum {

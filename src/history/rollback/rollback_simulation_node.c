@@ -14,7 +14,7 @@
 #include "schema/builtin.h"
 #include "schema/hollow_pod.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 /* After this time an unscheduled pod counts as ready too: the cluster may get room for it. */
 enum { SCHEDULING_SECONDS = 3600, MS_PER_S = 1000 };

@@ -6,7 +6,7 @@
 #include "schema/quota.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/metadata.h"
 #include "writer/writing.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "state/object_custom.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 #define APPROVAL "api-approved.kubernetes.io"
 

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "state/level.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/metadata.h"
 
 static enum err refuse(const struct admission *admission, struct bytes why)

@@ -23,7 +23,7 @@ MUST_USE enum err custom_writing_guard(struct writing *writing, const struct sch
 MUST_USE enum err custom_writing_admit(const struct admission *admission);
 
 /* The command deletes `definition`, whose document is `doc`: delete the objects that it still has,
- * and write its tombstone (state/registry/registry.h). Errors as writing_add(). */
+ * and write its tombstone (state/registry/type_registry.h). Errors as writing_add(). */
 MUST_USE enum err custom_writing_drop_definition(
     struct writing *writing, const struct object *definition, const struct doc *doc);
 

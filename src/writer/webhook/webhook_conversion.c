@@ -14,7 +14,7 @@
 #include "state/object_custom.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/webhook/webhook_review.h"
 
 enum {

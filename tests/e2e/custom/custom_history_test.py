@@ -40,7 +40,7 @@ def the_past_has_the_schema_and_the_kinds_of_its_time(cluster):
         found = cluster.call("GET", then + where)
         expect(found.get("items", [found])[0]["spec"] == {"color": "blue", "note": "old"}, found)
         cluster.call("GET", before + where, code=404)
-    server = "https://127.0.0.1:6443"
+    server = cluster.k("config", "view", "-o", "jsonpath={.clusters[0].cluster.server}")
     expect("blue" in cluster.k("get", "then", "a", "--server", server + then), "discovery of then")
     expect("thens" not in cluster.k("api-resources", "--server", server + before), "not yet")
     text = cluster.cli("history", "then/a")

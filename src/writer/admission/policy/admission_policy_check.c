@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 void admission_policy_check_expressions(const struct doc *object, struct issues *issues)
 {

@@ -7,7 +7,7 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "writer/metadata.h"
 
 enum { DOC_MEMORY_MAX = 256 << 20 };

@@ -4,7 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 enum { KINDS_MAX = 10 /* As in Kubernetes. */, MEMORY_MAX = 64 << 20 };
 

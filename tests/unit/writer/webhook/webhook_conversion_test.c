@@ -12,7 +12,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "state/object_doc.h"
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 #include "support/custom_rig.h"
 
 /* Each `port` gives another revision of the CRD. */

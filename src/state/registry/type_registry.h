@@ -13,8 +13,8 @@
  *          to that object.
  * Thread   any but the core thread, because the first use compiles a schema.
  */
-#ifndef STATE_REGISTRY_REGISTRY_H
-#define STATE_REGISTRY_REGISTRY_H
+#ifndef STATE_REGISTRY_TYPE_REGISTRY_H
+#define STATE_REGISTRY_TYPE_REGISTRY_H
 
 #include "state/registry/registry_entry.h"
 #include "state/view.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "state/registry/registry.h"
+#include "state/registry/type_registry.h"
 
 #include "base/text.h"
 #include "state/object_custom.h"

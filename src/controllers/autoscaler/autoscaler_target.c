@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds what an autoscaler scales, and the pods of that. */
+#include "controllers/autoscaler/autoscaler_impl.h"
+
+#include "controllers/lookup.h"
+#include "controllers/pod_facts.h"
+#include "schema/scale.h"
+#include "state/object_peek.h"
+#include "state/registry/type_registry.h"
+
+static enum err find_target(struct scaling *scaling)
+{
+    const struct doc *reference = tree_at(&scaling->doc, "spec.scaleTargetRef");
+    const struct schema_kind *kind = registry_kind_referenced(
+        scaling->input->view, tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
+    const struct object *object;
+    struct object_key key;
+    enum err err;
+
+    scaling->target = doc_null();
+    if (kind == NULL) {
+        return ERR_OK;
+    }
+    key = (struct object_key){.group = bytes_of_string(kind->group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = scaling->namespace,
+        .name = tree_text(reference, "name")};
+    kind = kind->custom != NULL ? registry_kind_of(scaling->input->view, &key) : kind;
+    if (kind == NULL || !scale_is_served(kind)) {
+        return ERR_OK;
+    }
+    err = lookup_object(scaling->input, &key, &scaling->target, &object);
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    scaling->target_kind = kind;
+    scaling->current = scale_desired(kind, &scaling->target);
+    return scale_selector(kind, &scaling->target, scaling->input->arena, &scaling->selector);
+}
+
+static bool counts(const struct scaling *scaling, const struct object *pod)
+{
+    struct pod_facts facts;
+
+    if (!bytes_are_equal(lookup_key(pod).namespace, scaling->namespace) ||
+        !label_selector_matches_packed(
+            &scaling->selector, object_peek_value(pod, "metadata", "labels"))) {
+        return false;
+    }
+    pod_facts_read(pod, &facts);
+    return pod_facts_is_active(&facts);
+}
+
+static void add_candidate(struct scaling *scaling, const struct object *pod)
+{
+    if (scaling->pods == NULL) {
+        scaling->pods_count++;
+    } else if (counts(scaling, pod)) {
+        scaling->pods[scaling->pods_count++] = pod;
+    }
+}
+
+/* A label that all selected pods have; NULL if the selector names none. */
+static const struct label_requirement *find_label(const struct label_selector *selector)
+{
+    for (uint32_t i = 0; i < selector->count; i++) {
+        if (selector->items[i].op == LABEL_IN && selector->items[i].value_count == 1) {
+            return &selector->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void walk_namespace(struct scaling *scaling)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *pod;
+
+    if (object_key_range_of(
+            bytes_of(NULL, 0), bytes_of_string("pods"), scaling->namespace, &range) == ERR_OK &&
+        view_list_init(&list, scaling->input->view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+        while ((pod = view_list_next(&list)) != NULL) {
+            add_candidate(scaling, pod);
+        }
+    }
+}
+
+static void walk_pods(struct scaling *scaling)
+{
+    const struct label_requirement *label = find_label(&scaling->selector);
+    uint8_t text[INDEX_LABEL_SIZE];
+    struct index_walk walk;
+    const struct object *pod;
+
+    scaling->pods_count = 0;
+    if (label == NULL && scaling->selector.count > 0) {
+        walk_namespace(scaling);
+    }
+    for (int i = 0; i < 2 && label != NULL; i++) {
+        view_find(&walk, scaling->input->view, INDEX_BY_LABEL,
+            i == 0 ? index_label(scaling->namespace, label->key, label->values[0], text)
+                   : index_labels_all(scaling->namespace, text));
+        while ((pod = index_walk_next(&walk)) != NULL) {
+            add_candidate(scaling, pod);
+        }
+    }
+}
+
+/* The first walk only counts the candidates. */
+static enum err find_pods(struct scaling *scaling)
+{
+    scaling->pods = NULL;
+    walk_pods(scaling);
+    scaling->pods =
+        arena_alloc_array(scaling->input->arena, scaling->pods_count, sizeof(struct object *));
+    walk_pods(scaling);
+    return scaling->pods == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *input)
+{
+    const struct object *object;
+    struct object_key key;
+    enum err err = object_key_decode(input->key, &key);
+
+    *scaling = (struct scaling){.input = input,
+        .namespace = key.namespace,
+        .conditions = doc_array(),
+        .metrics = doc_array()};
+    tree_init(&scaling->tree, input->arena);
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &scaling->doc, &object);
+    }
+    if (err == ERR_OK && object != NULL) {
+        err = find_target(scaling);
+    }
+    return err == ERR_OK && object != NULL && scaling->target.type == DOC_OBJECT
+               ? find_pods(scaling)
+               : err;
+}
