@@ -4,67 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/attachments.h"
-#include "agent/csi_node.h"
-#include "agent/dns/cluster_dns.h"
-#include "agent/eviction/eviction_manager.h"
-#include "agent/node.h"
-#include "agent/object_source.h"
-#include "agent/orphans.h"
-#include "agent/pod_drain.h"
+#include "agent/agent_impl.h"
 #include "agent/pod_files.h"
 #include "agent/probes/handler.h"
-#include "agent/reclaim.h"
-#include "agent/service_range.h"
-#include "agent/service_source.h"
-#include "agent/shutdown/node_shutdown.h"
-#include "agent/stats/stats_collector.h"
-#include "api/client/reflector.h"
-#include "base/map.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/tree.h"
 
-enum { TEXT_MAX = 640, RETRY_MS = 2000 };
-
-struct agent {
-    struct agent_options options;
-    struct pod_worker_shared shared;
-    struct pod_admission gate;
-    struct pressure pressure;
-    struct eviction_manager *eviction_manager; /* NULL: nothing is ever short. */
-    struct stats_collector *stats_collector;
-    struct volume_stats *volume_stats;
-    struct event_recorder *recorder;
-    struct object_source *source;
-    struct reclaim *reclaim;
-    struct node *node;
-    struct csi_node *csi_node;     /* NULL: no drivers register. */
-    struct volumes_source objects; /* Of `source`. */
-    struct attachments *attachments;
-    struct tls_context *tls; /* As of pod_worker_shared. */
-    struct reflector *pods;
-    struct reflector *nodes;  /* This one alone. */
-    struct reflector *routes; /* To all nodes' pods. */
-    struct service_feed *feed;
-    struct service_range range;      /* Of Services. */
-    struct service_source *services; /* NULL: without a packet filter. */
-    struct cluster_dns *names;
-    struct pod_drain *pod_drain;
-    struct node_shutdown *shutdown; /* NULL until the node shuts down. */
-    struct env_timer *timer;        /* Configures the network again; looks at routes. */
-    struct map workers;             /* By uid. */
-    struct orphans *found_orphans;  /* Of an earlier agent. */
-    struct list orphans, commands;  /* As of pod_worker_shared. */
-    bool is_network_ready;
-    bool is_configuring;
-    bool is_routing;
-    bool are_routes_due;
-    bool are_nodes_due;                 /* The balancer has not been told of the newest routes. */
-    bool has_begun;                     /* Pods are being looked after. */
-    char pod_cidrs[64];                 /* As network.h has them. */
-    char address6[NETWORK_ADDRESS_MAX]; /* The node's, once its pods have IPv6. */
-};
+enum { RETRY_MS = 2000 };
 
 static void begin(struct agent *agent);
 
@@ -182,100 +129,36 @@ static const struct reflector_hooks pod_hooks = {
 static void on_configured(void *data, const struct error *error)
 {
     struct agent *agent = data;
-    char text[TEXT_MAX];
+    char text[AGENT_TEXT_MAX];
 
     agent->is_configuring = false;
     if (error != NULL && error->code != ERR_OK) {
         snprintf(text, sizeof text, "container runtime network not ready: %.400s", error->text);
-        trace(TRACE_WARNING, "agent", "%s", text);
-        node_set_ready(agent->node, false, text);
+        if (strcmp(text, agent->unready) != 0) {
+            trace(TRACE_WARNING, "agent", "%s", text);
+            node_set_ready(agent->node, false, text);
+        }
+        memcpy(agent->unready, text, sizeof text);
+        agent->is_network_ready = agent->awaits_cni = error->code == ERR_BUSY;
+        begin(agent);
         env_timer_start(agent->timer, RETRY_MS, 0);
         return;
     }
     agent->is_network_ready = true;
+    agent->awaits_cni = false;
     node_set_ready(agent->node, true, "");
     begin(agent);
 }
 
 static void configure(struct agent *agent)
 {
-    if (agent->pod_cidrs[0] == '\0' || agent->is_configuring || agent->is_network_ready) {
+    if (agent->pod_cidrs[0] == '\0' || agent->is_configuring ||
+        (agent->is_network_ready && !agent->awaits_cni)) {
         return;
     }
     agent->is_configuring = true;
     agent->options.network->ops->configure(
         agent->options.network, agent->pod_cidrs, on_configured, agent);
-}
-
-static void route(struct agent *agent);
-
-static void on_routed(void *data, const struct error *error)
-{
-    struct agent *agent = data;
-
-    agent->is_routing = false;
-    if (error != NULL && error->code != ERR_OK) {
-        trace(TRACE_WARNING, "agent", "cannot set up routes to other nodes: %s", error->text);
-        agent->are_routes_due = true;
-        env_timer_start(agent->timer, RETRY_MS, 0);
-    } else if (agent->are_routes_due) {
-        route(agent);
-    }
-}
-
-/* The way to a node's pods by one family; false where there is none. */
-static bool add_route(struct arena *arena, const struct doc *way, const char *network,
-    const char *address, struct network_route *out_route)
-{
-    struct bytes cidr = tree_text(way, network);
-    struct bytes gateway = tree_text(way, address);
-
-    if (cidr.size == 0 || gateway.size == 0) {
-        return false;
-    }
-    *out_route =
-        (struct network_route){.cidr = (const char *)text_format(arena, "%.*s", TEXT_OF(cidr)).base,
-            .gateway = (const char *)text_format(arena, "%.*s", TEXT_OF(gateway)).base};
-    return out_route->cidr != NULL && out_route->gateway != NULL;
-}
-
-/* Tell the network where the other nodes' pods are. */
-static void route(struct agent *agent)
-{
-    struct arena arena;
-    struct network_route *routes;
-    char address[IP_TEXT_MAX];
-    const struct doc *way;
-    struct bytes key;
-    uint32_t cursor = 0;
-    size_t count = 0;
-
-    if (agent->is_routing || !agent->is_network_ready || !reflector_is_synced(agent->routes)) {
-        agent->are_routes_due = true;
-        return;
-    }
-    arena_init(&arena, 4 << 20);
-    routes = arena_alloc_array(&arena, NETWORK_ROUTES_MAX, sizeof *routes);
-    while (routes != NULL && count + 2 + SERVICE_RANGES <= NETWORK_ROUTES_MAX &&
-           reflector_next(agent->routes, &cursor, &key, &way)) {
-        if (!text_is(key, agent->options.name)) {
-            count += add_route(&arena, way, "podCIDR", "address", &routes[count]);
-            count += add_route(&arena, way, "podCIDR6", "address6", &routes[count]);
-        }
-    }
-    for (int i = 0; i < SERVICE_RANGES && routes != NULL; i++) {
-        const struct ip_network *range = &agent->range.networks[i];
-        if (range->base.size > 0) {
-            ip_write(&range->base, address);
-            routes[count] = (struct network_route){
-                .cidr = (const char *)text_format(&arena, "%s/%u", address, range->bits).base};
-            count += routes[count].cidr != NULL;
-        }
-    }
-    agent->is_routing = true;
-    agent->are_routes_due = false;
-    agent->options.network->ops->routes(agent->options.network, routes, count, on_routed, agent);
-    arena_deinit(&arena);
 }
 
 static void on_routes_synced(void *data)
@@ -347,7 +230,7 @@ static void on_timer_expired(void *data)
         service_source_set_routes(agent->services, agent->routes);
     }
     if (agent->are_routes_due && agent->is_network_ready) {
-        route(agent);
+        agent_routes_update(agent);
     }
 }
 
@@ -392,7 +275,7 @@ static void begin(struct agent *agent)
         add_worker(agent, pod, orphans_has(agent->found_orphans, uid_of(pod)));
     }
     orphans_clean(agent->found_orphans, is_known, agent);
-    route(agent);
+    agent_routes_update(agent);
 }
 
 static void on_listed(void *data)
@@ -441,6 +324,9 @@ static enum err create_services(struct agent *agent)
         .filter = agent->options.filter,
         .node = agent->options.name,
         .bridge = NETWORK_BRIDGE,
+        .leaves_services = agent->options.leaves_services,
+        .leaves_policies = agent->options.leaves_policies,
+        .is_guarded = !agent->options.leaves_policies && !agent->options.has_cni,
         .recorder = agent->recorder,
         .port = agent->options.port};
 
@@ -662,6 +548,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .tls = agent->tls,
         .on_gone = on_gone,
         .data = agent};
+    options->network->hooks = agent_routes_hooks(agent);
     options->runtime->on_exited = on_exited;
     options->runtime->data = agent;
     options->volumes->source = (struct volumes_source){.host = options->host,

@@ -33,7 +33,9 @@ struct agent_options {
     struct runtime *runtime;
     struct network *network;
     struct volumes *volumes;
-    struct packet_filter *filter; /* For Services; NULL: they are not looked at. */
+    struct packet_filter *filter;          /* For Services; NULL: they are not looked at. */
+    bool leaves_services, leaves_policies; /* To other programs, such as kube-proxy. */
+    bool has_cni;
     const char *data_dir;
     const char *name;        /* Of the node. */
     const char *address;     /* InternalIP. */

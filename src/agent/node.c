@@ -26,6 +26,7 @@ struct node {
     bool is_resending; /* The status will be sent again soon: somebody sees us otherwise. */
     uint64_t next_ms;  /* So long behind the answer to status_request the status is sent again. */
     char unready_text[TEXT_MAX];
+    char isolation[2 * TEXT_MAX];
     struct arena known_arena;
     struct doc known; /* The status that the API has. */
 };
@@ -41,6 +42,7 @@ static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
         .is_ready = node->is_ready,
         .pressure = node->options.pressure,
         .unready_text = node->unready_text,
+        .isolation = node->isolation,
         .wall_ms = env_wall_ms(node->options.env)};
 }
 
@@ -286,6 +288,12 @@ void node_set_ready(struct node *node, bool is_ready, const char *text)
     node->is_ready = is_ready;
     snprintf(node->unready_text, sizeof node->unready_text, "%s", text);
     env_timer_start(node->status_timer, 0, 0);
+}
+
+void node_set_isolated(struct node *node, const char *text)
+{
+    (void)snprintf(node->isolation, sizeof node->isolation, "%s", text);
+    node_hurry(node);
 }
 
 void node_hurry(struct node *node)

@@ -51,6 +51,9 @@ void node_destroy(struct node **node);
  * knows stays as ready as it was. */
 void node_set_ready(struct node *node, bool is_ready, const char *text);
 
+/* Why this node's pods reach no other node's; "": they do. Copied. */
+void node_set_isolated(struct node *node, const char *text);
+
 /* The pressure has changed: tell it at once. */
 void node_hurry(struct node *node);
 

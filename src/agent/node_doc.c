@@ -106,6 +106,23 @@ static void add_condition(struct tree *tree, struct doc *list, const struct cond
     tree_append(tree, list, doc);
 }
 
+/* Only once there was a fault: otherwise the condition belongs to a CNI plugin, if to anybody. */
+static void add_network_condition(struct tree *tree, struct doc *list,
+    const struct node_doc_facts *facts, const struct doc *before)
+{
+    const struct condition fault = {
+        "NetworkUnavailable", true, "PodNetworkUnreachable", facts->isolation};
+    const struct condition fine = {fault.type, false, "PodNetworkReachable",
+        "no probe of other nodes' pod networks has failed"};
+    struct bytes reason = tree_text(condition_before(before, fault.type), "reason");
+
+    if (facts->isolation != NULL && facts->isolation[0] != '\0') {
+        add_condition(tree, list, &fault, before, facts->wall_ms);
+    } else if (tree_is_word(reason, fault.reason) || tree_is_word(reason, fine.reason)) {
+        add_condition(tree, list, &fine, before, facts->wall_ms);
+    }
+}
+
 static struct doc conditions(
     struct tree *tree, const struct node_doc_facts *facts, const struct doc *before)
 {
@@ -130,6 +147,7 @@ static struct doc conditions(
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         add_condition(tree, &list, &all[i], before, facts->wall_ms);
     }
+    add_network_condition(tree, &list, facts, before);
     return list;
 }
 

@@ -26,6 +26,7 @@ struct node_doc_facts {
     const struct pressure *pressure;
     bool is_ready;
     const char *unready_text; /* Why not. */
+    const char *isolation;    /* Why its pods reach no other node's; NULL or "": they do. */
     uint64_t wall_ms;
 };
 

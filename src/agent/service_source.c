@@ -139,6 +139,9 @@ static void on_service_changed(
 {
     struct service_source *source = data;
 
+    if (source->options.leaves_services) {
+        return;
+    }
     balancer_take_service(source->balancer, key, now);
     count_cluster_ips(source, now, true);
     count_cluster_ips(source, before, false);
@@ -150,6 +153,9 @@ static void on_slice_changed(
     struct service_source *source = data;
 
     (void)key;
+    if (source->options.leaves_services) {
+        return;
+    }
     balancer_take_slice(source->balancer, before, now);
     if (is_api_slice(before) || is_api_slice(now)) {
         reserve_machines(source);
@@ -179,8 +185,10 @@ enum err service_source_create(
     const struct service_source_options *options, struct service_source **out_source)
 {
     struct service_source *source = calloc(1, sizeof *source);
-    struct table_keeper_options keeper = {
-        .env = options->env, .filter = options->filter, .parts = 2};
+    struct table_keeper_options keeper = {.env = options->env,
+        .filter = options->filter,
+        .parts = options->leaves_policies ? 1 : 2,
+        .is_guarded = options->is_guarded};
     uint8_t seed[SIPHASH_KEY_SIZE];
     const char *address;
     enum err err = ERR_OK;
@@ -199,7 +207,7 @@ enum err service_source_create(
     if (err == ERR_OK) {
         err = balancer_create(options->env, source->keepers, options->node, &source->balancer);
     }
-    if (err == ERR_OK) {
+    if (err == ERR_OK && !options->leaves_policies) {
         err = policy_source_create(
             options->env, options->client, source->keepers, options->node, &source->policies);
     }
@@ -213,8 +221,10 @@ enum err service_source_create(
     reserve_machines(source);
     balancer_set_sink(
         source->balancer, (struct warning_sink){on_service_refused, options->recorder});
-    policy_source_set_sink(
-        source->policies, (struct warning_sink){on_policy_refused, options->recorder});
+    if (source->policies != NULL) {
+        policy_source_set_sink(
+            source->policies, (struct warning_sink){on_policy_refused, options->recorder});
+    }
     source->follower = (struct service_follower){.on_service_changed = on_service_changed,
         .on_slice_changed = on_slice_changed,
         .on_synced = on_synced,
@@ -253,6 +263,13 @@ void service_source_set_routes(struct service_source *source, const struct refle
 {
     source->routes = routes;
     reserve_machines(source);
+}
+
+void service_source_repair(struct service_source *source, bool is_certain)
+{
+    for (int i = 0; i < SERVICE_RULES_FAMILIES; i++) {
+        table_keeper_repair(source->keepers[i], is_certain);
+    }
 }
 
 void service_source_look(struct service_source *source, const struct doc *node)

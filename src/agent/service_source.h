@@ -23,10 +23,12 @@ struct service_source_options {
     struct service_feed *feed;
     struct api_client *client;
     struct packet_filter *filter;
-    const char *node;                /* Its name. */
-    const char *bridge;              /* The pods'. */
-    struct event_recorder *recorder; /* Outlives the source; NULL: no Events. */
-    uint16_t port;                   /* Where the agent serves. */
+    const char *node;                      /* Its name. */
+    const char *bridge;                    /* The pods'. */
+    struct event_recorder *recorder;       /* Outlives the source; NULL: no Events. */
+    uint16_t port;                         /* Where the agent serves. */
+    bool leaves_services, leaves_policies; /* They get no rules. */
+    bool is_guarded;                       /* As in table_keeper_options. */
 };
 
 /* Begin at once. ERR_NO_MEMORY. */
@@ -41,6 +43,9 @@ bool service_source_serves(const struct service_source *source, struct bytes add
 
 /* The NodeRoutes have changed. The reflector is not used after the source is destroyed. */
 void service_source_set_routes(struct service_source *source, const struct reflector *routes);
+
+/* As table_keeper_repair(). */
+void service_source_repair(struct service_source *source, bool is_certain);
 
 /* Our Node has changed. */
 void service_source_look(struct service_source *source, const struct doc *node);

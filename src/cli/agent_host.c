@@ -315,7 +315,12 @@ static enum err make_parts(struct agent_host *host, struct error *error)
         .handlers = from->runtime_handlers,
         .log_links = from->log_links};
     struct bridge_linux_options network = {.dir = from->dir,
-        .cluster_cidr = from->cluster_cidr != NULL ? from->cluster_cidr : AGENT_HOST_CLUSTER_CIDR};
+        .cluster_cidr = from->cluster_cidr != NULL ? from->cluster_cidr : AGENT_HOST_CLUSTER_CIDR,
+        .mode = bridge_linux_mode(from->pod_network),
+        .address = host->address,
+        .agent_port = from->port != 0 ? from->port : NODE_SERVER_PORT,
+        .cni_conf_dir = from->cni_conf_dir,
+        .cni_bin_dirs = from->cni_bin_dirs};
     enum err err = ERR_OK;
 
     if (from->insecure_registries != NULL) {
@@ -468,6 +473,9 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .network = host->network,
         .volumes = host->volumes,
         .filter = host->filter,
+        .leaves_services = host->options.leaves_services,
+        .leaves_policies = host->options.leaves_policies,
+        .has_cni = bridge_linux_mode(host->options.pod_network) == BRIDGE_CNI,
         .data_dir = host->options.dir,
         .name = host->name,
         .address = host->address,

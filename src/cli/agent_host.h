@@ -28,11 +28,14 @@ struct agent_host_options {
     const char *cgroup_parent;
     const char *cluster_cidr;
     const char *pod_cidr;
-    const char *insecure_registries; /* "host:port,..." */
-    const char *resolv_conf;         /* The node's own. */
-    const char *unsafe_sysctls;      /* As of pod_admission. */
-    const char *runtime_handlers;    /* As of engine_options. */
-    const char *log_links;           /* The same. */
+    const char *pod_network; /* "auto", "direct", "vxlan" or "cni". */
+    const char *cni_conf_dir, *cni_bin_dirs;
+    bool leaves_services, leaves_policies; /* As in agent_options. */
+    const char *insecure_registries;       /* "host:port,..." */
+    const char *resolv_conf;               /* The node's own. */
+    const char *unsafe_sysctls;            /* As of pod_admission. */
+    const char *runtime_handlers;          /* As of engine_options. */
+    const char *log_links;                 /* The same. */
     /* It cannot go on. */
     void (*on_failed)(void *data, const struct error *error);
     /* The API knows the node; the agent's own server is at `address` ("host:port"). */

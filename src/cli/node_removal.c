@@ -119,6 +119,7 @@ enum err node_removal_run(
             options->cgroup_parent != NULL ? options->cgroup_parent : CGROUP_PARENT_DEFAULT,
         .log_links = options->log_links};
     const struct bridge_linux_options bridge = {.dir = options->dir,
+        .mode = bridge_linux_mode(options->pod_network),
         .cluster_cidr =
             options->cluster_cidr != NULL ? options->cluster_cidr : AGENT_HOST_CLUSTER_CIDR};
     struct removal removal = {.env = env};

@@ -57,6 +57,9 @@ e2e_test(admission_policies policies/admission_policies)
 e2e_test(backtest policies/backtest)
 e2e_test(packaged host/packaged)
 e2e_test(two_nodes host/two_nodes)
+foreach(name subnets repair flows cni)
+    e2e_test(${name} network/${name})
+endforeach()
 
 # These also run without --full.
 foreach(name custom_resources kubectl_3 rollout_1 transcript_calm history rollback services recover)

@@ -15,16 +15,8 @@
 #include "agent/network/service_rules.h"
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/trace.h"
-
-enum { LOOK_MS = 30000 };
 
 enum call_kind { CALL_CONFIGURE, CALL_START, CALL_STOP, CALL_ROUTES, CALL_LIST };
-
-struct call_route {
-    struct ip_network to;
-    struct ip gateway; /* `size` 0: of Services. */
-};
 
 struct call_pod {
     char pod_uid[POD_RECORD_UID_MAX + 1];
@@ -39,7 +31,8 @@ struct call {
     struct error error;
     char text[64];             /* podCIDR, or a uid. */
     struct pod_record *record; /* Of the pod to start. */
-    struct call_route *routes;
+    struct cni_pod names;
+    struct bridge_route *routes;
     size_t routes_count;
     struct call_pod *pods; /* Result of list() and pod_start(). */
     size_t pods_count;
@@ -67,7 +60,9 @@ static enum err remember(struct call *call, const struct pod_record *record)
     }
     call->pods = pods;
     memcpy(pods[call->pods_count].pod_uid, record->pod_uid, sizeof record->pod_uid);
-    pods[call->pods_count].address6 = bridge_pod_address6(call->bridge, record->address);
+    pods[call->pods_count].address6 = call->bridge->mode == BRIDGE_CNI
+                                          ? record->address6
+                                          : bridge_pod_address6(call->bridge, record->address);
     pods[call->pods_count++].address = record->address;
     return ERR_OK;
 }
@@ -81,7 +76,7 @@ static void run_start(struct call *call)
     if (record == NULL) {
         return; /* The error says why there is none. */
     }
-    call->error.code = bridge_pod_start(bridge, record, &call->error);
+    call->error.code = bridge_pod_start(bridge, record, &call->names, &call->error);
     if (call->error.code == ERR_OK) {
         call->error.code = remember(call, bridge_pod_find(bridge, call->text));
     }
@@ -98,160 +93,24 @@ static void run_list(struct call *call)
     }
 }
 
-/* Our routes are those through a gateway to a part of the cluster's prefix. */
-struct routes {
-    const struct bridge *bridge;
-    const struct call *call; /* Whose routes are wanted; NULL: none are. */
-    struct rtnetlink_route *unwanted;
-    size_t unwanted_count;
-    bool is_short_of_memory;
-};
-
-static bool is_route_wanted(const struct call *call, const struct rtnetlink_route *route)
-{
-    for (size_t i = 0; call != NULL && i < call->routes_count; i++) {
-        const struct call_route *wanted = &call->routes[i];
-
-        if (ip_compare(&wanted->to.base, &route->network) == 0 &&
-            wanted->to.bits == route->prefix &&
-            ip_compare(&wanted->gateway, &route->gateway) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool is_of_cluster(const struct bridge *bridge, const struct rtnetlink_route *route)
-{
-    return route->network.size == IP_V6_SIZE
-               ? route->prefix >= bridge->cluster6.bits &&
-                     ip_network_contains(&bridge->cluster6, &route->network)
-               : route->prefix >= bridge->cluster.bits &&
-                     cidr_contains(&bridge->cluster, ip_number(&route->network));
-}
-
-static void judge_route(void *data, const struct rtnetlink_route *route)
-{
-    struct routes *routes = data;
-    struct rtnetlink_route *unwanted;
-
-    if (route->gateway.size == 0 || !is_of_cluster(routes->bridge, route) ||
-        is_route_wanted(routes->call, route)) {
-        return;
-    }
-    unwanted = realloc(routes->unwanted, (routes->unwanted_count + 1) * sizeof *routes->unwanted);
-    if (unwanted == NULL) {
-        routes->is_short_of_memory = true;
-        return;
-    }
-    routes->unwanted = unwanted;
-    unwanted[routes->unwanted_count++] = *route;
-}
-
-/* Remove those that `call` does not want. */
-static enum err prune_routes(const struct bridge *bridge, const struct call *call,
-    struct rtnetlink *rtnetlink, struct error *error)
-{
-    struct routes routes = {.bridge = bridge, .call = call};
-    enum err err = rtnetlink_list_routes(rtnetlink, judge_route, &routes, error);
-
-    if (err == ERR_OK && routes.is_short_of_memory) {
-        err = error_set(error, ERR_NO_MEMORY, "out of memory for the list of routes");
-    }
-    for (size_t i = 0; i < routes.unwanted_count && err == ERR_OK; i++) {
-        err = rtnetlink_remove_route(rtnetlink, &routes.unwanted[i], error);
-        err = err == ERR_NOT_FOUND ? ERR_OK : err;
-    }
-    free(routes.unwanted);
-    return err;
-}
-
-struct default_route {
-    uint8_t size; /* Of its family's addresses. */
-    bool is_there;
-};
-
-static void find_default_route(void *data, const struct rtnetlink_route *route)
-{
-    struct default_route *found = data;
-
-    found->is_there = found->is_there || (route->prefix == 0 && route->network.size == found->size);
-}
-
-/* Any way will do: what goes out is sent on to an endpoint before it leaves. Where there is a
- * default route, that is it, with the address by which others know the node. */
-static enum err set_service_route(const struct bridge *bridge, struct rtnetlink *rtnetlink,
-    const struct call_route *route, struct error *error)
-{
-    struct rtnetlink_route wanted = {.network = route->to.base, .prefix = (uint8_t)route->to.bits};
-    struct default_route found = {.size = route->to.base.size};
-    enum err err = rtnetlink_list_routes(rtnetlink, find_default_route, &found, error);
-
-    if (err != ERR_OK || found.is_there || !bridge->is_configured) {
-        return err;
-    }
-    err = rtnetlink_find(rtnetlink, bridge->bridge_name, &wanted.link, error);
-    return err == ERR_OK ? rtnetlink_set_route(rtnetlink, &wanted, error) : err;
-}
-
-static enum err set_route(
-    struct rtnetlink *rtnetlink, const struct call_route *route, struct error *error)
-{
-    struct rtnetlink_route wanted = {
-        .network = route->to.base, .prefix = (uint8_t)route->to.bits, .gateway = route->gateway};
-    char to[IP_TEXT_MAX];
-    char via[IP_TEXT_MAX];
-    enum err err = rtnetlink_set_route(rtnetlink, &wanted, error);
-
-    if (err != ERR_OK) {
-        ip_write(&route->to.base, to);
-        ip_write(&route->gateway, via);
-        error_prefix(error, "route to %s/%u via %s: ", to, route->to.bits, via);
-    }
-    return err;
-}
-
-/* Whether it is to this node's own pods. */
-static bool is_own(const struct bridge *bridge, const struct call_route *route)
-{
-    const struct ip_network own[] = {
-        {.base = ip_of_v4(bridge->pool.cidr.base), .bits = bridge->pool.cidr.bits}, bridge->pods6};
-
-    for (size_t i = 0; bridge->is_configured && i < sizeof own / sizeof own[0]; i++) {
-        if (ip_compare(&own[i].base, &route->to.base) == 0 && own[i].bits == route->to.bits) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* One route that cannot be had does not keep the others from being set; the first error counts. */
 static void run_routes(struct call *call)
 {
-    AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
     struct bridge *bridge = call->bridge;
-    struct error error = {0};
-    struct error first = call->error;
 
-    if (first.code == ERR_OK) {
-        first.code = rtnetlink_open(&rtnetlink, &first);
+    if (call->routes == NULL) {
+        return; /* The error says why there are none. */
     }
-    if (first.code == ERR_OK) {
-        first.code = prune_routes(bridge, call, &rtnetlink, &first);
+    free(bridge->routes);
+    bridge->routes = call->routes;
+    bridge->routes_count = call->routes_count;
+    call->routes = NULL;
+    for (size_t i = 0; i < bridge->routes_count; i++) {
+        bridge->dns = bridge->routes[i].is_dns ? bridge->routes[i].to.base : bridge->dns;
     }
-    for (size_t i = 0; i < call->routes_count && rtnetlink.socket != NULL; i++) {
-        const struct call_route *route = &call->routes[i];
-        bool is_v6 = route->to.base.size == IP_V6_SIZE;
-        enum err err = is_own(bridge, route) || (is_v6 && !bridge_has_ipv6()) ? ERR_OK
-                       : route->gateway.size == 0
-                           ? set_service_route(bridge, &rtnetlink, route, &error)
-                           : set_route(&rtnetlink, route, &error);
-
-        if (err != ERR_OK && first.code == ERR_OK) {
-            first = error;
-        }
-    }
-    call->error = first;
+    bridge->has_routes = true;
+    call->error.code = bridge->is_configured ? bridge_node_reconcile(bridge, &call->error)
+                                             : error_set(&call->error, ERR_UNAVAILABLE,
+                                                   "the node has no podCIDR yet");
 }
 
 static void run_call(struct env_job *job)
@@ -304,6 +163,13 @@ static void answer_call(struct env_job *job)
 {
     struct call *call = LIST_ITEM(job, struct call, job);
 
+    if (call->kind == CALL_CONFIGURE &&
+        (call->error.code == ERR_OK || call->error.code == ERR_BUSY) &&
+        call->bridge->repair == NULL && !call->bridge->is_closing) {
+        enum err err = bridge_repair_start(call->bridge, &call->error);
+
+        call->error.code = err != ERR_OK ? err : call->error.code;
+    }
     if (call->error.code == ERR_OK) {
         call->error.text[0] = '\0'; /* Of what failed and did not matter. */
     }
@@ -360,6 +226,10 @@ static void pod_start(struct network *network, const struct network_pod *pod,
     struct call *call = call_create(network, CALL_START, pod->pod_uid, data);
 
     call->on_started = on_started;
+    (void)snprintf(call->names.namespace, sizeof call->names.namespace, "%s",
+        pod->namespace != NULL ? pod->namespace : "");
+    (void)snprintf(
+        call->names.name, sizeof call->names.name, "%s", pod->name != NULL ? pod->name : "");
     call->error.code = pod_record_create(pod, &call->record, &call->error);
     call_submit(call);
 }
@@ -373,41 +243,17 @@ static void pod_stop(
     call_submit(call);
 }
 
-static void read_routes(struct call *call, const struct network_route *routes, size_t count)
-{
-    if (count > NETWORK_ROUTES_MAX) {
-        error_set(&call->error, ERR_TOO_MANY, "too many routes: %zu, the limit is %d", count,
-            NETWORK_ROUTES_MAX);
-        return;
-    }
-    call->routes = calloc(count + 1, sizeof *call->routes);
-    if (call->routes == NULL) {
-        error_set(&call->error, ERR_NO_MEMORY, "out of memory for %zu routes", count);
-        return;
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct call_route *route = &call->routes[i];
-
-        if (!ip_network_read(bytes_of_string(routes[i].cidr), &route->to) ||
-            (routes[i].gateway != NULL &&
-                (!ip_read(bytes_of_string(routes[i].gateway), &route->gateway) ||
-                    route->gateway.size != route->to.base.size))) {
-            error_set(&call->error, ERR_INVALID,
-                "route to \"%.64s\" via \"%.64s\": invalid address or mixed IP families",
-                routes[i].cidr, routes[i].gateway == NULL ? "" : routes[i].gateway);
-            return;
-        }
-    }
-    call->routes_count = count;
-}
-
 static void set_routes(struct network *network, const struct network_route *routes, size_t count,
     network_done_fn on_done, void *data)
 {
     struct call *call = call_create(network, CALL_ROUTES, "", data);
 
     call->on_done = on_done;
-    read_routes(call, routes, count);
+    call->error.code = bridge_routes_read(routes, count, &call->routes, &call->error);
+    if (call->error.code == ERR_OK) {
+        call->routes_count = count;
+        bridge_repair_set_peers(call->bridge, call->routes, count);
+    }
     call_submit(call);
 }
 
@@ -427,8 +273,12 @@ static void bridge_destroy(struct bridge **pointer)
     if (bridge == NULL) {
         return;
     }
-    env_timer_destroy(&bridge->timer);
+    bridge->is_closing = true;
+    bridge_repair_stop(bridge);
     env_worker_destroy(&bridge->worker);
+    bridge_repair_destroy(bridge);
+    free(bridge->routes);
+    buffer_deinit(&bridge->filter);
     while ((link = list_pop_front(&bridge->pods)) != NULL) {
         struct pod_record *record = LIST_ITEM(link, struct pod_record, link);
 
@@ -457,36 +307,20 @@ static const struct network_ops bridge_ops = {
     .destroy = destroy,
 };
 
-/* -- Others' packet filters -------------------------------------------------------------------- */
-
-/* Another program may come later, or make its rules anew. */
-static void run_look(struct env_job *job)
-{
-    struct bridge *bridge = LIST_ITEM(job, struct bridge, look);
-    struct error error;
-
-    if (bridge->is_configured && forward_rules_open(bridge->bridge_name, &error) != ERR_OK) {
-        trace(TRACE_WARNING, "network", "cannot allow pod traffic through the host firewall: %s",
-            error.text);
-    }
-}
-
-static void on_looked(struct env_job *job)
-{
-    LIST_ITEM(job, struct bridge, look)->is_looking = false;
-}
-
-static void on_look_due(void *data)
-{
-    struct bridge *bridge = data;
-
-    if (!bridge->is_looking) {
-        bridge->is_looking = true;
-        env_worker_submit(bridge->worker, &bridge->look);
-    }
-}
-
 /* -- Beginning and end ------------------------------------------------------------------------- */
+
+enum bridge_mode bridge_linux_mode(const char *name)
+{
+    static const char *const names[] = {
+        [BRIDGE_DIRECT] = "direct", [BRIDGE_VXLAN] = "vxlan", [BRIDGE_CNI] = "cni"};
+
+    for (enum bridge_mode mode = BRIDGE_DIRECT; name != NULL && mode <= BRIDGE_CNI; mode++) {
+        if (strcmp(name, names[mode]) == 0) {
+            return mode;
+        }
+    }
+    return BRIDGE_AUTO;
+}
 
 static enum err make_dir(
     struct env *env, const char *dir, const char *name, char *out_path, struct error *error)
@@ -528,7 +362,12 @@ static enum err bridge_create(struct env *env, const struct bridge_linux_options
     }
     bridge->network.ops = &bridge_ops;
     bridge->env = env;
-    bridge->mtu_wanted = options->mtu;
+    bridge->mtu = options->mtu;
+    bridge->mode = options->mode;
+    bridge->agent_port = options->agent_port;
+    if (options->address == NULL || !ip_read(bytes_of_string(options->address), &bridge->address)) {
+        bridge->address = (struct ip){0};
+    }
     list_init(&bridge->pods);
     bridge->home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (bridge->home < 0) {
@@ -549,6 +388,10 @@ static enum err bridge_create(struct env *env, const struct bridge_linux_options
         err = make_dir(env, options->dir, "network", bridge->record_dir, error);
     }
     if (err == ERR_OK) {
+        err = cni_init(
+            &bridge->cni, options->dir, options->cni_conf_dir, options->cni_bin_dirs, error);
+    }
+    if (err == ERR_OK) {
         err = bridge_pods_load(bridge, error);
     }
     if (err == ERR_OK) {
@@ -565,16 +408,10 @@ enum err bridge_linux_create(struct env *env, const struct bridge_linux_options 
     enum err err = bridge_create(env, options, &bridge, error);
 
     if (err == ERR_OK) {
-        err = env_worker_create(env, "network", &bridge->worker);
+        err = env_worker_create(env, HOST_WATCH_THREAD "network", &bridge->worker);
         if (err != ERR_OK) {
             return error_set(error, err, "cannot start the network worker: %s", err_text(err));
         }
-        bridge->look = (struct env_job){.run = run_look, .on_done = on_looked};
-        err = env_timer_create(env, on_look_due, bridge, &bridge->timer);
-        if (err != ERR_OK) {
-            return error_set(error, err, "cannot create the network timer: %s", err_text(err));
-        }
-        env_timer_start(bridge->timer, LOOK_MS, LOOK_MS);
         *out_network = &bridge->network;
         bridge = NULL;
     }
@@ -604,13 +441,16 @@ enum err bridge_linux_remove(
         err = rtnetlink_open(&rtnetlink, error);
     }
     if (err == ERR_OK) {
-        err = prune_routes(bridge, NULL, &rtnetlink, error);
+        err = bridge_routes_reconcile(bridge, &rtnetlink, error); /* It has none. */
     }
     if (err == ERR_OK) {
         err = bridge_link_delete(&rtnetlink, bridge->bridge_name, error);
     }
     if (err == ERR_OK) {
         err = forward_rules_close(bridge->bridge_name, error);
+    }
+    if (err == ERR_OK) {
+        err = forward_rules_close(NETWORK_TUNNEL, error);
     }
     if (err == ERR_OK) {
         err = nftables_run(REMOVE("ip"), error);

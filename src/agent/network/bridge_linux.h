@@ -9,8 +9,9 @@
  *
  * It works in the network namespace in which it is created, whether that is the host's or a node's
  * own; nothing outside of it is touched. Links, addresses and routes go by netlink (rtnetlink(7)),
- * host ports and masquerade by libnftables (ruleset.h). Nothing needs a CNI plugin; the machine's
- * CNI configuration is not looked at.
+ * host ports and masquerade by libnftables (ruleset.h). Other nodes are reached by a direct route
+ * or through a VXLAN link. Once configured, it repairs whatever others change of all that, and
+ * probes other nodes (peer_probe_linux.h). With BRIDGE_CNI, plugins connect the pods instead.
  *
  * On disk: DATA/netns/<uid>, where the namespace is mounted, and DATA/network/<uid>, the pod's
  * address and ports (pod_record.h), written before anything is set up.
@@ -24,6 +25,16 @@
 
 #include "agent/network/network.h"
 
+enum bridge_mode {
+    BRIDGE_AUTO,   /* A direct route to nodes on the same link, VXLAN to others. */
+    BRIDGE_DIRECT, /* Only direct routes. */
+    BRIDGE_VXLAN,  /* Only VXLAN. */
+    BRIDGE_CNI     /* No bridge and no routes: CNI plugins do the work. */
+};
+
+/* By its word for --pod-network; BRIDGE_AUTO for NULL. */
+enum bridge_mode bridge_linux_mode(const char *name);
+
 /* Texts are copied. */
 struct bridge_linux_options {
     const char *dir;    /* DATA, which exists; `netns` and `network` are made in it. */
@@ -31,7 +42,12 @@ struct bridge_linux_options {
     /* Where all pods' addresses come from: "10.244.0.0/16", and behind a comma those of IPv6, where
      * they are not of NETWORK_CLUSTER6. */
     const char *cluster_cidr;
-    uint32_t mtu; /* Of the pods' links; 0: that of the link of the default route. */
+    uint32_t
+        mtu; /* Of the pods' links; 0: that of the link with `address`, or the default route. */
+    enum bridge_mode mode;
+    const char *address; /* The node's; NULL: there is no tunnel, and nothing is probed. */
+    uint16_t agent_port; /* Where other nodes' agents listen. */
+    const char *cni_conf_dir, *cni_bin_dirs; /* As in cni/cni_linux.h. */
 };
 
 /* Reads what is on disk. ERR_INVALID, ERR_IO, ERR_NO_MEMORY; ERR_UNSUPPORTED names what the machine

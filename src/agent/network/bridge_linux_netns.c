@@ -6,6 +6,7 @@
 #include <linux/magic.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -14,7 +15,7 @@
 
 #include "base/check.h"
 
-static bool is_pinned(const char *path)
+bool bridge_is_pinned(const char *path)
 {
     struct statfs about;
 
@@ -26,7 +27,7 @@ enum err bridge_pin(const struct bridge *bridge, const char *path, struct error 
     int file;
     int code = 0;
 
-    if (is_pinned(path)) {
+    if (bridge_is_pinned(path)) {
         return ERR_OK;
     }
     file = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -54,7 +55,7 @@ enum err bridge_pin(const struct bridge *bridge, const char *path, struct error 
 
 enum err bridge_unpin(const char *path, struct error *error)
 {
-    while (is_pinned(path)) {
+    while (bridge_is_pinned(path)) {
         if (umount2(path, MNT_DETACH) != 0) {
             return error_set(
                 error, err_from_errno(errno), "unmounting %s: %s", path, strerror(errno));
@@ -150,4 +151,26 @@ enum err bridge_sysctl(const char *name, const char *value, struct error *error)
     close(file);
     return code == 0 ? ERR_OK
                      : error_set(error, err_from_errno(code), "%s: %s", path, strerror(code));
+}
+
+enum err bridge_sysctl_ensure(
+    const char *name, unsigned long value, bool is_minimum, struct error *error)
+{
+    char path[NETWORK_PATH_MAX];
+    char text[32] = "";
+    unsigned long found;
+    int file;
+
+    (void)snprintf(path, sizeof path, "/proc/sys/net/%s", name);
+    file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file >= 0) {
+        (void)!read(file, text, sizeof text - 1);
+        close(file);
+    }
+    found = strtoul(text, NULL, 10);
+    if (text[0] != '\0' && (found == value || (is_minimum && found > value))) {
+        return ERR_OK;
+    }
+    (void)snprintf(text, sizeof text, "%lu", value);
+    return bridge_sysctl(name, text, error);
 }

@@ -7,10 +7,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/sha256.h"
-#include "base/text.h"
 #include "base/trace.h"
-
-#define MTU_DEFAULT 1500
 
 void bridge_pod_path(const char *dir, const char *pod_uid, char out_path[NETWORK_PATH_MAX])
 {
@@ -29,7 +26,7 @@ void bridge_link_name(const char *pod_uid, char out_name[IF_NAMESIZE])
 }
 
 /* Whoever gets an address has the hardware address that others have in their caches. */
-static void write_hardware(uint32_t address, uint8_t out_hardware[6])
+void bridge_hardware_of(uint32_t address, uint8_t out_hardware[RTNETLINK_HARDWARE_SIZE])
 {
     out_hardware[0] = 0x0a; /* Locally administered. */
     out_hardware[1] = 0x58;
@@ -189,7 +186,7 @@ static enum err introduce(struct rtnetlink *rtnetlink, const struct bridge *brid
     struct ip shown = bridge_pod_address6(bridge, address);
     uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
 
-    write_hardware(address, hardware);
+    bridge_hardware_of(address, hardware);
     return rtnetlink_set_neighbour(rtnetlink, link, &shown, hardware, error);
 }
 
@@ -222,7 +219,7 @@ static enum err set_up_eth0(
     uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
     enum err err = rtnetlink_find(rtnetlink, "eth0", &everywhere.link, error);
 
-    write_hardware(address, hardware);
+    bridge_hardware_of(address, hardware);
     if (err == ERR_OK) {
         err = rtnetlink_set_hardware(rtnetlink, everywhere.link, hardware, error);
     }
@@ -320,7 +317,8 @@ static enum err add_cable(
     return err == ERR_OK ? rtnetlink_set_up(&rtnetlink, index, error) : err;
 }
 
-static enum err set_up(struct bridge *bridge, const struct pod_record *record, struct error *error)
+enum err bridge_pod_set_up(
+    struct bridge *bridge, const struct pod_record *record, struct error *error)
 {
     char path[NETWORK_PATH_MAX];
     enum err err;
@@ -335,23 +333,72 @@ static enum err set_up(struct bridge *bridge, const struct pod_record *record, s
     }
     if (err == ERR_OK && record->ports_count > 0) {
         err = bridge_filter_update(bridge, error);
+        bridge_filter_forget(bridge, record, false);
     }
     return err;
 }
 
-enum err bridge_pod_start(struct bridge *bridge, struct pod_record *record, struct error *error)
+/* The plugins choose the addresses. */
+static enum err start_by_plugins(struct bridge *bridge, struct pod_record *record,
+    const struct cni_pod *names, struct error *error)
+{
+    AUTO(rtnetlink_close) struct rtnetlink inside = {0};
+    char path[NETWORK_PATH_MAX];
+    uint32_t loopback = 0;
+    int file = -1;
+    enum err err;
+
+    list_push_back(&bridge->pods, &record->link);
+    bridge->pods_count++;
+    bridge_pod_path(bridge->netns_dir, record->pod_uid, path);
+    err = bridge_pin(bridge, path, error);
+    err = err == ERR_OK ? bridge_enter(path, &file, error) : err;
+    err = err == ERR_OK ? rtnetlink_open(&inside, error) : err;
+    bridge_leave(bridge, &file);
+    err = err == ERR_OK ? rtnetlink_find(&inside, "lo", &loopback, error) : err;
+    err = err == ERR_OK ? rtnetlink_set_up(&inside, loopback, error) : err;
+    err = err == ERR_OK ? cni_add(&bridge->cni, names, path, record, error) : err;
+    return err == ERR_OK ? save_record(bridge, record, error) : err;
+}
+
+/* Removes the pod's network again unless `err` is ERR_OK. */
+static enum err conclude(struct bridge *bridge, const struct pod_record *record, enum err err)
+{
+    char pod_uid[POD_RECORD_UID_MAX + 1];
+    struct error ignored;
+
+    memcpy(pod_uid, record->pod_uid, sizeof pod_uid);
+    if (err != ERR_OK && bridge_pod_stop(bridge, pod_uid, &ignored) != ERR_OK) {
+        trace(TRACE_WARNING, "network", "cannot clean up a pod's network: %s", ignored.text);
+    }
+    return err;
+}
+
+enum err bridge_pod_start(struct bridge *bridge, struct pod_record *record,
+    const struct cni_pod *names, struct error *error)
 {
     struct pod_record *known = bridge_pod_find(bridge, record->pod_uid);
-    struct error ignored;
+    char path[NETWORK_PATH_MAX];
     enum err err;
 
     if (!bridge->is_configured) {
         pod_record_destroy(&record);
         return error_set(error, ERR_UNAVAILABLE, "the node has no podCIDR yet");
     }
+    bridge_pod_path(bridge->netns_dir, record->pod_uid, path);
+    if (bridge->mode == BRIDGE_CNI &&
+        (known == NULL || known->address == 0 || !bridge_is_pinned(path))) {
+        /* Release what an interrupted attempt or a reboot has left. */
+        err = bridge_pod_stop(bridge, record->pod_uid, error);
+        if (err != ERR_OK) {
+            pod_record_destroy(&record);
+            return err;
+        }
+        return conclude(bridge, record, start_by_plugins(bridge, record, names, error));
+    }
     if (known != NULL) {
         pod_record_destroy(&record);
-        return set_up(bridge, known, error);
+        return bridge->mode == BRIDGE_CNI ? ERR_OK : bridge_pod_set_up(bridge, known, error);
     }
     err = bridge->pods_count < NETWORK_PODS_MAX ? ERR_OK : ERR_TOO_MANY;
     if (err == ERR_OK) {
@@ -365,12 +412,9 @@ enum err bridge_pod_start(struct bridge *bridge, struct pod_record *record, stru
     bridge->pods_count++;
     err = save_record(bridge, record, error);
     if (err == ERR_OK) {
-        err = set_up(bridge, record, error);
+        err = bridge_pod_set_up(bridge, record, error);
     }
-    if (err != ERR_OK && bridge_pod_stop(bridge, record->pod_uid, &ignored) != ERR_OK) {
-        trace(TRACE_WARNING, "network", "cannot clean up a pod's network: %s", ignored.text);
-    }
-    return err;
+    return conclude(bridge, record, err);
 }
 
 enum err bridge_pod_stop(struct bridge *bridge, const char *pod_uid, struct error *error)
@@ -384,13 +428,16 @@ enum err bridge_pod_stop(struct bridge *bridge, const char *pod_uid, struct erro
     if (!pod_record_is_uid(pod_uid)) {
         return error_set(error, ERR_INVALID, "\"%.64s\" is not a valid UID", pod_uid);
     }
-    err = rtnetlink_open(&rtnetlink, error);
+    bridge_pod_path(bridge->netns_dir, pod_uid, path);
+    err = cni_delete(&bridge->cni, pod_uid, bridge_is_pinned(path) ? path : "", error);
+    if (err == ERR_OK) {
+        err = rtnetlink_open(&rtnetlink, error);
+    }
     if (err == ERR_OK) {
         bridge_link_name(pod_uid, name);
         err = bridge_link_delete(&rtnetlink, name, error);
     }
     if (err == ERR_OK) {
-        bridge_pod_path(bridge->netns_dir, pod_uid, path);
         err = bridge_unpin(path, error);
     }
     if (err != ERR_OK || record == NULL) {
@@ -404,209 +451,11 @@ enum err bridge_pod_stop(struct bridge *bridge, const char *pod_uid, struct erro
     list_remove(&record->link);
     bridge->pods_count--;
     err = ERR_OK;
-    if (bridge->is_configured) {
+    if (bridge->is_configured && bridge->mode != BRIDGE_CNI) {
         address_pool_free(&bridge->pool, record->address);
         err = record->ports_count > 0 ? bridge_filter_update(bridge, error) : ERR_OK;
+        bridge_filter_forget(bridge, record, true);
     }
     pod_record_destroy(&record);
-    return err;
-}
-
-/* -- The node ---------------------------------------------------------------------------------- */
-
-static enum err reserve_addresses(
-    struct bridge *bridge, const char *pod_cidr, struct address_pool *pool, struct error *error)
-{
-    char text[CIDR_TEXT_MAX];
-
-    for (struct list *link = bridge->pods.next; link != &bridge->pods; link = link->next) {
-        struct pod_record *record = LIST_ITEM(link, struct pod_record, link);
-
-        if (address_pool_reserve(pool, record->address) != ERR_OK) {
-            cidr_write_address(record->address, text);
-            return error_set(error, ERR_CONFLICT, "pod %s has the address %s, which is not in %s",
-                record->pod_uid, text, pod_cidr);
-        }
-    }
-    return ERR_OK;
-}
-
-struct route_link {
-    uint32_t index; /* Of the default route's; 0: there is none. */
-    uint32_t mtu;
-};
-
-static void find_default_route(void *data, const struct rtnetlink_route *route)
-{
-    struct route_link *found = data;
-
-    if (route->prefix == 0 && route->network.size == IP_V4_SIZE && found->index == 0) {
-        found->index = route->link;
-    }
-}
-
-static void find_mtu(void *data, const struct rtnetlink_link *link)
-{
-    struct route_link *found = data;
-
-    if (link->index == found->index) {
-        found->mtu = link->mtu;
-    }
-}
-
-static enum err choose_mtu(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
-{
-    struct route_link found = {.mtu = MTU_DEFAULT};
-    enum err err = ERR_OK;
-
-    if (bridge->mtu_wanted != 0) {
-        bridge->mtu = bridge->mtu_wanted;
-        return ERR_OK;
-    }
-    err = rtnetlink_list_routes(rtnetlink, find_default_route, &found, error);
-    if (err == ERR_OK) {
-        err = rtnetlink_list_links(rtnetlink, find_mtu, &found, error);
-    }
-    bridge->mtu = found.mtu;
-    return err;
-}
-
-static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
-{
-    uint32_t gateway = address_pool_gateway(&bridge->pool);
-    struct ip own = ip_of_v4(gateway);
-    struct ip own6 = bridge_pod_address6(bridge, gateway);
-    char path[64];
-    uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
-    uint32_t index = 0;
-    enum err err = rtnetlink_add_bridge(rtnetlink, bridge->bridge_name, error);
-
-    if (err == ERR_OK || err == ERR_EXISTS) {
-        err = rtnetlink_find(rtnetlink, bridge->bridge_name, &index, error);
-    }
-    /* Left alone, a bridge takes the hardware address of one of its links, and changes it. */
-    write_hardware(gateway, hardware);
-    if (err == ERR_OK) {
-        err = rtnetlink_set_hardware(rtnetlink, index, hardware, error);
-    }
-    if (err == ERR_OK) {
-        err = rtnetlink_set_mtu(rtnetlink, index, bridge->mtu, error);
-    }
-    if (err == ERR_OK) {
-        err = rtnetlink_add_address(rtnetlink, index, &own, (uint8_t)bridge->pool.cidr.bits, error);
-    }
-    if (err == ERR_OK) {
-        err = rtnetlink_set_up(rtnetlink, index, error);
-    }
-    if (err != ERR_OK || own6.size == 0) {
-        return err;
-    }
-    (void)snprintf(path, sizeof path, "ipv6/conf/%s/disable_ipv6", bridge->bridge_name);
-    err = bridge_sysctl(path, "0", error);
-    return err == ERR_OK
-               ? rtnetlink_add_address(rtnetlink, index, &own6, (uint8_t)bridge->pods6.bits, error)
-               : err;
-}
-
-/* A node that forwards would forget the routes that routers tell it of, but for links that insist
- * on them. */
-static enum err forward_ipv6(struct error *error)
-{
-    struct if_nameindex *links = if_nameindex();
-    struct error ignored;
-
-    for (size_t i = 0; links != NULL && links[i].if_index != 0; i++) {
-        char path[64];
-
-        (void)snprintf(path, sizeof path, "ipv6/conf/%s/accept_ra", links[i].if_name);
-        if (bridge_sysctl_is(path, '1')) {
-            (void)!bridge_sysctl(path, "2", &ignored);
-        }
-    }
-    if_freenameindex(links);
-    return bridge_sysctl("ipv6/conf/all/forwarding", "1", error);
-}
-
-static enum err set_up_bridge(struct bridge *bridge, struct error *error)
-{
-    AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
-    enum err err = rtnetlink_open(&rtnetlink, error);
-
-    if (err == ERR_OK) {
-        err = choose_mtu(bridge, &rtnetlink, error);
-    }
-    if (err == ERR_OK) {
-        err = add_bridge(bridge, &rtnetlink, error);
-    }
-    if (err == ERR_OK) {
-        err = bridge_sysctl("ipv4/ip_forward", "1", error);
-    }
-    if (err == ERR_OK && bridge->pods6.base.size > 0) {
-        err = forward_ipv6(error);
-    }
-    if (err == ERR_OK) {
-        err = bridge_ports_update(bridge, &rtnetlink, error);
-    }
-    if (err == ERR_OK) {
-        err = bridge_sysctl("ipv4/conf/all/route_localnet", "1", error);
-    }
-    return err;
-}
-
-/* The second podCIDR; ERR_INVALID where it has no place for each of the first one. */
-static enum err read_ipv6(
-    struct bridge *bridge, struct bytes text, const struct cidr *first, struct error *error)
-{
-    struct ip_network network;
-
-    if (!ip_network_read(text, &network) || network.base.size != IP_V6_SIZE ||
-        IP_V6_SIZE * 8 - network.bits < IP_V4_SIZE * 8 - first->bits) {
-        return error_set(error, ERR_INVALID,
-            "podCIDR \"%.*s\" is not an IPv6 CIDR such as fd00:10:244:1::/64, or is too small",
-            TEXT_OF(text));
-    }
-    if (!bridge_has_ipv6()) {
-        trace(TRACE_WARNING, "network",
-            "IPv6 is not available on this machine: its pods get no IPv6 addresses");
-        return ERR_OK;
-    }
-    bridge->pods6 = network;
-    return ERR_OK;
-}
-
-enum err bridge_configure(struct bridge *bridge, const char *pod_cidrs, struct error *error)
-{
-    const char *comma = strchrnul(pod_cidrs, ',');
-    struct address_pool pool;
-    char pod_cidr[CIDR_TEXT_MAX];
-    struct cidr cidr;
-    enum err err;
-
-    (void)snprintf(pod_cidr, sizeof pod_cidr, "%.*s", (int)(comma - pod_cidrs), pod_cidrs);
-    if (!cidr_read(pod_cidr, &cidr)) {
-        return error_set(error, ERR_INVALID,
-            "podCIDR \"%.64s\" is not an IPv4 CIDR such as 10.244.1.0/24", pod_cidrs);
-    }
-    err = address_pool_init(&pool, &cidr);
-    if (err != ERR_OK) {
-        return error_set(error, err, "podCIDR %s: prefixes of %d to %d bits are supported",
-            pod_cidr, ADDRESS_POOL_BITS_MIN, ADDRESS_POOL_BITS_MAX);
-    }
-    err = reserve_addresses(bridge, pod_cidr, &pool, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (*comma != '\0') {
-        err = read_ipv6(bridge, bytes_of_string(comma + 1), &cidr, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    bridge->pool = pool;
-    err = set_up_bridge(bridge, error);
-    if (err == ERR_OK) {
-        err = bridge_filter_update(bridge, error);
-    }
-    bridge->is_configured = err == ERR_OK;
     return err;
 }

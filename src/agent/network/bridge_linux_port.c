@@ -3,12 +3,22 @@
 
 #include <stdio.h>
 
+#include "base/auto.h"
+
 /* Whether frames between two ports of a bridge pass the packet filter. Then the kernel also
  * delivers what the filter sends to another pod right there, on the bridge, so ports must not be
- * apart. */
-static bool does_bridge_filter(void)
+ * apart. Once our bridge filters it keeps doing so while the module is loaded, even if the sysctl
+ * is turned off: policies would lapse, and pods would keep one another's Ethernet addresses. */
+static bool does_bridge_filter(const struct bridge *bridge)
 {
-    return bridge_sysctl_is("bridge/bridge-nf-call-iptables", '1');
+    static const char name[] = "bridge/bridge-nf-call-iptables";
+
+    return bridge_sysctl_is(name, '1') || (bridge->is_filtering && bridge_sysctl_is(name, '0'));
+}
+
+static bool are_ports_current(const struct bridge *bridge)
+{
+    return does_bridge_filter(bridge) ? bridge->is_filtering : bridge->are_ports_apart;
 }
 
 /* Where ports are apart the node answers for all pods, at once, and does not tell them of a shorter
@@ -16,11 +26,12 @@ static bool does_bridge_filter(void)
 static enum err set_answers(const struct bridge *bridge, struct error *error)
 {
     static const struct {
-        const char *folder, *name, *value;
+        const char *folder, *name;
+        unsigned value;
     } settings[] = {
-        {"neigh", "proxy_delay", "0"},
-        {"conf", "send_redirects", "0"},
-        {"conf", "proxy_arp_pvlan", "1"},
+        {"neigh", "proxy_delay", 0},
+        {"conf", "send_redirects", 0},
+        {"conf", "proxy_arp_pvlan", 1},
     };
     char path[NETWORK_PATH_MAX];
     enum err err = ERR_OK;
@@ -28,7 +39,7 @@ static enum err set_answers(const struct bridge *bridge, struct error *error)
     for (size_t i = 0; i < sizeof settings / sizeof settings[0] && err == ERR_OK; i++) {
         snprintf(path, sizeof path, "ipv4/%s/%s/%s", settings[i].folder, bridge->bridge_name,
             settings[i].name);
-        err = bridge_sysctl(path, settings[i].value, error);
+        err = bridge_sysctl_ensure(path, settings[i].value, false, error);
     }
     return err;
 }
@@ -48,22 +59,50 @@ static enum err set_all(struct bridge *bridge, struct rtnetlink *rtnetlink, stru
         if (err == ERR_OK) {
             err = rtnetlink_set_port(rtnetlink, index, bridge->are_ports_apart, error);
         }
-        err = err == ERR_NOT_FOUND ? ERR_OK : err; /* Its pod is being set up, or removed. */
+        /* Its pod is being set up or removed, or the link is yet to be attached again. */
+        err = err == ERR_NOT_FOUND || err == ERR_UNSUPPORTED ? ERR_OK : err;
     }
     return err;
+}
+
+/* Ports are the same for both families. */
+static void align_ipv6(const struct bridge *bridge)
+{
+    struct error ignored;
+
+    if (bridge->pods6.base.size > 0 && bridge->are_ports_apart) {
+        (void)!bridge_sysctl_ensure("bridge/bridge-nf-call-ip6tables", 0, false, &ignored);
+    }
 }
 
 enum err bridge_ports_update(
     struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
 {
-    struct error ignored;
+    bool is_filtering = does_bridge_filter(bridge);
+    uint32_t index;
+    enum err err = rtnetlink_find(rtnetlink, bridge->bridge_name, &index, error);
 
-    bridge->are_ports_apart = !does_bridge_filter();
-    if (bridge->pods6.base.size > 0) { /* Ports are the same for both families. */
-        (void)!bridge_sysctl(
-            "bridge/bridge-nf-call-ip6tables", bridge->are_ports_apart ? "0" : "1", &ignored);
+    err = err == ERR_OK ? rtnetlink_set_filtering(rtnetlink, index, is_filtering, error) : err;
+    if (err != ERR_OK) {
+        return err;
     }
+    bridge->is_filtering = is_filtering;
+    bridge->are_ports_apart = !is_filtering;
+    align_ipv6(bridge);
     return set_all(bridge, rtnetlink, error);
+}
+
+enum err bridge_ports_check(struct bridge *bridge, struct error *error)
+{
+    AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
+    enum err err;
+
+    if (are_ports_current(bridge)) {
+        align_ipv6(bridge);
+        return bridge->are_ports_apart ? set_answers(bridge, error) : ERR_OK;
+    }
+    err = rtnetlink_open(&rtnetlink, error);
+    return err == ERR_OK ? bridge_ports_update(bridge, &rtnetlink, error) : err;
 }
 
 /* The kernel may have begun to filter on bridges since the last pod. */
@@ -72,7 +111,7 @@ enum err bridge_port_add(
 {
     enum err err = ERR_OK;
 
-    if (bridge->are_ports_apart == does_bridge_filter()) {
+    if (!are_ports_current(bridge)) {
         err = bridge_ports_update(bridge, rtnetlink, error);
     }
     return err == ERR_OK ? rtnetlink_set_port(rtnetlink, index, bridge->are_ports_apart, error)

@@ -26,9 +26,11 @@
 #include "base/error.h"
 
 #define NETWORK_BRIDGE "reckon0" /* The pods', where no other name is given. */
+#define NETWORK_TUNNEL "reckon-vxlan"
+#define NETWORK_TUNNEL_PORT 8472 /* UDP; Linux's and Flannel's default. */
 #define NETWORK_PODS_MAX 4096
 #define NETWORK_PORTS_MAX 128
-#define NETWORK_ROUTES_MAX 20004 /* Two for each node, and those to Services. */
+#define NETWORK_ROUTES_MAX 20005 /* Two for each node, those to Services, and cluster DNS. */
 #define NETWORK_PATH_MAX 512
 #define NETWORK_ADDRESS_MAX 46 /* Bytes of an address' text with its NUL. */
 
@@ -68,6 +70,20 @@ struct network_status {
 struct network_route {
     const char *cidr;    /* Its podCIDR, "10.244.2.0/24". */
     const char *gateway; /* Its InternalIP of the same family; NULL: of Services. */
+    const char *node;    /* Its name, for messages; may be NULL. */
+    const char *address; /* Its IPv4 InternalIP, where a tunnel ends; NULL: `gateway`. */
+    bool is_dns;         /* Not a route: `cidr` is the node's own address for cluster DNS. */
+};
+
+/* What a network reports by itself. */
+struct network_hooks {
+    /* Another program changed the tables of the Service proxy. If that is not certain, because
+     * notifications were lost, it may also have been the proxy itself. */
+    void (*on_rules_changed)(void *data, bool is_certain);
+    /* `nodes` names running nodes whose pods do not respond, and is "" once all do. `is_isolated`:
+     * no other node's pods respond either. */
+    void (*on_reachability_changed)(void *data, const char *nodes, bool is_isolated);
+    void *data;
 };
 
 typedef void (*network_done_fn)(void *data, const struct error *error);
@@ -82,7 +98,8 @@ struct network_ops {
     /* This node's own podCIDRs: one of IPv4, and behind a comma one of IPv6 where the cluster has
      * it; a machine without IPv6 does without the second. Until it is answered without an error
      * pod_start() is answered with ERR_UNAVAILABLE. ERR_CONFLICT: pods have addresses of another
-     * podCIDR. ERR_UNSUPPORTED names what the machine lacks. */
+     * podCIDR. ERR_UNSUPPORTED names what the machine lacks. ERR_BUSY: a CNI plugin is yet to be
+     * installed, perhaps by a pod in the host's network; ask again. */
     void (*configure)(struct network *, const char *pod_cidrs, network_done_fn, void *);
     void (*pod_start)(struct network *, const struct network_pod *, network_started_fn, void *);
     /* After the pod's processes are gone: remove namespace, link and rules, free the address. */
@@ -98,6 +115,7 @@ struct network_ops {
 /* Implementations begin with this. */
 struct network {
     const struct network_ops *ops;
+    struct network_hooks hooks; /* Set by the user; zeroed: nothing is reported. */
 };
 
 #endif

@@ -38,12 +38,17 @@ static enum err run(
     return error_set(error, ERR_UNSUPPORTED, "nftables: %.*s", (int)strcspn(reason, "\n"), reason);
 }
 
+static enum err load(struct libnftables *lib, struct error *error)
+{
+    return library_load("libnftables.so.1", functions, sizeof functions / sizeof functions[0],
+        (library_function_fn *)lib, error);
+}
+
 enum err nftables_ask(const char *text, struct buffer *out_answer, struct error *error)
 {
     struct libnftables lib;
     struct nft_ctx *context;
-    enum err err = library_load("libnftables.so.1", functions,
-        sizeof functions / sizeof functions[0], (library_function_fn *)&lib, error);
+    enum err err = load(&lib, error);
 
     if (err != ERR_OK) {
         return err;
@@ -67,4 +72,27 @@ enum err nftables_ask(const char *text, struct buffer *out_answer, struct error 
 enum err nftables_run(const char *text, struct error *error)
 {
     return nftables_ask(text, NULL, error);
+}
+
+enum err nftables_hold(struct nft_ctx **owner, const char *text, struct error *error)
+{
+    struct libnftables lib;
+    enum err err = load(&lib, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    *owner = *owner != NULL ? *owner : lib.nft_ctx_new(NFT_CTX_DEFAULT);
+    return run(&lib, *owner, text, error);
+}
+
+void nftables_release(struct nft_ctx **owner)
+{
+    struct libnftables lib;
+    struct error ignored;
+
+    if (*owner != NULL && load(&lib, &ignored) == ERR_OK) {
+        lib.nft_ctx_free(*owner);
+    }
+    *owner = NULL;
 }

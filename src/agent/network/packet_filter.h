@@ -30,6 +30,9 @@ struct packet_filter_ops {
     /* Forget flows as udp_flows_linux.h does: `ends` are structs of udp_end.h. A failure is traced.
      * Takes the bytes out of the buffer. */
     void (*forget)(struct packet_filter *, struct buffer *ends);
+    /* As ask(), for tables with `flags owner`: they last until the filter is destroyed or the
+     * process ends. A failure is traced. NULL if the implementation has no such tables. */
+    void (*hold)(struct packet_filter *, struct buffer *text);
     /* Calls that wait are carried out and answered first. The rules stay. */
     void (*destroy)(struct packet_filter *);
 };

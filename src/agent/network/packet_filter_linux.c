@@ -4,6 +4,7 @@
 #include <malloc.h>
 #include <stdlib.h>
 
+#include "agent/network/host_watch_linux.h"
 #include "agent/network/nftables_linux.h"
 #include "agent/network/table_listing_linux.h"
 #include "agent/network/udp_flows_linux.h"
@@ -14,12 +15,14 @@
 struct filter {
     struct packet_filter filter;
     struct env_worker *worker;
+    struct nft_ctx *owner; /* The worker's. */
 };
 
 struct call {
     struct env_job job;
     struct buffer text, listing;
     const char *table; /* To be listed. */
+    struct filter *filter;
     struct error error;
     packet_filter_answered_fn on_answered;
     void *data;
@@ -115,16 +118,41 @@ static void forget(struct packet_filter *filter, struct buffer *ends)
     env_worker_submit(filter_of(filter)->worker, &call->job);
 }
 
+static void run_hold(struct env_job *job)
+{
+    struct call *call = LIST_ITEM(job, struct call, job);
+
+    if (nftables_hold(&call->filter->owner, (const char *)call->text.base, &call->error) !=
+        ERR_OK) {
+        trace(TRACE_WARNING, "balancer",
+            "NetworkPolicies will lapse briefly if the rules are flushed (needs Linux 5.13): %s",
+            call->error.text);
+    }
+}
+
+static void hold(struct packet_filter *filter, struct buffer *text)
+{
+    struct call *call = calloc(1, sizeof *call);
+
+    CHECK(call != NULL);
+    *call = (struct call){.job = {.run = run_hold, .on_done = end_forget},
+        .text = *text,
+        .filter = filter_of(filter)};
+    buffer_init(text, text->size_max);
+    env_worker_submit(call->filter->worker, &call->job);
+}
+
 static void destroy(struct packet_filter *packet_filter)
 {
     struct filter *filter = filter_of(packet_filter);
 
     env_worker_destroy(&filter->worker);
+    nftables_release(&filter->owner);
     free(filter);
 }
 
 static const struct packet_filter_ops filter_ops = {
-    .ask = ask, .list = list, .forget = forget, .destroy = destroy};
+    .ask = ask, .list = list, .forget = forget, .hold = hold, .destroy = destroy};
 
 enum err packet_filter_linux_create(
     struct env *env, struct packet_filter **out_filter, struct error *error)
@@ -134,7 +162,7 @@ enum err packet_filter_linux_create(
 
     if (err == ERR_OK) {
         filter->filter.ops = &filter_ops;
-        err = env_worker_create(env, "filter", &filter->worker);
+        err = env_worker_create(env, HOST_WATCH_THREAD "filter", &filter->worker);
     }
     if (err != ERR_OK) {
         free(filter);

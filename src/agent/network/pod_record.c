@@ -90,6 +90,12 @@ enum err pod_record_write(const struct pod_record *record, struct buffer *buffer
 
     cidr_write_address(record->address, address);
     err = append_line(buffer, line, snprintf(line, sizeof line, "address %s\n", address));
+    if (err == ERR_OK && record->address6.size > 0) {
+        char text[IP_TEXT_MAX];
+
+        ip_write(&record->address6, text);
+        err = append_line(buffer, line, snprintf(line, sizeof line, "address6 %s\n", text));
+    }
     for (size_t i = 0; i < record->ports_count && err == ERR_OK; i++) {
         const struct pod_record_port *port = &record->ports[i];
 
@@ -150,6 +156,9 @@ static bool read_line(struct bytes line, struct pod_record *record)
     }
     if (text_is(word, "address")) {
         return record->address == 0 && read_address(line, &record->address);
+    }
+    if (text_is(word, "address6")) {
+        return ip_read(line, &record->address6) && record->address6.size == IP_V6_SIZE;
     }
     return text_is(word, "port") && record->ports_count < NETWORK_PORTS_MAX &&
            read_port(line, &record->ports[record->ports_count++]);

@@ -15,6 +15,7 @@
 
 #include "agent/network/network.h"
 #include "base/buffer.h"
+#include "base/ip.h"
 #include "base/list.h"
 
 #define POD_RECORD_UID_MAX 63
@@ -29,7 +30,8 @@ struct pod_record_port {
 struct pod_record {
     struct list link; /* For its owner. */
     char pod_uid[POD_RECORD_UID_MAX + 1];
-    uint32_t address; /* Host order. */
+    uint32_t address;   /* Host order. */
+    struct ip address6; /* Only if a CNI plugin chose it; else `size` is 0. */
     size_t ports_count;
     struct pod_record_port ports[]; /* ports_count of them. */
 };

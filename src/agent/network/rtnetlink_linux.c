@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/network/rtnetlink_linux.h"
+#include "agent/network/rtnetlink_linux_impl.h"
 
 #include <errno.h>
 #include <net/if.h>
@@ -12,23 +12,17 @@
 #include <linux/rtnetlink.h>
 #include <linux/veth.h>
 
+#include "agent/network/nfnetlink_linux.h"
 #include "base/buffer.h"
 #include "base/check.h"
 
 _Static_assert(RTNETLINK_NAME_MAX == IFNAMSIZ - 1, "a name is a name");
 
-/* A request is small; an answer fills at most one of these (libmnl(3): 8 KiB or a page). */
-enum { REQUEST_MAX = 1024, ANSWER_MAX = 32 << 10 };
+/* An answer fills at most one of these (libmnl(3): 8 KiB or a page). */
+enum { ANSWER_MAX = 32 << 10 };
 
 /* Of a list, and how often it is read until nothing changes meanwhile. */
 enum { DUMP_MAX = 256 << 20, TRIES_MAX = 100 };
-
-struct ask {
-    union {
-        struct nlmsghdr head;
-        uint8_t base[REQUEST_MAX];
-    } message;
-};
 
 enum err rtnetlink_open(struct rtnetlink *rtnetlink, struct error *error)
 {
@@ -52,7 +46,7 @@ void rtnetlink_close(struct rtnetlink *rtnetlink)
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
-static void ask_init(struct ask *ask, uint16_t type, uint16_t flags)
+void rtnetlink_ask_init(struct rtnetlink_ask *ask, uint16_t type, uint16_t flags)
 {
     memset(ask, 0, sizeof *ask);
     (void)mnl_nlmsg_put_header(ask);
@@ -60,7 +54,7 @@ static void ask_init(struct ask *ask, uint16_t type, uint16_t flags)
     ask->message.head.nlmsg_flags = (uint16_t)(NLM_F_REQUEST | NLM_F_ACK | flags);
 }
 
-static void *ask_body(struct ask *ask, size_t size)
+void *rtnetlink_ask_body(struct rtnetlink_ask *ask, size_t size)
 {
     return mnl_nlmsg_put_extra_header(&ask->message.head, size);
 }
@@ -82,13 +76,13 @@ static enum err translate(int code)
 
 /* Send, and hand what comes back to `on_message` until it is complete. */
 static enum err ask_each(
-    struct ask *ask, struct rtnetlink *rtnetlink, mnl_cb_t on_message, void *data)
+    struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, mnl_cb_t on_message, void *data)
 {
     uint8_t answer[ANSWER_MAX];
     unsigned port = mnl_socket_get_portid(rtnetlink->socket);
     int code = MNL_CB_OK;
 
-    CHECK(ask->message.head.nlmsg_len <= REQUEST_MAX);
+    CHECK(ask->message.head.nlmsg_len <= RTNETLINK_REQUEST_MAX);
     ask->message.head.nlmsg_seq = ++rtnetlink->sequence;
     if (mnl_socket_sendto(rtnetlink->socket, ask, ask->message.head.nlmsg_len) < 0) {
         return translate(errno);
@@ -140,7 +134,7 @@ static enum err keep_messages(struct dump *dump, const void *answer, int size)
     return err;
 }
 
-static enum err read_dump(struct ask *ask, struct rtnetlink *rtnetlink, struct dump *dump)
+static enum err read_dump(struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, struct dump *dump)
 {
     uint8_t answer[ANSWER_MAX];
     enum err err = ERR_OK;
@@ -163,10 +157,8 @@ static enum err read_dump(struct ask *ask, struct rtnetlink *rtnetlink, struct d
     return err;
 }
 
-/* Hand a whole list to `on_message`: nothing before all of it is there, and read again where it has
- * changed meanwhile. */
-static enum err ask_list(
-    struct ask *ask, struct rtnetlink *rtnetlink, mnl_cb_t on_message, void *data)
+enum err rtnetlink_ask_list(
+    struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, mnl_cb_t on_message, void *data)
 {
     struct dump dump = {.is_interrupted = true};
     enum err err = ERR_OK;
@@ -187,8 +179,8 @@ static enum err ask_list(
     return err;
 }
 
-static enum err ask_send(
-    struct ask *ask, struct rtnetlink *rtnetlink, const char *what, struct error *error)
+enum err rtnetlink_ask_send(
+    struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, const char *what, struct error *error)
 {
     enum err err = ask_each(ask, rtnetlink, NULL, NULL);
 
@@ -235,7 +227,7 @@ enum err rtnetlink_find(
     return err;
 }
 
-static void put_kind(struct ask *ask, const char *kind, const struct ifinfomsg *peer_head,
+static void put_kind(struct rtnetlink_ask *ask, const char *kind, const struct ifinfomsg *peer_head,
     const char *peer, int peer_space)
 {
     struct nlmsghdr *head = &ask->message.head;
@@ -245,7 +237,7 @@ static void put_kind(struct ask *ask, const char *kind, const struct ifinfomsg *
     if (peer_head != NULL) {
         struct nlattr *data = mnl_attr_nest_start(head, IFLA_INFO_DATA);
         struct nlattr *nest = mnl_attr_nest_start(head, VETH_INFO_PEER);
-        struct ifinfomsg *body = ask_body(ask, sizeof *body);
+        struct ifinfomsg *body = rtnetlink_ask_body(ask, sizeof *body);
         *body = *peer_head;
         mnl_attr_put_strz(head, IFLA_IFNAME, peer);
         if (peer_space >= 0) {
@@ -259,26 +251,26 @@ static void put_kind(struct ask *ask, const char *kind, const struct ifinfomsg *
 
 enum err rtnetlink_add_bridge(struct rtnetlink *rtnetlink, const char *name, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ifinfomsg *body;
     enum err err = check_name(name, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    ask_init(&ask, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->ifi_family = AF_UNSPEC;
     mnl_attr_put_strz(&ask.message.head, IFLA_IFNAME, name);
     put_kind(&ask, "bridge", NULL, NULL, -1);
-    return ask_send(&ask, rtnetlink, name, error);
+    return rtnetlink_ask_send(&ask, rtnetlink, name, error);
 }
 
 enum err rtnetlink_add_veth(struct rtnetlink *rtnetlink, const char *name, const char *peer,
     int peer_space, uint32_t mtu, struct error *error)
 {
     static const struct ifinfomsg peer_head = {.ifi_family = AF_UNSPEC};
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ifinfomsg *body;
     enum err err = check_name(name, error);
 
@@ -288,23 +280,23 @@ enum err rtnetlink_add_veth(struct rtnetlink *rtnetlink, const char *name, const
     if (err != ERR_OK) {
         return err;
     }
-    ask_init(&ask, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->ifi_family = AF_UNSPEC;
     mnl_attr_put_strz(&ask.message.head, IFLA_IFNAME, name);
     if (mtu != 0) {
         mnl_attr_put_u32(&ask.message.head, IFLA_MTU, mtu);
     }
     put_kind(&ask, "veth", &peer_head, peer, peer_space);
-    return ask_send(&ask, rtnetlink, name, error);
+    return rtnetlink_ask_send(&ask, rtnetlink, name, error);
 }
 
-static struct ifinfomsg *ask_link(struct ask *ask, uint16_t type, uint32_t index)
+static struct ifinfomsg *ask_link(struct rtnetlink_ask *ask, uint16_t type, uint32_t index)
 {
     struct ifinfomsg *body;
 
-    ask_init(ask, type, 0);
-    body = ask_body(ask, sizeof *body);
+    rtnetlink_ask_init(ask, type, 0);
+    body = rtnetlink_ask_body(ask, sizeof *body);
     body->ifi_family = AF_UNSPEC;
     body->ifi_index = (int)index;
     return body;
@@ -312,56 +304,56 @@ static struct ifinfomsg *ask_link(struct ask *ask, uint16_t type, uint32_t index
 
 enum err rtnetlink_remove(struct rtnetlink *rtnetlink, uint32_t index, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
 
     (void)ask_link(&ask, RTM_DELLINK, index);
-    return ask_send(&ask, rtnetlink, "removing a link", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "removing a link", error);
 }
 
 enum err rtnetlink_set_up(struct rtnetlink *rtnetlink, uint32_t index, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ifinfomsg *body = ask_link(&ask, RTM_NEWLINK, index);
 
     body->ifi_flags = IFF_UP;
     body->ifi_change = IFF_UP;
-    return ask_send(&ask, rtnetlink, "setting a link up", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "setting a link up", error);
 }
 
 enum err rtnetlink_set_master(
     struct rtnetlink *rtnetlink, uint32_t index, uint32_t master, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
 
     (void)ask_link(&ask, RTM_NEWLINK, index);
     mnl_attr_put_u32(&ask.message.head, IFLA_MASTER, master);
-    return ask_send(&ask, rtnetlink, "attaching a link to a bridge", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "attaching a link to a bridge", error);
 }
 
 enum err rtnetlink_set_hardware(struct rtnetlink *rtnetlink, uint32_t index,
     const uint8_t hardware[RTNETLINK_HARDWARE_SIZE], struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
 
     (void)ask_link(&ask, RTM_NEWLINK, index);
     mnl_attr_put(&ask.message.head, IFLA_ADDRESS, RTNETLINK_HARDWARE_SIZE, hardware);
-    return ask_send(&ask, rtnetlink, "setting a link's hardware address", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "setting a link's hardware address", error);
 }
 
 enum err rtnetlink_set_mtu(
     struct rtnetlink *rtnetlink, uint32_t index, uint32_t mtu, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
 
     (void)ask_link(&ask, RTM_NEWLINK, index);
     mnl_attr_put_u32(&ask.message.head, IFLA_MTU, mtu);
-    return ask_send(&ask, rtnetlink, "setting a link's MTU", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "setting a link's MTU", error);
 }
 
 enum err rtnetlink_set_port(
     struct rtnetlink *rtnetlink, uint32_t index, bool is_apart, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct nlmsghdr *head = &ask.message.head;
     struct nlattr *info;
     struct nlattr *data;
@@ -374,7 +366,26 @@ enum err rtnetlink_set_port(
     mnl_attr_put_u8(head, IFLA_BRPORT_ISOLATED, is_apart);
     mnl_attr_nest_end(head, data);
     mnl_attr_nest_end(head, info);
-    return ask_send(&ask, rtnetlink, "configuring a bridge port", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "configuring a bridge port", error);
+}
+
+enum err rtnetlink_set_filtering(
+    struct rtnetlink *rtnetlink, uint32_t index, bool is_on, struct error *error)
+{
+    struct rtnetlink_ask ask;
+    struct nlmsghdr *head = &ask.message.head;
+    struct nlattr *info;
+    struct nlattr *data;
+
+    (void)ask_link(&ask, RTM_NEWLINK, index);
+    info = mnl_attr_nest_start(head, IFLA_LINKINFO);
+    mnl_attr_put_strz(head, IFLA_INFO_KIND, "bridge");
+    data = mnl_attr_nest_start(head, IFLA_INFO_DATA);
+    mnl_attr_put_u8(head, IFLA_BR_NF_CALL_IPTABLES, is_on);
+    mnl_attr_put_u8(head, IFLA_BR_NF_CALL_IP6TABLES, is_on);
+    mnl_attr_nest_end(head, data);
+    mnl_attr_nest_end(head, info);
+    return rtnetlink_ask_send(&ask, rtnetlink, "configuring the bridge's filtering", error);
 }
 
 /* -- Addresses and routes ---------------------------------------------------------------------- */
@@ -391,7 +402,7 @@ static uint8_t family_of(const struct ip *ip)
     return ip->size == IP_V6_SIZE ? AF_INET6 : AF_INET;
 }
 
-static void put_ip(struct ask *ask, uint16_t type, const struct ip *ip)
+static void put_ip(struct rtnetlink_ask *ask, uint16_t type, const struct ip *ip)
 {
     mnl_attr_put(&ask->message.head, type, ip->size, ip->bytes);
 }
@@ -399,59 +410,60 @@ static void put_ip(struct ask *ask, uint16_t type, const struct ip *ip)
 enum err rtnetlink_add_address(struct rtnetlink *rtnetlink, uint32_t index,
     const struct ip *address, uint8_t prefix, struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ifaddrmsg *body;
     enum err err = check_prefix(address, prefix, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    ask_init(&ask, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->ifa_family = family_of(address);
     body->ifa_prefixlen = prefix;
     body->ifa_index = index;
     body->ifa_flags = address->size == IP_V6_SIZE ? IFA_F_NODAD : 0;
     put_ip(&ask, IFA_LOCAL, address);
     put_ip(&ask, IFA_ADDRESS, address);
-    return ask_send(&ask, rtnetlink, "adding an address", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "adding an address", error);
 }
 
 enum err rtnetlink_set_neighbour(struct rtnetlink *rtnetlink, uint32_t index,
     const struct ip *address, const uint8_t hardware[RTNETLINK_HARDWARE_SIZE], struct error *error)
 {
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ndmsg *body;
 
-    ask_init(&ask, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->ndm_family = family_of(address);
     body->ndm_ifindex = (int)index;
     body->ndm_state = NUD_REACHABLE;
     put_ip(&ask, NDA_DST, address);
     mnl_attr_put(&ask.message.head, NDA_LLADDR, RTNETLINK_HARDWARE_SIZE, hardware);
-    return ask_send(&ask, rtnetlink, "adding a neighbor entry", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "adding a neighbor entry", error);
 }
 
 static enum err change_route(struct rtnetlink *rtnetlink, const struct rtnetlink_route *route,
     uint16_t type, uint16_t flags, struct error *error)
 {
     const struct ip *any = route->gateway.size > 0 ? &route->gateway : &route->network;
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct rtmsg *body;
     enum err err = check_prefix(any, route->prefix, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    ask_init(&ask, type, flags);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, type, flags);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->rtm_family = family_of(any);
     body->rtm_dst_len = route->prefix;
     body->rtm_table = RT_TABLE_MAIN;
     if (type == RTM_NEWROUTE) {
         body->rtm_protocol = RTPROT_STATIC;
         body->rtm_type = RTN_UNICAST;
+        body->rtm_flags = route->is_onlink ? RTNH_F_ONLINK : 0;
     }
     body->rtm_scope = type == RTM_DELROUTE       ? RT_SCOPE_NOWHERE
                       : route->gateway.size == 0 ? RT_SCOPE_LINK
@@ -462,10 +474,13 @@ static enum err change_route(struct rtnetlink *rtnetlink, const struct rtnetlink
     if (route->gateway.size > 0) {
         put_ip(&ask, RTA_GATEWAY, &route->gateway);
     }
+    if (route->source.size > 0) {
+        put_ip(&ask, RTA_PREFSRC, &route->source);
+    }
     if (route->link != 0) {
         mnl_attr_put_u32(&ask.message.head, RTA_OIF, route->link);
     }
-    return ask_send(&ask, rtnetlink, "changing a route", error);
+    return rtnetlink_ask_send(&ask, rtnetlink, "changing a route", error);
 }
 
 enum err rtnetlink_set_route(
@@ -495,6 +510,23 @@ struct listing {
     void *data;
 };
 
+static void read_details(const struct nlattr *info, struct rtnetlink_link *link)
+{
+    const struct nlattr *port = nfnetlink_find(info, IFLA_INFO_SLAVE_DATA);
+    const struct nlattr *kind = nfnetlink_find(info, IFLA_INFO_KIND);
+    const struct nlattr *local =
+        nfnetlink_find(nfnetlink_find(info, IFLA_INFO_DATA), IFLA_VXLAN_LOCAL);
+    uint8_t value;
+
+    link->is_apart =
+        nfnetlink_read(nfnetlink_find(port, IFLA_BRPORT_ISOLATED), 1, &value) && value != 0;
+    link->is_hairpin =
+        nfnetlink_read(nfnetlink_find(port, IFLA_BRPORT_MODE), 1, &value) && value != 0;
+    if (kind != NULL && local != NULL && strcmp(mnl_attr_get_str(kind), "vxlan") == 0) {
+        (void)rtnetlink_read_ip(local, AF_INET, &link->local);
+    }
+}
+
 static int on_link_message(const struct nlmsghdr *head, void *data)
 {
     const struct listing *listing = data;
@@ -516,6 +548,10 @@ static int on_link_message(const struct nlmsghdr *head, void *data)
             link.mtu = mnl_attr_get_u32(attribute);
         } else if (type == IFLA_MASTER && mnl_attr_validate(attribute, MNL_TYPE_U32) == 0) {
             link.master = mnl_attr_get_u32(attribute);
+        } else if (type == IFLA_ADDRESS) {
+            (void)nfnetlink_read(attribute, sizeof link.hardware, link.hardware);
+        } else if (type == IFLA_LINKINFO) {
+            read_details(attribute, &link);
         }
     }
     listing->on_link(listing->data, &link);
@@ -526,19 +562,18 @@ enum err rtnetlink_list_links(
     struct rtnetlink *rtnetlink, rtnetlink_link_fn on_link, void *data, struct error *error)
 {
     struct listing listing = {.on_link = on_link, .data = data};
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ifinfomsg *body;
     enum err err;
 
-    ask_init(&ask, RTM_GETLINK, NLM_F_DUMP);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_GETLINK, NLM_F_DUMP);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->ifi_family = AF_UNSPEC;
-    err = ask_list(&ask, rtnetlink, on_link_message, &listing);
+    err = rtnetlink_ask_list(&ask, rtnetlink, on_link_message, &listing);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "listing links: %s", err_text(err));
 }
 
-/* False for what is no address of the family. */
-static bool read_ip(const struct nlattr *attribute, uint8_t family, struct ip *out_ip)
+bool rtnetlink_read_ip(const struct nlattr *attribute, uint8_t family, struct ip *out_ip)
 {
     uint8_t size = family == AF_INET6 ? IP_V6_SIZE : IP_V4_SIZE;
 
@@ -566,7 +601,7 @@ static int on_address_message(const struct nlmsghdr *head, void *data)
     {
         if (mnl_attr_get_type(attribute) ==
                 (body->ifa_family == AF_INET ? IFA_LOCAL : IFA_ADDRESS) &&
-            read_ip(attribute, body->ifa_family, &ip)) {
+            rtnetlink_read_ip(attribute, body->ifa_family, &ip)) {
             listing->on_address(listing->data, body->ifa_index, &ip, body->ifa_prefixlen);
         }
     }
@@ -577,14 +612,14 @@ enum err rtnetlink_list_addresses(
     struct rtnetlink *rtnetlink, rtnetlink_address_fn on_address, void *data, struct error *error)
 {
     struct listing listing = {.on_address = on_address, .data = data};
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct ifaddrmsg *body;
     enum err err;
 
-    ask_init(&ask, RTM_GETADDR, NLM_F_DUMP);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_GETADDR, NLM_F_DUMP);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->ifa_family = AF_UNSPEC;
-    err = ask_list(&ask, rtnetlink, on_address_message, &listing);
+    err = rtnetlink_ask_list(&ask, rtnetlink, on_address_message, &listing);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "listing addresses: %s", err_text(err));
 }
 
@@ -601,14 +636,15 @@ static int on_route_message(const struct nlmsghdr *head, void *data)
         return MNL_CB_OK;
     }
     route.prefix = body->rtm_dst_len;
+    route.is_onlink = (body->rtm_flags & RTNH_F_ONLINK) != 0;
     route.network.size = body->rtm_family == AF_INET6 ? IP_V6_SIZE : IP_V4_SIZE;
     mnl_attr_for_each(attribute, head, sizeof *body)
     {
         uint16_t type = mnl_attr_get_type(attribute);
         if (type == RTA_DST) {
-            (void)read_ip(attribute, body->rtm_family, &route.network);
+            (void)rtnetlink_read_ip(attribute, body->rtm_family, &route.network);
         } else if (type == RTA_GATEWAY) {
-            (void)read_ip(attribute, body->rtm_family, &route.gateway);
+            (void)rtnetlink_read_ip(attribute, body->rtm_family, &route.gateway);
         } else if (type == RTA_OIF && mnl_attr_validate(attribute, MNL_TYPE_U32) == 0) {
             route.link = mnl_attr_get_u32(attribute);
         }
@@ -621,13 +657,13 @@ enum err rtnetlink_list_routes(
     struct rtnetlink *rtnetlink, rtnetlink_route_fn on_route, void *data, struct error *error)
 {
     struct listing listing = {.on_route = on_route, .data = data};
-    struct ask ask;
+    struct rtnetlink_ask ask;
     struct rtmsg *body;
     enum err err;
 
-    ask_init(&ask, RTM_GETROUTE, NLM_F_DUMP);
-    body = ask_body(&ask, sizeof *body);
+    rtnetlink_ask_init(&ask, RTM_GETROUTE, NLM_F_DUMP);
+    body = rtnetlink_ask_body(&ask, sizeof *body);
     body->rtm_family = AF_UNSPEC;
-    err = ask_list(&ask, rtnetlink, on_route_message, &listing);
+    err = rtnetlink_ask_list(&ask, rtnetlink, on_route_message, &listing);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "listing routes: %s", err_text(err));
 }

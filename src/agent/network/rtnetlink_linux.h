@@ -69,6 +69,10 @@ MUST_USE enum err rtnetlink_set_hardware(struct rtnetlink *rtnetlink, uint32_t i
 MUST_USE enum err rtnetlink_set_mtu(
     struct rtnetlink *rtnetlink, uint32_t index, uint32_t mtu, struct error *error);
 
+/* Pass a bridge's frames through the IP packet filter whatever the sysctls of br_netfilter say. */
+MUST_USE enum err rtnetlink_set_filtering(
+    struct rtnetlink *rtnetlink, uint32_t index, bool is_on, struct error *error);
+
 /* Have a link on a bridge get back what came from it, too; and with `is_apart` exchange frames with
  * the bridge itself alone, not with other links that are apart. */
 MUST_USE enum err rtnetlink_set_port(
@@ -91,6 +95,8 @@ struct rtnetlink_route {
     struct ip gateway; /* `size` 0: directly on the link. */
     uint32_t link;     /* Index. */
     uint8_t prefix;
+    bool is_onlink;   /* The gateway is on `link`, whatever the link's addresses say. */
+    struct ip source; /* The preferred source address; `size` 0: any. Not listed. */
 };
 
 /* Take the place of a route to the same network. */
@@ -112,6 +118,9 @@ struct rtnetlink_link {
     uint32_t index, mtu;
     uint32_t master; /* 0: none. */
     bool is_up;
+    bool is_apart, is_hairpin; /* As a port of a bridge. */
+    uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
+    struct ip local; /* Of a VXLAN link: the source address of its packets. */
 };
 
 typedef void (*rtnetlink_link_fn)(void *data, const struct rtnetlink_link *link);
@@ -127,5 +136,35 @@ MUST_USE enum err rtnetlink_list_addresses(
     struct rtnetlink *rtnetlink, rtnetlink_address_fn on_address, void *data, struct error *error);
 MUST_USE enum err rtnetlink_list_routes(
     struct rtnetlink *rtnetlink, rtnetlink_route_fn on_route, void *data, struct error *error);
+
+/* -- VXLAN (rtnetlink_linux_vxlan.c) ----------------------------------------------------------- */
+
+struct rtnetlink_vxlan {
+    const char *name;
+    struct ip local; /* IPv4. */
+    uint32_t id;     /* The VNI. */
+    uint16_t port;
+};
+
+/* A link that learns nothing from packets: it sends only to its peers. ERR_EXISTS. */
+MUST_USE enum err rtnetlink_add_vxlan(
+    struct rtnetlink *rtnetlink, const struct rtnetlink_vxlan *vxlan, struct error *error);
+
+/* A permanent entry of a link. In the neighbor table, `address` has the Ethernet address. In the
+ * forwarding database (FDB), frames for the Ethernet address are sent to `address`. */
+struct rtnetlink_peer {
+    struct ip address;
+    uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
+    bool is_fdb;
+};
+
+typedef void (*rtnetlink_peer_fn)(void *data, const struct rtnetlink_peer *peer);
+
+MUST_USE enum err rtnetlink_set_peer(struct rtnetlink *rtnetlink, uint32_t index,
+    const struct rtnetlink_peer *peer, struct error *error);
+MUST_USE enum err rtnetlink_remove_peer(struct rtnetlink *rtnetlink, uint32_t index,
+    const struct rtnetlink_peer *peer, struct error *error);
+MUST_USE enum err rtnetlink_list_peers(struct rtnetlink *rtnetlink, uint32_t index,
+    rtnetlink_peer_fn on_peer, void *data, struct error *error);
 
 #endif

@@ -4,7 +4,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define LINE_MAX 512
+#include "agent/network/service_rules.h"
+
+#define LINE_MAX 1024
 
 __attribute__((format(printf, 2, 3))) static enum err append(
     struct buffer *buffer, const char *format, ...)
@@ -63,8 +65,13 @@ static enum err append_ports(
 static enum err append_host_ports(const struct table *table, struct buffer *buffer)
 {
     const struct list *pods = table->ruleset->pods;
+    char dns[IP_TEXT_MAX];
     enum err err = append(buffer, "  chain host_ports {\n");
 
+    if (err == ERR_OK && table->ruleset->dns.size == table->pod_cidr.base.size) {
+        ip_write(&table->ruleset->dns, dns);
+        err = append(buffer, "    %s daddr %s return\n", table->family, dns);
+    }
     for (struct list *link = pods->next; link != pods && err == ERR_OK; link = link->next) {
         err = append_ports(table, buffer, LIST_ITEM(link, struct pod_record, link));
     }
@@ -98,34 +105,121 @@ static enum err append_guard(struct buffer *buffer)
                           "  }\n");
 }
 
-/* Answers have to come back through this node: to loopback, from beyond the cluster, and from
- * another node's pod to a client that took this node for it. */
+/* A node must not forward a packet to the tunnel's port of another one: it would be masqueraded,
+ * and then pass for a node's. */
+static enum err append_tunnel_guard(const struct ruleset *ruleset, struct buffer *buffer)
+{
+    char own[IP_TEXT_MAX], other[IP_TEXT_MAX];
+    enum err err = append(buffer, "  set nodes {\n    type ipv4_addr\n");
+
+    ip_write(&ruleset->tunnel_end, own);
+    for (size_t i = 0; i < ruleset->nodes_count && err == ERR_OK; i++) {
+        ip_write(&ruleset->nodes[i], other);
+        err = append(buffer, "%s%s%s", i == 0 ? "    elements = { " : ", ", other,
+            i + 1 == ruleset->nodes_count ? " }\n" : "");
+    }
+    err = err != ERR_OK ? err
+                        : append(buffer,
+                              "  }\n  chain tunnel_arriving {\n"
+                              "    type filter hook prerouting priority -300; policy accept;\n"
+                              "    udp dport %d ip daddr %s ip saddr @nodes iifname != { \"%s\", "
+                              "\"" NETWORK_TUNNEL "\" } notrack accept\n"
+                              "    udp dport %d fib daddr type local drop\n"
+                              "  }\n",
+                              NETWORK_TUNNEL_PORT, own, ruleset->bridge, NETWORK_TUNNEL_PORT);
+    return err != ERR_OK ? err
+                         : append(buffer,
+                               "  chain tunnel_passing {\n"
+                               "    type filter hook forward priority -5; policy accept;\n"
+                               "    udp dport %d ip daddr @nodes drop\n"
+                               "  }\n  chain tunnel_translated {\n"
+                               "    type filter hook input priority -5; policy accept;\n"
+                               "    udp dport %d ct status dnat drop\n"
+                               "  }\n  chain tunnel_starting {\n"
+                               "    type filter hook output priority -300; policy accept;\n"
+                               "    udp dport %d ip daddr @nodes notrack\n"
+                               "  }\n",
+                               NETWORK_TUNNEL_PORT, NETWORK_TUNNEL_PORT, NETWORK_TUNNEL_PORT);
+}
+
+/* Pods keep the MTU of the node's link. TCP learns the tunnel's from the SYN, and others by ICMP.
+ */
+static enum err append_clamp(struct buffer *buffer)
+{
+    return append(buffer, "  chain tunnel_mss {\n"
+                          "    type filter hook forward priority -150; policy accept;\n"
+                          "    oifname \"" NETWORK_TUNNEL
+                          "\" tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu\n"
+                          "  }\n");
+}
+
+/* A segment that conntrack does not recognize would arrive untranslated, and cause a reset. Host
+ * ports come after Services, as in Kubernetes. */
+static enum err append_hooks(const struct table *table, struct buffer *buffer)
+{
+    char cluster[IP_TEXT_MAX];
+
+    ip_write(&table->cluster.base, cluster);
+    return append(buffer,
+        "  chain invalid {\n"
+        "    type filter hook prerouting priority -150; policy accept;\n"
+        "    ct state invalid meta l4proto tcp %s saddr %s/%u drop\n"
+        "  }\n  chain arriving {\n"
+        "    type nat hook prerouting priority -99; policy accept;\n"
+        "    fib daddr type local jump host_ports\n"
+        "  }\n  chain starting {\n"
+        "    type nat hook output priority -99; policy accept;\n"
+        "    fib daddr type local jump host_ports\n"
+        "  }\n",
+        table->family, cluster, table->cluster.bits);
+}
+
+/* Responses have to come back through this node: to loopback, from another machine to a client that
+ * took this node for it, and from beyond the cluster. */
 static enum err append_masquerade(const struct table *table, struct buffer *buffer)
 {
     const char *bridge = table->ruleset->bridge;
     const char *family = table->family;
     char pods[IP_TEXT_MAX];
     char cluster[IP_TEXT_MAX];
-    enum err err = ERR_OK;
+    enum err err;
 
     ip_write(&table->pod_cidr.base, pods);
     ip_write(&table->cluster.base, cluster);
+    err = append(buffer,
+        "    ct mark & " SERVICE_RULES_MARK_TRANSLATED
+        " != 0 %s saddr != %s/%u %s daddr != %s/%u oifname != \"lo\" masquerade fully-random\n",
+        family, pods, table->pod_cidr.bits, family, pods, table->pod_cidr.bits);
+    if (err != ERR_OK || bridge == NULL) {
+        return err;
+    }
     if (table->pod_cidr.base.size == IP_V4_SIZE) {
         err = append(buffer, "    ip saddr 127.0.0.0/8 oifname \"%s\" masquerade\n", bridge);
     }
-    return err != ERR_OK
-               ? err
-               : append(buffer,
-                     "    %s saddr != %s/%u ct status dnat oifname != { \"%s\", \"lo\" } "
-                     "masquerade\n"
-                     "    %s saddr %s/%u %s daddr != %s/%u %s daddr != %s oifname "
-                     "!= \"%s\" masquerade\n",
-                     family, pods, table->pod_cidr.bits, bridge, family, pods, table->pod_cidr.bits,
-                     family, cluster, table->cluster.bits, family, table->multicast, bridge);
+    return err != ERR_OK ? err
+                         : append(buffer,
+                               "    %s saddr %s/%u %s daddr != %s/%u %s daddr != %s oifname "
+                               "!= \"%s\" masquerade fully-random\n",
+                               family, pods, table->pod_cidr.bits, family, cluster,
+                               table->cluster.bits, family, table->multicast, bridge);
+}
+
+/* What only the built-in pod network needs. */
+static enum err append_bridge_chains(const struct table *table, struct buffer *buffer)
+{
+    bool is_v4 = table->pod_cidr.base.size == IP_V4_SIZE;
+    bool has_tunnel = table->ruleset->tunnel_end.size > 0;
+    enum err err = append_host_ports(table, buffer);
+
+    err = err == ERR_OK && is_v4 ? append_guard(buffer) : err;
+    err = err == ERR_OK && is_v4 && has_tunnel ? append_tunnel_guard(table->ruleset, buffer) : err;
+    err = err == ERR_OK && has_tunnel ? append_clamp(buffer) : err;
+    return err == ERR_OK ? append_hooks(table, buffer) : err;
 }
 
 static enum err append_table(const struct table *table, struct buffer *buffer)
 {
+    bool has_bridge = table->ruleset->bridge != NULL;
     /* A table is made before it is deleted, so that the deletion cannot fail. */
     enum err err = append(buffer,
         "table %s " RULESET_TABLE " {\n}\n"
@@ -133,25 +227,14 @@ static enum err append_table(const struct table *table, struct buffer *buffer)
         "table %s " RULESET_TABLE " {\n",
         table->family, table->family, table->family);
 
-    if (err == ERR_OK) {
-        err = append_host_ports(table, buffer);
-    }
-    if (err == ERR_OK && table->pod_cidr.base.size == IP_V4_SIZE) {
-        err = append_guard(buffer);
+    if (err == ERR_OK && has_bridge) {
+        err = append_bridge_chains(table, buffer);
     }
     if (err == ERR_OK) {
-        err = append(buffer, "  chain arriving {\n"
-                             "    type nat hook prerouting priority -100; policy accept;\n"
-                             "    fib daddr type local jump host_ports\n"
-                             "  }\n"
-                             "  chain starting {\n"
-                             "    type nat hook output priority -100; policy accept;\n"
-                             "    fib daddr type local jump host_ports\n"
-                             "  }\n"
-                             "  chain leaving {\n"
+        err = append(buffer, "  chain leaving {\n"
                              "    type nat hook postrouting priority 100; policy accept;\n");
     }
-    if (err == ERR_OK) {
+    if (err == ERR_OK && has_bridge) {
         err = append_own_clients(table, buffer);
     }
     if (err == ERR_OK) {

@@ -78,6 +78,14 @@ static const char *const clients[] = {CLIENT("ip"), CLIENT6};
     "  goto find\n"                                                                                \
     " }\n"
 
+#define SET_MARK(bit) "ct mark set ct mark | " bit "\n"
+
+/* A translation ends the evaluation, so only other connections come back from the chain. */
+#define MARK_IF_TRANSLATED(chain)                                                                  \
+    "  " SET_MARK(SERVICE_RULES_MARK_TRANSLATED)                                                   \
+    "  jump " chain "\n"                                                                           \
+    "  ct mark set ct mark ^ " SERVICE_RULES_MARK_TRANSLATED "\n"
+
 static const char *const rests[] = {
     REST("ip", "ipv4_addr", "0.0.0.0", CLIENT("ip")),
     REST("ip6", "ipv6_addr", "::", "numgen random mod 2"),
@@ -95,30 +103,37 @@ static enum err write_body(const struct service_rules_table *table, struct buffe
 {
     const char *bridge = table->bridge;
     const char *ip = table->family->field;
-    char hooks[1024];
+    char hooks[2048];
+    /* clang-format off */
     int size = snprintf(hooks, sizeof hooks,
         " chain passing {\n"
         "  type filter hook forward priority 0; policy accept;\n"
         "  ct state established,related accept\n"
+        "  iifname \"%s\" " SET_MARK(SERVICE_RULES_MARK_CHECKED)
+        "  oifname \"%s\" " SET_MARK(SERVICE_RULES_MARK_CHECKED)
         "  iifname != \"%s\" oifname \"%s\" update @arrivals { %s daddr timeout 300ms }\n"
         "  %s saddr . %s daddr @itself accept\n"
         "  %s saddr vmap @egress\n"
         "  %s daddr vmap @ingress\n"
         " }\n"
-        " chain arriving {\n"
-        "  type nat hook prerouting priority -100; policy accept;\n"
+        " chain find_arriving {\n"
         "  iifname \"%s\" goto find_inside\n"
         "  goto find\n"
         " }\n"
+        " chain arriving {\n"
+        "  type nat hook prerouting priority -100; policy accept;\n"
+        MARK_IF_TRANSLATED("find_arriving")
+        " }\n"
         " chain starting {\n"
         "  type nat hook output priority -100; policy accept;\n"
-        "  goto find_inside\n"
+        MARK_IF_TRANSLATED("find_inside")
         " }\n"
         " chain leaving {\n"
         "  type nat hook postrouting priority 100; policy accept;\n"
         "  %s saddr . %s daddr @itself masquerade\n"
         " }\n",
-        bridge, bridge, ip, ip, ip, ip, ip, bridge, ip, ip);
+        bridge, bridge, bridge, bridge, ip, ip, ip, ip, ip, bridge, ip, ip);
+    /* clang-format on */
     enum err err =
         size < (int)sizeof hooks ? append(buffer, rests[number_of(table->family)]) : ERR_TOO_BIG;
 
@@ -160,6 +175,25 @@ enum err service_rules_write_table(const struct service_rules_table *table, stru
         err = write_body(table, buffer);
     }
     return err == ERR_OK ? append(buffer, "}\n") : err;
+}
+
+enum err service_rules_write_guard(const struct service_rules_table *table, struct buffer *buffer)
+{
+    char text[512];
+
+    (void)snprintf(text, sizeof text,
+        "table %s " SERVICE_RULES_GUARD_TABLE " {\n"
+        " flags owner\n"
+        " chain passing {\n"
+        "  type filter hook forward priority 1; policy accept;\n"
+        "  ct state != new accept\n"
+        "  ct mark & " SERVICE_RULES_MARK_CHECKED " != 0 accept\n"
+        "  iifname \"%s\" drop\n"
+        "  oifname \"%s\" drop\n"
+        " }\n"
+        "}\n",
+        table->family->field, table->bridge, table->bridge);
+    return append(buffer, text);
 }
 
 /* -- Reading it back --------------------------------------------------------------------------- */

@@ -23,6 +23,11 @@
 #include "base/ip.h"
 
 #define SERVICE_RULES_TABLE "reckon-services"
+#define SERVICE_RULES_GUARD_TABLE "reckon-guard"
+
+/* Bits of the conntrack mark: a Service has translated the destination; policies were applied. */
+#define SERVICE_RULES_MARK_TRANSLATED "0x2000"
+#define SERVICE_RULES_MARK_CHECKED "0x1000"
 
 /* What differs between the tables. */
 struct service_rules_family {
@@ -45,6 +50,11 @@ struct service_rules_table {
 /* Append the commands that replace the table by an empty one. Its chain "version-..." tells what
  * made it. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err service_rules_write_table(
+    const struct service_rules_table *table, struct buffer *buffer);
+
+/* Append the text of a table that only its creator can change, and that drops new connections from
+ * and to pods unless the table above has seen them. Errors as above. */
+MUST_USE enum err service_rules_write_guard(
     const struct service_rules_table *table, struct buffer *buffer);
 
 /* Whether `listing`, the table as table_listing_linux.h tells it, was made by this version;

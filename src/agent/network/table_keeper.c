@@ -13,7 +13,7 @@
 #define TRANSACTION_MAX (256u << 20)
 #define UDP_ENDS_MAX (16u << 20)
 
-enum { PAUSE_FIRST_MS = 1000, PAUSE_MAX_MS = 30000 };
+enum { PAUSE_FIRST_MS = 1000, PAUSE_MAX_MS = 30000, IDLE_MS = 2000 };
 
 struct table_keeper {
     struct table_keeper_options options;
@@ -27,6 +27,10 @@ struct table_keeper {
     bool is_known;   /* What the kernel has. */
     bool is_foreign; /* The table is missing, or another version's. */
     bool is_missing;
+    bool is_doubted, is_damaged; /* By table_keeper_repair(), since the last look began. */
+    bool must_rewrite;           /* Whatever the look finds. */
+    bool has_guard;
+    uint64_t written_ms;
 };
 
 static void step(void *data);
@@ -35,7 +39,8 @@ static void fail(struct table_keeper *keeper, const char *text)
 {
     trace(TRACE_WARNING, "balancer", "%s; retrying in %u ms", text, (unsigned)keeper->pause_ms);
     keeper->is_known = false;
-    env_timer_start(keeper->timer, keeper->pause_ms, 0);
+    /* A known change by another program explains the failure. */
+    env_timer_start(keeper->timer, keeper->is_doubted ? 0 : keeper->pause_ms, 0);
     keeper->pause_ms = keeper->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : keeper->pause_ms * 2;
 }
 
@@ -61,7 +66,7 @@ static void on_listed(void *data, const struct error *error, struct bytes listin
 
     keeper->is_asking = false;
     rule_table_unlearn(&keeper->table);
-    if (err == ERR_OK) {
+    if (err == ERR_OK && !keeper->must_rewrite) {
         err = service_rules_read_table(
             &keeper->options.table, listing, learn, &keeper->table, &is_ours);
     }
@@ -72,12 +77,14 @@ static void on_listed(void *data, const struct error *error, struct bytes listin
     keeper->is_known = true;
     keeper->check_ms = env_now_ms(keeper->options.env) + TABLE_KEEPER_CHECK_MS;
     keeper->is_foreign = !is_ours;
-    keeper->is_missing = listing.size == 0;
+    keeper->is_missing = listing.size == 0 && !keeper->has_guard;
     step(keeper);
 }
 
 static void look(struct table_keeper *keeper)
 {
+    keeper->must_rewrite = keeper->must_rewrite || keeper->is_damaged;
+    keeper->is_doubted = keeper->is_damaged = false;
     keeper->is_asking = true;
     keeper->options.filter->ops->list(
         keeper->options.filter, keeper->options.table.family->table, on_listed, keeper);
@@ -95,6 +102,8 @@ static void on_written(void *data, const struct error *error, struct bytes listi
         fail(keeper, error->text);
         return;
     }
+    keeper->must_rewrite = false;
+    keeper->written_ms = env_now_ms(keeper->options.env);
     keeper->is_foreign = false;
     keeper->is_missing = false;
     keeper->pause_ms = PAUSE_FIRST_MS;
@@ -161,6 +170,21 @@ static void check_later(struct table_keeper *keeper)
     }
 }
 
+/* Only once this version's table exists: the guard would drop what an earlier one lets pass. */
+static void set_guard(struct table_keeper *keeper)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TRANSACTION_MAX};
+    struct packet_filter *filter = keeper->options.filter;
+
+    if (keeper->options.is_guarded && !keeper->has_guard && keeper->is_known &&
+        !keeper->is_foreign && filter->ops->hold != NULL &&
+        service_rules_write_guard(&keeper->options.table, &text) == ERR_OK &&
+        buffer_append(&text, "", 1) == ERR_OK) {
+        keeper->has_guard = true;
+        filter->ops->hold(filter, &text);
+    }
+}
+
 static void step(void *data)
 {
     struct table_keeper *keeper = data;
@@ -168,7 +192,8 @@ static void step(void *data)
     if (keeper->parts_due > 0 || keeper->is_asking) {
         return;
     }
-    if (!keeper->is_known) {
+    set_guard(keeper);
+    if (!keeper->is_known || keeper->is_doubted) {
         look(keeper);
     } else if (!table_keeper_is_settled(keeper)) {
         write_difference(keeper);
@@ -251,6 +276,17 @@ void table_keeper_begin(struct table_keeper *keeper)
 {
     CHECK(keeper->parts_due > 0);
     keeper->parts_due--;
+    wake(keeper);
+}
+
+void table_keeper_repair(struct table_keeper *keeper, bool is_certain)
+{
+    bool is_idle =
+        !keeper->is_asking && env_now_ms(keeper->options.env) >= keeper->written_ms + IDLE_MS;
+
+    keeper->is_doubted = true;
+    keeper->is_damaged = keeper->is_damaged || is_certain || is_idle;
+    keeper->pause_ms = PAUSE_FIRST_MS;
     wake(keeper);
 }
 

@@ -7,7 +7,7 @@
  *
  * What an earlier agent left is read, and only what differs is changed. While one transaction is
  * under way further changes gather for the next. Every TABLE_KEEPER_CHECK_MS it is looked whether
- * the table is still there: other programs flush all rules at times.
+ * the table is still there, in case a notification (table_keeper_repair()) was missed.
  *
  * Owner    create/destroy, after the packet filter: what it has not answered by then it never will.
  *          The kernel's rules stay.
@@ -31,6 +31,7 @@ struct table_keeper_options {
     struct packet_filter *filter;
     struct service_rules_table table; /* Which one. */
     int parts;                        /* How many have to begin before the kernel follows. */
+    bool is_guarded;                  /* Pods get no new connections while the table is missing. */
 };
 
 /* ERR_NO_MEMORY. */
@@ -50,6 +51,10 @@ struct buffer *table_keeper_udp_ends(struct table_keeper *keeper);
 
 /* All owners of one part have claimed. Once every part has begun the kernel follows. */
 void table_keeper_begin(struct table_keeper *keeper);
+
+/* Another program has changed the table: write it anew. If that is not certain, only compare it,
+ * unless the keeper has been idle. */
+void table_keeper_repair(struct table_keeper *keeper, bool is_certain);
 
 /* Whether the kernel has all that is wanted. */
 bool table_keeper_is_settled(const struct table_keeper *keeper);

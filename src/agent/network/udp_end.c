@@ -33,6 +33,6 @@ bool udp_end_is_stale(const struct udp_end *ends, size_t count, const struct udp
     bool is_stale = false;
 
     return (judge(ends, count, flow, &flow->front, &is_stale) ||
-               judge(ends, count, flow, &any, &is_stale)) &&
+               (!flow->is_elsewhere && judge(ends, count, flow, &any, &is_stale))) &&
            is_stale;
 }

@@ -24,6 +24,7 @@ struct udp_end {
 struct udp_flow {
     struct ip front, end;
     uint16_t front_port, end_port;
+    bool is_elsewhere; /* `front` is no address of the node. */
 };
 
 /* Whether the flow goes through a front end of `ends` to an endpoint that it has not. */

@@ -3,7 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <linux/netfilter/nf_conntrack_common.h>
+#include <ifaddrs.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <netinet/in.h>
@@ -26,6 +26,7 @@ struct tuple {
 struct search {
     const struct udp_end *ends;
     size_t count;
+    struct ifaddrs *local;
     struct buffer stale; /* Of struct tuple. */
 };
 
@@ -62,6 +63,22 @@ static bool read_side(
     return true;
 }
 
+static bool is_local(const struct search *search, const struct ip *ip)
+{
+    for (const struct ifaddrs *one = search->local; one != NULL; one = one->ifa_next) {
+        const struct sockaddr_in6 *v6 = (const void *)one->ifa_addr;
+        const struct sockaddr_in *v4 = (const void *)one->ifa_addr;
+
+        if (v4 != NULL && v4->sin_family == (ip->size == IP_V4_SIZE ? AF_INET : AF_INET6) &&
+            memcmp(ip->size == IP_V4_SIZE ? (const void *)&v4->sin_addr : &v6->sin6_addr, ip->bytes,
+                ip->size) == 0) {
+            return true;
+        }
+    }
+    return ip->size == IP_V4_SIZE && ip->bytes[0] == 127;
+}
+
+/* A flow that began before its Service or host port was not translated, and is stale too. */
 static int on_flow(const struct nlmsghdr *head, void *data)
 {
     struct search *search = data;
@@ -70,22 +87,20 @@ static int on_flow(const struct nlmsghdr *head, void *data)
     const struct nlattr *back = NULL;
     struct udp_flow flow;
     struct tuple tuple;
-    uint32_t status = 0;
 
     mnl_attr_for_each(attribute, head, sizeof(struct nfgenmsg))
     {
         uint16_t type = mnl_attr_get_type(attribute);
         there = type == CTA_TUPLE_ORIG ? attribute : there;
         back = type == CTA_TUPLE_REPLY ? attribute : back;
-        if (type == CTA_STATUS) {
-            (void)nfnetlink_read(attribute, sizeof status, &status);
-        }
     }
-    if ((ntohl(status) & IPS_DST_NAT) == 0 || there == NULL ||
-        mnl_attr_get_payload_len(there) > TUPLE_MAX ||
+    if (there == NULL || mnl_attr_get_payload_len(there) > TUPLE_MAX ||
         !read_side(there, false, &flow.front, &flow.front_port) ||
-        !read_side(back, true, &flow.end, &flow.end_port) ||
-        !udp_end_is_stale(search->ends, search->count, &flow)) {
+        !read_side(back, true, &flow.end, &flow.end_port)) {
+        return MNL_CB_OK;
+    }
+    flow.is_elsewhere = !is_local(search, &flow.front);
+    if (!udp_end_is_stale(search->ends, search->count, &flow)) {
         return MNL_CB_OK;
     }
     tuple.family = flow.front.size == IP_V6_SIZE ? AF_INET6 : AF_INET;
@@ -121,7 +136,7 @@ enum err udp_flows_forget(const struct udp_end *ends, size_t count, struct error
     struct search search = {.ends = ends, .count = count};
     struct mnl_socket *socket = nfnetlink_open();
     struct nfnetlink_message message;
-    int code = socket == NULL ? -1 : 0;
+    int code = socket == NULL ? -1 : getifaddrs(&search.local);
     enum err err = ERR_OK;
 
     buffer_init(&search.stale, UDP_FLOWS_MAX * sizeof(struct tuple));
@@ -137,6 +152,7 @@ enum err udp_flows_forget(const struct udp_end *ends, size_t count, struct error
             strerror(errno));
     }
     buffer_deinit(&search.stale);
+    freeifaddrs(search.local);
     if (socket != NULL) {
         (void)mnl_socket_close(socket);
     }

@@ -65,8 +65,8 @@ static void ports_follow_whether_the_kernel_filters_on_bridges(void **cmocka_sta
     snprintf(sys, sizeof sys, "%s/sys", rig->dir);
     assert_int_equal(mkdir(sys, 0700), 0);
     assert_int_equal(mount("sysfs", sys, "sysfs", 0, NULL), 0);
-    bridge_rig_configure(rig, "10.244.1.0/24");
     set_filters('0');
+    bridge_rig_configure(rig, "10.244.1.0/24");
     bridge_rig_start(rig, uids[0], NULL);
     assert_int_equal(is_apart(rig, uids[0]), '1');
     /* From the next pod on, and for those that are there. */
@@ -74,11 +74,14 @@ static void ports_follow_whether_the_kernel_filters_on_bridges(void **cmocka_sta
     bridge_rig_start(rig, uids[1], NULL);
     assert_int_equal(is_apart(rig, uids[0]), '0');
     assert_int_equal(is_apart(rig, uids[1]), '0');
+    /* Our bridge keeps filtering. */
     set_filters('0');
     bridge_rig_start(rig, uids[2], NULL);
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(is_apart(rig, uids[i]), '1');
+        assert_int_equal(is_apart(rig, uids[i]), '0');
     }
+    snprintf(sys, sizeof sys, "%s/sys/class/net/reckon0/bridge/nf_call_iptables", rig->dir);
+    assert_int_equal(read_digit(sys), '1');
 }
 
 int main(void)

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Routes to other nodes' pods, and what the network reports about them. */
+#include "agent/agent_impl.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "base/trace.h"
+#include "schema/tree.h"
+
+static void warn_of_node(const struct agent *agent, const char *reason, const char *message)
+{
+    struct bytes name = bytes_of_string(agent->options.name);
+    const struct event_about about = {.kind = "Node", .name = name, .uid = name};
+
+    event_recorder_tell(agent->recorder, &about, true, reason, bytes_of_string(message));
+}
+
+static void on_routed(void *data, const struct error *error)
+{
+    struct agent *agent = data;
+
+    agent->is_routing = false;
+    if (error != NULL && error->code != ERR_OK) {
+        /* The network tries again by itself. */
+        trace(TRACE_WARNING, "agent", "cannot set up routes to other nodes: %s", error->text);
+        warn_of_node(agent, "FailedToCreateRoute", error->text);
+    }
+    if (agent->are_routes_due) {
+        agent_routes_update(agent);
+    }
+}
+
+static void on_rules_changed(void *data, bool is_certain)
+{
+    struct agent *agent = data;
+
+    if (agent->services != NULL) {
+        service_source_repair(agent->services, is_certain);
+    }
+}
+
+static void on_reachability_changed(void *data, const char *nodes, bool is_isolated)
+{
+    struct agent *agent = data;
+    char text[AGENT_TEXT_MAX];
+
+    (void)snprintf(text, sizeof text,
+        "the pod network of %s is unreachable, although the node is running; "
+        "check routes and firewalls (VXLAN needs UDP port %d)",
+        nodes, NETWORK_TUNNEL_PORT);
+    if (nodes[0] != '\0') {
+        trace(TRACE_WARNING, "agent", "%s", text);
+        warn_of_node(agent, "PodNetworkUnreachable", text);
+    }
+    node_set_isolated(agent->node, is_isolated ? text : "");
+}
+
+/* NULL for an empty text. */
+static const char *copy_text(struct arena *arena, struct bytes text)
+{
+    return text.size == 0 ? NULL : (const char *)text_format(arena, "%.*s", TEXT_OF(text)).base;
+}
+
+/* The way to a node's pods by one family; false where there is none. */
+static bool add_route(struct arena *arena, const struct doc *way, const char *network,
+    const char *address, struct network_route *out_route)
+{
+    *out_route = (struct network_route){.cidr = copy_text(arena, tree_text(way, network)),
+        .gateway = copy_text(arena, tree_text(way, address)),
+        .node = copy_text(arena, tree_text(tree_at(way, "metadata"), "name")),
+        .address = copy_text(arena, tree_text(way, "address"))};
+    return out_route->cidr != NULL && (out_route->gateway != NULL || out_route->address != NULL);
+}
+
+void agent_routes_update(struct agent *agent)
+{
+    struct arena arena;
+    const char *dns = cluster_dns_facts(agent->names)->server;
+    struct network_route *routes;
+    char address[IP_TEXT_MAX];
+    const struct doc *way;
+    struct bytes key;
+    uint32_t cursor = 0;
+    size_t count = 0;
+
+    if (agent->is_routing || !agent->is_network_ready || !reflector_is_synced(agent->routes)) {
+        agent->are_routes_due = true;
+        return;
+    }
+    arena_init(&arena, 4 << 20);
+    routes = arena_alloc_array(&arena, NETWORK_ROUTES_MAX, sizeof *routes);
+    while (routes != NULL && count + 3 + SERVICE_RANGES <= NETWORK_ROUTES_MAX &&
+           reflector_next(agent->routes, &cursor, &key, &way)) {
+        if (!text_is(key, agent->options.name)) {
+            count += add_route(&arena, way, "podCIDR", "address", &routes[count]);
+            count += add_route(&arena, way, "podCIDR6", "address6", &routes[count]);
+        }
+    }
+    for (int i = 0; i < SERVICE_RANGES && routes != NULL; i++) {
+        const struct ip_network *range = &agent->range.networks[i];
+        if (range->base.size > 0) {
+            ip_write(&range->base, address);
+            routes[count] = (struct network_route){
+                .cidr = (const char *)text_format(&arena, "%s/%u", address, range->bits).base};
+            count += routes[count].cidr != NULL;
+        }
+    }
+    if (routes != NULL && dns[0] != '\0' && agent->options.on_address_needed != NULL) {
+        routes[count] = (struct network_route){
+            .cidr = (const char *)text_format(&arena, "%s/32", dns).base, .is_dns = true};
+        count += routes[count].cidr != NULL;
+    }
+    agent->is_routing = true;
+    agent->are_routes_due = false;
+    agent->options.network->ops->routes(agent->options.network, routes, count, on_routed, agent);
+    arena_deinit(&arena);
+}
+
+struct network_hooks agent_routes_hooks(struct agent *agent)
+{
+    return (struct network_hooks){on_rules_changed, on_reachability_changed, agent};
+}

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Keeps the host as the network needs it. Notifications (host_watch_linux.h) trigger a repair;
+ * sysctls have none and are polled; and everything is checked now and then in any case.
+ */
+#include "agent/network/bridge_linux_impl.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/trace.h"
+
+enum {
+    GATHER_MS = 20, /* Notifications come in bursts. */
+    TICK_MS = 500,
+    RETRY_TICKS = 4,
+    PROBE_TICKS = 4,
+    FULL_TICKS = 60,
+    SYSCTLS = 1u << 16 /* Beside the bits of enum host_change. */
+};
+
+struct bridge_repair {
+    struct bridge *bridge;
+    struct host_watch *watch;
+    struct env_timer *soon, *tick;
+    struct env_job job;
+    unsigned due;     /* What is to be checked, */
+    unsigned running; /* and what the job checks; 0: it is not submitted. */
+    unsigned failed;  /* Checked again after a pause. */
+    unsigned ticks;
+    struct error error, reported;
+    struct peer_probe probe;
+    char unreachable[PEER_PROBE_TEXT_MAX];
+    bool is_isolated;
+};
+
+/* -- Repairs ----------------------------------------------------------------------------------- */
+
+static void run_repair(struct env_job *job)
+{
+    struct bridge_repair *repair = LIST_ITEM(job, struct bridge_repair, job);
+    struct bridge *bridge = repair->bridge;
+    struct error *error = &repair->error;
+
+    *error = (struct error){0};
+    if (repair->running & (HOST_CHANGE_NODE_RULES | HOST_CHANGE_LOST)) {
+        buffer_deinit(&bridge->filter);
+    }
+    error->code = repair->running == SYSCTLS ? bridge_node_set_sysctls(bridge, error)
+                                             : bridge_node_reconcile(bridge, error);
+    if (repair->running & HOST_CHANGE_OTHER_RULES) {
+        struct error other;
+
+        if (bridge_filter_open(bridge, &other) != ERR_OK) {
+            *error = other;
+        }
+    }
+}
+
+static void on_soon(void *data)
+{
+    struct bridge_repair *repair = data;
+
+    if (repair->running == 0 && repair->due != 0) {
+        repair->running = repair->due;
+        repair->due = 0;
+        env_worker_submit(repair->bridge->worker, &repair->job);
+    }
+}
+
+static void schedule(struct bridge_repair *repair, unsigned what)
+{
+    if (repair->due == 0 && what != 0) {
+        env_timer_start(repair->soon, GATHER_MS, 0);
+    }
+    repair->due |= what;
+}
+
+static void on_repaired(struct env_job *job)
+{
+    struct bridge_repair *repair = LIST_ITEM(job, struct bridge_repair, job);
+    bool has_failed = repair->error.code != ERR_OK;
+
+    if (has_failed && strcmp(repair->error.text, repair->reported.text) != 0) {
+        trace(TRACE_WARNING, "network", "cannot repair the pod network: %s", repair->error.text);
+    }
+    if (has_failed || repair->running != SYSCTLS) {
+        repair->reported = has_failed ? repair->error : (struct error){0};
+        repair->failed = has_failed ? HOST_CHANGE_LINKS : 0;
+    }
+    repair->running = 0;
+    if (repair->soon != NULL && repair->due != 0) {
+        env_timer_start(repair->soon, GATHER_MS, 0);
+    }
+}
+
+static void on_changed(void *data, unsigned changes)
+{
+    struct bridge_repair *repair = data;
+    const struct network_hooks *hooks = &repair->bridge->network.hooks;
+
+    if (changes & (HOST_CHANGE_NODE_RULES | HOST_CHANGE_SERVICE_RULES)) {
+        trace(TRACE_WARNING, "network",
+            "another process changed reckon's nftables rules: restoring them");
+    }
+    if ((changes & (HOST_CHANGE_SERVICE_RULES | HOST_CHANGE_LOST)) &&
+        hooks->on_rules_changed != NULL) {
+        hooks->on_rules_changed(hooks->data, (changes & HOST_CHANGE_SERVICE_RULES) != 0);
+    }
+    schedule(repair, changes);
+}
+
+/* -- Probes ------------------------------------------------------------------------------------ */
+
+static void probe_peers(struct bridge_repair *repair)
+{
+    const struct network_hooks *hooks = &repair->bridge->network.hooks;
+    char unreachable[PEER_PROBE_TEXT_MAX];
+    bool is_isolated = peer_probe_round(&repair->probe, unreachable);
+
+    if (is_isolated != repair->is_isolated || strcmp(unreachable, repair->unreachable) != 0) {
+        repair->is_isolated = is_isolated;
+        memcpy(repair->unreachable, unreachable, sizeof unreachable);
+        if (hooks->on_reachability_changed != NULL) {
+            hooks->on_reachability_changed(hooks->data, unreachable, is_isolated);
+        }
+    }
+}
+
+void bridge_repair_set_peers(struct bridge *bridge, const struct bridge_route *routes, size_t count)
+{
+    struct buffer *peers = bridge->repair == NULL ? NULL : &bridge->repair->probe.peers;
+
+    if (peers == NULL || bridge->mode == BRIDGE_CNI || bridge->address.size == 0) {
+        return;
+    }
+    buffer_clear(peers);
+    for (size_t i = 0; i < count; i++) {
+        struct peer_probe_peer peer = {
+            .node = routes[i].node, .gateway = ip_network_at(&routes[i].to, 1)};
+
+        memcpy(peer.name, routes[i].name, sizeof peer.name);
+        if (peer.node.size > 0 && peer.gateway.size == IP_V4_SIZE &&
+            buffer_append(peers, &peer, sizeof peer) != ERR_OK) {
+            return; /* The others are still probed. */
+        }
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+static void on_tick(void *data)
+{
+    struct bridge_repair *repair = data;
+
+    repair->ticks++;
+    repair->due |= SYSCTLS | (repair->ticks % RETRY_TICKS == 0 ? repair->failed : 0) |
+                   (repair->ticks % FULL_TICKS == 0 ? HOST_CHANGE_LINKS : 0);
+    on_soon(repair);
+    if (repair->ticks % PROBE_TICKS == 0 &&
+        (repair->probe.peers.size > 0 || repair->unreachable[0] != '\0')) {
+        probe_peers(repair);
+    }
+}
+
+enum err bridge_repair_start(struct bridge *bridge, struct error *error)
+{
+    struct bridge_repair *repair = calloc(1, sizeof *repair);
+    struct ip gateway = ip_of_v4(address_pool_gateway(&bridge->pool));
+    enum err err;
+
+    if (repair == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "cannot watch the network: out of memory");
+    }
+    *repair = (struct bridge_repair){
+        .bridge = bridge, .job = {.run = run_repair, .on_done = on_repaired}};
+    peer_probe_init(&repair->probe, &gateway, bridge->agent_port);
+    bridge->repair = repair;
+    err = env_timer_create(bridge->env, on_soon, repair, &repair->soon);
+    err = err == ERR_OK ? env_timer_create(bridge->env, on_tick, repair, &repair->tick) : err;
+    err = err == ERR_OK
+              ? host_watch_create(bridge->env, on_changed, repair, &repair->watch, error)
+              : error_set(error, err, "cannot create the network timers: %s", err_text(err));
+    if (err != ERR_OK) {
+        bridge_repair_stop(bridge);
+        bridge_repair_destroy(bridge);
+        return err;
+    }
+    env_timer_start(repair->tick, TICK_MS, TICK_MS);
+    return ERR_OK;
+}
+
+void bridge_repair_stop(struct bridge *bridge)
+{
+    if (bridge->repair != NULL) {
+        host_watch_destroy(&bridge->repair->watch);
+        env_timer_destroy(&bridge->repair->soon);
+        env_timer_destroy(&bridge->repair->tick);
+    }
+}
+
+void bridge_repair_destroy(struct bridge *bridge)
+{
+    if (bridge->repair != NULL) {
+        peer_probe_deinit(&bridge->repair->probe);
+        free(bridge->repair);
+        bridge->repair = NULL;
+    }
+}

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/network/cni/cni_linux.h"
+
+#include <dirent.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "agent/network/cni/cni_config.h"
+#include "agent/runtime/command_linux.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+
+enum { ARENA_MAX = 64 << 20, SHOWN_MAX = 300, PATH_SIZE = 2 * NETWORK_PATH_MAX };
+
+enum err cni_init(struct cni *cni, const char *data_dir, const char *conf_dir, const char *bin_dirs,
+    struct error *error)
+{
+    bool fits = snprintf(cni->state_dir, NETWORK_PATH_MAX, "%s/cni", data_dir) < NETWORK_PATH_MAX &&
+                snprintf(cni->conf_dir, NETWORK_PATH_MAX, "%s",
+                    conf_dir != NULL ? conf_dir : CNI_CONF_DIR) < NETWORK_PATH_MAX &&
+                snprintf(cni->bin_dirs, NETWORK_PATH_MAX, "%s",
+                    bin_dirs != NULL ? bin_dirs : CNI_BIN_DIRS) < NETWORK_PATH_MAX;
+
+    return fits ? ERR_OK
+                : error_set(error, ERR_TOO_BIG, "a CNI directory's path is longer than %d bytes",
+                      NETWORK_PATH_MAX - 1);
+}
+
+/* -- The configuration ------------------------------------------------------------------------- */
+
+static enum err read_file(
+    const char *path, struct arena *arena, struct bytes *out_text, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = CNI_FILE_MAX};
+    enum err err = folder_read(path, &text, error);
+
+    *out_text =
+        bytes_of(err == ERR_OK && text.size > 0 ? arena_copy(arena, buffer_bytes(&text)) : NULL, 0);
+    out_text->size = out_text->base != NULL ? text.size : 0;
+    return err;
+}
+
+static int is_configuration(const struct dirent *entry)
+{
+    const char *dot = strrchr(entry->d_name, '.');
+
+    return dot != NULL && (strcmp(dot, ".conflist") == 0 || strcmp(dot, ".conf") == 0 ||
+                              strcmp(dot, ".json") == 0);
+}
+
+static int compare_names(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+static bool find_plugin(struct bytes dirs, const struct doc *plugin, char out_path[PATH_SIZE])
+{
+    struct bytes dir;
+
+    while (text_next(&dirs, ':', &dir)) {
+        if (snprintf(out_path, PATH_SIZE, "%.*s/%.*s", TEXT_OF(dir),
+                TEXT_OF(tree_text(plugin, "type"))) < PATH_SIZE &&
+            access(out_path, X_OK) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err fail_missing(struct bytes dirs, const struct doc *plugin, struct error *error)
+{
+    return error_set(error, ERR_BUSY, "the CNI plugin \"%.*s\" is not in %.*s",
+        TEXT_OF(tree_text(plugin, "type")), TEXT_OF(dirs));
+}
+
+/* An invalid file is an error: the next one would connect pods to a network that nobody meant. */
+static enum err load(
+    const struct cni *cni, struct arena *arena, struct doc *out_network, struct error *error)
+{
+    struct dirent **entries = NULL;
+    int count = scandir(cni->conf_dir, &entries, is_configuration, compare_names);
+    char path[PATH_SIZE] = "";
+    const struct doc *plugins;
+    struct error cause;
+    struct bytes text;
+
+    for (int i = 0; i < count; i++) {
+        if (i == 0) {
+            (void)snprintf(path, sizeof path, "%s/%s", cni->conf_dir, entries[0]->d_name);
+        }
+        free(entries[i]);
+    }
+    free(entries);
+    if (count <= 0) {
+        return error_set(error, ERR_BUSY, "there is no CNI configuration in %s", cni->conf_dir);
+    }
+    if (read_file(path, arena, &text, &cause) != ERR_OK ||
+        cni_config_read(text, arena, out_network, &cause) != ERR_OK) {
+        return error_set(
+            error, ERR_BUSY, "invalid CNI configuration %.200s: %.200s", path, cause.text);
+    }
+    plugins = tree_at(out_network, "plugins");
+    for (uint32_t i = 0; i < plugins->count; i++) {
+        if (!find_plugin(bytes_of_string(cni->bin_dirs), &plugins->elements[i], path)) {
+            return fail_missing(bytes_of_string(cni->bin_dirs), &plugins->elements[i], error);
+        }
+    }
+    return ERR_OK;
+}
+
+enum err cni_check(const struct cni *cni, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct doc network;
+
+    return load(cni, &arena, &network, error);
+}
+
+/* -- Running a plugin -------------------------------------------------------------------------- */
+
+/* One command for one pod. `state` has network, path, args and capabilities, and then the result.
+ */
+struct run {
+    struct tree tree;
+    struct doc state;
+    const char *command, *pod_uid, *netns;
+};
+
+/* Files in memory take the place of pipes, so that no side waits for the other. */
+struct streams {
+    int files[3];
+};
+
+static void streams_close(struct streams *streams)
+{
+    for (int i = 0; i < 3; i++) {
+        folder_close(&streams->files[i]);
+    }
+}
+
+static enum err streams_open(struct streams *streams, const struct doc *input, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 4 * CNI_FILE_MAX};
+    bool is_open = doc_json_encode(input, DOC_JSON_COMPACT, &text) == ERR_OK;
+
+    for (int i = 0; i < 3 && is_open; i++) {
+        streams->files[i] = memfd_create("cni", MFD_CLOEXEC);
+        is_open = streams->files[i] >= 0;
+    }
+    return is_open && pwrite(streams->files[0], text.base, text.size, 0) == (ssize_t)text.size
+               ? ERR_OK
+               : folder_fail(error, "write", "the input of a CNI plugin");
+}
+
+static struct bytes read_stream(int file, struct arena *arena)
+{
+    off_t end = lseek(file, 0, SEEK_END);
+    size_t size = end < 0 ? 0 : end > (off_t)CNI_FILE_MAX ? CNI_FILE_MAX : (size_t)end;
+    uint8_t *text = arena_alloc_text(arena, size);
+    ssize_t got = text == NULL ? 0 : pread(file, text, size, 0);
+
+    return bytes_of(text, got > 0 ? (size_t)got : 0);
+}
+
+/* The exit code; -1 if it was killed after the timeout. */
+static int await_exit(int pid)
+{
+    AUTO(folder_close) int file = (int)syscall(SYS_pidfd_open, pid, 0);
+    struct pollfd ended = {.fd = file, .events = POLLIN};
+    bool is_late = file >= 0 && poll(&ended, 1, CNI_TIMEOUT_MS) == 0;
+    int code;
+
+    if (is_late) {
+        (void)kill(-pid, SIGKILL); /* It leads its own process group. */
+    }
+    code = command_wait(pid);
+    return is_late ? -1 : code;
+}
+
+static const char *variable(struct run *run, const char *name, struct bytes value)
+{
+    struct bytes text = text_format(run->tree.arena, "CNI_%s=%.*s", name, TEXT_OF(value));
+
+    run->tree.err = text.size == 0 ? ERR_NO_MEMORY : run->tree.err;
+    return (const char *)text.base;
+}
+
+static enum err explain(const struct run *run, const struct doc *plugin, int code,
+    const struct doc *output, struct bytes log, struct error *error)
+{
+    struct bytes why =
+        tree_text(output, "msg").size > 0 ? tree_text(output, "msg") : text_trim(log);
+    struct bytes details = tree_text(output, "details");
+
+    why = code < 0 ? bytes_of_string("timed out") : why;
+    why.size = why.size < SHOWN_MAX ? why.size : SHOWN_MAX;
+    return error_set(error, code < 0 ? ERR_TIMEOUT : ERR_IO,
+        "the CNI plugin \"%.*s\" failed (%s): %.*s%s%.*s", TEXT_OF(tree_text(plugin, "type")),
+        run->command, TEXT_OF(why), details.size > 0 ? "; " : "", TEXT_OF(details));
+}
+
+/* `out_output` is null if the plugin printed no JSON. */
+static enum err run_plugin(
+    struct run *run, uint32_t place, struct doc *out_output, struct error *error)
+{
+    AUTO(streams_close) struct streams streams = {{-1, -1, -1}};
+    struct bytes dirs = tree_text(&run->state, "path");
+    struct doc input = cni_config_request(&run->tree, tree_at(&run->state, "network"), place,
+        tree_at(&run->state, "capabilities"), tree_at(&run->state, "result"));
+    char path[PATH_SIZE];
+    const char *const args[] = {path, NULL};
+    const char *const env[] = {variable(run, "COMMAND", bytes_of_string(run->command)),
+        variable(run, "CONTAINERID", bytes_of_string(run->pod_uid)),
+        variable(run, "NETNS", bytes_of_string(run->netns)), "CNI_IFNAME=eth0",
+        variable(run, "ARGS", tree_text(&run->state, "args")), variable(run, "PATH", dirs), NULL};
+    struct command command = {.args = args, .env = env, .extra = -1};
+    int pid, code;
+    enum err err = run->tree.err != ERR_OK
+                       ? error_set(error, run->tree.err, "%s", err_text(run->tree.err))
+                   : find_plugin(dirs, &input, path) ? streams_open(&streams, &input, error)
+                                                     : fail_missing(dirs, &input, error);
+
+    memcpy(command.stdio, streams.files, sizeof command.stdio);
+    err = err == ERR_OK ? command_start(&command, &pid, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    code = await_exit(pid);
+    if (doc_json_decode(read_stream(streams.files[1], run->tree.arena), run->tree.arena, out_output,
+            NULL) != ERR_OK) {
+        *out_output = doc_null();
+    }
+    return code == 0 ? ERR_OK
+                     : explain(run, &input, code, out_output,
+                           read_stream(streams.files[2], run->tree.arena), error);
+}
+
+/* -- Pods -------------------------------------------------------------------------------------- */
+
+static void state_path(const struct cni *cni, const char *pod_uid, char out_path[PATH_SIZE])
+{
+    (void)snprintf(out_path, PATH_SIZE, "%s/%s", cni->state_dir, pod_uid);
+}
+
+static enum err save(const struct cni *cni, const struct run *run, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = CNI_FILE_MAX};
+    enum err err = run->tree.err == ERR_OK ? doc_json_encode(&run->state, DOC_JSON_COMPACT, &text)
+                                           : run->tree.err;
+    char path[PATH_SIZE];
+
+    if (err != ERR_OK) {
+        return error_set(error, err, "cannot encode the pod's CNI state: %s", err_text(err));
+    }
+    state_path(cni, run->pod_uid, path);
+    err = folder_make(cni->state_dir, error);
+    return err == ERR_OK ? folder_write(path, buffer_bytes(&text), 0600, true, error) : err;
+}
+
+enum err cni_add(const struct cni *cni, const struct cni_pod *names, const char *netns,
+    struct pod_record *pod, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct run run = {.tree.arena = &arena,
+        .state = doc_object(),
+        .command = "ADD",
+        .pod_uid = pod->pod_uid,
+        .netns = netns};
+    struct doc network = doc_null(), result = doc_null();
+    enum err err = load(cni, &arena, &network, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (pod->ports_count > 0 && !cni_config_supports(&network, "portMappings")) {
+        return error_set(error, ERR_UNSUPPORTED,
+            "hostPort needs a CNI plugin with the capability portMappings, such as portmap");
+    }
+    tree_set(&run.tree, &run.state, "network", network);
+    tree_set(&run.tree, &run.state, "path", doc_text(cni->bin_dirs));
+    tree_set(&run.tree, &run.state, "capabilities", cni_config_capabilities(&run.tree, pod));
+    tree_set(&run.tree, &run.state, "args",
+        tree_format(&run.tree,
+            "IgnoreUnknown=1;K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s;K8S_POD_INFRA_CONTAINER_ID=%s;"
+            "K8S_POD_UID=%s",
+            names->namespace, names->name, pod->pod_uid, pod->pod_uid));
+    err = save(cni, &run, error);
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(tree_at(&network, "plugins")); i++) {
+        err = run_plugin(&run, i, &result, error);
+        tree_set(&run.tree, &run.state, "result", result);
+    }
+    if (err == ERR_OK && !cni_config_addresses(&result, pod)) {
+        return error_set(error, ERR_UNSUPPORTED, "the CNI plugins gave the pod no IPv4 address");
+    }
+    return err == ERR_OK ? save(cni, &run, error) : err;
+}
+
+bool cni_has_pod(const struct cni *cni, const char *pod_uid)
+{
+    char path[PATH_SIZE];
+
+    state_path(cni, pod_uid, path);
+    return folder_has(path);
+}
+
+enum err cni_delete(
+    const struct cni *cni, const char *pod_uid, const char *netns, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct run run = {.tree.arena = &arena, .command = "DEL", .pod_uid = pod_uid, .netns = netns};
+    const struct doc *plugins;
+    char path[PATH_SIZE];
+    struct bytes text;
+    struct doc output;
+    bool is_added;
+    enum err err;
+
+    if (!cni_has_pod(cni, pod_uid)) {
+        return ERR_OK;
+    }
+    state_path(cni, pod_uid, path);
+    err = read_file(path, &arena, &text, error);
+    err = err == ERR_OK ? doc_json_decode(text, &arena, &run.state, error) : err;
+    if (err != ERR_OK) {
+        error_prefix(error, "%s", path);
+        return err;
+    }
+    plugins = tree_at(&run.state, "network.plugins");
+    is_added = tree_at(&run.state, "result") != NULL;
+    for (uint32_t i = plugins != NULL && plugins->type == DOC_ARRAY ? plugins->count : 0;
+         i > 0 && err == ERR_OK; i--) {
+        err = run_plugin(&run, i - 1, &output, error);
+        /* A configuration that made ADD fail may do the same to DEL, and must not hold the pod. */
+        err = is_added ? err : ERR_OK;
+    }
+    return err == ERR_OK ? folder_remove(path, error) : err;
+}

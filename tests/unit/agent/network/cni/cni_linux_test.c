@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Scripts stand in for plugins that fail. tests/e2e/network/cni_test.py runs real ones. */
+#include "agent/network/cni/cni_linux.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/text.h"
+
+#define NOTE "#!/bin/sh\necho $CNI_COMMAND ${0##*/} >> ${0%/*}/calls\n"
+
+static char dir[64];
+static struct cni cni;
+static struct error error;
+static struct pod_record pod;
+static const struct cni_pod names = {"default", "web"};
+
+static void put(const char *name, const char *text)
+{
+    char path[128];
+
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    assert_int_equal(folder_write(path, bytes_of_string(text), 0700, false, &error), ERR_OK);
+}
+
+static void assert_calls(const char *expected)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 4096};
+    char path[128];
+
+    (void)snprintf(path, sizeof path, "%s/calls", dir);
+    assert_int_equal(folder_read(path, &text, &error), ERR_OK);
+    assert_true(text_is(buffer_bytes(&text), expected));
+}
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    (void)snprintf(dir, sizeof dir, "/tmp/reckon-cni-XXXXXX");
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(cni_init(&cni, dir, dir, dir, &error), ERR_OK);
+    pod = (struct pod_record){.pod_uid = "00000000-0000-0000-0000-00000000000a"};
+    put("first", NOTE "echo '{\"ips\":[{\"address\":\"10.0.0.2/24\"}]}'\n");
+    put("second", NOTE "echo '{\"ips\":[{\"address\":\"10.0.0.3/24\"}]}'\n");
+    put("broken", NOTE "echo '{\"code\":11,\"msg\":\"no addresses left\"}'; exit 1\n");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    return folder_remove(dir, &error) != ERR_OK;
+}
+
+static void only_the_first_configuration_counts(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(cni_check(&cni, &error), ERR_BUSY);
+    put("20-b.conf", "{\"name\":\"n\",\"type\":\"first\"}");
+    assert_int_equal(cni_check(&cni, &error), ERR_OK);
+    put("10-a.conflist", "{");
+    assert_int_equal(cni_check(&cni, &error), ERR_BUSY);
+    assert_non_null(strstr(error.text, "10-a.conflist"));
+}
+
+static void a_pod_is_removed_in_reverse_by_the_plugins_that_added_it(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("a.conflist", "{\"name\":\"n\",\"plugins\":[{\"type\":\"first\"},{\"type\":\"second\"}]}");
+    assert_int_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_OK);
+    assert_int_equal(pod.address, 0x0a000003);
+    assert_true(cni_has_pod(&cni, pod.pod_uid));
+    put("a.conflist", "{\"name\":\"n\",\"type\":\"broken\"}");
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
+    assert_false(cni_has_pod(&cni, pod.pod_uid));
+    assert_calls("ADD first\nADD second\nDEL second\nDEL first\n");
+}
+
+static void a_failure_is_reported_and_does_not_hold_the_pod(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put("a.conflist", "{\"name\":\"n\",\"plugins\":[{\"type\":\"first\"},{\"type\":\"broken\"}]}");
+    assert_int_not_equal(cni_add(&cni, &names, "/none", &pod, &error), ERR_OK);
+    assert_non_null(strstr(error.text, "no addresses left"));
+    assert_int_equal(cni_delete(&cni, pod.pod_uid, "", &error), ERR_OK);
+    assert_false(cni_has_pod(&cni, pod.pod_uid));
+    assert_calls("ADD first\nADD broken\nDEL broken\nDEL first\n");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(only_the_first_configuration_counts),
+        TEST(a_pod_is_removed_in_reverse_by_the_plugins_that_added_it),
+        TEST(a_failure_is_reported_and_does_not_hold_the_pod)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
