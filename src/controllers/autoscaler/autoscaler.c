@@ -8,11 +8,12 @@
  * two reconcile runs, the recommendations and scale events of the last few minutes, is stored in an
  * annotation of the HPA.
  */
+#include "controllers/autoscaler/autoscaler.h"
+
 #include <stdio.h>
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "controllers/autoscaler/autoscaler_impl.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "controllers/autoscaler/autoscaler_rule.h"
 #include "controllers/lookup.h"

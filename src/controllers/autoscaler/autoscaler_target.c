@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds what an autoscaler scales, and the pods of that. */
-#include "controllers/autoscaler/autoscaler_impl.h"
+#include "controllers/autoscaler/autoscaler.h"
 
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"

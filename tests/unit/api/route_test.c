@@ -43,10 +43,10 @@ static void paths_lead_to_their_places(void **cmocka_state)
         {"GET", "/apis/none", ROUTE_NOWHERE, ROUTE_GET},
         {"GET", "/api/v1", ROUTE_RESOURCES, ROUTE_GET},
         {"GET", "/api/v2", ROUTE_NOWHERE, ROUTE_GET},
-        {"GET", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", ROUTE_DEFINITIONS,
-            ROUTE_GET},
-        {"GET", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions?watch=1", ROUTE_NOWHERE,
-            ROUTE_GET},
+        {"GET", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", ROUTE_OBJECTS,
+            ROUTE_LIST},
+        {"GET", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions?watch=1", ROUTE_OBJECTS,
+            ROUTE_WATCH},
         {"GET", "/openapi/v2", ROUTE_OPENAPI_V2, ROUTE_GET},
         {"GET", "/openapi/v3", ROUTE_OPENAPI_V3, ROUTE_GET},
         {"GET", "/openapi/v3/api/v1", ROUTE_OPENAPI_DOCUMENT, ROUTE_GET},
@@ -85,12 +85,14 @@ static void paths_lead_to_their_places(void **cmocka_state)
 static void every_listed_path_leads_somewhere(void **cmocka_state)
 {
     struct arena arena;
+    struct discovery discovery;
     struct doc made;
     const struct doc *paths;
     (void)cmocka_state;
 
     arena_init(&arena, 1 << 20);
-    assert_int_equal(discovery_paths(&arena, &made), ERR_OK);
+    assert_int_equal(discovery_init(&discovery, NULL, 0, &arena), ERR_OK);
+    assert_int_equal(discovery_paths(&discovery, &made), ERR_OK);
     paths = doc_get(&made, bytes_of_string("paths"));
     assert_non_null(paths);
     assert_true(paths->count > 20);

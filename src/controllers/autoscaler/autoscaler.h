@@ -4,8 +4,8 @@
  *
  * Owner    autoscaler.c; only the files autoscaler*.c include this.
  */
-#ifndef CONTROLLERS_AUTOSCALER_AUTOSCALER_IMPL_H
-#define CONTROLLERS_AUTOSCALER_AUTOSCALER_IMPL_H
+#ifndef CONTROLLERS_AUTOSCALER_AUTOSCALER_H
+#define CONTROLLERS_AUTOSCALER_AUTOSCALER_H
 
 #include "controllers/reaction.h"
 #include "schema/label_selector.h"
