@@ -161,7 +161,7 @@ def check_firewall_reload(guest):
     """Debian's nftables.conf begins with "flush ruleset"."""
     guest.run("systemctl start nftables; systemctl reload nftables; modprobe br_netfilter")
     guest.until(is_served, "the LoadBalancer")
-    guest.until(lambda: inside("low", "wget -T 10 -qO- http://high") == "high",
+    guest.until(lambda: inside("low", "timeout 10 wget -qO- http://high") == "high",
                 "a Service from a pod")
     guest.until(lambda: "masquerade" in guest.run("nft list table ip reckon || true"),
                 "masquerading")
