@@ -233,4 +233,7 @@ bool pod_life_is_still(const struct pod_life *life, const struct pod_spec *spec)
 /* Whether the move is one of the drawing. */
 bool pod_life_may_move(enum pod_stage from, enum pod_stage to);
 
+/* Whether the probe applies now. As with the kubelet, only readiness is probed during a stop. */
+bool pod_life_is_probed(const struct pod_life_container *container, enum pod_spec_probe probe);
+
 #endif

@@ -178,7 +178,8 @@ void pod_life_end_container(struct step *step, uint32_t i, uint64_t kill_at_ms)
         return;
     }
     container->kill_at_ms = kill_at_ms;
-    container->is_ready = container->is_ready && container->is_outdated; /* It serves to its end. */
+    /* Unless a probe has failed, it serves until it exits or its readiness probe fails. */
+    container->is_ready = container->is_ready && (!container->is_failing || container->is_outdated);
     if (!container->is_failing) {
         pod_life_tell(step, false, i, "Killing", "Stopping container %.*s", TEXT_OF(spec->name));
     }
@@ -452,6 +453,14 @@ static uint64_t probe_grace_s(const struct pod_spec *spec, const struct doc *pro
                           : spec->grace_s);
 }
 
+bool pod_life_is_probed(const struct pod_life_container *container, enum pod_spec_probe probe)
+{
+    if (container->stage == CONTAINER_STOPPING || container->stage == CONTAINER_TERMINATING) {
+        return probe == POD_PROBE_READINESS && (!container->is_failing || container->is_outdated);
+    }
+    return container->stage == CONTAINER_RUNNING && !container->is_hooked;
+}
+
 void pod_life_on_probed(struct step *step)
 {
     static const char *const names[] = {"Startup", "Liveness", "Readiness"};
@@ -459,7 +468,7 @@ void pod_life_on_probed(struct step *step)
     const struct pod_spec_container *spec = &step->spec->containers[step->input->container];
     const struct pod_input *input = step->input;
 
-    if (container->stage != CONTAINER_RUNNING || container->is_hooked) {
+    if (!pod_life_is_probed(container, input->probe)) {
         return;
     }
     if (!input->is_success) {

@@ -244,8 +244,9 @@ static bool is_probed(const struct pod_worker *worker, uint32_t i, enum pod_spec
     const struct pod_life_container *container = &worker->life.containers[i];
 
     return worker->copy->spec.containers[i].probes[probe] != NULL &&
-           worker->life.stage == POD_RUNNING && /* Its address is known. */
-           container->stage == CONTAINER_RUNNING && !container->is_hooked &&
+           (worker->life.stage == POD_RUNNING || /* Its address is known. */
+               (worker->life.stage == POD_STOPPING && probe == POD_PROBE_READINESS)) &&
+           pod_life_is_probed(container, probe) &&
            container->is_started == (probe != POD_PROBE_STARTUP);
 }
 

@@ -187,6 +187,37 @@ def expect_equal(here):
                    "the kernel of node%d has what the API says" % node)
 
 
+def serves_while_terminating(here):
+    """The last pod of a Service serves during its preStop hook, until its readiness probe fails."""
+    busybox = "/bin/busybox"
+    image = here.pods()[0]["spec"]["containers"][0]["image"]
+    container = {"name": "c", "image": image,
+                 "volumeMounts": [{"name": "state", "mountPath": "/state"}],
+                 "readinessProbe": {"exec": {"command": [busybox, "test", "!", "-e", "/state/no"]},
+                                    "periodSeconds": 1, "failureThreshold": 1,
+                                    "timeoutSeconds": 30},
+                 "lifecycle": {"preStop": {"sleep": {"seconds": 600}}}}
+    apply(here, service("last", 80, 110, selector={"app": "last"}),
+          {"apiVersion": "v1", "kind": "Pod",
+           "metadata": {"name": "last", "labels": {"app": "last"}},
+           "spec": {"terminationGracePeriodSeconds": 600, "containers": [container],
+                    "volumes": [{"name": "state", "emptyDir": {}}]}})
+
+    def is_serving():
+        slices = here.get("endpointslices", "-l", "kubernetes.io/service-name=last")
+        return any(end["conditions"]["serving"] for one in slices for end in one["endpoints"] or [])
+
+    here.until(is_serving, "the pod serves")
+    here.k("delete", "pod", "last", "--wait=false")
+    here.until(lambda: any(event["reason"] == "Killing" for event in here.get(
+        "events", "--field-selector", "involvedObject.name=last")), "the hook runs")
+    for node in (1, 2):
+        expect_pages(url_of("10.96.77.110"), node_space(here, node))
+    here.k("exec", "last", "--", busybox, "touch", "/state/no")
+    here.until(lambda: not is_serving(), "the failed probe ends it")
+    here.k("delete", "pod/last", "service/last", "--grace-period=1")
+
+
 def reaches_services(here):
     pods = here.pods()
     apply(here, service("web", 8080, 100, type="NodePort"), *slices_of("web", pods),
@@ -359,6 +390,7 @@ def main():
         here.k("apply", "-f", machine.MANIFEST, expect="created")
         here.k("rollout", "status", NAME, expect="successfully rolled out")
         loses_no_request(here)
+        serves_while_terminating(here)
         reaches_services(here)
         leads_sctp(here)
         obeys_policies(here)
