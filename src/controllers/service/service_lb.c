@@ -445,6 +445,20 @@ static bool has_ingress(const struct doc *service, const struct doc *ingress)
            (ingress->count == 0 || doc_is_equal(list, ingress));
 }
 
+/* `kubectl replace` drops the annotation but keeps the status, which then lists only nodes. */
+static bool lists_only_nodes(const struct pass *pass, const struct doc *service)
+{
+    const struct doc *list = tree_at(service, "status.loadBalancer.ingress");
+    uint32_t found = 0;
+
+    /* Both are in the order of list_addresses(). */
+    for (uint32_t i = 0; i < pass->nodes_count * FAMILIES && found < tree_count(list); i++) {
+        found +=
+            doc_is_equal(&list->elements[found], &pass->nodes[i / FAMILIES].ingress[i % FAMILIES]);
+    }
+    return found > 0 && found == tree_count(list);
+}
+
 /* `out_is_refused`: one of its ports is taken. */
 static enum err look(
     struct pass *pass, const struct object *object, struct reaction *reaction, bool *out_is_refused)
@@ -452,7 +466,7 @@ static enum err look(
     const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
     struct doc service, ingress;
     unsigned set;
-    bool was_ours, is_ours;
+    bool is_marked, was_ours, is_ours;
     enum err err = object_doc_of(object, kind, 0, pass->input->arena, &service);
 
     if (err != ERR_OK) {
@@ -460,7 +474,8 @@ static enum err look(
     }
     set = read_set(&service);
     ingress = pass->everywhere[set];
-    was_ours = doc_get(tree_at(&service, "metadata.annotations"), bytes_of_string(MARK)) != NULL;
+    is_marked = doc_get(tree_at(&service, "metadata.annotations"), bytes_of_string(MARK)) != NULL;
+    was_ours = is_marked || lists_only_nodes(pass, &service);
     if (!was_ours && tree_count(tree_at(&service, "status.loadBalancer.ingress")) > 0) {
         return ERR_OK; /* Another program's. */
     }
@@ -473,7 +488,7 @@ static enum err look(
         err = find_homes(pass, object);
         ingress = list_addresses(pass, set, true);
     }
-    if (is_ours && was_ours && has_ingress(&service, &ingress)) {
+    if (is_ours && is_marked && has_ingress(&service, &ingress)) {
         return err;
     }
     if (err == ERR_OK) {
@@ -544,4 +559,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor service_lb_reactor = {
-    .name = "service-lb-controller", .version = 5, .on_change = on_change, .react = react};
+    .name = "service-lb-controller", .version = 6, .on_change = on_change, .react = react};

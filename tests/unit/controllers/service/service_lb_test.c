@@ -192,6 +192,18 @@ static void more_services_than_one_look_changes_get_their_turn(void **cmocka_sta
     assert_string_equal(address("s1024", "0"), "10.0.0.11");
 }
 
+static void a_replaced_service_keeps_its_port_and_follows_the_nodes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_service("web", 80, "");
+    put_service("web", 80, "}, status: {loadBalancer: {ingress: [{ip: 10.0.0.11, ipMode: VIP}]}");
+    put_service("app", 80, "");
+    put_node("b", "10.0.0.12", "own");
+    assert_string_equal(address("web", "1"), "10.0.0.12");
+    assert_string_equal(address("app", "0"), "");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -203,6 +215,8 @@ int main(void)
         TEST(services_of_others_are_left_alone),
         TEST(with_a_local_policy_only_nodes_with_a_ready_endpoint_are_given),
         TEST(more_services_than_one_look_changes_get_their_turn),
+        cmocka_unit_test_setup_teardown(
+            a_replaced_service_keeps_its_port_and_follows_the_nodes, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
