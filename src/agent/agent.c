@@ -67,6 +67,7 @@ static void on_pod_changed(
     struct agent *agent = data;
     struct pod_worker *worker;
 
+    host_port_conflict_check_pod(&agent->conflicts, before, now);
     if (!agent->has_begun) {
         return; /* All are looked at when it begins. */
     }
@@ -337,6 +338,7 @@ static enum err create_services(struct agent *agent)
         .data = agent};
     enum err err = pod_drain_create(&pod_drain, &agent->pod_drain);
 
+    host_port_conflict_begin(&agent->conflicts, agent->feed, &agent->pods, agent->recorder);
     service_range_begin(&agent->range, agent->feed, on_routes_synced, agent);
     return err != ERR_OK || options.filter == NULL
                ? err
@@ -355,6 +357,7 @@ static enum err create_names(struct agent *agent)
         .data_dir = agent->options.data_dir,
         .resolv_conf = agent->options.resolv_conf,
         .on_address_needed = agent->options.on_address_needed,
+        .on_sockets_needed = agent->options.on_sockets_needed,
         .on_known = on_names_known,
         .recorder = agent->recorder,
         .data = agent};
@@ -594,6 +597,7 @@ void agent_destroy(struct agent **pointer)
     reflector_destroy(&agent->pods);
     reflector_destroy(&agent->nodes);
     reflector_destroy(&agent->routes);
+    host_port_conflict_end(&agent->conflicts);
     pod_drain_destroy(&agent->pod_drain);
     service_source_destroy(&agent->services);
     cluster_dns_destroy(&agent->names);

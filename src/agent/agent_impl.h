@@ -13,6 +13,7 @@
 #include "agent/csi_node.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/eviction/eviction_manager.h"
+#include "agent/network/host_port_conflict.h"
 #include "agent/node.h"
 #include "agent/object_source.h"
 #include "agent/orphans.h"
@@ -47,6 +48,7 @@ struct agent {
     struct reflector *nodes;  /* This one alone. */
     struct reflector *routes; /* To all nodes' pods. */
     struct service_feed *feed;
+    struct host_port_conflict_watch conflicts;
     struct service_range range;      /* Of Services. */
     struct service_source *services; /* NULL: without a packet filter. */
     struct cluster_dns *names;

@@ -16,6 +16,7 @@
 #include "base/beacon.h"
 #include "base/check.h"
 #include "base/env_posix_impl.h"
+#include "base/env_posix_inherit.h"
 
 /* A turn's end may cause a further one (a write that is answered at once); after this many in a
  * row the sockets get their turn first. */
@@ -608,6 +609,7 @@ void env_posix_destroy(struct env **env)
     if (*env == NULL) {
         return;
     }
+    env_posix_inherit_clear(*env);
     world = env_posix_of(*env);
     CHECK(world->handles_count == 0);
     env_posix_answer_jobs(world);

@@ -31,6 +31,11 @@
 
 struct env_posix_signal;
 
+struct env_posix_inherited {
+    int fd;
+    bool is_set;
+};
+
 struct env_posix {
     struct env env; /* First: what callers hold. */
     uv_loop_t loop;
@@ -52,9 +57,10 @@ struct env_posix {
     uint8_t *read_buffer;                                   /* ENV_POSIX_READ_BUFFER_SIZE. */
     size_t handles_count;                                   /* Handles callers have to destroy. */
     size_t workers_count;
-    bool has_happened; /* The turn's end has work to do. */
-    bool may_sleep;    /* is_asleep may be set. */
-    bool is_woken;     /* By wake_fd. */
+    struct env_posix_inherited inherited[2]; /* A datagram and a stream socket. */
+    bool has_happened;                       /* The turn's end has work to do. */
+    bool may_sleep;                          /* is_asleep may be set. */
+    bool is_woken;                           /* By wake_fd. */
     bool is_stopping;
     pthread_mutex_t mutex; /* Guards what follows. */
     struct list posted;    /* Jobs of env_post(). */

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/env_address.h"
+#include "base/env_posix_inherit.h"
 
 enum { BACKLOG = 1024, ACCEPTS_PER_TURN_MAX = 64, PAUSE_MS = 100 };
 
@@ -171,7 +172,10 @@ enum err env_posix_listen(struct env *env, const char *address, env_accepted_fn 
     if (listener == NULL) {
         return error_set(error, ERR_NO_MEMORY, "cannot listen on %s: out of memory", address);
     }
-    listener->fd = open_listening(&at, size);
+    listener->fd = env_posix_inherit_take(env, SOCK_STREAM, &at);
+    if (listener->fd < 0) {
+        listener->fd = open_listening(&at, size);
+    }
     if (listener->fd < 0) {
         err = error_set(error, err_from_errno(errno), "cannot listen on %s: %s", address,
             uv_strerror(uv_translate_sys_error(errno)));

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/env_address.h"
+#include "base/env_posix_inherit.h"
 
 /* What is taken from the kernel, and given to it, with one call. */
 enum { BATCH = 32, BATCHES_PER_TURN_MAX = 8, RECEIVE_BUFFER = 4 << 20 };
@@ -197,7 +198,10 @@ static enum err open_udp(struct env_posix *world, const char *address, bool is_b
         return error_set(
             error, ERR_NO_MEMORY, "cannot create a socket for %s: out of memory", address);
     }
-    udp->fd = open_socket(&at, is_bound);
+    udp->fd = is_bound ? env_posix_inherit_take(&world->env, SOCK_DGRAM, &at) : -1;
+    if (udp->fd < 0) {
+        udp->fd = open_socket(&at, is_bound);
+    }
     if (udp->fd < 0) {
         err = error_set(error, err_from_errno(errno), "cannot %s %s: %s",
             is_bound ? "receive at" : "reach", address, uv_strerror(uv_translate_sys_error(errno)));

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/agent.h"
+#include "agent/dns/dns_holder_linux.h"
 #include "agent/dns/dns_link_linux.h"
 #include "agent/host/host_linux.h"
 #include "agent/network/arrivals_linux.h"
@@ -486,6 +487,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .drivers_dir = CSI_ROOT "/" CSI_REGISTRY_FOLDER,
         .unsafe_sysctls = host->options.unsafe_sysctls,
         .on_address_needed = dns_link_linux_set,
+        .on_sockets_needed = dns_holder_linux_open,
         .is_asked = arrivals_linux_has,
         .hosts = buffer_bytes(&host->hosts),
         .host = &host->facts,

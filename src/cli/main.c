@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/dns/dns_holder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "cli/arguments.h"
@@ -50,6 +51,9 @@ int main(int argc, char **argv)
     struct error error = {0};
     const char *plugin = argc > 0 ? arguments_plugin(argv[0]) : NULL;
 
+    if (argc == 1 && strcmp(argv[0], DNS_HOLDER_NAME) == 0) {
+        dns_holder_linux_run();
+    }
     if (plugin != NULL) {
         argv = type_plugin(plugin, argc, argv, &arena);
         argc++;

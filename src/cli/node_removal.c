@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/node_removal.h"
 
+#include "agent/dns/dns_holder_linux.h"
 #include "agent/dns/dns_link_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/network/bridge_linux.h"
@@ -130,6 +131,7 @@ enum err node_removal_run(
         err = bridge_linux_remove(env, &bridge, error);
     }
     if (err == ERR_OK) {
+        dns_holder_linux_stop(options->dir);
         err = dns_link_linux_remove(error);
     }
     if (err == ERR_OK) {

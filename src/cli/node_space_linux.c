@@ -15,10 +15,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/dns/node_resolver.h"
+#include "agent/images/folder_linux.h"
 #include "agent/network/nftables_linux.h"
 #include "agent/volumes/csi_linux.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "cli/loopback_dns_linux.h"
 #include "cli/up_host_linux.h"
 
 enum {
@@ -308,6 +311,7 @@ enum err node_space_run(
     const struct node_space_options *options, int *out_exit_code, struct error *error)
 {
     struct first first = {.options = options, .delay_ms = DELAY_MIN_MS};
+    AUTO(folder_close) int machine_netns = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     sigset_t awaited;
     enum err err;
     pid_t pid;
@@ -335,6 +339,7 @@ enum err node_space_run(
                 TRACE_ERROR, "node", "cannot set up the node's mounts: %s", strerrordesc_np(errno));
             _exit(EXIT_NOT_STARTED);
         }
+        loopback_dns_linux_start(NODE_RESOLVER_FILE, machine_netns);
         be_first(&first, &awaited);
     }
     await(pid, &awaited, out_exit_code);

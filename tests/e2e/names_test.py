@@ -28,7 +28,10 @@ SERVER = "10.96.0.10"
 RANGES = "10.96.0.0/12,fd00:10:96::/112"
 BOTH = {"ipFamilyPolicy": "PreferDualStack"}
 DOMAIN = ".default.svc.cluster.local"
-OUTSIDE = {b"\5store\7example\3com\0": "192.0.2.7"}
+SLOW = b"\4slow\7example\3com\0"
+SLOW_S = 1.3  # Longer than the agent waits before it asks again.
+OUTSIDE = {b"\5store\7example\3com\0": "192.0.2.7", SLOW: "192.0.2.8"}
+LOOPBACK = "127.0.0.1"
 
 
 def cover_etc(folder):
@@ -56,7 +59,7 @@ def resolve(address):
                 ">HHHHH", 0x8180 | (0 if found else 3), 1, has_answer, 0, 0) + question[12:end]
             if has_answer:
                 reply += b"\xc0\x0c\0\1\0\1\0\0\0\x3c\0\4" + socket.inet_aton(found)
-            server.sendto(reply, peer)
+            threading.Timer(SLOW_S if name == SLOW else 0, server.sendto, (reply, peer)).start()
 
     threading.Thread(target=serve, daemon=True).start()
 
@@ -127,9 +130,12 @@ def look_up(here, pods):
         pod.expect("p2.pods" + DOMAIN, *addresses[1])
         pod.expect("store", "store.example.com", "192.0.2.7")
         pod.expect("store.example.com", "192.0.2.7")
+        pod.expect("slow.example.com", "192.0.2.8")
         pod.expect(web, ".in-addr.arpa", "web" + DOMAIN)
         pod.expect(web6, ".ip6.arpa", "web" + DOMAIN)
         pod.expect("nobody", "nobody%s: NXDOMAIN" % DOMAIN)
+    if "80 web" + DOMAIN not in pods[0].lookup("web" + DOMAIN, "-type=srv"):
+        raise SystemExit("a Service's own name has no SRV record")
     return web
 
 
@@ -138,6 +144,27 @@ def change(here, pod):
     pod.expect("p2.pods" + DOMAIN, "NXDOMAIN")
     here.k("delete", "service", "web", expect="deleted")
     pod.expect("web", "web%s: NXDOMAIN" % DOMAIN)
+
+
+# Kills the agent, waits for its exit, and sends one query over UDP and one over TCP, without retry.
+ASK_ONCE = r"""
+import os, select, signal, socket, sys
+agent = os.pidfd_open(int(sys.argv[1]))
+signal.pidfd_send_signal(agent, signal.SIGKILL)
+select.select([agent], [], [])
+query = b"id\1\0\0\1\0\0\0\0\0\0\3web\7default\3svc\7cluster\5local\0\0\1\0\1"
+udp, tcp = socket.socket(type=socket.SOCK_DGRAM), socket.socket()
+for client, prefix in ((udp, b""), (tcp, len(query).to_bytes(2, "big"))):
+    client.connect((sys.argv[2], 53))
+    client.send(prefix + query)
+sys.exit(any(socket.inet_aton(sys.argv[3]) not in client.recv(512) for client in (udp, tcp)))
+"""
+
+
+def answers_across_restart(here, web):
+    agent = str(here.agent(1))
+    subprocess.run(["nsenter", "--net", "--target", agent, sys.executable, "-c", ASK_ONCE, agent,
+                    SERVER, web], check=True, timeout=machine.TIMEOUT_S)
 
 
 def go_on_alone(here, web):
@@ -170,15 +197,19 @@ def main():
     with tempfile.TemporaryDirectory(prefix="reckon-names-") as folder:
         cover_etc(folder)
         with open("/etc/resolv.conf", "w", encoding="utf-8") as file:
-            file.write("# Nobody yet.\n")
+            file.write("nameserver %s\nsearch .\n" % LOOPBACK)
+        resolve(LOOPBACK)
         with machine.Machine(sys.argv[1], folder, servers=1, nodes=2, registry=PORT,
                              flags=["--service-cidr", RANGES]) as here:
             here.kubectl = machine.kubectls()[-1]
+            pods = start_pods(here)
+            pods[0].expect("store.example.com", "192.0.2.7")
             resolve(here.gateway())
             with open("/etc/resolv.conf", "w", encoding="utf-8") as file:
                 file.write("nameserver %s\n" % here.gateway())
-            pods = start_pods(here)
-            go_on_alone(here, look_up(here, pods))
+            web = look_up(here, pods)
+            answers_across_restart(here, web)
+            go_on_alone(here, web)
             change(here, pods[0])
         subprocess.run(["umount", "/etc"], check=True)
     return 0

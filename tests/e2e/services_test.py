@@ -191,7 +191,7 @@ def serves_while_terminating(here):
     """The last pod of a Service serves during its preStop hook, until its readiness probe fails."""
     busybox = "/bin/busybox"
     image = here.pods()[0]["spec"]["containers"][0]["image"]
-    container = {"name": "c", "image": image,
+    container = {"name": "c", "image": image, "ports": [{"containerPort": 80, "hostPort": 30711}],
                  "volumeMounts": [{"name": "state", "mountPath": "/state"}],
                  "readinessProbe": {"exec": {"command": [busybox, "test", "!", "-e", "/state/no"]},
                                     "periodSeconds": 1, "failureThreshold": 1,
@@ -207,15 +207,20 @@ def serves_while_terminating(here):
         slices = here.get("endpointslices", "-l", "kubernetes.io/service-name=last")
         return any(end["conditions"]["serving"] for one in slices for end in one["endpoints"] or [])
 
+    def has_event(reason):
+        events = here.get("events", "--field-selector", "involvedObject.name=last")
+        return any(event["reason"] == reason for event in events)
+
     here.until(is_serving, "the pod serves")
+    apply(here, service("rival", 80, 11, type="NodePort"))
+    here.until(lambda: has_event("HostPortConflict"), "the node port's conflict is reported")
     here.k("delete", "pod", "last", "--wait=false")
-    here.until(lambda: any(event["reason"] == "Killing" for event in here.get(
-        "events", "--field-selector", "involvedObject.name=last")), "the hook runs")
+    here.until(lambda: has_event("Killing"), "the hook runs")
     for node in (1, 2):
         expect_pages(url_of("10.96.77.110"), node_space(here, node))
     here.k("exec", "last", "--", busybox, "touch", "/state/no")
     here.until(lambda: not is_serving(), "the failed probe ends it")
-    here.k("delete", "pod/last", "service/last", "--grace-period=1")
+    here.k("delete", "pod/last", "service/last", "service/rival", "--grace-period=1")
 
 
 def reaches_services(here):

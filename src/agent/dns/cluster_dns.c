@@ -41,7 +41,10 @@ static enum err open_server(struct cluster_dns *names, const char *address, stru
     snprintf(text, sizeof text, "%s:%u", address,
         names->options.port == 0 ? CLUSTER_DNS_PORT : names->options.port);
     options.address = text;
-    return dns_server_create(&options, &names->server, error);
+    if (names->options.on_sockets_needed != NULL) {
+        err = names->options.on_sockets_needed(options.env, names->options.data_dir, text, error);
+    }
+    return err != ERR_OK ? err : dns_server_create(&options, &names->server, error);
 }
 
 static void set_resolvers(struct cluster_dns *names);

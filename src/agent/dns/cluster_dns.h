@@ -39,6 +39,9 @@ struct cluster_dns_options {
      * resolv.conf.
      */
     enum err (*on_address_needed)(const char *address, struct error *error);
+    /* Prepare the DNS server's sockets, as dns_holder_linux_open(); NULL: the server binds them. */
+    enum err (*on_sockets_needed)(
+        struct env *env, const char *data_dir, const char *address, struct error *error);
     struct event_recorder *recorder; /* NULL: no Events. */
     void (*on_known)(void *data);
     void *data;

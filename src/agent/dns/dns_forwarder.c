@@ -8,12 +8,20 @@
 
 enum { LENGTH_SIZE = 2 /* Stands before each message over TCP. */ };
 
+/* A query sent over UDP. Its socket stays open during later attempts, for a slow resolver. */
+struct attempt {
+    struct errand *errand;
+    struct env_udp *udp;
+    size_t resolver;
+    uint16_t id;
+};
+
 /* A question that is being asked. */
 struct errand {
     struct dns_forwarder *forwarder;
     struct list waiters; /* struct dns_waiter. */
     struct env_timer *timer;
-    struct env_udp *udp;
+    struct attempt attempts[DNS_TRIES_MAX];
     struct env_stream *stream; /* Where the answer over UDP was truncated. */
     struct buffer reply;       /* Over TCP, its length before it. */
     struct dns_ask ask;
@@ -37,13 +45,20 @@ static void begin_try(struct errand *errand);
 
 static void hang_up(struct errand *errand)
 {
-    env_udp_destroy(&errand->udp);
     env_stream_destroy(&errand->stream);
     buffer_clear(&errand->reply);
 }
 
+static void close_attempts(struct errand *errand)
+{
+    for (size_t i = 0; i < DNS_TRIES_MAX; i++) {
+        env_udp_destroy(&errand->attempts[i].udp);
+    }
+}
+
 static void free_errand(struct errand *errand)
 {
+    close_attempts(errand);
     hang_up(errand);
     env_timer_destroy(&errand->timer);
     buffer_deinit(&errand->reply);
@@ -144,8 +159,9 @@ static void ask_by_stream(struct errand *errand)
 {
     struct dns_forwarder *forwarder = errand->forwarder;
 
+    close_attempts(errand);
     hang_up(errand);
-    env_timer_start(errand->timer, DNS_TRY_MS, 0);
+    env_timer_start(errand->timer, DNS_STREAM_TRY_MS, 0);
     /* Where it cannot even begin the timer goes on. */
     (void)!env_connect(forwarder->env, forwarder->resolvers[errand->resolver], on_connected, errand,
         &errand->stream, NULL);
@@ -153,15 +169,21 @@ static void ask_by_stream(struct errand *errand)
 
 static void on_received(void *data, const struct env_peer *from, struct bytes message)
 {
-    struct errand *errand = data;
+    const struct attempt *attempt = data;
+    struct errand *errand = attempt->errand;
     struct dns_forwarder *forwarder = errand->forwarder;
+    struct dns_ask ask = errand->ask;
     struct dns_facts facts;
 
     (void)from;
-    if (dns_message_check(message, &errand->ask, &facts) != ERR_OK) {
+    ask.id = attempt->id;
+    if (dns_message_check(message, &ask, &facts) != ERR_OK) {
         return; /* Not ours, or somebody guesses. */
     }
     if (facts.code != DNS_FOUND && facts.code != DNS_UNKNOWN) {
+        if (attempt != &errand->attempts[errand->tries - 1]) {
+            return; /* A later attempt may still succeed. */
+        }
         /* Each is asked once before a failure is believed. */
         if (errand->tries >= forwarder->count) {
             finish(errand, message);
@@ -170,7 +192,8 @@ static void on_received(void *data, const struct env_peer *from, struct bytes me
         }
         return;
     }
-    forwarder->first = errand->resolver;
+    errand->resolver = attempt->resolver;
+    forwarder->first = attempt->resolver < forwarder->count ? attempt->resolver : 0;
     if (facts.is_truncated) {
         ask_by_stream(errand);
         return;
@@ -184,18 +207,21 @@ static void on_received(void *data, const struct env_peer *from, struct bytes me
 static void begin_try(struct errand *errand)
 {
     struct dns_forwarder *forwarder = errand->forwarder;
+    struct attempt *attempt = &errand->attempts[errand->tries];
     struct buffer message;
     bool is_sent;
 
     errand->tries++;
     hang_up(errand);
     env_random(forwarder->env, &errand->ask.id, sizeof errand->ask.id);
+    *attempt =
+        (struct attempt){.errand = errand, .resolver = errand->resolver, .id = errand->ask.id};
     buffer_init(&message, DNS_MESSAGE_MAX);
     is_sent = dns_message_ask(&errand->ask, &message) == ERR_OK &&
               env_udp_connect(forwarder->env, forwarder->resolvers[errand->resolver], on_received,
-                  errand, &errand->udp, NULL) == ERR_OK;
+                  attempt, &attempt->udp, NULL) == ERR_OK;
     if (is_sent) {
-        env_udp_send(errand->udp, NULL, buffer_bytes(&message));
+        env_udp_send(attempt->udp, NULL, buffer_bytes(&message));
     }
     buffer_deinit(&message);
     env_timer_start(errand->timer, is_sent ? DNS_TRY_MS : 0, 0);

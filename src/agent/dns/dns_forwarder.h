@@ -8,7 +8,8 @@
  *                        └──▶ after DNS_TRIES_MAX: no reply
  *
  * The resolver that replied last is tried first. Identical queries are sent once. Each query uses
- * its own source port and a random ID, and only the resolver's matching reply is accepted.
+ * its own source port and a random ID, and only the resolver's matching reply is accepted. A
+ * late reply to an earlier attempt is accepted too.
  *
  * Owner    create/destroy; queries still pending at destroy are not answered.
  * Thread   loop thread.
@@ -23,6 +24,7 @@
 #include "base/env_udp.h"
 
 #define DNS_TRY_MS 1000
+#define DNS_STREAM_TRY_MS 2000
 #define DNS_TRIES_MAX 4 /* Clients mostly wait 5 s. */
 #define DNS_LOOKUPS_MAX 1024
 #define DNS_RESOLVERS_MAX 8

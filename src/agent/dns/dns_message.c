@@ -439,10 +439,25 @@ static uint32_t negative_ttl(const ldns_pkt *packet)
         const ldns_rr *record = ldns_rr_list_rr(authority, i);
         if (ldns_rr_get_type(record) == LDNS_RR_TYPE_SOA && ldns_rr_rd_count(record) == 7) {
             uint32_t minimum_s = ldns_rdf2native_int32(ldns_rr_rdf(record, 6));
-            return least_ttl(authority, minimum_s);
+            return least_ttl(
+                authority, minimum_s < DNS_NEGATIVE_TTL_MAX_S ? minimum_s : DNS_NEGATIVE_TTL_MAX_S);
         }
     }
     return 0;
+}
+
+/* A CNAME chain that does not end in a record of the requested type is a negative answer. */
+static bool has_data(const ldns_pkt *packet, uint16_t type)
+{
+    const ldns_rr_list *answers = ldns_pkt_answer(packet);
+
+    for (size_t i = 0; i < ldns_rr_list_rr_count(answers); i++) {
+        if (type == DNS_ANY ||
+            ldns_rr_get_type(ldns_rr_list_rr(answers, i)) == (ldns_rr_type)type) {
+            return true;
+        }
+    }
+    return false;
 }
 
 enum err dns_message_check(
@@ -467,10 +482,10 @@ enum err dns_message_check(
     }
     *out_facts = (struct dns_facts){
         .code = (enum dns_code)ldns_pkt_get_rcode(packet), .is_truncated = ldns_pkt_tc(packet)};
-    if (out_facts->code == DNS_FOUND && ldns_pkt_ancount(packet) > 0) {
+    if (out_facts->code == DNS_FOUND && has_data(packet, ask->question.type)) {
         out_facts->ttl_s = least_ttl(ldns_pkt_answer(packet), UINT32_MAX);
     } else if (out_facts->code == DNS_FOUND || out_facts->code == DNS_UNKNOWN) {
-        out_facts->ttl_s = negative_ttl(packet);
+        out_facts->ttl_s = least_ttl(ldns_pkt_answer(packet), negative_ttl(packet));
     }
     return ERR_OK;
 }

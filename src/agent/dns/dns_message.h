@@ -16,8 +16,9 @@
 #include "base/buffer.h"
 
 #define DNS_MESSAGE_MAX 65535
-#define DNS_DATAGRAM_MIN 512  /* The size that every client accepts. */
-#define DNS_DATAGRAM_MAX 1232 /* Largest size advertised or sent; passes any network. */
+#define DNS_DATAGRAM_MIN 512      /* The size that every client accepts. */
+#define DNS_DATAGRAM_MAX 1232     /* Largest size advertised or sent; passes any network. */
+#define DNS_NEGATIVE_TTL_MAX_S 30 /* As CoreDNS in a cluster made by kubeadm. */
 
 /* Must not be moved: `question` points into it. */
 struct dns_query {

@@ -169,7 +169,7 @@ static void put_back(struct writing *writing, const struct dns_value *address, c
     put(writing, back, &value);
 }
 
-/* SRV records: none for a port without a name. */
+/* SRV records: at the Service's own name for every port, and below it for a named port. */
 static void put_port(
     struct writing *writing, const struct doc *port, const char *service, const char *target)
 {
@@ -179,6 +179,9 @@ static void put_port(
     char name[DNS_TEXT_MAX], lowered[DNS_TEXT_MAX];
     int size;
 
+    if (value.number != 0) {
+        put(writing, service, &value);
+    }
     if (tree_text(port, "name").size == 0) {
         return;
     }
@@ -278,8 +281,8 @@ static bool name_endpoint(
     return size > 0 && size < DNS_TEXT_MAX && lower(bytes_of_string(name), out);
 }
 
-/* The Service's own name leads to its endpoints only where it is headless; a hostname leads to its
- * endpoint anyway. With `ports` only the SRV records are written, without them all others. */
+/* The Service's own name leads to its endpoints only where it is headless; each endpoint has a
+ * name anyway. With `ports` only the SRV records are written, without them all others. */
 static void put_endpoint(struct writing *writing, const struct slice *slice, const char *service,
     const struct doc *endpoint, const struct doc *ports)
 {
@@ -293,12 +296,13 @@ static void put_endpoint(struct writing *writing, const struct slice *slice, con
         struct bytes text = addresses->elements[i].type == DOC_STRING
                                 ? doc_bytes(&addresses->elements[i])
                                 : bytes_of(NULL, 0);
-        if ((is_alone && hostname.size == 0) || !read_address(text, &address) ||
-            !name_endpoint(hostname, text, service, name)) {
+        if (!read_address(text, &address) || !name_endpoint(hostname, text, service, name)) {
             continue;
         }
         if (ports == NULL) {
             put(writing, name, &address);
+        }
+        if (ports == NULL && (!is_alone || hostname.size > 0)) {
             put_back(writing, &address, name);
         }
         if (ports == NULL && !is_alone) {

@@ -67,6 +67,16 @@ static void add_list(struct resolver_words *words, const struct doc *list)
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
+/* systemd-resolved writes "search ." for an empty list; with it, musl resolves no external name. */
+static void add_searches(struct resolver_words *searches, struct bytes line)
+{
+    struct bytes word;
+
+    while (next_word(&line, &word)) {
+        add_word(searches, bytes_of(word.base, word.size - (word.base[word.size - 1] == '.')));
+    }
+}
+
 void resolver_file_read(struct bytes text, struct resolver_file *out_file)
 {
     struct bytes line;
@@ -84,7 +94,7 @@ void resolver_file_read(struct bytes text, struct resolver_file *out_file)
             add_line(&out_file->options, line);
         } else if (text_is(key, "search") || text_is(key, "domain")) {
             out_file->searches.count = 0; /* The last one counts. */
-            add_line(&out_file->searches, line);
+            add_searches(&out_file->searches, line);
         }
     }
 }

@@ -239,7 +239,8 @@ static void an_upstreams_answer_grows_old(void **cmocka_state)
 static void that_there_is_nothing_holds_as_long_as_the_authority_says(void **cmocka_state)
 {
     const char *const records[] = {
-        "example.com. 900 IN SOA ns.example.com. a.example.com. 1 2 3 4 30", NULL};
+        "example.com. 900 IN SOA ns.example.com. a.example.com. 1 2 3 4 600", NULL};
+    const char *const alias[] = {"x.example.com. 900 IN CNAME y.example.com.", NULL};
     const char *const none[] = {NULL};
     struct dns_ask question = {.id = 4711, .question = {"x.example.com", DNS_A}};
     struct dns_facts facts;
@@ -251,7 +252,10 @@ static void that_there_is_nothing_holds_as_long_as_the_authority_says(void **cmo
     make_upstream(&talk, records, LDNS_RCODE_NXDOMAIN);
     assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
     assert_int_equal(facts.code, DNS_UNKNOWN);
-    assert_int_equal(facts.ttl_s, 30);
+    assert_int_equal(facts.ttl_s, DNS_NEGATIVE_TTL_MAX_S);
+    make_upstream(&talk, alias, LDNS_RCODE_NOERROR);
+    assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
+    assert_int_equal(facts.ttl_s, 0);
     make_upstream(&talk, none, LDNS_RCODE_NXDOMAIN);
     assert_int_equal(dns_message_check(buffer_bytes(&talk.reply), &question, &facts), ERR_OK);
     assert_int_equal(facts.ttl_s, 0);

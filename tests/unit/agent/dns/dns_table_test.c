@@ -104,7 +104,7 @@ static void endpoints_with_a_hostname_are_reached_by_it_also_behind_an_address(v
     dns_rig_set(&rig, DB_SLICE);
     assert_string_equal(dns_rig_ask(&rig, DB, DNS_A), "10.96.0.9");
     assert_string_equal(dns_rig_ask(&rig, "db-0." DB, DNS_A), "10.244.1.1");
-    assert_string_equal(dns_rig_ask(&rig, "10-244-1-2." DB, DNS_A), "NXDOMAIN");
+    assert_string_equal(dns_rig_ask(&rig, "10-244-1-2." DB, DNS_A), "10.244.1.2");
     assert_string_equal(dns_rig_ask(&rig, "_sql._tcp." DB, DNS_SRV), "NXDOMAIN");
     dns_rig_deinit(&rig);
 }

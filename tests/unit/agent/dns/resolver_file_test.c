@@ -108,12 +108,23 @@ static void what_is_beyond_the_limits_is_left_out(void **cmocka_state)
     }
 }
 
+static void the_root_is_no_search_domain(void **cmocka_state)
+{
+    struct resolver_file file;
+
+    (void)cmocka_state;
+    resolver_file_read(bytes_of_string("search . a.example. a.example\n"), &file);
+    assert_int_equal(file.searches.count, 1);
+    assert_true(bytes_are_equal(file.searches.items[0], bytes_of_string("a.example")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_policy_says_whose_names_come_first),
         cmocka_unit_test(a_pod_adds_to_each_policy_and_its_options_win),
         cmocka_unit_test(what_is_beyond_the_limits_is_left_out),
+        cmocka_unit_test(the_root_is_no_search_domain),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

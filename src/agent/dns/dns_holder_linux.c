@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/dns/dns_holder_linux.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/env_address.h"
+#include "base/env_posix_inherit.h"
+#include "base/trace.h"
+
+#define SOCKET_NAME "dns.sock"
+#define NEW_SOCKET_NAME "dns.sock.new"
+
+/* The holder's descriptors, numbered from FIRST_FD. AGENT is a pidfd. */
+enum { UDP, TCP, CONTROL, AGENT, FDS };
+enum { SOCKETS = 2, FIRST_FD = 3, QUEUE_SIZE = 4 << 20, REPLY_TIMEOUT_S = 2 };
+
+union rights {
+    struct cmsghdr header;
+    char space[CMSG_SPACE(SOCKETS * sizeof(int))];
+};
+
+static void limit_wait(int fd)
+{
+    const struct timeval timeout = {.tv_sec = REPLY_TIMEOUT_S};
+
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+}
+
+/* -- The holder -------------------------------------------------------------------------------- */
+
+/* True once the client has confirmed that this holder is no longer needed. */
+static bool hand_over(void)
+{
+    static const int sockets[SOCKETS] = {FIRST_FD + UDP, FIRST_FD + TCP};
+    AUTO(folder_close) int client = accept4(FIRST_FD + CONTROL, NULL, NULL, SOCK_CLOEXEC);
+    char byte = 0;
+    struct iovec part = {.iov_base = &byte, .iov_len = 1};
+    union rights rights = {.space = {0}};
+    const struct msghdr message = {
+        .msg_iov = &part, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
+
+    rights.header.cmsg_level = SOL_SOCKET;
+    rights.header.cmsg_type = SCM_RIGHTS;
+    rights.header.cmsg_len = CMSG_LEN(sizeof sockets);
+    memcpy(CMSG_DATA(&rights.header), sockets, sizeof sockets);
+    return client >= 0 && sendmsg(client, &message, MSG_NOSIGNAL) == 1 &&
+           recv(client, &byte, 1, 0) == 1;
+}
+
+_Noreturn void dns_holder_linux_run(void)
+{
+    struct pollfd fds[] = {
+        {.fd = FIRST_FD + CONTROL, .events = POLLIN}, {.fd = FIRST_FD + AGENT, .events = POLLIN}};
+
+    (void)prctl(PR_SET_NAME, DNS_HOLDER_NAME);
+    (void)syscall(SYS_close_range, FIRST_FD + FDS, ~0u, 0);
+    (void)!chdir("/");
+    while (poll(fds, 2, fds[1].fd < 0 ? DNS_HOLDER_LINGER_MS : -1) > 0) {
+        if (fds[0].revents != 0 && (fds[0].revents != POLLIN || hand_over())) {
+            break;
+        }
+        if (fds[1].revents != 0) {
+            fds[1].fd = -1;
+        }
+    }
+    _exit(0);
+}
+
+/* -- The agent --------------------------------------------------------------------------------- */
+
+/* Through the descriptor, because the directory's path may be too long for a socket address. */
+static struct sockaddr_un address_in(int dir, const char *name)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+
+    snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/%s", dir, name);
+    return at;
+}
+
+/* The connection to the running holder, and its sockets; -1: there is none. */
+static int take_over(int dir, int out_sockets[SOCKETS])
+{
+    const struct sockaddr_un at = address_in(dir, SOCKET_NAME);
+    int holder = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    char byte;
+    struct iovec part = {.iov_base = &byte, .iov_len = 1};
+    union rights rights = {.space = {0}};
+    struct msghdr message = {
+        .msg_iov = &part, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
+
+    if (holder < 0) {
+        return -1;
+    }
+    limit_wait(holder);
+    if (connect(holder, (const struct sockaddr *)&at, sizeof at) == 0 &&
+        recvmsg(holder, &message, MSG_CMSG_CLOEXEC) == 1 &&
+        rights.header.cmsg_len == CMSG_LEN(SOCKETS * sizeof(int))) {
+        memcpy(out_sockets, CMSG_DATA(&rights.header), SOCKETS * sizeof(int));
+    } else {
+        folder_close(&holder);
+    }
+    return holder;
+}
+
+static void dismiss(int holder)
+{
+    if (holder >= 0) {
+        (void)!send(holder, "", 1, MSG_NOSIGNAL);
+    }
+}
+
+/* The data directory may have been used in another network namespace before. */
+static bool is_reusable(int fd, const struct sockaddr_in *at)
+{
+    AUTO(folder_close) int local = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_in bound = {0};
+    socklen_t size = sizeof bound;
+    uint64_t ours = 0, theirs = 0;
+    socklen_t cookie_size = sizeof ours;
+
+    (void)getsockopt(local, SOL_SOCKET, SO_NETNS_COOKIE, &ours, &cookie_size);
+    (void)getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &theirs, &cookie_size);
+    return ours == theirs && getsockname(fd, (struct sockaddr *)&bound, &size) == 0 &&
+           bound.sin_port == at->sin_port && bound.sin_addr.s_addr == at->sin_addr.s_addr;
+}
+
+/* Keep the socket in `fd` if it is bound to `at`; otherwise replace it. False with errno. */
+static bool ensure_bound(int *fd, int type, const struct sockaddr_in *at)
+{
+    const int on = 1, size = QUEUE_SIZE;
+
+    if (*fd >= 0 && is_reusable(*fd, at)) {
+        return true;
+    }
+    folder_close(fd);
+    *fd = socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (*fd < 0) {
+        return false;
+    }
+    if (type == SOCK_STREAM) {
+        (void)setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    } else if (setsockopt(*fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size) != 0) {
+        (void)setsockopt(*fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
+    }
+    return bind(*fd, (const struct sockaddr *)at, sizeof *at) == 0 &&
+           (type != SOCK_STREAM || listen(*fd, SOMAXCONN) == 0);
+}
+
+/* Returns an errno value. The copies keep one dup2() from overwriting the source of the next. */
+static int spawn(const int fds[FDS])
+{
+    char name[] = DNS_HOLDER_NAME;
+    char *const args[] = {name, NULL};
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    int copies[FDS];
+    int code = 0;
+    pid_t pid;
+
+    (void)posix_spawn_file_actions_init(&actions);
+    (void)posix_spawnattr_init(&attributes);
+    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+    for (int i = 0; i < FDS; i++) {
+        copies[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, FIRST_FD + FDS);
+        if (code == 0) {
+            code = posix_spawn_file_actions_adddup2(&actions, copies[i], FIRST_FD + i);
+        }
+    }
+    for (int i = 0; i < FIRST_FD && code == 0; i++) {
+        code = posix_spawn_file_actions_addopen(&actions, i, "/dev/null", O_RDWR, 0);
+    }
+    if (code == 0) {
+        code = posix_spawn(&pid, "/proc/self/exe", &actions, &attributes, args, environ);
+    }
+    for (int i = 0; i < FDS; i++) {
+        folder_close(&copies[i]);
+    }
+    (void)posix_spawnattr_destroy(&attributes);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return code;
+}
+
+/* Returns an errno value. The previous holder stays reachable until the new one runs. */
+static int start_holder(int dir, const int sockets[SOCKETS])
+{
+    const struct sockaddr_un at = address_in(dir, NEW_SOCKET_NAME);
+    AUTO(folder_close) int control = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    AUTO(folder_close) int agent = (int)syscall(SYS_pidfd_open, getpid(), 0);
+    int code;
+
+    if (control < 0 || agent < 0) {
+        return errno;
+    }
+    (void)unlinkat(dir, NEW_SOCKET_NAME, 0);
+    if (bind(control, (const struct sockaddr *)&at, sizeof at) != 0 ||
+        fchmodat(dir, NEW_SOCKET_NAME, 0600, 0) != 0 || listen(control, 1) != 0) {
+        return errno;
+    }
+    code = spawn((const int[FDS]){sockets[UDP], sockets[TCP], control, agent});
+    return code == 0 && renameat(dir, NEW_SOCKET_NAME, dir, SOCKET_NAME) != 0 ? errno : code;
+}
+
+enum err dns_holder_linux_open(
+    struct env *env, const char *data_dir, const char *address, struct error *error)
+{
+    AUTO(folder_close) int dir = open(data_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO(folder_close) int previous = -1;
+    struct sockaddr_in at = {.sin_family = AF_INET};
+    int sockets[SOCKETS] = {-1, -1};
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    int code;
+
+    if (env_address_split(address, host, &port, NULL) != ERR_OK ||
+        inet_pton(AF_INET, host, &at.sin_addr) != 1) {
+        return error_set(error, ERR_INVALID, "\"%s\" is not an IPv4 address and port", address);
+    }
+    at.sin_port = htons(port);
+    previous = take_over(dir, sockets);
+    if (!ensure_bound(&sockets[UDP], SOCK_DGRAM, &at) ||
+        !ensure_bound(&sockets[TCP], SOCK_STREAM, &at)) {
+        code = errno;
+        folder_close(&sockets[UDP]);
+        folder_close(&sockets[TCP]);
+        return error_set(
+            error, err_from_errno(code), "cannot listen on %s: %s", address, strerrordesc_np(code));
+    }
+    code = start_holder(dir, sockets);
+    if (code == 0) {
+        dismiss(previous);
+    } else {
+        trace(TRACE_WARNING, "dns",
+            "cannot start the socket holder, so queries will be refused during a restart: %s",
+            strerrordesc_np(code));
+    }
+    env_posix_inherit_add(env, SOCK_DGRAM, sockets[UDP]);
+    env_posix_inherit_add(env, SOCK_STREAM, sockets[TCP]);
+    return ERR_OK;
+}
+
+void dns_holder_linux_stop(const char *data_dir)
+{
+    AUTO(folder_close) int dir = open(data_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int sockets[SOCKETS] = {-1, -1};
+    AUTO(folder_close) int holder = take_over(dir, sockets);
+
+    dismiss(holder);
+    folder_close(&sockets[UDP]);
+    folder_close(&sockets[TCP]);
+    (void)unlinkat(dir, SOCKET_NAME, 0);
+}
