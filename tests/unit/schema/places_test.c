@@ -79,6 +79,7 @@ static struct doc scalar(struct tree *tree, const struct schema_field *field, ui
     switch ((enum schema_type)field->type) {
     case SCHEMA_INT32:
     case SCHEMA_INT64:
+    case SCHEMA_NUMBER:
     case SCHEMA_INT_OR_STRING:
         return doc_int(1000 + number);
     case SCHEMA_BOOL:
