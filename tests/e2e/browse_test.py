@@ -108,6 +108,29 @@ def take_back(here, view):
     view.wait_for("back to ")
 
 
+def roll_back_custom_resource(here, view):
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    here.kubectl("create", "-f", "-", text=json.dumps({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": {"name": "lamps.example.com"},
+        "spec": {"group": "example.com", "scope": "Namespaced",
+                 "names": {"plural": "lamps", "kind": "Lamp"},
+                 "versions": [{"name": "v1", "served": True, "storage": True,
+                               "schema": {"openAPIV3Schema": schema}}]}}))
+    for watts in 40, 75:
+        here.kubectl("apply", "-n", "shop", "-f", "-", text=json.dumps({
+            "apiVersion": "example.com/v1", "kind": "Lamp", "metadata": {"name": "desk"},
+            "spec": {"watts": watts}}))
+    view.click(".row", "spec.watts")
+    view.click(".side button", "Roll back")
+    view.wait("return document.querySelector('dialog .plan li')")
+    view.press("Enter")
+    view.wait_for("Done, in one entry")
+    expect(here.kubectl("get", "lamp/desk", "-n", "shop", "-o", "jsonpath={.spec.watts}"), "40")
+    view.press("Escape")
+    view.wait("return !document.querySelector('dialog')")
+
+
 def confirm_data_loss(here, view):
     """A plan that deletes a volume cannot be applied until its box is ticked."""
     here.kubectl("create", "namespace", "before")
@@ -227,6 +250,8 @@ def check(here):
         read_long_table(here, view)
         check_lines(view)
         confirm_data_loss(here, view)
+        view.open(page.url)
+        roll_back_custom_resource(here, view)
         complaints = view.complaints()
         if complaints:
             raise SystemExit("the browser complains:\n" + "\n".join(complaints))
