@@ -174,7 +174,7 @@ def check_upgrade(guest):
     assert container_ids() == before
     guest.run("test ! -e " + EVENTS)
     assert guest.ssh("systemctl restart reckon-pods").returncode != 0
-    assert "left-over" not in guest.run("journalctl -q -u reckon-agent --since @" + since)
+    assert "(conmon)" not in guest.run("journalctl -q -u reckon-agent --since @" + since)
 
 
 def wait_for_recovery(guest, before):
