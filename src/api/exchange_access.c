@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_access.h"
-#include "api/exchange_account.h"
 
+#include "api/account_token.h"
 #include "api/answer.h"
 #include "api/exchange_registered.h"
+#include "api/exchange_secret.h"
 #include "api/front_actor.h"
 #include "api/node_rights.h"
 #include "api/revocation.h"
+#include "base/auto.h"
+#include "base/base64.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
+#include "writer/secret.h"
 
 /* -- Who asks ---------------------------------------------------------------------------------- */
 
@@ -106,6 +110,23 @@ static enum err judge_credential(
     return revocation_has(shared->window.view, user->credential) ? ERR_UNAUTHORIZED : ERR_OK;
 }
 
+/* Whether the Secret that `token`, one without an end, names still holds `text`. */
+static bool is_kept_token(
+    struct exchange *exchange, const struct account_token *token, struct bytes text)
+{
+    AUTO(buffer_deinit) struct buffer kept = {.size_max = JWT_TEXT_MAX};
+    struct object_key key = {.resource = bytes_of_string("secrets"),
+        .namespace = token->namespace,
+        .name = token->bound_name};
+    const struct object *object = view_get(exchange->shared->window.view, &key);
+    struct doc secret;
+
+    return object != NULL && exchange_open_secret(exchange, object, &secret) == ERR_OK &&
+           text_is(tree_text(&secret, "type"), SECRET_OF_ACCOUNT) &&
+           base64_decode(answer_text_at(&secret, "data", "token"), &kept) == ERR_OK &&
+           bytes_are_equal(buffer_bytes(&kept), text);
+}
+
 enum err exchange_read_token(struct exchange *exchange, struct bytes text, struct bytes audience,
     struct exchange_user *out_user)
 {
@@ -124,7 +145,7 @@ enum err exchange_read_token(struct exchange *exchange, struct bytes text, struc
     }
     err = account_token_read(shared->token_key, &shared->tokens, text, audience,
         shared->window.view, (int64_t)(env_wall_ms(shared->env) / 1000), &exchange->arena, &token);
-    if (err == ERR_OK && token.expires == 0 && !exchange_is_kept_token(exchange, &token, text)) {
+    if (err == ERR_OK && token.expires == 0 && !is_kept_token(exchange, &token, text)) {
         err = ERR_UNAUTHORIZED;
     }
     if (err == ERR_OK) {

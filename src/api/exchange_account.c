@@ -136,21 +136,3 @@ bool exchange_fill_account_secret(struct exchange *exchange, struct writing *wri
         account_token_uid_of(
             exchange->view, "serviceaccounts", exchange->route.namespace, name, &exchange->arena));
 }
-
-/* -- Reading ----------------------------------------------------------------------------------- */
-
-bool exchange_is_kept_token(
-    struct exchange *exchange, const struct account_token *token, struct bytes text)
-{
-    AUTO(buffer_deinit) struct buffer kept = {.size_max = JWT_TEXT_MAX};
-    struct object_key key = {.resource = bytes_of_string("secrets"),
-        .namespace = token->namespace,
-        .name = token->bound_name};
-    const struct object *object = view_get(exchange->shared->window.view, &key);
-    struct doc secret;
-
-    return object != NULL && exchange_open_secret(exchange, object, &secret) == ERR_OK &&
-           text_is(tree_text(&secret, "type"), SECRET_OF_ACCOUNT) &&
-           base64_decode(answer_text_at(&secret, "data", "token"), &kept) == ERR_OK &&
-           bytes_are_equal(buffer_bytes(&kept), text);
-}

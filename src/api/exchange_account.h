@@ -24,8 +24,4 @@ bool exchange_fill_account_secret(struct exchange *exchange, struct writing *wri
 /* The same for a token Secret whose ServiceAccount has this uid, and may not exist yet. */
 bool exchange_fill_secret_of(struct exchange *exchange, struct writing *writing, struct bytes uid);
 
-/* Whether the Secret that `token`, one without an end, names still holds `text`. */
-bool exchange_is_kept_token(
-    struct exchange *exchange, const struct account_token *token, struct bytes text);
-
 #endif
