@@ -126,6 +126,33 @@ static enum err shelf_next(struct archive *archive, uint64_t index, uint64_t *ou
     return ask_shelf(archive, index, 0, out_index, &head);
 }
 
+/* By bisection: a server can only be asked for the next one. */
+static enum err shelf_find(struct archive *archive, uint64_t index, uint64_t *out_index)
+{
+    enum err result = ERR_NOT_FOUND;
+    uint64_t low = 0, high = index;
+
+    while (low <= high) {
+        uint64_t middle = low + (high - low) / 2, found = 0;
+        enum err err = shelf_next(archive, middle, &found);
+
+        if (err != ERR_OK && err != ERR_NOT_FOUND) {
+            return err;
+        }
+        if (err == ERR_OK && found >= middle && found <= high) {
+            *out_index = found;
+            result = ERR_OK;
+            low = found + 1;
+        } else if (middle == 0) {
+            break;
+        } else {
+            high = middle - 1;
+        }
+    }
+    *archive->error = (struct error){0};
+    return result;
+}
+
 static enum err shelf_get(
     struct archive *archive, uint64_t index, uint32_t part, struct buffer *out_content)
 {
@@ -147,6 +174,7 @@ static enum err image_get(
 static const struct archive_ops ops = {.read = read_entries,
     .get_floor = get_floor,
     .shelf_next = shelf_next,
+    .shelf_find = shelf_find,
     .shelf_get = shelf_get,
     .image_get = image_get};
 

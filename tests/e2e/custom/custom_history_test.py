@@ -148,6 +148,16 @@ def a_namespace_returns_with_its_custom_resources(cluster):
             "GET", path("Inner", "below", "shop"))["metadata"]["uid"], owners)
 
 
+def a_value_is_redacted(cluster):
+    cluster.call("POST", CRDS, definition("Leak"))
+    cluster.call("POST", path("Leak"), resource("Leak", "a", color="hunter2"))
+    cluster.edit(path("Leak", "a"), lambda one: one["spec"].update(color="blue"))
+    expect("hunter2" in cluster.cli("history", "leak/a"), "the log has the value")
+    cluster.run(1, "redact", "leak/a", "--yes")
+    wait_for("the value is gone",
+             lambda: "hunter2" not in cluster.run(1, "log", "show", "--bodies").stdout)
+
+
 def no_permission_leaks_between_kinds(cluster):
     def ask(where):
         return cluster.k("get", "--raw", where, "--as", "ann")
@@ -179,4 +189,5 @@ if __name__ == "__main__":
              why_goes_on_from_an_operators_write, an_object_and_its_schema_are_rolled_back,
              a_crd_returns_with_all_objects_in_one_entry,
              undelete_cancels_a_deletion_that_finalizers_hold,
-             a_namespace_returns_with_its_custom_resources, no_permission_leaks_between_kinds])
+             a_namespace_returns_with_its_custom_resources, no_permission_leaks_between_kinds,
+             a_value_is_redacted])

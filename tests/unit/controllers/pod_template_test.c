@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "controllers/pod_template.h"
 #include "schema/builtin.h"
+#include "support/custom_rig.h"
 #include "support/wire_vector.h"
 
 static void a_pod_is_what_the_template_says_and_its_owners(void **cmocka_state)
@@ -41,12 +42,13 @@ static void a_pod_is_what_the_template_says_and_its_owners(void **cmocka_state)
 static void a_command_holds_many_small_pods_and_few_large_ones(void **cmocka_state)
 {
     AUTO(arena_deinit) struct arena arena = {0};
-    struct reactor_input input = {.arena = &arena};
+    struct crew_rig *rig = *cmocka_state;
+    AUTO(view_release) struct view *view = state_view(rig->state);
+    struct reactor_input input = {.arena = &arena, .view = view};
     uint32_t many = 200, few = 200;
     uint8_t *text;
     struct doc small = doc_object(), large = doc_object();
     struct tree tree;
-    (void)cmocka_state;
 
     arena_init(&arena, 8 << 20);
     tree_init(&tree, &arena);
@@ -64,7 +66,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pod_is_what_the_template_says_and_its_owners),
-        cmocka_unit_test(a_command_holds_many_small_pods_and_few_large_ones),
+        cmocka_unit_test_setup_teardown(a_command_holds_many_small_pods_and_few_large_ones,
+            custom_rig_setup, custom_rig_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -128,10 +128,10 @@ static void what_is_unclear_asks_nobody(void **cmocka_state)
     assert_non_null(strstr(rig.err, "--to is required"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "shop", "--to", "1", NULL), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "is not TYPE/NAME"));
-    assert_int_equal(
-        reckon_rig_run(&rig, "rollback", "what/shop", "--to", "1", NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "unknown resource type \"what\""));
     assert_string_equal(kubectl_paper_request(&paper), "");
+    /* Only the server knows whether this is a custom kind. */
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "what/shop", "--to", "1", NULL), 0);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"type\":\"what\""));
     kubectl_paper_answer(&paper, "", 1);
     assert_int_equal(
         reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "1", NULL), EXIT_CODE_FAILED);
