@@ -32,7 +32,7 @@ static int teardown(void **cmocka_state)
 static void start_and_list(const char *address)
 {
     assert_int_equal(reckon_rig_start(&rig, 1, NULL, "--api", address, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "127.0.0.1:", "object", "list",
+    reckon_rig_wait(&rig, "\"address\":\"", "object", "list",
         JOIN_RECORD_GROUP "/" JOIN_RECORD_API_SERVERS, "--json", "--data", rig.servers[1].data,
         NULL);
 }
@@ -41,18 +41,20 @@ static void nodes_are_told_where_the_api_is(void **cmocka_state)
 {
     (void)cmocka_state;
     start_and_list("127.0.0.1:0");
+    assert_non_null(strstr(rig.out, "127.0.0.1:"));
     /* The port that was bound, not the one that was asked for. */
     assert_null(strstr(rig.out, "127.0.0.1:0\""));
 }
 
-/* In its place they get the host that the server advertises. */
+/* In its place they get an address of the machine. */
 static void nobody_is_told_a_wildcard(void **cmocka_state)
 {
     (void)cmocka_state;
     start_and_list("0.0.0.0:0");
     assert_null(strstr(rig.out, "0.0.0.0"));
     assert_int_equal(reckon_rig_run(&rig, "kubeconfig", "--data", rig.servers[1].data, NULL), 0);
-    assert_non_null(strstr(rig.out, "server: https://127.0.0.1:"));
+    assert_non_null(strstr(rig.out, "server: https://"));
+    assert_null(strstr(rig.out, "https://0.0.0.0"));
 }
 
 static void start_further(int number)
