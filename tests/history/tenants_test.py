@@ -94,7 +94,16 @@ def record_probes(kind, before, then):
             {"namespace": "shop", "secrets": "true", "all": "true", **more})), None)
 
     named = {"type": kind, "name": "marked"}
+    policy = {
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy",
+        "metadata": {"name": "tell"},
+        "spec": {"matchConstraints": {"resourceRules": [{
+            "apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"],
+            "resources": [kind + "s"]}]},
+            "validations": [{"expression": "false",
+                             "messageExpression": "string(object.metadata.annotations.owner)"}]}}
     return {
+        "backtest": [(query("backtest", **{"from": before})[0], {"items": [policy]})],
         "history": [query("history", to=then), query("history", to=then, **named)],
         "diff": [query("diff", to=then, patch="plan", **{"from": before})],
         "blame": [query("blame", to=then, **named), query("blame", **named)],
