@@ -115,7 +115,7 @@ def check_workload(guest):
     found = [json.loads(line) for line in guest.run("reckon doctor --json").splitlines()]
     # The guest has no time server.
     assert [one for one in found if one["state"] != "fine" and one["name"] != "clock"] == []
-    assert [one["name"] for one in found if "not tested" in one["text"]] == ["pod to nodes"], found
+    assert [one["name"] for one in found if "untested" in one["text"]] == ["pod to nodes"], found
 
 
 def check_cgroups(guest):

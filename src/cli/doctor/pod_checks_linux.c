@@ -260,7 +260,7 @@ static enum err check_local(
     struct ip ip;
 
     (void)error;
-    report(finding, DOCTOR_FINE, "not tested: this node has no second pod");
+    report(finding, DOCTOR_FINE, "untested: this node has no second pod");
     for (uint32_t i = 0; i < tree_count(items); i++) {
         const struct doc *pod = &items->elements[i];
 
@@ -285,7 +285,7 @@ static enum err check_remote(
     enum err err = get(checks, "/apis/reckon.dev/v1/noderoutes?limit=500", &routes, error);
     const struct doc *items = err == ERR_OK ? tree_at(&routes, "items") : NULL;
 
-    report(finding, DOCTOR_FINE, "not tested: no other node has a pod behind a Service");
+    report(finding, DOCTOR_FINE, "untested: no other node has a pod behind a Service");
     for (uint32_t i = 0; i < tree_count(items) && reached_count < POD_CHECKS_NODES_MAX; i++) {
         struct bytes node = metadata_of(&items->elements[i], "name");
 
@@ -364,7 +364,7 @@ static enum err check_service(
     unsigned tried_count = 0;
 
     (void)error;
-    report(finding, DOCTOR_FINE, "not tested: no Service has a pod that accepts TCP connections");
+    report(finding, DOCTOR_FINE, "untested: no Service has a pod that accepts TCP connections");
     for (uint32_t i = 0; i < tree_count(items) && tried_count < SERVICES_TRIED_MAX; i++) {
         const struct doc *slice = &items->elements[i];
         struct bytes name =
@@ -490,11 +490,11 @@ void pod_checks_run(const char *dir, doctor_finding_fn on_finding, void *data)
         err = find_source(&checks, &error);
     }
     if (err != ERR_OK) {
-        report(&finding, DOCTOR_WARNING, "not tested: cannot query the API as this node: %s",
+        report(&finding, DOCTOR_WARNING, "untested: cannot query the API as this node: %s",
             error.code != ERR_OK ? error.text : err_text(err));
     } else if (checks.source == NULL) {
         report(&finding, DOCTOR_FINE,
-            "not tested: this node runs no pod with its own network in a namespace without "
+            "untested: this node runs no pod with its own network in a namespace without "
             "NetworkPolicies");
     }
     if (checks.source == NULL) {
@@ -505,7 +505,7 @@ void pod_checks_run(const char *dir, doctor_finding_fn on_finding, void *data)
         finding = (struct doctor_finding){.name = all[i].name};
         error = (struct error){0};
         if (all[i].run(&checks, &finding, &error) != ERR_OK) {
-            report(&finding, DOCTOR_WARNING, "not tested: %s", error.text);
+            report(&finding, DOCTOR_WARNING, "untested: %s", error.text);
         }
         on_finding(data, &finding);
     }

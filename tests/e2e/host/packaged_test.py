@@ -88,7 +88,7 @@ def check_loopback(host):
     found = host.doctor()
     assert found["API endpoints"]["state"] == "warning"
     assert found["ports"]["state"] == "fine"
-    assert found["pod network"]["text"].startswith("not tested: this node runs no pod")
+    assert found["pod network"]["text"].startswith("untested: this node runs no pod")
 
 
 def check_new_address(host):
@@ -111,7 +111,7 @@ def check_defaults(host):
     assert "https://%s:6443" % ADDRESS in pathlib.Path("kubeconfig").read_text()
     until(lambda: field("node/n1", ".status.addresses[0].address") == ADDRESS, "InternalIP")
     until(lambda: field("service/web", ".status.loadBalancer.ingress[0].ip") == ADDRESS, "ingress")
-    until(lambda: all(one["state"] == "fine" and not one["text"].startswith("not tested")
+    until(lambda: all(one["state"] == "fine" and not one["text"].startswith("untested")
                       for one in map(host.doctor("agent").get, POD_CHECKS)), "doctor's checks")
     assert host.doctor()["API endpoints"]["state"] == "fine"
     assert not os.path.exists("shared/events"), "restarting the agent stopped a pod"

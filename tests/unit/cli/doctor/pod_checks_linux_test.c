@@ -14,7 +14,7 @@ static void on_finding(void *data, const struct doctor_finding *finding)
 {
     (*(unsigned *)data)++;
     assert_int_equal(finding->state, DOCTOR_WARNING);
-    assert_non_null(strstr(finding->text, "not tested: "));
+    assert_non_null(strstr(finding->text, "untested: "));
     assert_non_null(strstr(finding->text, "pki/ca.crt"));
 }
 
