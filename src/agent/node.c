@@ -287,7 +287,7 @@ void node_set_ready(struct node *node, bool is_ready, const char *text)
     node->is_decided = true;
     node->is_ready = is_ready;
     snprintf(node->unready_text, sizeof node->unready_text, "%s", text);
-    env_timer_start(node->status_timer, 0, 0);
+    node_hurry(node);
 }
 
 void node_set_isolated(struct node *node, const char *text)
@@ -298,6 +298,7 @@ void node_set_isolated(struct node *node, const char *text)
 
 void node_hurry(struct node *node)
 {
+    node->next_ms = 0; /* A response may arrive before the timer fires, and restart it. */
     env_timer_start(node->status_timer, 0, 0);
 }
 
