@@ -350,8 +350,14 @@ enum err rtnetlink_set_mtu(
     return rtnetlink_ask_send(&ask, rtnetlink, "setting a link's MTU", error);
 }
 
-enum err rtnetlink_set_port(
-    struct rtnetlink *rtnetlink, uint32_t index, bool is_apart, struct error *error)
+struct bridge_option {
+    uint16_t type;
+    uint8_t value;
+};
+
+/* Set two options of a bridge, or with `is_port` of a link on one. */
+static enum err set_bridge_options(struct rtnetlink *rtnetlink, uint32_t index, bool is_port,
+    const struct bridge_option options[2], struct error *error)
 {
     struct rtnetlink_ask ask;
     struct nlmsghdr *head = &ask.message.head;
@@ -360,32 +366,32 @@ enum err rtnetlink_set_port(
 
     (void)ask_link(&ask, RTM_NEWLINK, index);
     info = mnl_attr_nest_start(head, IFLA_LINKINFO);
-    mnl_attr_put_strz(head, IFLA_INFO_SLAVE_KIND, "bridge");
-    data = mnl_attr_nest_start(head, IFLA_INFO_SLAVE_DATA);
-    mnl_attr_put_u8(head, IFLA_BRPORT_MODE, 1);
-    mnl_attr_put_u8(head, IFLA_BRPORT_ISOLATED, is_apart);
+    mnl_attr_put_strz(head, is_port ? IFLA_INFO_SLAVE_KIND : IFLA_INFO_KIND, "bridge");
+    data = mnl_attr_nest_start(head, is_port ? IFLA_INFO_SLAVE_DATA : IFLA_INFO_DATA);
+    mnl_attr_put_u8(head, options[0].type, options[0].value);
+    mnl_attr_put_u8(head, options[1].type, options[1].value);
     mnl_attr_nest_end(head, data);
     mnl_attr_nest_end(head, info);
-    return rtnetlink_ask_send(&ask, rtnetlink, "configuring a bridge port", error);
+    return rtnetlink_ask_send(
+        &ask, rtnetlink, is_port ? "configuring a bridge port" : "configuring the bridge", error);
+}
+
+enum err rtnetlink_set_port(
+    struct rtnetlink *rtnetlink, uint32_t index, bool is_apart, struct error *error)
+{
+    const struct bridge_option options[] = {
+        {IFLA_BRPORT_MODE, 1}, {IFLA_BRPORT_ISOLATED, is_apart}};
+
+    return set_bridge_options(rtnetlink, index, true, options, error);
 }
 
 enum err rtnetlink_set_filtering(
     struct rtnetlink *rtnetlink, uint32_t index, bool is_on, struct error *error)
 {
-    struct rtnetlink_ask ask;
-    struct nlmsghdr *head = &ask.message.head;
-    struct nlattr *info;
-    struct nlattr *data;
+    const struct bridge_option options[] = {
+        {IFLA_BR_NF_CALL_IPTABLES, is_on}, {IFLA_BR_NF_CALL_IP6TABLES, is_on}};
 
-    (void)ask_link(&ask, RTM_NEWLINK, index);
-    info = mnl_attr_nest_start(head, IFLA_LINKINFO);
-    mnl_attr_put_strz(head, IFLA_INFO_KIND, "bridge");
-    data = mnl_attr_nest_start(head, IFLA_INFO_DATA);
-    mnl_attr_put_u8(head, IFLA_BR_NF_CALL_IPTABLES, is_on);
-    mnl_attr_put_u8(head, IFLA_BR_NF_CALL_IP6TABLES, is_on);
-    mnl_attr_nest_end(head, data);
-    mnl_attr_nest_end(head, info);
-    return rtnetlink_ask_send(&ask, rtnetlink, "configuring the bridge's filtering", error);
+    return set_bridge_options(rtnetlink, index, false, options, error);
 }
 
 /* -- Addresses and routes ---------------------------------------------------------------------- */
