@@ -3,8 +3,9 @@
  * What a network keeps on disk of one pod: its address and host ports, as lines of text.
  *
  *   address 10.244.1.7
- *   port tcp 8080 80 0.0.0.0        protocol, port of the node, port of the pod, address of the
- * node end
+ *   address6 fd00::7                only if a CNI plugin chose it
+ *   port tcp 8080 80 0.0.0.0        protocol, host port, container port, host address
+ *   end
  *
  * Owner    records are made by pod_record_create() and pod_record_read().
  * Thread   any: pure functions.
