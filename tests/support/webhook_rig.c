@@ -17,7 +17,7 @@ int webhook_rig_setup(void **cmocka_state)
 {
     (void)cmocka_state;
     api_rig_init_simulated(&webhook_rig.api);
-    api_rig_put_level(&webhook_rig.api, LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);
+    api_rig_put_level(&webhook_rig.api, LEVEL_CLUSTER, "0.4.0", LEVEL_PRODUCTION);
     api_rig_make_namespace(&webhook_rig.api, "one");
     fake_webhook_init(&webhook_rig.server, webhook_rig.api.sim);
     arena_init(&webhook_rig.arena, 1 << 20);

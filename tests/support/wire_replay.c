@@ -127,7 +127,7 @@ void wire_replay_init(struct wire_replay *replay)
     assert_int_equal(
         jwt_key_derive(buffer_bytes(&replay->authority.key), &replay->key, NULL), ERR_OK);
     api_rig_make_cluster(&replay->rig);
-    api_rig_put_level(&replay->rig, LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);
+    api_rig_put_level(&replay->rig, LEVEL_CLUSTER, "0.4.0", LEVEL_PRODUCTION);
     /* The recorded server had forgotten its first changes too. */
     api_rig_restart(&replay->rig, NULL);
     front_set_token_key(replay->rig.front, replay->key);
