@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Validation of FlowSchemas and PriorityLevelConfigurations. */
+#include "base/text.h"
+#include "schema/checked.h"
+#include "schema/flowcontrol/flowcontrol_defaults.h"
+
+enum { PRECEDENCE_MAX = 10000, QUEUES_MAX = 10000000, HASH_BITS_MAX = 60, PERCENT = 100 };
+
+/* An integer field, and its location. */
+struct number {
+    struct doc value;
+    struct location at;
+};
+
+static struct number number_of(
+    const struct doc *object, const char *name, const struct location *at)
+{
+    return (struct number){doc_int(tree_int(object, name)), location_field(at, name)};
+}
+
+static void refuse_if(
+    struct validation *validation, bool is_wrong, const struct number *number, const char *detail)
+{
+    if (is_wrong) {
+        issues_invalid(validation->issues, &number->at, &number->value, detail);
+    }
+}
+
+static void forbid(struct validation *validation, const struct doc *object, const char *name,
+    const struct location *at, const char *detail)
+{
+    struct location field = location_field(at, name);
+
+    if (tree_at(object, name) != NULL) {
+        issues_forbidden(validation->issues, &field, detail);
+    }
+}
+
+static struct bytes object_name(const struct validation *validation)
+{
+    return tree_text(tree_at(validation->object, "metadata"), "name");
+}
+
+static void check_fixed_spec(struct validation *validation, enum builtin kind,
+    const struct doc *spec, const struct location *at)
+{
+    struct bytes name = object_name(validation);
+    bool is_exempt_level = kind == KIND_PRIORITY_LEVEL_CONFIGURATION && text_is(name, "exempt");
+    struct doc fixed;
+
+    if (spec == NULL || !flowcontrol_defaults_is_mandatory(name)) {
+        return;
+    }
+    fixed = flowcontrol_defaults_spec(&validation->tree, flowcontrol_defaults_find(kind, name));
+    if (is_exempt_level
+            ? !text_is(tree_text(spec, "type"), "Exempt") || tree_at(spec, "limited") != NULL
+            : !doc_is_equal(spec, &fixed)) {
+        issues_add(validation->issues, ISSUE_INVALID, at, spec,
+            "spec of '%.*s'%s must equal the fixed value", TEXT_OF(name),
+            is_exempt_level ? " except the 'spec.exempt' field" : "");
+    }
+}
+
+void checked_flow_conditions(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct doc seen = doc_object();
+
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        struct doc type = doc_string(tree_text(&value->elements[i], "type"));
+        struct location item = location_index(at, i), field = location_field(&item, "type");
+
+        if (doc_get(&seen, doc_bytes(&type)) != NULL) {
+            issues_duplicate(validation->issues, &field, &type);
+        }
+        if (type.count == 0) {
+            issues_required(validation->issues, &field, "must not be empty");
+        }
+        tree_set_bytes(&validation->tree, &seen, doc_bytes(&type), doc_bool(true));
+    }
+}
+
+/* -- FlowSchemas ------------------------------------------------------------------------------- */
+
+void checked_flow_schema(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const methods[] = {"ByNamespace", "ByUser", NULL};
+    const struct doc *method = tree_at(value, "distinguisherMethod");
+    struct number rank = number_of(value, "matchingPrecedence", at);
+    struct location below = location_field(at, "distinguisherMethod");
+    struct location type = location_field(&below, "type");
+
+    refuse_if(validation, rank.value.integer <= 0, &rank, "must be a positive value");
+    refuse_if(
+        validation, rank.value.integer > PRECEDENCE_MAX, &rank, "must not be greater than 10000");
+    refuse_if(validation, rank.value.integer == 1 && !text_is(object_name(validation), "exempt"),
+        &rank, "only the schema named 'exempt' may have matchingPrecedence 1");
+    if (method != NULL && !schema_list_has(methods, tree_text(method, "type"))) {
+        struct doc shown = doc_object();
+
+        tree_set(&validation->tree, &shown, "Type", doc_string(tree_text(method, "type")));
+        issues_unsupported_doc(validation->issues, &type, &shown, methods);
+    }
+    check_fixed_spec(validation, KIND_FLOW_SCHEMA, value, at);
+}
+
+void checked_flow_rule(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    if (tree_count(tree_at(value, "resourceRules")) == 0 &&
+        tree_count(tree_at(value, "nonResourceRules")) == 0) {
+        issues_required(validation->issues, at,
+            "at least one of resourceRules and nonResourceRules has to be non-empty");
+    }
+}
+
+static void check_subject_name(struct validation *validation, const struct doc *subject,
+    bool is_account, const struct location *at)
+{
+    struct bytes name = tree_text(subject, "name"), namespace = tree_text(subject, "namespace");
+    struct location at_name = location_field(at, "name");
+    struct location at_namespace = location_field(at, "namespace");
+
+    if (name.size == 0) {
+        issues_required(validation->issues, &at_name, "");
+    } else if (is_account && !text_is(name, "*")) {
+        checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain, name, &at_name);
+    }
+    if (is_account && namespace.size == 0) {
+        issues_required(
+            validation->issues, &at_namespace, "must specify namespace for service account");
+    } else if (is_account) {
+        checked_syntax(validation, SCHEMA_FORMAT_dns_label, namespace, &at_namespace);
+    }
+}
+
+void checked_flow_subject(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const kinds[] = {"ServiceAccount", "User", "Group", NULL};
+    static const char *const fields[] = {"serviceAccount", "user", "group"};
+    struct bytes kind = tree_text(value, "kind");
+
+    for (size_t i = 0; kinds[i] != NULL && schema_list_has(kinds, kind); i++) {
+        const struct doc *subject = tree_at(value, fields[i]);
+        struct location field = location_field(at, fields[i]);
+        bool is_named = text_is(kind, kinds[i]);
+
+        if (is_named && subject != NULL) {
+            check_subject_name(validation, subject, i == 0, &field);
+        } else if (is_named) {
+            issues_add(validation->issues, ISSUE_REQUIRED, &field, NULL,
+                "%s is required when subject kind is '%s'", fields[i], kinds[i]);
+        } else if (subject != NULL) {
+            issues_add(validation->issues, ISSUE_FORBIDDEN, &field, NULL,
+                "%s is forbidden when subject kind is not '%s'", fields[i], kinds[i]);
+        }
+    }
+}
+
+/* Returns whether the list has "*", which must be its only element. */
+static bool check_wildcard(struct validation *validation, const struct doc *rule, const char *name,
+    const char *what, const struct location *at)
+{
+    const struct doc *list = tree_at(rule, name);
+    const struct doc wildcard = doc_text("*");
+    struct location field = location_field(at, name);
+    bool has_wildcard = tree_has(list, &wildcard);
+
+    if (has_wildcard && list->count > 1) {
+        issues_add(validation->issues, ISSUE_INVALID, &field, list,
+            "if '*' is present, must not specify other %s", what);
+    }
+    return has_wildcard;
+}
+
+static void check_verbs(
+    struct validation *validation, const struct doc *rule, const struct location *at)
+{
+    static const char *const known[] = {"create", "delete", "deletecollection", "get", "list",
+        "patch", "proxy", "update", "watch", NULL};
+    const struct doc *verbs = tree_at(rule, "verbs");
+    struct location field = location_field(at, "verbs");
+
+    if (check_wildcard(validation, rule, "verbs", "verbs", at)) {
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(verbs); i++) {
+        if (!schema_list_has(known, doc_bytes(&verbs->elements[i]))) {
+            issues_unsupported_doc(validation->issues, &field, verbs, known);
+            return;
+        }
+    }
+}
+
+void checked_flow_resource_rule(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *namespaces = tree_at(value, "namespaces");
+    struct location field = location_field(at, "namespaces");
+
+    check_verbs(validation, value, at);
+    (void)check_wildcard(validation, value, "apiGroups", "api groups", at);
+    (void)check_wildcard(validation, value, "resources", "resources", at);
+    if (tree_count(namespaces) == 0 && !tree_is_true(value, "clusterScope")) {
+        issues_required(validation->issues, &field,
+            "resource rules that are not cluster scoped must supply at least one namespace");
+    }
+    if (check_wildcard(validation, value, "namespaces", "namespaces", at)) {
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(namespaces); i++) {
+        const char *complaints[SYNTAX_COMPLAINTS_MAX];
+        struct location item = location_index(&field, i);
+        size_t count =
+            syntax_check(SCHEMA_FORMAT_dns_label, doc_bytes(&namespaces->elements[i]), complaints);
+
+        for (size_t j = 0; j < count; j++) {
+            issues_add(validation->issues, ISSUE_INVALID, &item, &namespaces->elements[i],
+                "each member of this list must be '*' or a DNS-1123 label; %s", complaints[j]);
+        }
+    }
+}
+
+/* NULL if the path is valid. */
+static const char *path_error(struct bytes path)
+{
+    const uint8_t *star;
+
+    if (path.size == 0) {
+        return "must not be empty";
+    }
+    if (path.base[0] != '/') {
+        return "must start with slash";
+    }
+    if (memchr(path.base, ' ', path.size) != NULL) {
+        return "must not contain white-space";
+    }
+    if (memmem(path.base, path.size, "//", 2) != NULL) {
+        return "must not contain double slash";
+    }
+    star = memchr(path.base, '*', path.size);
+    return star != NULL && (star != path.base + path.size - 1 || star[-1] != '/')
+               ? "wildcard can only do suffix matching"
+               : NULL;
+}
+
+void checked_flow_path_rule(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *paths = tree_at(value, "nonResourceURLs");
+    struct location field = location_field(at, "nonResourceURLs");
+
+    check_verbs(validation, value, at);
+    if (check_wildcard(validation, value, "nonResourceURLs", "non-resource URLs", at)) {
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(paths); i++) {
+        const char *error = path_error(doc_bytes(&paths->elements[i]));
+        struct location item = location_index(&field, i);
+
+        if (error != NULL) {
+            issues_invalid(validation->issues, &item, &paths->elements[i], error);
+        }
+    }
+}
+
+/* -- Priority levels --------------------------------------------------------------------------- */
+
+/* A hand of queues is dealt from one hash, so the number of hands must fit into its bits. */
+static bool has_too_many_hands(int64_t queues, int64_t hand_size)
+{
+    __int128 hands = 1;
+
+    for (int64_t i = 0; i < hand_size && hands <= INT64_C(1) << HASH_BITS_MAX; i++) {
+        hands *= queues;
+    }
+    return hands > INT64_C(1) << HASH_BITS_MAX;
+}
+
+static void check_queuing(
+    struct validation *validation, const struct doc *queuing, const struct location *at)
+{
+    struct number length = number_of(queuing, "queueLengthLimit", at);
+    struct number queues = number_of(queuing, "queues", at);
+    struct number hand = number_of(queuing, "handSize", at);
+
+    refuse_if(validation, length.value.integer <= 0, &length, "must be positive");
+    refuse_if(validation, queues.value.integer <= 0, &queues, "must be positive");
+    refuse_if(validation, queues.value.integer > QUEUES_MAX, &queues,
+        "must not be greater than 10000000");
+    if (hand.value.integer <= 0) {
+        issues_invalid(validation->issues, &hand.at, &hand.value, "must be positive");
+    } else if (hand.value.integer > queues.value.integer) {
+        issues_add(validation->issues, ISSUE_INVALID, &hand.at, &hand.value,
+            "should not be greater than queues (%lld)", (long long)queues.value.integer);
+    } else if (has_too_many_hands(queues.value.integer, hand.value.integer)) {
+        issues_add(validation->issues, ISSUE_INVALID, &hand.at, &hand.value,
+            "required entropy bits of deckSize %lld and handSize %lld should not be greater than "
+            "%d",
+            (long long)queues.value.integer, (long long)hand.value.integer, HASH_BITS_MAX);
+    }
+}
+
+static void check_response(
+    struct validation *validation, const struct doc *response, const struct location *at)
+{
+    static const char *const types[] = {"Queue", "Reject", NULL};
+    const struct doc *queuing = tree_at(response, "queuing");
+    struct bytes type = tree_text(response, "type");
+    struct location at_type = location_field(at, "type");
+    struct location at_queuing = location_field(at, "queuing");
+
+    if (text_is(type, "Reject")) {
+        forbid(validation, response, "queuing", at,
+            "must be nil if limited.limitResponse.type is not Limited");
+    } else if (!text_is(type, "Queue")) {
+        issues_unsupported(validation->issues, &at_type, type, types);
+    } else if (queuing == NULL) {
+        issues_required(validation->issues, &at_queuing,
+            "must not be empty if limited.limitResponse.type is Limited");
+    } else {
+        check_queuing(validation, queuing, &at_queuing);
+    }
+}
+
+/* Checks spec.limited or spec.exempt. */
+static void check_shares(struct validation *validation, const struct doc *limits, bool is_limited,
+    const struct location *at)
+{
+    struct number shares = number_of(limits, "nominalConcurrencyShares", at);
+    struct number lendable = number_of(limits, "lendablePercent", at);
+    struct number borrowing = number_of(limits, "borrowingLimitPercent", at);
+    struct location response = location_field(at, "limitResponse");
+
+    refuse_if(validation, shares.value.integer < 0, &shares, "must be a non-negative integer");
+    if (is_limited) {
+        check_response(validation, tree_at(limits, "limitResponse"), &response);
+    }
+    refuse_if(validation, lendable.value.integer < 0 || lendable.value.integer > PERCENT, &lendable,
+        "must be between 0 and 100, inclusive");
+    refuse_if(validation, borrowing.value.integer < 0, &borrowing,
+        "if specified, must be a non-negative integer");
+}
+
+void checked_priority_level(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct bytes type = tree_text(value, "type");
+    struct location at_type = location_field(at, "type");
+    struct location limited = location_field(at, "limited"), exempt = location_field(at, "exempt");
+
+    if (text_is(type, "Exempt") != text_is(object_name(validation), "exempt")) {
+        issues_invalid_text(validation->issues, &at_type, type,
+            "must be 'Exempt' if and only if `name` is 'exempt'");
+    }
+    if (text_is(type, "Exempt")) {
+        forbid(validation, value, "limited", at, "must be nil if the type is not Limited");
+        check_shares(validation, tree_at(value, "exempt"), false, &exempt);
+    } else if (text_is(type, "Limited")) {
+        forbid(validation, value, "exempt", at, "must be nil if the type is Limited");
+        if (tree_at(value, "limited") == NULL) {
+            issues_required(validation->issues, &limited, "must not be empty when type is Limited");
+        } else {
+            check_shares(validation, tree_at(value, "limited"), true, &limited);
+        }
+    }
+    check_fixed_spec(validation, KIND_PRIORITY_LEVEL_CONFIGURATION, value, at);
+}
