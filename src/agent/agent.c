@@ -357,6 +357,7 @@ static enum err create_names(struct agent *agent)
         .data_dir = agent->options.data_dir,
         .resolv_conf = agent->options.resolv_conf,
         .on_address_needed = agent->options.on_address_needed,
+        .tcp_port = agent->options.dns_tcp_port,
         .on_sockets_needed = agent->options.on_sockets_needed,
         .on_known = on_names_known,
         .recorder = agent->recorder,

@@ -48,8 +48,9 @@ struct agent_options {
     /* Give the node the address of the cluster's DNS; NULL: the node serves no names. */
     enum err (*on_address_needed)(const char *address, struct error *error);
     /* Prepare the DNS server's sockets, as dns_holder_linux_open(); NULL: the server binds them. */
-    enum err (*on_sockets_needed)(
-        struct env *env, const char *data_dir, const char *address, struct error *error);
+    enum err (*on_sockets_needed)(struct env *env, const char *data_dir, const char *address,
+        uint16_t tcp_port, struct error *error);
+    uint16_t dns_tcp_port; /* Where the network redirects TCP port 53; 0: it does not. */
     /* Whether another node has led a client to that pod lately; NULL: nobody knows. */
     bool (*is_asked)(struct bytes address);
     const struct host_facts *host;

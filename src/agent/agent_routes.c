@@ -56,6 +56,11 @@ static void on_reachability_changed(void *data, const char *nodes, bool is_isola
     node_set_isolated(agent->node, is_isolated ? text : "");
 }
 
+static void on_repair_failed(void *data, const char *text)
+{
+    warn_of_node(data, "FailedToRepairNetwork", text);
+}
+
 /* NULL for an empty text. */
 static const char *copy_text(struct arena *arena, struct bytes text)
 {
@@ -119,5 +124,6 @@ void agent_routes_update(struct agent *agent)
 
 struct network_hooks agent_routes_hooks(struct agent *agent)
 {
-    return (struct network_hooks){on_rules_changed, on_reachability_changed, agent};
+    return (struct network_hooks){
+        on_rules_changed, on_reachability_changed, on_repair_failed, agent};
 }

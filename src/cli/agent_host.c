@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/agent.h"
+#include "agent/dns/cluster_dns.h"
 #include "agent/dns/dns_holder_linux.h"
 #include "agent/dns/dns_link_linux.h"
 #include "agent/host/host_linux.h"
@@ -307,6 +308,14 @@ static enum err find_servers(struct agent_host *host, struct error *error)
                      error, ERR_INVALID, "no server address is known: specify one with --server");
 }
 
+/* Another program's rules would not know of the redirection. */
+static uint16_t dns_tcp_port(const struct agent_host_options *options)
+{
+    return options->leaves_services || bridge_linux_mode(options->pod_network) == BRIDGE_CNI
+               ? 0
+               : CLUSTER_DNS_REDIRECT_PORT;
+}
+
 static enum err make_parts(struct agent_host *host, struct error *error)
 {
     const struct agent_host_options *from = &host->options;
@@ -320,6 +329,7 @@ static enum err make_parts(struct agent_host *host, struct error *error)
         .mode = bridge_linux_mode(from->pod_network),
         .address = host->address,
         .agent_port = from->port != 0 ? from->port : NODE_SERVER_PORT,
+        .dns_tcp_port = dns_tcp_port(from),
         .cni_conf_dir = from->cni_conf_dir,
         .cni_bin_dirs = from->cni_bin_dirs};
     enum err err = ERR_OK;
@@ -488,6 +498,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .unsafe_sysctls = host->options.unsafe_sysctls,
         .on_address_needed = dns_link_linux_set,
         .on_sockets_needed = dns_holder_linux_open,
+        .dns_tcp_port = dns_tcp_port(&host->options),
         .is_asked = arrivals_linux_has,
         .hosts = buffer_bytes(&host->hosts),
         .host = &host->facts,

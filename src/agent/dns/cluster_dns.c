@@ -32,17 +32,21 @@ static enum err open_server(struct cluster_dns *names, const char *address, stru
 {
     struct dns_server_options options = {
         .env = names->options.env, .table = names->table, .forwarder = names->forwarder};
-    char text[ENV_ADDRESS_MAX];
+    uint16_t port = names->options.port == 0 ? CLUSTER_DNS_PORT : names->options.port;
+    uint16_t tcp_port = names->options.tcp_port == 0 ? port : names->options.tcp_port;
+    char text[ENV_ADDRESS_MAX], tcp_text[ENV_ADDRESS_MAX];
     enum err err = names->options.on_address_needed(address, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    snprintf(text, sizeof text, "%s:%u", address,
-        names->options.port == 0 ? CLUSTER_DNS_PORT : names->options.port);
+    snprintf(text, sizeof text, "%s:%u", address, port);
+    snprintf(tcp_text, sizeof tcp_text, "%s:%u", address, tcp_port);
     options.address = text;
+    options.tcp_address = tcp_text;
     if (names->options.on_sockets_needed != NULL) {
-        err = names->options.on_sockets_needed(options.env, names->options.data_dir, text, error);
+        err = names->options.on_sockets_needed(
+            options.env, names->options.data_dir, text, tcp_port, error);
     }
     return err != ERR_OK ? err : dns_server_create(&options, &names->server, error);
 }

@@ -24,6 +24,9 @@
 #include "agent/service_feed.h"
 
 #define CLUSTER_DNS_PORT 53
+/* A TCP listener on port 53 would keep others from binding that port on all addresses. So the
+ * server listens here where the built-in network can redirect its clients. */
+#define CLUSTER_DNS_REDIRECT_PORT 10053
 
 struct cluster_dns;
 
@@ -34,14 +37,15 @@ struct cluster_dns_options {
     const char *resolv_conf;   /* Path of the node's file; NULL: as in node_resolver.h. */
     const char *resolv_behind; /* The same. */
     uint16_t port;             /* 0: CLUSTER_DNS_PORT. */
+    uint16_t tcp_port;         /* 0: the same. */
     /*
      * Assign an address to the node. NULL: run no server here, only provide the data for pods'
      * resolv.conf.
      */
     enum err (*on_address_needed)(const char *address, struct error *error);
     /* Prepare the DNS server's sockets, as dns_holder_linux_open(); NULL: the server binds them. */
-    enum err (*on_sockets_needed)(
-        struct env *env, const char *data_dir, const char *address, struct error *error);
+    enum err (*on_sockets_needed)(struct env *env, const char *data_dir, const char *address,
+        uint16_t tcp_port, struct error *error);
     struct event_recorder *recorder; /* NULL: no Events. */
     void (*on_known)(void *data);
     void *data;

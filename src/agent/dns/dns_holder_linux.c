@@ -137,12 +137,25 @@ static bool is_reusable(int fd, const struct sockaddr_in *at)
            bound.sin_port == at->sin_port && bound.sin_addr.s_addr == at->sin_addr.s_addr;
 }
 
+/* A DNS server of the host may then bind the UDP port on all addresses if it sets either option.
+ * The socket with the exact address still gets the cluster's queries. */
+static void share_port(int fd, int type)
+{
+    const int on = 1;
+
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (type == SOCK_DGRAM) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+    }
+}
+
 /* Keep the socket in `fd` if it is bound to `at`; otherwise replace it. False with errno. */
 static bool ensure_bound(int *fd, int type, const struct sockaddr_in *at)
 {
-    const int on = 1, size = QUEUE_SIZE;
+    const int size = QUEUE_SIZE;
 
     if (*fd >= 0 && is_reusable(*fd, at)) {
+        share_port(*fd, type); /* An earlier release did not. */
         return true;
     }
     folder_close(fd);
@@ -150,9 +163,9 @@ static bool ensure_bound(int *fd, int type, const struct sockaddr_in *at)
     if (*fd < 0) {
         return false;
     }
-    if (type == SOCK_STREAM) {
-        (void)setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    } else if (setsockopt(*fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size) != 0) {
+    share_port(*fd, type);
+    if (type == SOCK_DGRAM &&
+        setsockopt(*fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size) != 0) {
         (void)setsockopt(*fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
     }
     return bind(*fd, (const struct sockaddr *)at, sizeof *at) == 0 &&
@@ -213,12 +226,12 @@ static int start_holder(int dir, const int sockets[SOCKETS])
     return code == 0 && renameat(dir, NEW_SOCKET_NAME, dir, SOCKET_NAME) != 0 ? errno : code;
 }
 
-enum err dns_holder_linux_open(
-    struct env *env, const char *data_dir, const char *address, struct error *error)
+enum err dns_holder_linux_open(struct env *env, const char *data_dir, const char *address,
+    uint16_t tcp_port, struct error *error)
 {
     AUTO(folder_close) int dir = open(data_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     AUTO(folder_close) int previous = -1;
-    struct sockaddr_in at = {.sin_family = AF_INET};
+    struct sockaddr_in at = {.sin_family = AF_INET}, tcp_at;
     int sockets[SOCKETS] = {-1, -1};
     char host[ENV_HOST_MAX];
     uint16_t port;
@@ -229,14 +242,17 @@ enum err dns_holder_linux_open(
         return error_set(error, ERR_INVALID, "\"%s\" is not an IPv4 address and port", address);
     }
     at.sin_port = htons(port);
+    tcp_at = at;
+    tcp_at.sin_port = htons(tcp_port);
     previous = take_over(dir, sockets);
     if (!ensure_bound(&sockets[UDP], SOCK_DGRAM, &at) ||
-        !ensure_bound(&sockets[TCP], SOCK_STREAM, &at)) {
+        !ensure_bound(&sockets[TCP], SOCK_STREAM, &tcp_at)) {
         code = errno;
         folder_close(&sockets[UDP]);
         folder_close(&sockets[TCP]);
-        return error_set(
-            error, err_from_errno(code), "cannot listen on %s: %s", address, strerrordesc_np(code));
+        return error_set(error, err_from_errno(code),
+            "cannot listen on UDP port %u and TCP port %u of %s: %s", port, tcp_port, host,
+            strerrordesc_np(code));
     }
     code = start_holder(dir, sockets);
     if (code == 0) {

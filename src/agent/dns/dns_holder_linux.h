@@ -21,12 +21,12 @@
 #define DNS_HOLDER_LINGER_MS 30000
 
 /*
- * Get the sockets for `address` ("10.96.0.10:53") from the previous holder or bind new ones, start
- * a holder, and pass them to `env` (env_posix_inherit.h). A holder that cannot start is logged, and
- * is no error. ERR_INVALID; errors of bind(2).
+ * Get the sockets for `address` ("10.96.0.10:53"), the one for TCP on `tcp_port`, from the previous
+ * holder or bind new ones, start a holder, and pass them to `env` (env_posix_inherit.h). A holder
+ * that cannot start is logged, and is no error. ERR_INVALID; errors of bind(2).
  */
-MUST_USE enum err dns_holder_linux_open(
-    struct env *env, const char *data_dir, const char *address, struct error *error);
+MUST_USE enum err dns_holder_linux_open(struct env *env, const char *data_dir, const char *address,
+    uint16_t tcp_port, struct error *error);
 
 /* Tell the holder to exit, if there is one. */
 void dns_holder_linux_stop(const char *data_dir);

@@ -148,16 +148,19 @@ static void on_received(void *data, const struct env_peer *from, struct bytes me
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-/* The same port for both: a free one may be taken for streams. */
+/* If both have the same port, a free one may be taken for streams. */
 static enum err open_sockets(struct dns_server *server, struct error *error)
 {
     const struct dns_server_options *options = &server->options;
     enum err err =
         env_udp_bind(options->env, options->address, on_received, server, &server->udp, error);
 
-    return err != ERR_OK ? err
-                         : env_listen(options->env, env_udp_address(server->udp),
-                               dns_server_accepted, server, &server->listener, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return env_listen(options->env,
+        options->tcp_address != NULL ? options->tcp_address : env_udp_address(server->udp),
+        dns_server_accepted, server, &server->listener, error);
 }
 
 enum err dns_server_create(

@@ -25,7 +25,8 @@ struct dns_server;
 
 struct dns_server_options {
     struct env *env;
-    const char *address; /* "10.96.0.10:53"; port 0 takes a free one. */
+    const char *address;     /* "10.96.0.10:53"; port 0 takes a free one. */
+    const char *tcp_address; /* NULL: the same. */
     const struct dns_table *table;
     struct dns_forwarder *forwarder;
 };

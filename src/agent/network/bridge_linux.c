@@ -365,6 +365,7 @@ static enum err bridge_create(struct env *env, const struct bridge_linux_options
     bridge->mtu = options->mtu;
     bridge->mode = options->mode;
     bridge->agent_port = options->agent_port;
+    bridge->dns_tcp_port = options->dns_tcp_port;
     if (options->address == NULL || !ip_read(bytes_of_string(options->address), &bridge->address)) {
         bridge->address = (struct ip){0};
     }

@@ -45,8 +45,9 @@ struct bridge_linux_options {
     uint32_t
         mtu; /* Of the pods' links; 0: that of the link with `address`, or the default route. */
     enum bridge_mode mode;
-    const char *address; /* The node's; NULL: there is no tunnel, and nothing is probed. */
-    uint16_t agent_port; /* Where other nodes' agents listen. */
+    const char *address;   /* The node's; NULL: there is no tunnel, and nothing is probed. */
+    uint16_t agent_port;   /* Where other nodes' agents listen. */
+    uint16_t dns_tcp_port; /* Where cluster DNS listens for TCP; 0: on port 53. */
     const char *cni_conf_dir, *cni_bin_dirs; /* As in cni/cni_linux.h. */
 };
 

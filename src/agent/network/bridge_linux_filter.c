@@ -21,6 +21,7 @@ static enum err write_rules(const struct bridge *bridge, struct buffer *text)
         .cluster6 = bridge->cluster6,
         .pods = &bridge->pods,
         .dns = bridge->dns,
+        .dns_tcp_port = bridge->dns_tcp_port,
     };
     enum err err = ERR_OK;
 

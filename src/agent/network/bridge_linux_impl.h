@@ -49,7 +49,7 @@ struct bridge {
     bool is_closing;
     enum bridge_mode mode;
     struct ip address; /* The node's; `size` 0: not known. */
-    uint16_t agent_port;
+    uint16_t agent_port, dns_tcp_port;
     struct cni cni;
     int home; /* The namespace in which we were created. */
     char bridge_name[IF_NAMESIZE];

@@ -79,10 +79,14 @@ static void schedule(struct bridge_repair *repair, unsigned what)
 static void on_repaired(struct env_job *job)
 {
     struct bridge_repair *repair = LIST_ITEM(job, struct bridge_repair, job);
+    const struct network_hooks *hooks = &repair->bridge->network.hooks;
     bool has_failed = repair->error.code != ERR_OK;
 
     if (has_failed && strcmp(repair->error.text, repair->reported.text) != 0) {
         trace(TRACE_WARNING, "network", "cannot repair the pod network: %s", repair->error.text);
+        if (repair->soon != NULL && hooks->on_repair_failed != NULL) {
+            hooks->on_repair_failed(hooks->data, repair->error.text);
+        }
     }
     if (has_failed || repair->running != SYSCTLS) {
         repair->reported = has_failed ? repair->error : (struct error){0};

@@ -83,6 +83,8 @@ struct network_hooks {
     /* `nodes` names running nodes whose pods do not respond, and is "" once all do. `is_isolated`:
      * no other node's pods respond either. */
     void (*on_reachability_changed)(void *data, const char *nodes, bool is_isolated);
+    /* What another program changed on the host cannot be restored; it is tried again. */
+    void (*on_repair_failed)(void *data, const char *text);
     void *data;
 };
 

@@ -70,7 +70,11 @@ static enum err append_host_ports(const struct table *table, struct buffer *buff
 
     if (err == ERR_OK && table->ruleset->dns.size == table->pod_cidr.base.size) {
         ip_write(&table->ruleset->dns, dns);
-        err = append(buffer, "    %s daddr %s return\n", table->family, dns);
+        if (table->ruleset->dns_tcp_port != 0) {
+            err = append(buffer, "    %s daddr %s tcp dport 53 dnat to :%u\n", table->family, dns,
+                table->ruleset->dns_tcp_port);
+        }
+        err = err == ERR_OK ? append(buffer, "    %s daddr %s return\n", table->family, dns) : err;
     }
     for (struct list *link = pods->next; link != pods && err == ERR_OK; link = link->next) {
         err = append_ports(table, buffer, LIST_ITEM(link, struct pod_record, link));
@@ -96,82 +100,108 @@ static enum err append_own_clients(const struct table *table, struct buffer *buf
     return err;
 }
 
-/* Loopback addresses of IPv4 may be routed (route_localnet) only for the node's own packets. */
-static enum err append_guard(struct buffer *buffer)
+static bool has_tunnel(const struct table *table)
 {
-    return append(buffer, "  chain guard {\n"
-                          "    type filter hook prerouting priority -300; policy accept;\n"
-                          "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n"
-                          "  }\n");
+    return table->ruleset->tunnel_end.size > 0;
 }
 
-/* A node must not forward a packet to the tunnel's port of another one: it would be masqueraded,
- * and then pass for a node's. */
-static enum err append_tunnel_guard(const struct ruleset *ruleset, struct buffer *buffer)
+/* The tunnel's own packets are IPv4, whatever they carry. */
+static bool guards_tunnel(const struct table *table)
 {
-    char own[IP_TEXT_MAX], other[IP_TEXT_MAX];
+    return has_tunnel(table) && table->pod_cidr.base.size == IP_V4_SIZE;
+}
+
+static enum err append_nodes(const struct ruleset *ruleset, struct buffer *buffer)
+{
+    char node[IP_TEXT_MAX];
     enum err err = append(buffer, "  set nodes {\n    type ipv4_addr\n");
 
-    ip_write(&ruleset->tunnel_end, own);
     for (size_t i = 0; i < ruleset->nodes_count && err == ERR_OK; i++) {
-        ip_write(&ruleset->nodes[i], other);
-        err = append(buffer, "%s%s%s", i == 0 ? "    elements = { " : ", ", other,
+        ip_write(&ruleset->nodes[i], node);
+        err = append(buffer, "%s%s%s", i == 0 ? "    elements = { " : ", ", node,
             i + 1 == ruleset->nodes_count ? " }\n" : "");
     }
-    err = err != ERR_OK ? err
-                        : append(buffer,
-                              "  }\n  chain tunnel_arriving {\n"
-                              "    type filter hook prerouting priority -300; policy accept;\n"
-                              "    udp dport %d ip daddr %s ip saddr @nodes iifname != { \"%s\", "
-                              "\"" NETWORK_TUNNEL "\" } notrack accept\n"
-                              "    udp dport %d fib daddr type local drop\n"
-                              "  }\n",
-                              NETWORK_TUNNEL_PORT, own, ruleset->bridge, NETWORK_TUNNEL_PORT);
     return err != ERR_OK ? err
                          : append(buffer,
-                               "  chain tunnel_passing {\n"
-                               "    type filter hook forward priority -5; policy accept;\n"
-                               "    udp dport %d ip daddr @nodes drop\n"
-                               "  }\n  chain tunnel_translated {\n"
-                               "    type filter hook input priority -5; policy accept;\n"
-                               "    udp dport %d ct status dnat drop\n"
                                "  }\n  chain tunnel_starting {\n"
                                "    type filter hook output priority -300; policy accept;\n"
                                "    udp dport %d ip daddr @nodes notrack\n"
                                "  }\n",
-                               NETWORK_TUNNEL_PORT, NETWORK_TUNNEL_PORT, NETWORK_TUNNEL_PORT);
+                               NETWORK_TUNNEL_PORT);
 }
 
-/* Pods keep the MTU of the node's link. TCP learns the tunnel's from the SYN, and others by ICMP.
- */
-static enum err append_clamp(struct buffer *buffer)
+/* Loopback addresses of IPv4 may be routed (route_localnet) only for the node's own packets. The
+ * tunnel's port is open only to nodes. */
+static enum err append_guard(const struct table *table, struct buffer *buffer)
 {
-    return append(buffer, "  chain tunnel_mss {\n"
-                          "    type filter hook forward priority -150; policy accept;\n"
-                          "    oifname \"" NETWORK_TUNNEL
-                          "\" tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu\n"
-                          "  }\n");
+    char own[IP_TEXT_MAX];
+    enum err err = append(buffer, "  chain guard {\n"
+                                  "    type filter hook prerouting priority -300; policy accept;\n"
+                                  "    ip daddr 127.0.0.0/8 iifname != \"lo\" drop\n");
+
+    if (err == ERR_OK && guards_tunnel(table)) {
+        ip_write(&table->ruleset->tunnel_end, own);
+        err = append(buffer,
+            "    meta l4proto != udp accept\n"
+            "    udp dport %d ip daddr %s ip saddr @nodes iifname != \"%s\" iifname != "
+            "\"" NETWORK_TUNNEL "\" notrack accept\n"
+            "    udp dport %d fib daddr type local drop\n",
+            NETWORK_TUNNEL_PORT, own, table->ruleset->bridge, NETWORK_TUNNEL_PORT);
+    }
+    return err == ERR_OK ? append(buffer, "  }\n") : err;
 }
 
-/* A segment that conntrack does not recognize would arrive untranslated, and cause a reset. Host
- * ports come after Services, as in Kubernetes. */
-static enum err append_hooks(const struct table *table, struct buffer *buffer)
+/* A segment that conntrack does not recognize would arrive untranslated, and cause a reset. */
+static enum err append_invalid(const struct table *table, struct buffer *buffer)
 {
     char cluster[IP_TEXT_MAX];
 
     ip_write(&table->cluster.base, cluster);
-    return append(buffer,
-        "  chain invalid {\n"
-        "    type filter hook prerouting priority -150; policy accept;\n"
-        "    ct state invalid meta l4proto tcp %s saddr %s/%u drop\n"
-        "  }\n  chain arriving {\n"
-        "    type nat hook prerouting priority -99; policy accept;\n"
-        "    fib daddr type local jump host_ports\n"
-        "  }\n  chain starting {\n"
-        "    type nat hook output priority -99; policy accept;\n"
-        "    fib daddr type local jump host_ports\n"
-        "  }\n",
+    return append(buffer, "    ct state invalid meta l4proto tcp %s saddr %s/%u drop\n",
         table->family, cluster, table->cluster.bits);
+}
+
+/* Pods keep the MTU of the node's link: TCP learns the tunnel's from the SYN, and others by ICMP.
+ * A node must not forward a packet to the tunnel's port of another one: it would be masqueraded,
+ * and then pass for a node's. */
+static enum err append_passing(const struct table *table, struct buffer *buffer)
+{
+    enum err err = append(buffer, "  chain passing {\n"
+                                  "    type filter hook forward priority -150; policy accept;\n");
+
+    err = err == ERR_OK ? append_invalid(table, buffer) : err;
+    if (err == ERR_OK && has_tunnel(table)) {
+        err = append(buffer, "    tcp flags & (syn | rst) == syn oifname \"" NETWORK_TUNNEL
+                             "\" tcp option maxseg size set rt mtu\n");
+    }
+    if (err == ERR_OK && guards_tunnel(table)) {
+        err = append(buffer, "    udp dport %d ip daddr @nodes drop\n", NETWORK_TUNNEL_PORT);
+    }
+    return err == ERR_OK ? append(buffer, "  }\n") : err;
+}
+
+static enum err append_entering(const struct table *table, struct buffer *buffer)
+{
+    enum err err = append(buffer, "  chain entering {\n"
+                                  "    type filter hook input priority -5; policy accept;\n");
+
+    err = err == ERR_OK ? append_invalid(table, buffer) : err;
+    if (err == ERR_OK && guards_tunnel(table)) {
+        err = append(buffer, "    ct status dnat udp dport %d drop\n", NETWORK_TUNNEL_PORT);
+    }
+    return err == ERR_OK ? append(buffer, "  }\n") : err;
+}
+
+/* Host ports come after Services, as in Kubernetes. */
+static enum err append_translation(struct buffer *buffer)
+{
+    return append(buffer, "  chain arriving {\n"
+                          "    type nat hook prerouting priority -99; policy accept;\n"
+                          "    fib daddr type local jump host_ports\n"
+                          "  }\n  chain starting {\n"
+                          "    type nat hook output priority -99; policy accept;\n"
+                          "    fib daddr type local jump host_ports\n"
+                          "  }\n");
 }
 
 /* Responses have to come back through this node: to loopback, from another machine to a client that
@@ -204,17 +234,18 @@ static enum err append_masquerade(const struct table *table, struct buffer *buff
                                table->cluster.bits, family, table->multicast, bridge);
 }
 
-/* What only the built-in pod network needs. */
+/* What only the built-in pod network needs. Every packet pays for each filter chain on its path, so
+ * there is one per hook. */
 static enum err append_bridge_chains(const struct table *table, struct buffer *buffer)
 {
     bool is_v4 = table->pod_cidr.base.size == IP_V4_SIZE;
-    bool has_tunnel = table->ruleset->tunnel_end.size > 0;
     enum err err = append_host_ports(table, buffer);
 
-    err = err == ERR_OK && is_v4 ? append_guard(buffer) : err;
-    err = err == ERR_OK && is_v4 && has_tunnel ? append_tunnel_guard(table->ruleset, buffer) : err;
-    err = err == ERR_OK && has_tunnel ? append_clamp(buffer) : err;
-    return err == ERR_OK ? append_hooks(table, buffer) : err;
+    err = err == ERR_OK && guards_tunnel(table) ? append_nodes(table->ruleset, buffer) : err;
+    err = err == ERR_OK && is_v4 ? append_guard(table, buffer) : err;
+    err = err == ERR_OK ? append_passing(table, buffer) : err;
+    err = err == ERR_OK ? append_entering(table, buffer) : err;
+    return err == ERR_OK ? append_translation(buffer) : err;
 }
 
 static enum err append_table(const struct table *table, struct buffer *buffer)

@@ -29,6 +29,7 @@ struct ruleset {
     struct ip_network pod_cidr6, cluster6; /* `size` 0: there is no IPv6. */
     const struct list *pods;               /* Of struct pod_record. */
     struct ip dns;          /* A local address that has no host ports; `size` 0: none. */
+    uint16_t dns_tcp_port;  /* Where its TCP port 53 leads; 0: nowhere else. */
     struct ip tunnel_end;   /* The node's address; `size` 0: there is no tunnel. */
     const struct ip *nodes; /* The IPv4 addresses of the other nodes. */
     size_t nodes_count;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Connection tracking: UDP senders that keep their port, invalid TCP segments, half-closed
-connections, and a host port that equals the port of cluster DNS.
+connections, and other users of the port of cluster DNS.
 
     flows_test.py RECKON
 
@@ -55,6 +55,14 @@ for expected in (b"one", b"two"):
     line.send(b"hi")
     assert line.recv(9) == expected
 """
+ASK_BY_TCP = """
+import socket, struct
+query = struct.pack("!6H", 7, 256, 1, 0, 0, 0) + b"".join(
+    bytes([len(label)]) + label for label in b"kubernetes.default.svc.cluster.local.".split(b"."))
+line = socket.create_connection(("10.96.0.10", 53), 60)
+line.sendall(struct.pack("!H", len(query) + 4) + query + struct.pack("!HH", 1, 1))
+assert line.recv(999).endswith(socket.inet_aton("10.96.0.1"))
+"""
 
 
 def ask(udp):
@@ -104,6 +112,28 @@ def an_invalid_segment_resets_nothing(here, pods):
             server.kill()
 
 
+def dns_shares_its_port(here, pods):
+    """With dnsmasq on all addresses of the node, also after the agent has restarted."""
+    node = ["nsenter", "--net", "--target", str(here.hosts[1].pid)]
+    lookup = ["exec", "web", "--", "/bin/busybox", "nslookup", "-type=a"]
+    with subprocess.Popen([*node, "/usr/sbin/dnsmasq", "--no-daemon", "--conf-file=/dev/null",
+                           "--no-resolv", "--address=/own.example/192.0.2.7"],
+                          stderr=subprocess.PIPE, text=True) as dnsmasq:
+        try:
+            if "started" not in (line := dnsmasq.stderr.readline() + dnsmasq.stderr.readline()):
+                raise SystemExit(line)
+            for _ in range(2):
+                here.k(*lookup, "own.example.", routed_machine.address_of(1), expect="192.0.2.7")
+                here.until(lambda: subprocess.run(
+                    [*services_test.pod_space(here, pods["web"]), sys.executable, "-c", ASK_BY_TCP],
+                    check=False).returncode == 0, "cluster DNS answers over TCP")
+                subprocess.run([*node, sys.executable, "-c", ASK_BY_TCP], check=True)
+                here.k(*lookup, "kubernetes.default.svc.cluster.local.", expect="10.96.0.1\n")
+                here.restart_agents()
+        finally:
+            dnsmasq.kill()
+
+
 def main():
     machine.enter()
     if not machine.kubectls():
@@ -120,6 +150,7 @@ def main():
         an_invalid_segment_resets_nothing(here, here.await_pods())
         here.k("exec", "client", "--", "/bin/busybox", "nslookup",
                "kubernetes.default.svc.cluster.local", expect="10.96.0.1\n")
+        dns_shares_its_port(here, here.await_pods())
         timeout = here.on(1, "cat /proc/sys/net/netfilter/nf_conntrack_tcp_timeout_close_wait")
         if int(timeout) < 3600:
             raise SystemExit("a half-closed connection is forgotten after %s s" % timeout.strip())

@@ -146,12 +146,28 @@ def reports_a_firewall(here):
     here.until(lambda: is_unavailable(here, 2), "node2 has NetworkUnavailable")
     expect_event(here, 1, "PodNetworkUnreachable", "node2")
     expect_event(here, 2, "PodNetworkUnreachable", "node3")
+    doctor = subprocess.run([here.reckon, "doctor", "--data", here.server(1)], text=True,
+                            capture_output=True, check=False, timeout=machine.TIMEOUT_S).stdout
+    if not any("node2" in line and "pod network" in line for line in doctor.splitlines()):
+        raise SystemExit("doctor does not name node2:\n" + doctor)
     if is_unavailable(here, 1) or is_unavailable(here, 3):
         raise SystemExit("a node that reaches another one has NetworkUnavailable")
     routed_machine.run("nft delete table ip wall")
     here.until(lambda: not is_unavailable(here, 2), "node2 has recovered")
     here.expect_nodes()
     print("a firewall between nodes is reported", flush=True)
+
+
+def reports_a_failed_repair(here):
+    """Another process takes the table's name, and only it can delete that table."""
+    with subprocess.Popen(["nsenter", "--net", "--target", str(here.hosts[3].pid), "nft", "-i"],
+                          stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as owner:
+        print("delete table ip reckon; add table ip reckon { flags owner; }", file=owner.stdin,
+              flush=True)
+        expect_event(here, 3, "FailedToRepairNetwork", "not permitted")
+    here.until(lambda: "masquerade" in here.on(3, "nft list table ip reckon", check=False),
+               "node3 has its rules again")
+    print("a repair that fails is reported", flush=True)
 
 
 def changes_modes(here, pods):
@@ -200,6 +216,7 @@ def main():
         services_test.leads_sctp(here)
         services_test.obeys_policies(here)
         reports_a_firewall(here)
+        reports_a_failed_repair(here)
         changes_modes(here, pods)
         services_test.survives_a_restart(here)
     return 0

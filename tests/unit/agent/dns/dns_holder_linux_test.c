@@ -40,12 +40,12 @@ static void queries_sent_between_two_agents_reach_the_second(void **cmocka_state
     memcpy(&at, &v4, sizeof v4);
     assert_non_null(mkdtemp(dir));
     assert_int_equal(env_posix_create(&env), ERR_OK);
-    assert_int_equal(dns_holder_linux_open(env, dir, address, NULL), ERR_OK);
+    assert_int_equal(dns_holder_linux_open(env, dir, address, CLUSTER_DNS_PORT, NULL), ERR_OK);
     env_posix_inherit_clear(env);
     assert_int_equal(sendto(datagrams, "query", 5, 0, (const struct sockaddr *)&v4, sizeof v4), 5);
     assert_int_equal(connect(stream, (const struct sockaddr *)&v4, sizeof v4), 0);
 
-    assert_int_equal(dns_holder_linux_open(env, dir, address, NULL), ERR_OK);
+    assert_int_equal(dns_holder_linux_open(env, dir, address, CLUSTER_DNS_PORT, NULL), ERR_OK);
     assert_true(wait(&status) > 0 && status == 0); /* The first holder. */
     assert_int_equal(read(env_posix_inherit_take(env, SOCK_DGRAM, &at), text, sizeof text), 5);
     assert_string_equal(text, "query");
