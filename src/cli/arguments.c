@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
@@ -15,6 +16,7 @@
 enum flag_kind {
     FLAG_SWITCH,
     FLAG_TEXT,
+    FLAG_LIST,
     FLAG_CHOICE,
     FLAG_ADDRESS,
     FLAG_ADDRESS_OR_OFF,
@@ -41,8 +43,9 @@ static const struct flag_row flags[FLAG_COUNT] = {
 };
 
 static const struct subcommand subcommands[] = {
+#define WITH(field) [FLAG_##field] = true,
 #define SUBCOMMAND(function, words, operands, operands_min, operands_max, flags, summary)          \
-    {SUBCOMMAND_##function, words, operands, operands_min, operands_max, (flags) | FLAG_BIT(help), \
+    {SUBCOMMAND_##function, words, operands, operands_min, operands_max, {flags WITH(help)},       \
         summary, run_##function},
 #include "cli/subcommand.def"
 };
@@ -186,16 +189,30 @@ static enum err check_choice(const struct flag_row *flag, const char *value, str
         error, ERR_INVALID, "--%s: \"%s\" is not one of %s", flag->name, value, flag->placeholder);
 }
 
+static enum err add_to_list(
+    const struct flag_row *flag, const char *value, struct flag_list *list, struct error *error)
+{
+    size_t size = strlen(list->text), room = sizeof list->text - size;
+
+    if (value[0] == '\0') {
+        return error_set(error, ERR_INVALID, "--%s: the value is empty", flag->name);
+    }
+    return (size_t)snprintf(list->text + size, room, "%s%s", size > 0 ? "," : "", value) < room
+               ? ERR_OK
+               : error_set(error, ERR_INVALID, "--%s: the values are longer than %d bytes",
+                     flag->name, ARGUMENTS_LIST_MAX - 1);
+}
+
 static enum err set_flag(
     struct arguments *arguments, enum flag flag, const char *value, struct error *error)
 {
     const struct flag_row *row = &flags[flag];
     void *field = (char *)arguments + row->offset;
 
-    if (arguments->given & FLAG_BIT_OF(flag)) {
+    if (arguments->given[flag] && row->kind != FLAG_LIST) {
         return error_set(error, ERR_INVALID, "--%s is given twice", row->name);
     }
-    arguments->given |= FLAG_BIT_OF(flag);
+    arguments->given[flag] = true;
     switch (row->kind) {
     case FLAG_SWITCH:
         *(bool *)field = true;
@@ -206,6 +223,8 @@ static enum err set_flag(
         }
         *(const char **)field = value;
         return ERR_OK;
+    case FLAG_LIST:
+        return add_to_list(row, value, field, error);
     case FLAG_CHOICE:
         *(const char **)field = value;
         return check_choice(row, value, error);
@@ -229,7 +248,7 @@ static enum err set_flag(
 static int find_flag(const struct subcommand *subcommand, const char *name, size_t size)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
-        if ((subcommand->flags & FLAG_BIT_OF(i)) != 0 && strlen(flags[i].name) == size &&
+        if (subcommand->has[i] && strlen(flags[i].name) == size &&
             strncmp(flags[i].name, name, size) == 0) {
             return i;
         }
@@ -400,8 +419,11 @@ enum err arguments_settle(const struct subcommand *subcommand, struct arguments 
         return error_set(error, ERR_INVALID, "reckon %s has no setting \"%.*s\"", subcommand->words,
             name.size < 64 ? (int)name.size : 64, (const char *)name.base);
     }
-    if (arguments->given & FLAG_BIT_OF(flag)) {
+    if (arguments->given[flag]) {
         return ERR_OK;
+    }
+    if (flags[flag].kind == FLAG_LIST && value[0] == '\0') {
+        return ERR_OK; /* An empty list. */
     }
     if (flags[flag].kind == FLAG_ADDRESS_OR_OFF && strcmp(value, "false") == 0) {
         value = "off"; /* YAML reads a plain off as false. */
@@ -415,6 +437,11 @@ enum err arguments_settle(const struct subcommand *subcommand, struct arguments 
     return strcmp(value, "true") == 0
                ? set_flag(arguments, (enum flag)flag, NULL, error)
                : error_set(error, ERR_INVALID, "%s: expected true or false", flags[flag].name);
+}
+
+const char *arguments_list(const struct flag_list *list)
+{
+    return list->text[0] != '\0' ? list->text : NULL;
 }
 
 const struct subcommand *arguments_subcommand(enum subcommand_id id)

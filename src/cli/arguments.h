@@ -13,6 +13,7 @@
 #include "base/error.h"
 
 #define ARGUMENTS_OPERANDS_MAX 2
+#define ARGUMENTS_LIST_MAX 4096
 
 /* Exit codes of the program. */
 enum exit_code {
@@ -30,16 +31,16 @@ enum flag {
     FLAG_COUNT
 };
 
-/* A bit for each flag. */
-__extension__ typedef unsigned __int128 flag_bits;
-#define FLAG_BIT_OF(flag) ((flag_bits)1 << (flag))
-#define FLAG_BIT(field) FLAG_BIT_OF(FLAG_##field)
-_Static_assert(FLAG_COUNT <= 128, "there are as many bits");
+/* The values of a flag that may be repeated, with commas between them; "" if it is absent. */
+struct flag_list {
+    char text[ARGUMENTS_LIST_MAX];
+};
 
 struct arguments {
     /* One field per flag, of the type of its kind. */
 #define FLAG_TYPE_SWITCH bool
 #define FLAG_TYPE_TEXT const char *
+#define FLAG_TYPE_LIST struct flag_list
 #define FLAG_TYPE_CHOICE const char *
 #define FLAG_TYPE_ADDRESS const char *
 #define FLAG_TYPE_ADDRESS_OR_OFF const char *
@@ -49,7 +50,7 @@ struct arguments {
 #define FLAG(field, name, kind, placeholder, min, max, help) FLAG_TYPE_##kind field;
 #include "cli/flag.def"
 #undef FLAG
-    flag_bits given;   /* FLAG_BIT() of those that were there. */
+    bool given[FLAG_COUNT];
     const char *group; /* The word of whose subcommands help is asked for ("member"), or NULL. */
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     int operands_count;
@@ -67,7 +68,7 @@ struct subcommand {
     const char *operands; /* For people. */
     int operands_min;
     int operands_max;
-    flag_bits flags;
+    bool has[FLAG_COUNT]; /* Its flags. */
     const char *summary;
     enum exit_code (*run)(const struct arguments *arguments);
 };
@@ -86,6 +87,9 @@ const char *arguments_plugin(const char *program);
  * `value` stays where it is. ERR_INVALID names what is wrong. */
 MUST_USE enum err arguments_settle(const struct subcommand *subcommand, struct arguments *arguments,
     struct bytes name, const char *value, struct error *error);
+
+/* The text of a list; NULL if the flag is absent. */
+const char *arguments_list(const struct flag_list *list);
 
 const struct subcommand *arguments_subcommand(enum subcommand_id id);
 

@@ -46,7 +46,7 @@ static void add_quoted(struct script *script, const char *text, char special)
 
 static bool has_flag(const struct subcommand *subcommand, int flag)
 {
-    return (subcommand->flags & FLAG_BIT_OF(flag)) != 0;
+    return subcommand->has[flag];
 }
 
 /* Whether the first word of the subcommand stands there for the first time. */

@@ -58,9 +58,9 @@ void default_data_find(struct env *env, const struct default_data_variables *var
 {
     const char *parent = is_set(variables->root) ? variables->root : DEFAULT_DATA_ROOT;
     const char *found = NULL;
-    bool uses_server_port = (subcommand->flags & FLAG_BIT(cert)) != 0;
-    bool uses_api = (subcommand->flags & FLAG_BIT(login)) != 0 &&
-                    (subcommand->flags & FLAG_BIT(data)) != 0 && subcommand->id != SUBCOMMAND_fork;
+    bool uses_server_port = subcommand->has[FLAG_cert];
+    bool uses_api = subcommand->has[FLAG_login] && subcommand->has[FLAG_data] &&
+                    subcommand->id != SUBCOMMAND_fork;
 
     if (arguments->data != NULL) {
         parent = arguments->data;
@@ -69,8 +69,9 @@ void default_data_find(struct env *env, const struct default_data_variables *var
         }
     } else if (uses_server_port) {
         /* These flags may name another cluster than this machine's. */
-        flag_bits remote = FLAG_BIT(server) | FLAG_BIT(cert) | FLAG_BIT(key) | FLAG_BIT(ca);
-        found = (arguments->given & remote) == 0 ? find_server(env, parent) : NULL;
+        bool is_remote = arguments->server != NULL || arguments->cert != NULL ||
+                         arguments->key != NULL || arguments->ca != NULL;
+        found = is_remote ? NULL : find_server(env, parent);
     } else if (uses_api) {
         found = has_kubeconfig(env, variables, arguments) ? NULL : find_server(env, parent);
     } else if (arguments_is_in_group(subcommand->words, "image")) {

@@ -117,7 +117,7 @@ static void add_subcommand_help(struct text *text, const struct subcommand *subc
     }
     add(text, "\nFlags:\n");
     for (int i = 0; i < FLAG_COUNT; i++) {
-        if (subcommand->flags & FLAG_BIT_OF(i)) {
+        if (subcommand->has[i]) {
             const struct arguments_flag flag = arguments_flag(subcommand, i);
             char term[96];
             write_flag(&flag, term, sizeof term);
@@ -209,7 +209,7 @@ static void add_manual_subcommand(struct text *text, const struct subcommand *su
         }
     }
     for (int i = 0; i < FLAG_COUNT; i++) {
-        if (i != FLAG_help && (subcommand->flags & FLAG_BIT_OF(i))) {
+        if (i != FLAG_help && subcommand->has[i]) {
             const struct arguments_flag flag = arguments_flag(subcommand, i);
             char term[96];
             write_flag(&flag, term, sizeof term);

@@ -38,7 +38,7 @@ static void find_data(
     const struct default_data_variables variables = {
         .root = getenv("RECKON_DATA"), .kubeconfig = getenv("KUBECONFIG"), .home = getenv("HOME")};
 
-    if ((subcommand->flags & FLAG_BIT(data)) != 0 && env_posix_create(&env) == ERR_OK) {
+    if (subcommand->has[FLAG_data] && env_posix_create(&env) == ERR_OK) {
         default_data_find(env, &variables, subcommand, arguments, arena);
     }
 }

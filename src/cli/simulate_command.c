@@ -221,8 +221,8 @@ enum exit_code run_simulate(const struct arguments *arguments)
     struct simulation simulation = {
         .nodes = arguments->hollow_nodes == 0 ? NODES : (uint32_t)arguments->hollow_nodes};
 
-    simulation.pods = (arguments->given & FLAG_BIT(pods)) != 0 ? (uint32_t)arguments->pods
-                                                               : simulation.nodes * PODS_OF_NODE;
+    simulation.pods =
+        arguments->given[FLAG_pods] ? (uint32_t)arguments->pods : simulation.nodes * PODS_OF_NODE;
     if (env_posix_create(&env) != ERR_OK) {
         fprintf(stderr, "reckon simulate: out of memory\n");
         return EXIT_CODE_FAILED;

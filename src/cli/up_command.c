@@ -84,7 +84,7 @@ static enum exit_code run_until_stopped(struct running *running, const struct ar
     const struct up_options options = {.dir = dir_of(arguments),
         .servers = arguments->servers,
         .nodes = arguments->nodes,
-        .has_nodes = (arguments->given & FLAG_BIT(nodes)) != 0,
+        .has_nodes = arguments->given[FLAG_nodes],
         .kubeconfig = arguments->kubeconfig,
         .registry = (uint16_t)arguments->registry,
         .service_cidr = arguments->service_cidr,
@@ -181,7 +181,7 @@ static bool wants_nodes(struct env *env, const struct arguments *arguments)
 {
     struct up_record record;
 
-    if ((arguments->given & FLAG_BIT(nodes)) != 0) {
+    if (arguments->given[FLAG_nodes]) {
         return arguments->nodes > 0;
     }
     return up_dir_read(env, dir_of(arguments), &record, NULL) != ERR_OK || record.nodes > 0;
