@@ -125,6 +125,7 @@ static enum err add_rights(struct genesis *genesis, unsigned number)
             bytes_of_string(plural));
     struct object_key key = {.group = bytes_of_string(kind->group),
         .resource = bytes_of_string(plural),
+        .namespace = answer_text_at(&wanted, "metadata", "namespace"),
         .name = answer_text_at(&wanted, "metadata", "name")};
     struct object *object;
     enum err err;

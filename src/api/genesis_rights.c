@@ -17,13 +17,17 @@ struct line {
     const char *second;
     const char *third;
     const char *fourth;
+    bool is_namespaced; /* In kube-system. */
 };
 
 #define ROLE(name, label) {LINE_ROLE, name, label, "", NULL},
 #define AGGREGATE(name, part, label) {LINE_ROLE, name, label, part, NULL},
 #define RULE(groups, resources, verbs) {LINE_RULE, groups, resources, verbs, NULL},
 #define PATHS(paths, verbs) {LINE_PATHS, paths, verbs, NULL, NULL},
-#define BIND(name, role, kind, subjects) {LINE_BIND, name, role, kind, subjects},
+#define NAMED(groups, resources, verbs, names) {LINE_RULE, groups, resources, verbs, names},
+#define SYSTEM_ROLE(name) {LINE_ROLE, name, "", "", NULL, true},
+#define BIND(name, role, subjects) {LINE_BIND, name, role, subjects, NULL},
+#define SYSTEM_BIND(name, role, subjects) {LINE_BIND, name, role, subjects, NULL, true},
 static const struct line lines[] = {
 #include "api/genesis_rights.def"
 };
@@ -72,6 +76,9 @@ static struct doc make_rule(struct tree *tree, const struct line *line)
         tree_set(tree, &rule, "apiGroups", split(tree, line->first));
         tree_set(tree, &rule, "resources", split(tree, line->second));
     }
+    if (line->fourth != NULL) {
+        tree_set(tree, &rule, "resourceNames", split(tree, line->fourth));
+    }
     return rule;
 }
 
@@ -94,6 +101,9 @@ static struct doc make_metadata(struct tree *tree, const struct line *line)
     }
     tree_set(tree, &annotations, AUTOUPDATE, doc_text("true"));
     tree_set(tree, &metadata, "name", doc_text(line->first));
+    if (line->is_namespaced) {
+        tree_set(tree, &metadata, "namespace", doc_text("kube-system"));
+    }
     tree_set(tree, &metadata, "labels", labels);
     tree_set(tree, &metadata, "annotations", annotations);
     return metadata;
@@ -130,22 +140,35 @@ static struct doc make_role(struct tree *tree, unsigned at)
     return role;
 }
 
+/* Of "KIND/NAME". */
+static struct doc make_subject(struct tree *tree, struct bytes text)
+{
+    struct doc subject = doc_object();
+    struct bytes kind;
+
+    (void)text_next(&text, '/', &kind);
+    tree_set(tree, &subject, "kind", doc_string(kind));
+    tree_set(tree, &subject, "name", doc_string(text));
+    if (text_is(kind, "ServiceAccount")) {
+        tree_set(tree, &subject, "namespace", doc_text("kube-system"));
+    } else {
+        tree_set(tree, &subject, "apiGroup", doc_text(GROUP));
+    }
+    return subject;
+}
+
 static struct doc make_binding(struct tree *tree, const struct line *line)
 {
     struct doc binding = doc_object();
     struct doc role = doc_object();
     struct doc subjects = doc_array();
-    struct doc names = split(tree, line->fourth);
+    struct bytes rest = bytes_of_string(line->third), subject;
 
     tree_set(tree, &role, "apiGroup", doc_text(GROUP));
-    tree_set(tree, &role, "kind", doc_text("ClusterRole"));
+    tree_set(tree, &role, "kind", doc_text(line->is_namespaced ? "Role" : "ClusterRole"));
     tree_set(tree, &role, "name", doc_text(line->second));
-    for (uint32_t i = 0; i < tree_count(&names); i++) {
-        struct doc subject = doc_object();
-        tree_set(tree, &subject, "kind", doc_text(line->third));
-        tree_set(tree, &subject, "apiGroup", doc_text(GROUP));
-        tree_set(tree, &subject, "name", names.elements[i]);
-        tree_append(tree, &subjects, subject);
+    while (rest.size > 0 && text_next(&rest, ',', &subject)) {
+        tree_append(tree, &subjects, make_subject(tree, subject));
     }
     tree_set(tree, &binding, "metadata", make_metadata(tree, line));
     tree_set(tree, &binding, "roleRef", role);
@@ -162,10 +185,10 @@ const char *genesis_rights_make(struct tree *tree, unsigned number, struct doc *
     }
     if (lines[at].kind == LINE_ROLE) {
         *out_doc = make_role(tree, at);
-        return "clusterroles";
+        return lines[at].is_namespaced ? "roles" : "clusterroles";
     }
     *out_doc = make_binding(tree, &lines[at]);
-    return "clusterrolebindings";
+    return lines[at].is_namespaced ? "rolebindings" : "clusterrolebindings";
 }
 
 /* -- Mending ----------------------------------------------------------------------------------- */

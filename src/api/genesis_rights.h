@@ -14,7 +14,7 @@
 /* How many there are. */
 unsigned genesis_rights_count(void);
 
-/* The one with that number: its plural ("clusterroles", "clusterrolebindings") and its document.
+/* The one with that number: its plural ("clusterroles", "rolebindings", ...) and its document.
  * Failures of memory stick in the tree. */
 const char *genesis_rights_make(struct tree *tree, unsigned number, struct doc *out_doc);
 
