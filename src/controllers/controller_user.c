@@ -10,6 +10,7 @@ static const struct {
     {"crd-controller", "", NULL}, /* Without a user it is exempt, as the API server itself is. */
     {"default-scheduler", "system:kube-scheduler", NULL},
     {"tokens-controller", "system:kube-controller-manager", NULL},
+    {"flowcontrol-controller", "system:apiserver", "system:masters"},
     {"available-controller", "system:apiserver", "system:masters"},
     {"extension-trust-publisher", "system:apiserver", "system:masters"},
     {"kubernetes-service-controller", "system:apiserver", "system:masters"},
@@ -37,4 +38,12 @@ struct admission_caller controller_user_init(struct controller_user *user, const
     user->groups[2] = bytes_of_string("system:authenticated");
     caller.user = bytes_of_string(user->name);
     return caller;
+}
+
+const char *controller_user_component(const char *name)
+{
+    if (strcmp(name, "disruption-controller") == 0) {
+        return "controllermanager";
+    }
+    return strcmp(name, "persistent-volume-binder") == 0 ? "persistentvolume-controller" : name;
 }

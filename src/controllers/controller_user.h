@@ -21,4 +21,7 @@ struct controller_user {
 /* The caller for the controller `name`; it points into `user`. */
 struct admission_caller controller_user_init(struct controller_user *user, const char *name);
 
+/* The source of its events, which Kubernetes does not always name after the user. */
+const char *controller_user_component(const char *name);
+
 #endif

@@ -16,7 +16,7 @@
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
-enum { OWNERS_MAX = 256, PERCENT = 100 };
+enum { OWNERS_MAX = 256, PERCENT = 100, DISRUPTED_S = 120, MS_PER_S = 1000 };
 
 /* One look at a budget. */
 struct tally {
@@ -28,8 +28,11 @@ struct tally {
     uint8_t owners[OWNERS_MAX][OBJECT_UID_SIZE]; /* Whose sizes are counted. */
     uint32_t owners_count;
     int64_t pods, healthy;
-    int64_t wanted;  /* By their owners. */
-    bool is_without; /* A pod has no owner that has a size. */
+    int64_t wanted;       /* By their owners. */
+    bool is_without;      /* A pod's controller has no size. */
+    bool has_unmanaged;   /* A pod has no controller. */
+    struct doc disrupted; /* What stays of status.disruptedPods. */
+    uint64_t expires_ms;  /* When the first of these entries expires; 0: never. */
 };
 
 /* -- What is worth looking at ------------------------------------------------------------------ */
@@ -87,10 +90,15 @@ static const struct object *find_scaled(const struct tally *tally, const struct 
 static enum err count_owner(struct tally *tally, const struct object *pod)
 {
     const struct object *scaled = find_scaled(tally, pod);
+    struct object_owner owner;
     struct object_key key;
     struct doc doc;
     enum err err;
 
+    if (!object_peek_controller(pod, &owner)) {
+        tally->has_unmanaged = true;
+        return ERR_OK;
+    }
     if (scaled == NULL || tally->owners_count == OWNERS_MAX) {
         tally->is_without = true;
         return ERR_OK;
@@ -109,6 +117,26 @@ static enum err count_owner(struct tally *tally, const struct object *pod)
     return err;
 }
 
+/* Whether a client has listed the pod as about to be deleted. Such an entry is kept for
+ * DISRUPTED_S. */
+static bool keep_disrupted(struct tally *tally, struct bytes name)
+{
+    const struct doc *since = doc_get(tree_at(&tally->doc, "status.disruptedPods"), name);
+    int64_t end_s = since == NULL || since->type != DOC_STRING
+                        ? 0
+                        : lookup_seconds(doc_bytes(since)) + DISRUPTED_S;
+    uint64_t end_ms = end_s > 0 ? (uint64_t)end_s * MS_PER_S : 0;
+
+    if (end_ms <= tally->input->now_ms) {
+        return false;
+    }
+    tree_set_bytes(&tally->tree, &tally->disrupted, name, *since);
+    if (tally->expires_ms == 0 || end_ms < tally->expires_ms) {
+        tally->expires_ms = end_ms;
+    }
+    return true;
+}
+
 static enum err count_pod(struct tally *tally, const struct object *object)
 {
     struct pod_facts facts;
@@ -122,7 +150,9 @@ static enum err count_pod(struct tally *tally, const struct object *object)
         return ERR_OK;
     }
     tally->pods++;
-    tally->healthy += facts.is_ready && pod_facts_is_active(&facts);
+    if (pod_facts_is_active(&facts) && !keep_disrupted(tally, facts.name)) {
+        tally->healthy += facts.is_ready;
+    }
     return count_owner(tally, object);
 }
 
@@ -215,6 +245,22 @@ static struct doc make_condition(struct tally *tally, bool is_allowed, bool is_f
     return condition;
 }
 
+static void note_pods(const struct tally *tally, bool needs_owners, struct reaction *reaction)
+{
+    struct reactor_event event = {
+        .schema = builtin_kind(KIND_POD_DISRUPTION_BUDGET), .about = tally->doc};
+
+    if (tally->pods == 0) {
+        event.reason = "NoPods";
+        reaction_note(reaction, tally->input->arena, &event, false, "No matching pods found");
+    } else if (needs_owners && tally->has_unmanaged) {
+        event.reason = "UnmanagedPods";
+        reaction_note(reaction, tally->input->arena, &event, true,
+            "The budget selects pods without a controller, so the expected number of pods is "
+            "unknown. Set spec.minAvailable to an integer to cover them.");
+    }
+}
+
 static enum err write_status(struct tally *tally, struct reaction *reaction)
 {
     struct tree *tree = &tally->tree;
@@ -231,11 +277,18 @@ static enum err write_status(struct tally *tally, struct reaction *reaction)
     tree_append(tree, &conditions, make_condition(tally, allowed > 0, is_failure));
     tree_set(tree, &status, "observedGeneration",
         doc_int(tree_int(tree_at(&tally->doc, "metadata"), "generation")));
+    if (tally->disrupted.count > 0) {
+        tree_set(tree, &status, "disruptedPods", tally->disrupted);
+    }
     tree_set(tree, &status, "disruptionsAllowed", doc_int(allowed));
     tree_set(tree, &status, "currentHealthy", doc_int(tally->healthy));
     tree_set(tree, &status, "desiredHealthy", doc_int(desired));
     tree_set(tree, &status, "expectedPods", doc_int(expected));
     tree_set(tree, &status, "conditions", conditions);
+    if (!doc_is_equal(&status, tree_at(&tally->doc, "status"))) {
+        note_pods(tally, needs_owners, reaction);
+    }
+    reaction->again_ms = tally->expires_ms;
     after = tree_shallow(tree, &tally->doc);
     tree_set(tree, &after, "status", status);
     return tree->err != ERR_OK ? tree->err
@@ -245,7 +298,7 @@ static enum err write_status(struct tally *tally, struct reaction *reaction)
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
-    struct tally tally = {.input = input};
+    struct tally tally = {.input = input, .disrupted = doc_object()};
     const struct object *object;
     struct object_key key;
     enum err err = object_key_decode(input->key, &key);
@@ -266,4 +319,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor disruption_reactor = {
-    .name = "disruption-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "disruption-controller", .version = 2, .on_change = on_change, .react = react};

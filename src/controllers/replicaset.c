@@ -205,6 +205,14 @@ static enum err delete_pods(struct sync *sync, uint32_t count)
 
 /* -- Its status -------------------------------------------------------------------------------- */
 
+/* A refusal without the pod's name, which differs in each attempt. */
+static struct bytes cause_of(struct bytes refusal)
+{
+    const uint8_t *end = refusal.size == 0 ? NULL : memmem(refusal.base, refusal.size, "\" is ", 5);
+
+    return end == NULL ? refusal : bytes_of(end, refusal.size - (size_t)(end - refusal.base));
+}
+
 /* Whether its pods are refused is known anew with each look; other conditions stay. */
 static struct doc make_conditions(struct sync *sync)
 {
@@ -213,6 +221,7 @@ static struct doc make_conditions(struct sync *sync)
     struct tree *tree = &sync->tree;
     struct doc conditions = doc_array(), failure = doc_object();
     struct doc since = lookup_now(sync->input, tree);
+    struct bytes message = sync->input->refusal;
 
     for (uint32_t i = 0; i < tree_count(given); i++) {
         const struct doc *condition = &given->elements[i];
@@ -220,7 +229,10 @@ static struct doc make_conditions(struct sync *sync)
         if (!text_is(tree_text(condition, "type"), type)) {
             tree_append(tree, &conditions, *condition);
         } else if (text_is(tree_text(condition, "status"), "True")) {
+            struct bytes before = tree_text(condition, "message");
+
             since = doc_string(tree_text(condition, "lastTransitionTime"));
+            message = bytes_are_equal(cause_of(before), cause_of(message)) ? before : message;
         }
     }
     if (sync->input->refusal.size > 0) {
@@ -228,7 +240,7 @@ static struct doc make_conditions(struct sync *sync)
         tree_set(tree, &failure, "status", doc_text("True"));
         tree_set(tree, &failure, "lastTransitionTime", since);
         tree_set(tree, &failure, "reason", doc_text("FailedCreate"));
-        tree_set(tree, &failure, "message", doc_string(sync->input->refusal));
+        tree_set(tree, &failure, "message", doc_string(message));
         tree_append(tree, &conditions, failure);
     }
     return conditions;
@@ -348,4 +360,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor replicaset_reactor = {
-    .name = "replicaset-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "replicaset-controller", .version = 2, .on_change = on_change, .react = react};

@@ -24,4 +24,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor replicationcontroller_reactor = {
-    .name = "replication-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "replication-controller", .version = 2, .on_change = on_change, .react = react};

@@ -3,13 +3,58 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/text.h"
+#include "controllers/claims.h"
 #include "controllers/lookup.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
+#include "schema/schema_decode.h"
+#include "schema/schema_default.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+
+#define STATEFUL_HASH_LABEL "controller.kubernetes.io/hash"
+
+void template_history_touch(
+    const struct change *change, const struct schema_kind *kind, struct reactor_touch *touch)
+{
+    struct object_owner owner;
+
+    if (change->before != NULL && change->after != NULL &&
+        !object_peek_controller(change->before, &owner)) {
+        claims_touch_owner(change->after, kind, touch);
+    }
+}
+
+static bool is_revision(const struct object *object)
+{
+    return text_is(lookup_key(object).resource, builtin_kind(KIND_CONTROLLER_REVISION)->plural);
+}
+
+enum err template_history_adopt(
+    const struct owned_pods_query *owner, struct tree *tree, struct reaction *reaction)
+{
+    const struct claims_query query = {.input = owner->input,
+        .kind = owner->kind,
+        .object = owner->object,
+        .owner = owner->owner,
+        .member_kind = builtin_kind(KIND_CONTROLLER_REVISION),
+        .selector = owner->selector};
+    const struct object *found;
+    struct index_walk walk;
+    struct claims claims;
+
+    view_find(&walk, owner->input->view, INDEX_BY_OWNER, lookup_uid(owner->object));
+    while ((found = index_walk_next(&walk)) != NULL) {
+        if (is_revision(found)) {
+            return ERR_OK;
+        }
+    }
+    return claims_find(&claims, &query, tree, reaction);
+}
 
 const struct doc *template_history_template(const struct template_revision *revision)
 {
@@ -44,7 +89,7 @@ static enum err collect(struct template_history *history, const struct object *o
 
     view_find(&walk, history->input->view, INDEX_BY_OWNER, lookup_uid(object));
     while ((found = index_walk_next(&walk)) != NULL) {
-        capacity += text_is(lookup_key(found).resource, kind->plural);
+        capacity += is_revision(found);
     }
     history->count = 0;
     history->items = arena_alloc_array(arena, capacity, sizeof *history->items);
@@ -55,8 +100,7 @@ static enum err collect(struct template_history *history, const struct object *o
     while (err == ERR_OK && history->count < capacity && (found = index_walk_next(&walk)) != NULL) {
         struct template_revision *revision = &history->items[history->count];
 
-        if (text_is(lookup_key(found).resource, kind->plural) &&
-            !object_peek_has(found, "metadata", "deletionTimestamp")) {
+        if (is_revision(found) && !object_peek_has(found, "metadata", "deletionTimestamp")) {
             *revision = (struct template_revision){0};
             err = object_doc_of(found, kind, 0, arena, &revision->doc);
             read_revision(revision);
@@ -69,22 +113,82 @@ static enum err collect(struct template_history *history, const struct object *o
     return err;
 }
 
-/* Whether the revision is of `template`; that is written as a patch which replaces the whole. */
-static enum err is_same(const struct template_history *history,
-    const struct template_revision *revision, const struct doc *template, bool *out_is_same)
+/* The template as this version stores it. False if it is no template. */
+static bool normalize(struct tree *tree, const struct doc *template, struct doc *out_template)
+{
+    const struct schema_struct *structure =
+        schema_field_at(builtin_kind(KIND_DAEMON_SET)->object, "spec.template")->object;
+    enum err err = schema_decode(structure, template, tree->arena, out_template, NULL, NULL);
+
+    if (err == ERR_OK) {
+        err = schema_default(structure, out_template, tree->arena);
+    }
+    if (err != ERR_MALFORMED && tree->err == ERR_OK) {
+        tree->err = err;
+    }
+    return err == ERR_OK;
+}
+
+/* A revision holds its template as a patch that replaces the whole. */
+static bool is_same(const struct template_history *history,
+    const struct template_revision *revision, const struct doc *template, bool is_normalized)
 {
     const struct doc *kept = template_history_template(revision);
-    struct doc bare;
+    struct tree *tree = history->tree;
+    bool is_equal = false;
+    struct doc bare, normal;
 
-    *out_is_same = false;
-    if (kept == NULL) {
-        return ERR_OK;
+    if (kept == NULL || kept->type != DOC_OBJECT) {
+        return false;
     }
-    bare = tree_shallow(history->tree, kept);
+    bare = tree_shallow(tree, kept);
+    if (tree->err != ERR_OK) {
+        return false;
+    }
     (void)doc_object_remove(&bare, bytes_of_string("$patch"));
-    return history->tree->err != ERR_OK
-               ? history->tree->err
-               : template_hash_compare(&bare, template, history->input->arena, out_is_same);
+    if (!is_normalized || normalize(tree, &bare, &normal)) {
+        tree->err = template_hash_compare(
+            is_normalized ? &normal : &bare, template, tree->arena, &is_equal);
+    }
+    return is_equal;
+}
+
+/* The newest revision of `template`, or NULL. Kubernetes and other releases may have written the
+ * same template with other defaults and empty fields. */
+static struct template_revision *find(
+    const struct template_history *history, const struct doc *template)
+{
+    struct doc normal;
+
+    for (uint32_t i = history->count; i > 0; i--) {
+        if (is_same(history, &history->items[i - 1], template, false)) {
+            return &history->items[i - 1];
+        }
+    }
+    if (history->count == 0 || !normalize(history->tree, template, &normal)) {
+        return NULL;
+    }
+    for (uint32_t i = history->count; i > 0; i--) {
+        if (is_same(history, &history->items[i - 1], &normal, true)) {
+            return &history->items[i - 1];
+        }
+    }
+    return NULL;
+}
+
+/* `kubectl rollout undo` compares the data byte by byte with JSON that has sorted keys. */
+static struct doc sort_keys(struct tree *tree, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
+    struct doc sorted = doc_null();
+
+    if (tree->err == ERR_OK) {
+        tree->err = doc_json_encode(doc, DOC_JSON_CANONICAL, &text);
+    }
+    if (tree->err == ERR_OK) {
+        tree->err = doc_json_decode(buffer_bytes(&text), tree->arena, &sorted, NULL);
+    }
+    return sorted;
 }
 
 static struct doc make_revision(struct template_history *history, const struct schema_kind *kind,
@@ -99,7 +203,9 @@ static struct doc make_revision(struct template_history *history, const struct s
     struct doc made = doc_object(), about = doc_object(), data = doc_object(), spec = doc_object();
     int64_t number = history->count == 0 ? 1 : history->items[history->count - 1].number + 1;
 
-    tree_set(tree, &labels, TEMPLATE_HISTORY_LABEL, doc_string(hash));
+    tree_set(tree, &labels,
+        kind->builtin == KIND_STATEFUL_SET ? STATEFUL_HASH_LABEL : TEMPLATE_HISTORY_LABEL,
+        doc_string(hash));
     tree_set(tree, &about, "name", doc_string(name));
     tree_set(tree, &about, "namespace", doc_string(tree_text(metadata, "namespace")));
     tree_set(tree, &about, "labels", labels);
@@ -111,7 +217,7 @@ static struct doc make_revision(struct template_history *history, const struct s
     tree_set(tree, &template, "$patch", doc_text("replace"));
     tree_set(tree, &spec, "template", template);
     tree_set(tree, &data, "spec", spec);
-    tree_set(tree, &made, "data", data);
+    tree_set(tree, &made, "data", sort_keys(tree, &data));
     tree_set(tree, &made, "revision", doc_int(number));
     return made;
 }
@@ -152,30 +258,30 @@ static enum err create(struct template_history *history, const struct schema_kin
 enum err template_history_sync(struct template_history *history, const struct schema_kind *kind,
     const struct doc *owner, const struct object *object)
 {
-    const struct doc *template = tree_at(owner, "spec.template");
+    struct template_revision *revision;
     enum err err = collect(history, object);
 
-    for (uint32_t i = history->count; i > 0 && err == ERR_OK; i--) {
-        struct template_revision *revision = &history->items[i - 1];
-        bool is_found = false;
-
-        err = is_same(history, revision, template, &is_found);
-        if (err != ERR_OK || !is_found) {
-            continue;
-        }
-        if (i < history->count) {
-            revision->doc = tree_shallow(history->tree, &revision->doc);
-            revision->number = history->items[history->count - 1].number + 1;
-            tree_set(history->tree, &revision->doc, "revision", doc_int(revision->number));
-            err = history->tree->err != ERR_OK
-                      ? history->tree->err
-                      : reaction_decide(history->reaction, DECISION_UPDATE,
-                            builtin_kind(KIND_CONTROLLER_REVISION), revision->doc);
-        }
-        history->present = *revision;
+    if (err != ERR_OK) {
         return err;
     }
-    return err == ERR_OK ? create(history, kind, owner, object) : err;
+    revision = find(history, tree_at(owner, "spec.template"));
+    if (history->tree->err != ERR_OK) {
+        return history->tree->err;
+    }
+    if (revision == NULL) {
+        return create(history, kind, owner, object);
+    }
+    if (revision != &history->items[history->count - 1]) {
+        revision->doc = tree_shallow(history->tree, &revision->doc);
+        revision->number = history->items[history->count - 1].number + 1;
+        tree_set(history->tree, &revision->doc, "revision", doc_int(revision->number));
+        err = history->tree->err != ERR_OK
+                  ? history->tree->err
+                  : reaction_decide(history->reaction, DECISION_UPDATE,
+                        builtin_kind(KIND_CONTROLLER_REVISION), revision->doc);
+    }
+    history->present = *revision;
+    return err;
 }
 
 enum err template_history_clean(struct template_history *history, int64_t limit,

@@ -12,6 +12,7 @@
 #ifndef CONTROLLERS_TEMPLATE_HISTORY_H
 #define CONTROLLERS_TEMPLATE_HISTORY_H
 
+#include "controllers/owned_pods.h"
 #include "controllers/reactor.h"
 #include "controllers/template_hash.h"
 #include "schema/tree.h"
@@ -21,7 +22,7 @@
 struct template_revision {
     struct doc doc;
     struct bytes name;
-    struct bytes hash;
+    struct bytes hash; /* Of a DaemonSet's; the pods of a StatefulSet are labelled with the name. */
     int64_t number;
 };
 
@@ -34,6 +35,16 @@ struct template_history {
     struct template_revision present; /* Of the owner's template. */
     int64_t collisions;               /* Names that others had; the caller stores it. */
 };
+
+/* Touch the owner of `kind` that has adopted the revision which `change` is about. */
+void template_history_touch(
+    const struct change *change, const struct schema_kind *kind, struct reactor_touch *touch);
+
+/* An owner that has no revision yet adopts the orphaned ones that it selects, so that their pods
+ * stay. One that has a revision adopts none: a second revision of its template could replace its
+ * pods. Errors as of claims_find(). */
+MUST_USE enum err template_history_adopt(
+    const struct owned_pods_query *owner, struct tree *tree, struct reaction *reaction);
 
 /* Read the revisions of `owner`, a `kind`, stored as `object`, and find, renew or make the one of
  * its template. `history` has input, reaction, tree and collisions. ERR_NO_MEMORY, ERR_TOO_BIG,

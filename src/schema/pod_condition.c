@@ -25,6 +25,9 @@ void pod_condition_set(struct tree *tree, struct doc *pod, const struct pod_cond
     struct doc *there = tree_member(pod, "status");
 
     tree_set(tree, &made, "type", doc_text(condition->type));
+    if (condition->has_generation && tree_at(pod, "metadata.generation") != NULL) {
+        tree_set(tree, &made, "observedGeneration", *tree_at(pod, "metadata.generation"));
+    }
     tree_set(tree, &made, "status", doc_text(status));
     tree_set(tree, &made, "lastProbeTime", doc_null());
     tree_set(tree, &made, "lastTransitionTime",

@@ -16,6 +16,7 @@ struct pod_condition {
     struct bytes message; /* and no message. */
     struct bytes now;     /* RFC 3339; copied. */
     bool is_true;
+    bool has_generation; /* Record the pod's generation in observedGeneration. */
 };
 
 /* Set it in the status of `pod`, in the place of the one that was there; since when it is so stays

@@ -4,6 +4,8 @@
 #include "base/uuid.h"
 #include "schema/schema.h"
 
+enum { SUFFIX_SIZE = 5 }; /* Of a generated name. */
+
 static const char revision_key[] = "resourceVersion";
 
 static struct doc revision_text(struct tree *tree, uint64_t revision)
@@ -66,7 +68,7 @@ struct bytes metadata_told_name(const struct doc *object)
     struct bytes name = tree_text(metadata, "name");
     struct bytes prefix = tree_text(metadata, "generateName");
 
-    return prefix.size > 0 && prefix.size <= name.size &&
+    return prefix.size > 0 && prefix.size + SUFFIX_SIZE == name.size &&
                    memcmp(prefix.base, name.base, prefix.size) == 0
                ? prefix
                : name;

@@ -5,8 +5,8 @@
  *
  * Pod resource metrics are not stored in the log. measure() records the metrics of the pods that
  * count, and the log entry of the decision carries them (state/origin.h). The state needed between
- * two reconcile runs, the recommendations and scale events of the last few minutes, is stored in an
- * annotation of the HPA.
+ * two reconcile runs, the recommendations and scale events of the last few minutes, is stored in a
+ * condition of the HPA's status.
  */
 #include "controllers/autoscaler/autoscaler.h"
 
@@ -19,6 +19,7 @@
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
+#include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
 #include "schema/measurement.h"
 #include "schema/pod_resources.h"
@@ -28,11 +29,13 @@
 #include "state/object_figures.h"
 #include "state/object_peek.h"
 
-#define MEMORY "reckon.dev/autoscaler"
+#define MEMORY "reckon.dev/ScalingHistory"
+#define OLD_MEMORY "reckon.dev/autoscaler" /* The annotation of releases up to 0.3.0. */
 
 enum {
     LOOK_MS = 5000,
     NEW_POD_S = 300,      /* So long a pod's processor time may be that of its start. */
+    WINDOW_MIN_MS = 5000, /* A shorter CPU sample is that of a container's start. */
     FIRST_READY_S = 30,   /* Who was never ready for so long is not ready yet. */
     TOLERANCE = 100000000 /* 0.1 */
 };
@@ -157,12 +160,13 @@ static bool is_unready(const struct scaling *scaling, const struct resource *res
     if (!resource->is_cpu) {
         return false;
     }
-    if (started_s == 0 || facts.ready_since == 0) {
+    if (started_s == 0 || facts.ready_since == 0 || window_ms < WINDOW_MIN_MS) {
         return true;
     }
+    /* The pod became ready at some point of the second ready_since. */
     return started_s + NEW_POD_S > now_s
                ? !facts.is_ready ||
-                     (int64_t)taken_ms < facts.ready_since * 1000 + (int64_t)window_ms
+                     (int64_t)taken_ms < (facts.ready_since + 1) * 1000 + (int64_t)window_ms
                : !facts.is_ready && started_s + FIRST_READY_S > facts.ready_since;
 }
 
@@ -195,6 +199,7 @@ static struct bytes read_request(
 /* Remember why a metric gives no number; false. */
 static bool fail(struct scaling *scaling, const char *reason, struct doc message)
 {
+    scaling->failures++;
     if (scaling->failure.type != DOC_STRING) {
         scaling->failure = message;
         scaling->failure_reason = reason;
@@ -477,6 +482,9 @@ static enum err write_status(
         tree_set(tree, &status, "currentReplicas", doc_int(replicas));
     }
     tree_set(tree, &status, "desiredReplicas", doc_int(desired));
+    if (memory->recommended >= 0) {
+        add_condition(scaling, MEMORY, true, "Recorded", autoscaler_memory_write(tree, memory));
+    }
     tree_set(tree, &status, "conditions", scaling->conditions);
     tree_set(tree, &status, "currentMetrics",
         measured != NULL && !is_worth_telling(scaling) ? *measured : scaling->metrics);
@@ -484,15 +492,7 @@ static enum err write_status(
         tree_set(tree, &status, "lastScaleTime", lookup_now(scaling->input, tree));
     }
     tree_set(tree, &after, "status", status);
-    if (memory->recommended >= 0) {
-        struct doc copy = tree_shallow(tree, tree_at(&scaling->doc, "metadata"));
-        const struct doc *marks = tree_at(&copy, "annotations");
-        struct doc marked = marks == NULL ? doc_object() : tree_shallow(tree, marks);
-
-        tree_set(tree, &marked, MEMORY, autoscaler_memory_write(tree, memory));
-        tree_set(tree, &copy, "annotations", marked);
-        tree_set(tree, &after, "metadata", copy);
-    }
+    status_condition_drop_annotation(tree, &after, OLD_MEMORY);
     return tree->err != ERR_OK ? tree->err
                                : reaction_decide(scaling->reaction, DECISION_UPDATE,
                                      builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), after);
@@ -602,6 +602,11 @@ static enum err follow_metrics(
             tree_format(&scaling->tree, "the HPA was unable to compute the replica count: %.*s",
                 TEXT_OF(doc_bytes(&scaling->failure))));
         tell(scaling, true, scaling->failure_reason, doc_bytes(&scaling->failure));
+        tell(scaling, true, "FailedComputeMetricsReplicas",
+            text_format(scaling->input->arena,
+                "invalid metrics (%u invalid out of %u), first error is: %.*s", scaling->failures,
+                tree_count(tree_at(&scaling->doc, "spec.metrics")),
+                TEXT_OF(doc_bytes(&scaling->failure))));
         return ERR_OK;
     }
     decision = autoscaler_rule_decide(memory, &limits, scaling->current, wanted);
@@ -615,19 +620,27 @@ static enum err follow_metrics(
     return err;
 }
 
-static enum err fail_target(struct scaling *scaling)
+/* An earlier release leaves its annotation, and drops the condition. */
+static struct bytes stored_memory(const struct doc *autoscaler)
+{
+    const struct doc *condition = status_condition_find(autoscaler, MEMORY);
+
+    return condition != NULL ? tree_text(condition, "message")
+                             : tree_text(tree_at(autoscaler, "metadata.annotations"), OLD_MEMORY);
+}
+
+static enum err fail_target(struct scaling *scaling, const struct autoscaler_memory *memory)
 {
     const struct doc *reference = tree_at(&scaling->doc, "spec.scaleTargetRef");
     struct doc text = tree_format(&scaling->tree, "%.*s \"%.*s\" not found, or it has no scale",
         TEXT_OF(tree_text(reference, "kind")), TEXT_OF(tree_text(reference, "name")));
-    const struct autoscaler_memory nothing = {.recommended = -1};
 
     add_condition(scaling, "AbleToScale", false, "FailedGetScale",
         tree_format(&scaling->tree,
             "the HPA controller was unable to get the target's current scale: %.*s",
             TEXT_OF(doc_bytes(&text))));
     tell(scaling, true, "FailedGetScale", doc_bytes(&text));
-    return write_status(scaling, &nothing, 0);
+    return write_status(scaling, memory, 0);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -642,11 +655,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     scaling.reaction = out_reaction;
     out_reaction->again_ms = input->now_ms + LOOK_MS;
+    autoscaler_memory_read(stored_memory(&scaling.doc), &memory);
     if (scaling.target.type != DOC_OBJECT) {
-        return fail_target(&scaling);
+        return fail_target(&scaling, &memory);
     }
-    autoscaler_memory_read(
-        tree_text(tree_at(&scaling.doc, "metadata.annotations"), MEMORY), &memory);
     least = tree_int(tree_at(&scaling.doc, "spec"), "minReplicas");
     most = tree_int(tree_at(&scaling.doc, "spec"), "maxReplicas");
     desired = scaling.current;
@@ -672,7 +684,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 3,
+    .version = 4,
     .on_change = on_change,
     .measure = measure,
     .react = react};

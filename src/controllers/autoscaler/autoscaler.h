@@ -27,6 +27,7 @@ struct scaling {
     struct doc conditions, metrics; /* Of the new status. */
     struct doc failure;             /* Of the first metric that failed; null: none did. */
     const char *failure_reason;
+    uint32_t failures;  /* Metrics that failed. */
     struct bytes cause; /* The metric that wants most pods. */
 };
 

@@ -51,7 +51,7 @@ MUST_USE enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t co
 /* -- Scaling behavior -------------------------------------------------------------------------- */
 
 /*
- * The HPA's state between reconcile runs. It is stored in an annotation, and changes only when the
+ * The HPA's state between reconcile runs. It is stored in a condition, and changes only when the
  * recommendation or the replica count does.
  */
 struct autoscaler_memory {

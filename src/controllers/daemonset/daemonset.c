@@ -103,6 +103,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
     if (kind->builtin == KIND_DAEMON_SET) {
         reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_CONTROLLER_REVISION) {
+        template_history_touch(change, own, touch);
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, own, view, touch);
     } else if (kind->builtin == KIND_NODE && (change->before == NULL || change->after == NULL ||
@@ -359,6 +361,8 @@ static struct doc make_pod(struct round *round, struct bytes node, int64_t failu
     struct doc labels = given == NULL ? doc_object() : tree_shallow(tree, given);
 
     tree_set(tree, &labels, TEMPLATE_HISTORY_LABEL, doc_string(round->history.present.hash));
+    tree_set(tree, &labels, "pod-template-generation",
+        tree_format(tree, "%lld", (long long)round->history.present.number));
     tree_set(tree, &metadata, "labels", labels);
     if (failures > 0) {
         struct doc annotations = notes == NULL ? doc_object() : tree_shallow(tree, notes);
@@ -597,7 +601,8 @@ static enum err write_status(struct round *round)
         wanted += node->is_wanted;
         stray += !node->is_wanted && node->count > 0;
         current += node->is_wanted && (node->count > 0 || node->is_creating);
-        updated += node->is_wanted && (node->fresh != NULL || node->is_creating);
+        updated +=
+            node->is_wanted && node->old == NULL && (node->fresh != NULL || node->is_creating);
         ready += node->is_wanted && pod != NULL && pod->pod->facts.is_ready;
         available += node->is_wanted && pod != NULL && pod->is_available;
     }
@@ -657,6 +662,9 @@ static enum err look(struct round *round, const struct object *object)
     if (err == ERR_OK) {
         err = owned_pods_find(&round->owned, &query, &round->tree, round->reaction);
     }
+    if (err == ERR_OK) {
+        err = template_history_adopt(&query, &round->tree, round->reaction);
+    }
     /* Those that were adopted or released change first; that is a reason to look again. */
     if (err != ERR_OK || round->reaction->decisions_count > 0 ||
         tree_at(&round->doc, "metadata.deletionTimestamp") != NULL) {
@@ -715,4 +723,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor daemonset_reactor = {
-    .name = "daemonset-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "daemonset-controller", .version = 3, .on_change = on_change, .react = react};

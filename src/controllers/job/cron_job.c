@@ -376,6 +376,26 @@ static enum err clean_up(struct visit *visit, enum end end, const char *limit_na
     return err;
 }
 
+/* Report the Jobs that have finished since the status listed them as active. */
+static void note_finished(struct visit *visit)
+{
+    const struct doc *listed = tree_at(&visit->doc, "status.active");
+    struct doc names = doc_object();
+
+    for (uint32_t i = 0; i < tree_count(listed); i++) {
+        tree_set_bytes(&visit->tree, &names, tree_text(&listed->elements[i], "name"), doc_null());
+    }
+    for (uint32_t i = 0; i < visit->count; i++) {
+        const struct child *child = &visit->children[i];
+
+        if (child->end != END_NONE && doc_get(&names, child->name) != NULL) {
+            note(visit, "SawCompletedJob", false, "Saw completed job: ",
+                text_format(visit->input->arena, "%.*s, condition: %s", TEXT_OF(child->name),
+                    child->end == END_COMPLETE ? "Complete" : "Failed"));
+        }
+    }
+}
+
 /* The Jobs that run, and when one last succeeded. */
 static enum err write_status(struct visit *visit)
 {
@@ -457,6 +477,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     for (uint32_t i = 0; i < visit.count; i++) {
         visit.active += is_active(&visit.children[i]);
     }
+    note_finished(&visit);
     if (err == ERR_OK && !tree_is_true(visit.spec, "suspend")) {
         err = follow_schedule(&visit);
     }
@@ -470,4 +491,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor cron_job_reactor = {
-    .name = "cronjob-controller", .version = 1, .on_change = on_change, .react = react};
+    .name = "cronjob-controller", .version = 2, .on_change = on_change, .react = react};

@@ -111,7 +111,7 @@ static void add_index_variable(struct tree *tree, struct doc *spec, const char *
     struct doc made = doc_array(), variable = doc_object(), source = doc_object();
     struct doc field = doc_object();
 
-    tree_set(tree, &field, "fieldPath", doc_text("metadata.annotations['" JOB_INDEX "']"));
+    tree_set(tree, &field, "fieldPath", doc_text("metadata.labels['" JOB_INDEX "']"));
     tree_set(tree, &source, "fieldRef", field);
     tree_set(tree, &variable, "name", doc_text(name));
     tree_set(tree, &variable, "valueFrom", source);

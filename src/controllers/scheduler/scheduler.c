@@ -187,6 +187,7 @@ static enum err decide(struct pass *pass, const struct refusal *told, struct byt
     tree_init(&tree, pass->input->arena);
     condition.now = now_of(pass, &tree);
     if (!condition.is_true) {
+        condition.has_generation = true;
         condition.reason = "Unschedulable";
         condition.message = told->message;
     }
@@ -242,6 +243,7 @@ static enum err send_away(struct pass *pass, const struct preemption_victim *vic
     }
     tree_init(&tree, pass->input->arena);
     condition.now = now_of(pass, &tree);
+    condition.has_generation = true;
     pod_condition_set(&tree, &doc, &condition);
     (void)removal_begin(&tree, pass->kind, &options, &doc);
     err = tree.err == ERR_OK ? reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc)

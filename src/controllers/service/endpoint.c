@@ -167,4 +167,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor endpoint_reactor = {
-    .name = "endpointslice-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "endpointslice-controller", .version = 3, .on_change = on_change, .react = react};

@@ -37,6 +37,7 @@ struct endpoint_set {
     uint32_t count, capacity;
     struct doc *groups; /* Arrays of ports, as EndpointSlices have them. */
     uint32_t groups_count, groups_capacity;
+    int64_t changed; /* Cached by endpoint_set_stamp(). */
 };
 
 /* Read the pods of the Service `object`. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
@@ -48,6 +49,10 @@ struct doc endpoint_set_target(struct tree *tree, const struct endpoint *endpoin
 
 /* Whether the pod has its own DNS name below the Service's. */
 bool endpoint_set_has_name(const struct endpoint_set *set, const struct endpoint *endpoint);
+
+/* Annotate an EndpointSlice or Endpoints that is being written with the time of the change that
+ * causes the write. Service proxies measure their latency from it. */
+void endpoint_set_stamp(struct endpoint_set *set, struct doc *object);
 
 /* endpoint_slices.c: decide the changes that bring the Service's EndpointSlices up to date. */
 MUST_USE enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction);

@@ -162,6 +162,9 @@ enum err endpoint_object_decide(struct endpoint_set *set, struct reaction *react
     if (set->tree->err != ERR_OK || (object != NULL && doc_is_equal(&old, &made))) {
         return set->tree->err;
     }
-    return reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
-        builtin_kind(KIND_ENDPOINTS), made);
+    endpoint_set_stamp(set, &made);
+    return set->tree->err != ERR_OK
+               ? set->tree->err
+               : reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
+                     builtin_kind(KIND_ENDPOINTS), made);
 }

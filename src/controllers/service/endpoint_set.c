@@ -6,9 +6,11 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
+#include "controllers/pod_facts.h"
 #include "controllers/service/endpoint.h"
 #include "controllers/service/service_pods.h"
 #include "schema/builtin.h"
+#include "schema/moment.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -204,4 +206,41 @@ bool endpoint_set_has_name(const struct endpoint_set *set, const struct endpoint
 {
     return endpoint->pod.hostname.size > 0 &&
            bytes_are_equal(endpoint->pod.subdomain, lookup_key(set->object).name);
+}
+
+/* When the Service was created, or one of its pods last became ready or unready. */
+static int64_t last_change(const struct endpoint_set *set)
+{
+    int64_t last =
+        lookup_seconds(tree_text(tree_at(&set->service, "metadata"), "creationTimestamp"));
+
+    for (uint32_t i = 0; i < set->count; i++) {
+        struct pod_facts facts;
+
+        pod_facts_read(set->items[i].pod.object, &facts);
+        last = facts.ready_since > last ? facts.ready_since : last;
+    }
+    return last;
+}
+
+void endpoint_set_stamp(struct endpoint_set *set, struct doc *object)
+{
+    static const char key[] = "endpoints.kubernetes.io/last-change-trigger-time";
+    struct tree *tree = set->tree;
+    struct doc metadata = tree_shallow(tree, tree_at(object, "metadata"));
+    struct doc annotations = tree_shallow(tree, tree_at(&metadata, "annotations"));
+    char text[MOMENT_TEXT_MAX];
+    struct moment moment;
+
+    if (set->changed == 0) {
+        set->changed = last_change(set);
+    }
+    moment = (struct moment){.seconds = set->changed};
+    /* Other causes, such as a deleted pod, leave no timestamp; they have just happened. */
+    tree_set(tree, &annotations, key,
+        set->changed > lookup_seconds(tree_text(&annotations, key))
+            ? tree_copy_text(tree, bytes_of(text, moment_write(&moment, false, text)))
+            : lookup_now(set->input, tree));
+    tree_set(tree, &metadata, "annotations", annotations);
+    tree_set(tree, object, "metadata", metadata);
 }

@@ -333,6 +333,9 @@ static struct doc make_slice(
     tree_set(tree, &doc, "endpoints", slice->endpoints);
     tree_set(tree, &doc, "ports",
         slice->group < set->groups_count ? set->groups[slice->group] : doc_array());
+    if (!doc_is_equal(&doc, &slice->doc)) {
+        endpoint_set_stamp(set, &doc);
+    }
     return doc;
 }
 

@@ -7,7 +7,7 @@
  *
  * Every node load-balances these addresses itself. A port belongs to the oldest Service that
  * requests it. The ports used to administer the machines (own_ports) and to serve the API are never
- * assigned. An annotation marks the addresses that this controller assigned.
+ * assigned. A condition in the status marks the addresses that this controller assigned.
  */
 #include <stdlib.h>
 
@@ -18,13 +18,15 @@
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/slice_labels.h"
+#include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
 #include "schema/system_ports.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
 #define KEY "node balancers"
-#define MARK "reckon.dev/balanced-by"
+#define MARK "reckon.dev/NodeLoadBalancer"
+#define OLD_MARK "reckon.dev/balanced-by" /* The annotation of releases up to 0.3.0. */
 #define LEFT_OUT "node.kubernetes.io/exclude-from-external-load-balancers"
 #define SLICE_MAX (64u << 20) /* Of a slice's document. */
 
@@ -60,6 +62,26 @@ struct pass {
 static bool is_balanced(const struct object *service)
 {
     return service != NULL && text_is(object_peek_text(service, "spec", "type"), "LoadBalancer");
+}
+
+static bool mentions(
+    const struct object *service, const char *first, const char *second, const char *text)
+{
+    struct bytes packed = object_peek_value(service, first, second);
+
+    return packed.size > 0 && memmem(packed.base, packed.size, text, strlen(text)) != NULL;
+}
+
+/* Whether a Service that this controller does not serve may still have its mark. */
+static bool may_be_marked(const struct object *service)
+{
+    return service != NULL && (mentions(service, "status", "conditions", MARK) ||
+                                  mentions(service, "metadata", "annotations", OLD_MARK));
+}
+
+static bool is_served(const struct object *service)
+{
+    return is_balanced(service) && !object_peek_has(service, "spec", "loadBalancerClass");
 }
 
 static bool is_local(const struct object *service)
@@ -103,7 +125,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct view *view, struct reactor_touch *touch)
 {
     if ((kind->builtin == KIND_SERVICE &&
-            (is_balanced(change->before) || is_balanced(change->after))) ||
+            (is_balanced(change->before) || is_balanced(change->after) ||
+                may_be_marked(change->after))) ||
         (kind->builtin == KIND_ENDPOINT_SLICE &&
             (is_asked_for(view, change->before) || is_asked_for(view, change->after))) ||
         (kind->builtin == KIND_ENDPOINTS &&
@@ -375,19 +398,19 @@ static bool take_ports(struct pass *pass, const struct doc *ports)
 /* Give the Service these addresses; NULL: take ours back. */
 static enum err give(struct pass *pass, struct doc *service, const struct doc *ingress)
 {
+    const struct status_condition mark = {.type = MARK,
+        .is_true = true,
+        .reason = "PortsAssigned",
+        .message = doc_text("the nodes serve this Service's ports")};
     struct tree *tree = &pass->tree;
-    struct doc *metadata = tree_object_in(tree, service, "metadata");
-    struct doc *notes = metadata == NULL ? NULL : tree_object_in(tree, metadata, "annotations");
-    struct doc *status;
     struct doc balancer = doc_object();
+    struct doc *status;
 
-    if (notes == NULL) {
-        return tree->err;
-    }
+    status_condition_drop_annotation(tree, service, OLD_MARK);
     if (ingress != NULL) {
-        tree_set(tree, notes, MARK, doc_text("nodes"));
+        status_condition_set(pass->input, tree, service, &mark);
     } else {
-        (void)doc_object_remove(notes, bytes_of_string(MARK));
+        status_condition_remove(tree, service, MARK);
     }
     status = tree_object_in(tree, service, "status");
     if (status == NULL) {
@@ -427,7 +450,7 @@ static enum err find_services(struct pass *pass, struct candidates *found)
         return ERR_NO_MEMORY;
     }
     while ((object = view_list_next(&list)) != NULL) {
-        if (is_balanced(object) && !object_peek_has(object, "spec", "loadBalancerClass")) {
+        if (is_served(object) || may_be_marked(object)) {
             found->items[found->count++] = object;
         }
     }
@@ -445,7 +468,7 @@ static bool has_ingress(const struct doc *service, const struct doc *ingress)
            (ingress->count == 0 || doc_is_equal(list, ingress));
 }
 
-/* `kubectl replace` drops the annotation but keeps the status, which then lists only nodes. */
+/* A Service of an earlier release may have lost OLD_MARK to `kubectl replace`. */
 static bool lists_only_nodes(const struct pass *pass, const struct doc *service)
 {
     const struct doc *list = tree_at(service, "status.loadBalancer.ingress");
@@ -466,7 +489,7 @@ static enum err look(
     const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
     struct doc service, ingress;
     unsigned set;
-    bool is_marked, was_ours, is_ours;
+    bool is_marked, has_old_mark, was_ours, is_ours;
     enum err err = object_doc_of(object, kind, 0, pass->input->arena, &service);
 
     if (err != ERR_OK) {
@@ -474,13 +497,15 @@ static enum err look(
     }
     set = read_set(&service);
     ingress = pass->everywhere[set];
-    is_marked = doc_get(tree_at(&service, "metadata.annotations"), bytes_of_string(MARK)) != NULL;
-    was_ours = is_marked || lists_only_nodes(pass, &service);
+    is_marked = status_condition_find(&service, MARK) != NULL;
+    has_old_mark =
+        doc_get(tree_at(&service, "metadata.annotations"), bytes_of_string(OLD_MARK)) != NULL;
+    was_ours = is_marked || has_old_mark || (is_served(object) && lists_only_nodes(pass, &service));
     if (!was_ours && tree_count(tree_at(&service, "status.loadBalancer.ingress")) > 0) {
         return ERR_OK; /* Another program's. */
     }
-    is_ours = take_ports(pass, tree_at(&service, "spec.ports"));
-    *out_is_refused = !is_ours;
+    is_ours = is_served(object) && take_ports(pass, tree_at(&service, "spec.ports"));
+    *out_is_refused = is_served(object) && !is_ours;
     if (!is_ours && !was_ours) {
         return ERR_OK;
     }
@@ -488,7 +513,7 @@ static enum err look(
         err = find_homes(pass, object);
         ingress = list_addresses(pass, set, true);
     }
-    if (is_ours && is_marked && has_ingress(&service, &ingress)) {
+    if (is_ours && is_marked && !has_old_mark && has_ingress(&service, &ingress)) {
         return err;
     }
     if (err == ERR_OK) {
@@ -559,4 +584,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor service_lb_reactor = {
-    .name = "service-lb-controller", .version = 6, .on_change = on_change, .react = react};
+    .name = "service-lb-controller", .version = 7, .on_change = on_change, .react = react};

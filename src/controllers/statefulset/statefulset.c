@@ -89,6 +89,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 {
     if (kind->builtin == KIND_STATEFUL_SET) {
         reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_CONTROLLER_REVISION) {
+        template_history_touch(change, builtin_kind(KIND_STATEFUL_SET), touch);
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, builtin_kind(KIND_STATEFUL_SET), view, touch);
     }
@@ -215,11 +217,11 @@ static struct doc make_pod(struct muster *muster, int64_t number, struct bytes n
         template = tree_at(muster->spec, "template");
         revision = muster->history.present.name;
     }
-    pod = pod_template_make(tree, muster->kind, &muster->doc, template, bytes_of(NULL, 0), name);
+    pod = pod_template_make(tree, muster->kind, &muster->doc, template,
+        text_format(tree->arena, "%.*s-", TEXT_OF(muster->name)), name);
     metadata = tree_shallow(tree, tree_at(&pod, "metadata"));
     labels = tree_shallow(tree, tree_at(&metadata, "labels"));
     spec = tree_shallow(tree, tree_at(&pod, "spec"));
-    (void)doc_object_remove(&metadata, bytes_of_string("generateName"));
     tree_set(tree, &labels, TEMPLATE_HISTORY_LABEL, doc_string(revision));
     tree_set(tree, &labels, "statefulset.kubernetes.io/pod-name", doc_string(name));
     tree_set(tree, &labels, "apps.kubernetes.io/pod-index",
@@ -526,6 +528,9 @@ static enum err look(struct muster *muster, const struct object *object)
     if (err == ERR_OK) {
         err = owned_pods_find(&muster->owned, &query, &muster->tree, muster->reaction);
     }
+    if (err == ERR_OK) {
+        err = template_history_adopt(&query, &muster->tree, muster->reaction);
+    }
     /* Those that were adopted or released change first; that is a reason to look again. */
     if (err != ERR_OK || muster->reaction->decisions_count > 0 ||
         tree_at(&muster->doc, "metadata.deletionTimestamp") != NULL) {
@@ -568,4 +573,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor statefulset_reactor = {
-    .name = "statefulset-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "statefulset-controller", .version = 4, .on_change = on_change, .react = react};

@@ -537,6 +537,14 @@ static bool was_attached(const struct look *look, struct bytes volume)
     return false;
 }
 
+/* Attachments with other names than attachment_name() gives belong to whoever created them. */
+static bool is_managed(const struct object *attachment)
+{
+    struct bytes name = lookup_key(attachment).name;
+
+    return name.size == ATTACHMENT_NAME_SIZE - 1 && text_begins(name, "csi-");
+}
+
 /* One that there is: keep it, or let it go; `attached` gets it while the node has it. */
 static enum err judge(struct look *look, const struct object *object, struct doc *attached)
 {
@@ -615,7 +623,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     view_find(&walk, input->view, INDEX_ATTACHED_TO, look.node);
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        err = judge(&look, object, &attached);
+        err = is_managed(object) ? judge(&look, object, &attached) : ERR_OK;
     }
     for (uint32_t i = 0; err == ERR_OK && i < look.count; i++) {
         err = look.uses[i].is_served ? ERR_OK : attach(&look, &look.uses[i]);
@@ -624,4 +632,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_attachment_reactor = {
-    .name = "attachdetach-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "attachdetach-controller", .version = 3, .on_change = on_change, .react = react};

@@ -7,7 +7,6 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
-#include "writer/metadata.h"
 #include "writer/writing.h"
 
 enum { MS_PER_S = 1000 };
@@ -309,8 +308,8 @@ static enum err find_page(
 static enum err refuse(struct writing *writing, const struct schema_kind *kind,
     const struct doc *object, struct bytes why)
 {
-    writing->failure =
-        failure_forbidden(writing->source.arena, kind, metadata_told_name(object), why);
+    writing->failure = failure_forbidden(
+        writing->source.arena, kind, tree_text(tree_at(object, "metadata"), "name"), why);
     return writing->tree.err != ERR_OK ? writing->tree.err : ERR_FORBIDDEN;
 }
 

@@ -10,6 +10,7 @@
 #include "writer/admission/admission_pod.h"
 #include "writer/admission/admission_priority.h"
 #include "writer/admission/admission_volume.h"
+#include "writer/admission/class/admission_class.h"
 #include "writer/admission/dynamic/admission_suspension.h"
 #include "writer/admission/policy/admission_policy.h"
 #include "writer/admission/service_alloc.h"
@@ -260,6 +261,7 @@ static const struct rule {
     {KIND_ADMISSION_SUSPENSION, admission_suspension_check, admission_suspension_check, NULL,
         false},
     {KIND_CUSTOM_RESOURCE_DEFINITION, crd_status_admit, crd_status_admit, NULL, true},
+    {KIND_INGRESS, NULL, NULL, NULL, true},
     {KIND_JOB, admit_job, NULL, NULL, false},
     {KIND_MUTATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
     {KIND_MUTATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,
@@ -284,6 +286,7 @@ static const struct creation {
     enum err (*fill)(const struct admission *admission);
     enum err (*judge)(const struct admission *admission);
 } creations[] = {
+    {KIND_INGRESS, admission_class_fill_ingress, NULL},
     {KIND_NODE, admit_node, NULL},
     {KIND_PERSISTENT_VOLUME_CLAIM, admission_volume_claim, judge_claim},
     {KIND_POD, fill_pod, judge_new_pod},

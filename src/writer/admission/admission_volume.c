@@ -3,7 +3,9 @@
 
 #include "base/pick.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/quantity.h"
+#include "writer/admission/class/admission_class.h"
 
 /* Add a finalizer, once. */
 static void keep(struct tree *tree, struct doc *object, const char *keeper)
@@ -21,55 +23,11 @@ static void keep(struct tree *tree, struct doc *object, const char *keeper)
 
 /* -- Claims ------------------------------------------------------------------------------------ */
 
-/* When the class was made, where it is the default one; empty: it is not. */
-static enum err read_default(const struct object *class, struct arena *arena, struct bytes *out)
-{
-    static const char *const key = "storageclass.kubernetes.io/is-default-class";
-    static const struct pick metadata[] = {
-        {"annotations", NULL}, {"creationTimestamp", NULL}, {NULL, NULL}};
-    static const struct pick wanted[] = {{"metadata", metadata}, {NULL, NULL}};
-    const struct doc *notes, *word;
-    struct doc doc;
-    enum err err = pick_read(object_body(class), wanted, arena, &doc);
-
-    *out = bytes_of(NULL, 0);
-    if (err != ERR_OK) {
-        return err;
-    }
-    notes = tree_at(&doc, "metadata.annotations");
-    word = notes == NULL ? NULL : doc_get(notes, bytes_of_string(key));
-    if (word != NULL && word->type == DOC_STRING && text_is(doc_bytes(word), "true")) {
-        *out = tree_text(tree_at(&doc, "metadata"), "creationTimestamp");
-    }
-    return ERR_OK;
-}
-
 enum err admission_volume_default_class(
     const struct view *view, struct arena *arena, struct bytes *out_name)
 {
-    struct object_key_range range;
-    struct view_list list;
-    const struct object *class;
-    struct bytes newest = bytes_of(NULL, 0);
-    enum err err = object_key_range_of(bytes_of_string("storage.k8s.io"),
-        bytes_of_string("storageclasses"), bytes_of(NULL, 0), &range);
-
-    *out_name = bytes_of(NULL, 0);
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
-    while (err == ERR_OK && (class = view_list_next(&list)) != NULL) {
-        struct bytes made;
-        struct object_key key;
-
-        err = read_default(class, arena, &made);
-        if (err == ERR_OK && made.size > 0 && bytes_compare(made, newest) > 0) {
-            newest = made;
-            err = object_key_decode(object_key_encoded(class), &key);
-            *out_name = key.name;
-        }
-    }
-    return err;
+    return admission_class_find_default(view, builtin_kind(KIND_STORAGE_CLASS),
+        "storageclass.kubernetes.io/is-default-class", arena, out_name);
 }
 
 enum err admission_volume_claim(const struct admission *admission)

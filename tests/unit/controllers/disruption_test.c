@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "controllers/roster.h"
+#include "schema/moment.h"
 #include "support/crew_rig.h"
 
 static struct crew_rig rig;
@@ -108,6 +109,25 @@ static void missing_pods_count_against_what_their_owner_wants(void **cmocka_stat
     assert_status("1", "4", "3", "4");
 }
 
+static void a_pod_that_a_client_lists_as_disrupted_is_unhealthy_for_two_minutes(void **cmocka_state)
+{
+    const struct moment now = {.seconds = (int64_t)(rig.now_ms / 1000)};
+    char time[MOMENT_TEXT_MAX], yaml[400];
+
+    (void)cmocka_state;
+    put_pod(0, "True");
+    put_pod(1, "True");
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: b}, spec: "
+        "{minAvailable: 1, selector: {}}, status: {disruptedPods: {db-0: '%.*s'}}}",
+        (int)moment_write(&now, false, time), time);
+    crew_rig_put(&rig, yaml);
+    crew_rig_wait(&rig, 119000);
+    assert_status("0", "1", "1", "2");
+    crew_rig_wait(&rig, 1000);
+    assert_status("1", "2", "1", "2");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +135,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(pods_that_have_ended_do_not_count, setup, teardown),
         cmocka_unit_test_setup_teardown(
             missing_pods_count_against_what_their_owner_wants, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_pod_that_a_client_lists_as_disrupted_is_unhealthy_for_two_minutes, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,17 +13,22 @@
 #include "base/uuid.h"
 #include "controllers/roster.h"
 #include "schema/measurement.h"
+#include "schema/moment.h"
 #include "support/crew_rig.h"
 
 enum { WINDOW_MS = 10000 };
 
 static struct crew_rig rig;
+static uint64_t window_ms;
+static char ready_since[MOMENT_TEXT_MAX];
 
 static int setup(void **cmocka_state)
 {
     static const struct reactor *const reactors[] = {&autoscaler_reactor};
 
     (void)cmocka_state;
+    window_ms = WINDOW_MS;
+    (void)snprintf(ready_since, sizeof ready_since, "2020-01-01T00:00:09Z");
     crew_rig_lead(&rig, reactors, 1);
     crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: n1}}");
     return 0;
@@ -71,7 +76,7 @@ static void put_pods(int count, uint64_t millis)
     AUTO(buffer_deinit) struct buffer figures = {.size_max = 4096};
     AUTO(buffer_deinit) struct buffer text = {.size_max = 4096};
     const struct measurement_container container = {
-        bytes_of_string("c"), {WINDOW_MS, millis * 1000000, 1 << 20}};
+        bytes_of_string("c"), {window_ms, millis * 1000000, 1 << 20}};
     struct pack_writer writer;
     char yaml[2048];
 
@@ -86,9 +91,9 @@ static void put_pods(int count, uint64_t millis)
         (void)snprintf(yaml, sizeof yaml,
             "{apiVersion: v1, kind: Pod, metadata: {name: web-%d, uid: %s, labels: {app: web}}, "
             "spec: {nodeName: n1, containers: [{name: c, image: i, resources: {requests: {cpu: "
-            "100m}}}]}, status: {phase: Running, startTime: \"2020-01-01T00:00:00Z\", conditions: "
-            "[{type: Ready, status: \"True\", lastTransitionTime: \"2020-01-01T00:00:09Z\"}]}}",
-            i, uid_text);
+            "100m}}}]}, status: {phase: Running, startTime: \"%s\", conditions: "
+            "[{type: Ready, status: \"True\", lastTransitionTime: \"%s\"}]}}",
+            i, uid_text, ready_since, ready_since);
         crew_rig_put(&rig, yaml);
         measurement_write_pod(&writer, uid, 1);
         measurement_write_container(&writer, &container);
@@ -241,13 +246,60 @@ static void an_empty_queue_needs_nobody(void **cmocka_state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void the_start_of_a_container_is_no_load(void **cmocka_state)
+{
+    struct moment ready = {.seconds = (int64_t)(rig.now_ms / 1000) - 9};
+
+    (void)cmocka_state;
+    put_target(2);
+    window_ms = 1500; /* Containers that have just restarted. */
+    put_pods(2, 900);
+    put_autoscaler("web", HALF);
+    assert_text("replicasets", "spec.replicas", "2");
+    ready_since[moment_write(&ready, false, ready_since)] = '\0';
+    window_ms = rig.now_ms - (uint64_t)ready.seconds * 1000 - 300; /* Started in that second. */
+    put_pods(2, 900);
+    put_autoscaler("web", HALF);
+    assert_text("replicasets", "spec.replicas", "2");
+    window_ms -= 1000;
+    put_pods(2, 900);
+    put_autoscaler("web", HALF);
+    assert_text("replicasets", "spec.replicas", "4");
+}
+
+static void the_history_of_an_earlier_release_moves_into_the_status(void **cmocka_state)
+{
+    struct doc doc;
+
+    (void)cmocka_state;
+    put_target(4);
+    put_pods(4, 1);
+    crew_rig_put(&rig,
+        "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web, "
+        "annotations: {reckon.dev/autoscaler: '=3'}}, spec: {minReplicas: 1, maxReplicas: 5, "
+        "scaleTargetRef: {apiVersion: apps/v1, kind: ReplicaSet, name: web}, metrics: [" HALF
+        "]}}");
+    crew_rig_settle(&rig);
+    assert_text("replicasets", "spec.replicas", "3");
+    assert_text(
+        "horizontalpodautoscalers", "status.conditions.3.type", "reckon.dev/ScalingHistory");
+    doc = crew_rig_get(&rig, "horizontalpodautoscalers", "web");
+    assert_null(doc_lookup(&doc, "metadata.annotations"));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(pods_that_use_much_get_others_beside_them),
+    const struct CMUnitTest tests[] = {
+        TEST(pods_that_use_much_get_others_beside_them),
         TEST(pods_that_use_little_go_after_five_minutes),
-        TEST(a_new_one_takes_no_pods_away_at_once), TEST(figures_that_hardly_move_are_not_written),
-        TEST(bounds_hold_without_any_figure), TEST(what_cannot_be_scaled_or_measured_is_said),
-        TEST(an_empty_queue_needs_nobody)};
+        TEST(a_new_one_takes_no_pods_away_at_once),
+        TEST(figures_that_hardly_move_are_not_written),
+        TEST(bounds_hold_without_any_figure),
+        TEST(what_cannot_be_scaled_or_measured_is_said),
+        TEST(an_empty_queue_needs_nobody),
+        TEST(the_start_of_a_container_is_no_load),
+        TEST(the_history_of_an_earlier_release_moves_into_the_status),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

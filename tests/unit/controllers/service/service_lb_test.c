@@ -204,6 +204,36 @@ static void a_replaced_service_keeps_its_port_and_follows_the_nodes(void **cmock
     assert_string_equal(address("app", "0"), "");
 }
 
+#define WEB(metadata, type, status)                                                                \
+    "{apiVersion: v1, kind: Service, metadata: {name: web, " metadata "}, spec: {type: " type      \
+    ", ports: [{port: 80}]}, status: {" status "}}"
+#define OLD_MARK "annotations: {reckon.dev/balanced-by: nodes}"
+#define MOVED "loadBalancer: {ingress: [{ip: 10.0.0.99}]}"
+#define MARK "conditions: [{type: reckon.dev/NodeLoadBalancer, status: 'True', reason: R}]"
+
+static void assert_marked_after(const char *yaml, bool is_marked)
+{
+    struct doc doc;
+
+    crew_rig_put(&rig, yaml);
+    crew_rig_settle(&rig);
+    doc = crew_rig_get(&rig, "services", "web");
+    assert_null(doc_lookup(&doc, "metadata.annotations"));
+    assert_string_equal(crew_rig_text(&rig, &doc, "status.conditions.0.type"),
+        is_marked ? "reckon.dev/NodeLoadBalancer" : "");
+    assert_string_equal(address("web", "0"), is_marked ? "10.0.0.11" : "");
+}
+
+static void the_mark_moves_into_the_status_and_goes_with_the_type(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    assert_marked_after(WEB(OLD_MARK, "LoadBalancer", MOVED), true);
+    assert_marked_after(WEB("", "LoadBalancer", MOVED ", " MARK), true);
+    assert_marked_after(WEB("", "ClusterIP", MARK), false);
+    assert_marked_after(WEB(OLD_MARK, "ClusterIP", ""), false);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -217,6 +247,8 @@ int main(void)
         TEST(more_services_than_one_look_changes_get_their_turn),
         cmocka_unit_test_setup_teardown(
             a_replaced_service_keeps_its_port_and_follows_the_nodes, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            the_mark_moves_into_the_status_and_goes_with_the_type, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

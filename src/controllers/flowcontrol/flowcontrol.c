@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The controller of API Priority and Fairness: maintains the default FlowSchemas and priority
+ * levels, and reports in each FlowSchema whether its priority level exists.
+ */
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "controllers/reaction.h"
+#include "controllers/roster.h"
+#include "controllers/status/status_condition.h"
+#include "schema/flowcontrol/flowcontrol_defaults.h"
+#include "state/level.h"
+#include "state/object_doc.h"
+
+#define DEFAULTS_KEY "flowcontrol defaults"
+#define AUTOUPDATE "apf.kubernetes.io/autoupdate-spec"
+
+enum { LEVEL_POLL_MS = 10000 };
+
+static struct object_key key_of(enum builtin kind, struct bytes name)
+{
+    return (struct object_key){.group = bytes_of_string(FLOWCONTROL_GROUP),
+        .resource = bytes_of_string(builtin_kind(kind)->plural),
+        .name = name};
+}
+
+static void touch_schemas(const struct view *view, struct reactor_touch *touch)
+{
+    struct object_key all = key_of(KIND_FLOW_SCHEMA, bytes_of(NULL, 0));
+    struct object_key_range range;
+    const struct object *schema;
+    struct view_list list;
+
+    if (object_key_range_of(all.group, all.resource, all.namespace, &range) == ERR_OK &&
+        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+        while ((schema = view_list_next(&list)) != NULL) {
+            reactor_touch(touch, object_key_encoded(schema));
+        }
+    }
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    const struct object *object = change->after != NULL ? change->after : change->before;
+
+    if (kind->builtin == KIND_FLOW_SCHEMA) {
+        reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_PRIORITY_LEVEL_CONFIGURATION) {
+        touch_schemas(view, touch);
+    } else if (kind->builtin != KIND_NAMESPACE ||
+               !text_is(lookup_key(object).name, "kube-system")) {
+        return; /* Every cluster has that namespace, so a new leader gets here. */
+    }
+    reactor_touch(touch, bytes_of_string(DEFAULTS_KEY));
+}
+
+static void set_dangling(
+    const struct reactor_input *input, struct tree *tree, struct doc *schema, bool is_missing)
+{
+    struct bytes level = tree_text(tree_at(schema, "spec.priorityLevelConfiguration"), "name");
+    const struct status_condition condition = {.type = "Dangling",
+        .is_true = is_missing,
+        .reason = is_missing ? "NotFound" : "Found",
+        .message = tree_format(tree, "the PriorityLevelConfiguration \"%.*s\" %s", TEXT_OF(level),
+            is_missing ? "does not exist" : "exists")};
+
+    status_condition_set(input, tree, schema, &condition);
+}
+
+/* -- Default objects --------------------------------------------------------------------------- */
+
+/* Whether the spec is the server's to maintain. A user takes it over by setting the annotation to
+ * "false", or by editing an object that has none. */
+static bool is_maintained(const struct doc *object)
+{
+    const struct doc *metadata = tree_at(object, "metadata");
+    bool is_wanted = tree_int(metadata, "generation") == 1;
+
+    (void)text_read_bool(tree_text(tree_at(metadata, "annotations"), AUTOUPDATE), &is_wanted);
+    return is_wanted;
+}
+
+static enum err keep_default(const struct reactor_input *input, struct tree *tree,
+    const struct flowcontrol_default *wanted, struct reaction *reaction)
+{
+    struct object_key key = key_of(wanted->kind, bytes_of_string(wanted->name));
+    struct doc doc, metadata = doc_object(), annotations = doc_object();
+    struct doc spec = flowcontrol_defaults_spec(tree, wanted);
+    const struct object *object;
+    enum err err = lookup_object(input, &key, &doc, &object);
+
+    /* Validation already keeps the mandatory specs fixed. */
+    if (err != ERR_OK ||
+        (object != NULL && (flowcontrol_defaults_is_mandatory(key.name) || !is_maintained(&doc) ||
+                               doc_is_equal(tree_at(&doc, "spec"), &spec)))) {
+        return err;
+    }
+    if (object == NULL) {
+        doc = doc_object();
+        tree_set(tree, &annotations, AUTOUPDATE, doc_text("true"));
+        tree_set(tree, &metadata, "name", doc_string(key.name));
+        tree_set(tree, &metadata, "annotations", annotations);
+        tree_set(tree, &doc, "metadata", metadata);
+    }
+    tree_set(tree, &doc, "spec", spec);
+    if (wanted->kind == KIND_FLOW_SCHEMA) {
+        set_dangling(input, tree, &doc, false);
+    }
+    return tree->err != ERR_OK
+               ? tree->err
+               : reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
+                     builtin_kind(wanted->kind), doc);
+}
+
+static enum err keep_defaults(
+    const struct reactor_input *input, struct tree *tree, struct reaction *reaction)
+{
+    enum err err = ERR_OK;
+
+    if (view_level(input->view) < LEVEL_PRODUCTION) {
+        reaction->again_ms = input->now_ms + LEVEL_POLL_MS;
+        return ERR_OK;
+    }
+    for (size_t i = 0; i < FLOWCONTROL_DEFAULTS_COUNT && err == ERR_OK; i++) {
+        err = keep_default(input, tree, &flowcontrol_defaults[i], reaction);
+    }
+    return err;
+}
+
+/* -- Status ------------------------------------------------------------------------------------ */
+
+static enum err write_status(
+    const struct reactor_input *input, struct tree *tree, struct reaction *reaction)
+{
+    const struct object *object;
+    struct object_key key;
+    struct doc schema;
+    enum err err = object_key_decode(input->key, &key);
+
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &schema, &object);
+    }
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    key = key_of(KIND_PRIORITY_LEVEL_CONFIGURATION,
+        tree_text(tree_at(&schema, "spec.priorityLevelConfiguration"), "name"));
+    set_dangling(input, tree, &schema, view_get(input->view, &key) == NULL);
+    return tree->err != ERR_OK
+               ? tree->err
+               : reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_FLOW_SCHEMA), schema);
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct tree tree;
+
+    tree_init(&tree, input->arena);
+    return text_is(input->key, DEFAULTS_KEY) ? keep_defaults(input, &tree, out_reaction)
+                                             : write_status(input, &tree, out_reaction);
+}
+
+const struct reactor flowcontrol_reactor = {
+    .name = "flowcontrol-controller", .version = 1, .on_change = on_change, .react = react};

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conditions in the status of an object.
+ *
+ * Owner    what is set belongs to the tree's arena.
+ * Thread   any: pure functions.
+ */
+#ifndef CONTROLLERS_STATUS_STATUS_CONDITION_H
+#define CONTROLLERS_STATUS_STATUS_CONDITION_H
+
+#include "controllers/reactor.h"
+#include "schema/tree.h"
+
+struct status_condition {
+    const char *type;
+    bool is_true;
+    const char *reason;
+    struct doc message;
+};
+
+/* The condition of that type; NULL if there is none. */
+const struct doc *status_condition_find(const struct doc *object, const char *type);
+
+/* Add the condition, or replace the one of its type. lastTransitionTime changes with the status. */
+void status_condition_set(const struct reactor_input *input, struct tree *tree, struct doc *object,
+    const struct status_condition *condition);
+
+void status_condition_remove(struct tree *tree, struct doc *object, const char *type);
+
+/* Remove an annotation in which an earlier release kept a controller's state. */
+void status_condition_drop_annotation(struct tree *tree, struct doc *object, const char *key);
+
+#endif

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/class/admission_class.h"
+
+#include "base/pick.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+
+/* When the class was made, where it is the default one; empty: it is not. */
+static enum err read_default(
+    const struct object *class, const char *key, struct arena *arena, struct bytes *out)
+{
+    static const struct pick metadata[] = {
+        {"annotations", NULL}, {"creationTimestamp", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"metadata", metadata}, {NULL, NULL}};
+    const struct doc *notes, *word;
+    struct doc doc;
+    enum err err = pick_read(object_body(class), wanted, arena, &doc);
+
+    *out = bytes_of(NULL, 0);
+    if (err != ERR_OK) {
+        return err;
+    }
+    notes = tree_at(&doc, "metadata.annotations");
+    word = notes == NULL ? NULL : doc_get(notes, bytes_of_string(key));
+    if (word != NULL && word->type == DOC_STRING && text_is(doc_bytes(word), "true")) {
+        *out = tree_text(tree_at(&doc, "metadata"), "creationTimestamp");
+    }
+    return ERR_OK;
+}
+
+enum err admission_class_find_default(const struct view *view, const struct schema_kind *kind,
+    const char *annotation, struct arena *arena, struct bytes *out_name)
+{
+    struct object_key_range range;
+    struct view_list list;
+    const struct object *class;
+    struct bytes newest = bytes_of(NULL, 0);
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->group), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+
+    *out_name = bytes_of(NULL, 0);
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (class = view_list_next(&list)) != NULL) {
+        struct bytes made;
+        struct object_key key;
+
+        err = read_default(class, annotation, arena, &made);
+        if (err == ERR_OK && made.size > 0 && bytes_compare(made, newest) > 0) {
+            newest = made;
+            err = object_key_decode(object_key_encoded(class), &key);
+            *out_name = key.name;
+        }
+    }
+    return err;
+}
+
+enum err admission_class_fill_ingress(const struct admission *admission)
+{
+    struct tree *tree = &admission->writing->tree;
+    struct bytes class;
+    struct doc *spec;
+    enum err err;
+
+    if (tree_at(admission->object, "spec.ingressClassName") != NULL ||
+        doc_get(tree_at(admission->object, "metadata.annotations"),
+            bytes_of_string("kubernetes.io/ingress.class")) != NULL) {
+        return ERR_OK;
+    }
+    err = admission_class_find_default(admission->writing->source.view,
+        builtin_kind(KIND_INGRESS_CLASS), "ingressclass.kubernetes.io/is-default-class",
+        tree->arena, &class);
+    if (err != ERR_OK || class.size == 0) {
+        return err;
+    }
+    spec = tree_object_in(tree, admission->object, "spec");
+    if (spec != NULL) {
+        tree_set(tree, spec, "ingressClassName", doc_string(class));
+    }
+    return tree->err;
+}
