@@ -86,6 +86,7 @@ reckon_module(writer security state crd cel schema base)
 reckon_module(controllers writer schema state base)
 reckon_module(history controllers writer log security state schema base)
 reckon_module(api writer history schema security state base deps_http)
+include(commit)
 reckon_module(agent api schema security base deps_netlink deps_agent deps_images)
 
 # The tables of kinds become constants.

@@ -53,6 +53,9 @@ static struct doc private_claims(struct tree *tree, const struct account_token *
         tree_set(tree, &object, "node", reference(tree, token->node_name, token->node_uid));
     }
     tree_set(tree, &object, "serviceaccount", reference(tree, token->name, token->uid));
+    if (token->warn_after != 0) {
+        tree_set(tree, &object, "warnafter", doc_int(token->warn_after));
+    }
     return object;
 }
 

@@ -36,6 +36,7 @@ struct account_token {
     struct bytes id;      /* A uid of its own. */
     struct doc audiences; /* An array of texts. */
     int64_t issued;       /* Seconds since 1970-01-01 UTC. */
+    int64_t warn_after;   /* Of an extended token: the expiry that was requested; else 0. */
     int64_t expires;      /* 0: never, but with the Secret that is `bound`. */
 };
 

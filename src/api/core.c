@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "api/fairness/fairness_metrics.h"
 #include "api/webhook/webhook_client_metrics.h"
 #include "base/beacon.h"
 #include "base/check.h"
@@ -44,6 +45,7 @@ struct core {
     struct budget held;
     struct request_metrics *request_metrics;
     struct webhook_client_metrics *webhook_metrics;
+    struct fairness_metrics *fairness_metrics;
 };
 
 /* -- The feed ---------------------------------------------------------------------------------- */
@@ -193,6 +195,16 @@ struct budget *core_held(struct core *core)
 struct request_metrics *core_request_metrics(struct core *core)
 {
     return core->request_metrics;
+}
+
+struct fairness_metrics *core_fairness_metrics(struct core *core)
+{
+    return core->fairness_metrics;
+}
+
+unsigned core_fronts_count(const struct core *core)
+{
+    return core->subscribers_count;
 }
 
 struct webhook_client_metrics *core_webhook_metrics(struct core *core)
@@ -460,11 +472,15 @@ enum err core_create(
         err = webhook_client_metrics_create(&core->webhook_metrics);
     }
     if (err == ERR_OK) {
+        err = fairness_metrics_create(&core->fairness_metrics);
+    }
+    if (err == ERR_OK) {
         err = env_turn_create(env, on_turn_ended, core, &core->turn);
     }
     if (err != ERR_OK) {
         request_metrics_destroy(&core->request_metrics);
         webhook_client_metrics_destroy(&core->webhook_metrics);
+        fairness_metrics_destroy(&core->fairness_metrics);
         free(core);
         return err;
     }
@@ -491,5 +507,6 @@ void core_destroy(struct core **pointer)
     change_list_deinit(&core->changes);
     request_metrics_destroy(&core->request_metrics);
     webhook_client_metrics_destroy(&core->webhook_metrics);
+    fairness_metrics_destroy(&core->fairness_metrics);
     free(core);
 }

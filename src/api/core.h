@@ -239,6 +239,10 @@ uint64_t core_strangers(const struct core *core);
 /* Any thread: what all fronts count in. */
 struct request_metrics *core_request_metrics(struct core *core);
 struct webhook_client_metrics *core_webhook_metrics(struct core *core);
+struct fairness_metrics *core_fairness_metrics(struct core *core);
+
+/* Any thread, once all fronts have subscribed. */
+unsigned core_fronts_count(const struct core *core);
 
 /* Any thread: what the connections of all fronts hold of CORE_HELD_MAX. */
 struct budget *core_held(struct core *core);

@@ -8,6 +8,7 @@
 #include "api/exchange_registered.h"
 #include "api/exchange_special.h"
 #include "api/history/exchange_backtest.h"
+#include "api/registered/registered_discovery.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -64,6 +65,7 @@ void exchange_destroy(struct exchange **pointer)
         return;
     }
     exchange_count(exchange);
+    exchange_fairness_release(exchange);
     exchange_watch_deinit(exchange);
     exchange_flow_deinit(exchange);
     exchange_relay_deinit(exchange);
@@ -105,6 +107,15 @@ struct exchange_reply *exchange_reply(struct exchange *exchange)
 
 /* -- Dispatch ---------------------------------------------------------------------------------- */
 
+/* RBAC has no verb for OPTIONS, so only a rule for all verbs allows it, as in Kubernetes. */
+static bool is_proxied_options(const struct exchange *exchange)
+{
+    const struct schema_subresource *subresource = exchange->route.subresource;
+
+    return text_is(exchange->head.method, "OPTIONS") && subresource != NULL &&
+           strcmp(subresource->name, "proxy") == 0;
+}
+
 static void dispatch_verb(struct exchange *exchange)
 {
     static const exchange_step_fn verbs[] = {
@@ -127,7 +138,7 @@ static void dispatch_verb(struct exchange *exchange)
                       route->verb == ROUTE_PATCH || route->verb == ROUTE_DELETE;
     exchange_step_fn special;
 
-    if (route->verb == ROUTE_NO_VERB || !schema_list_has(allowed, verb) ||
+    if (!(schema_list_has(allowed, verb) || is_proxied_options(exchange)) ||
         (needs_name && route->name.size == 0) ||
         (route->verb == ROUTE_CREATE && route->name.size > 0 && route->subresource == NULL)) {
         exchange_fail(exchange, failure_no_method());
@@ -207,11 +218,11 @@ static struct bytes text_of_header(const struct exchange *exchange, const char *
     return bytes_of(value.base, utf8_valid_size(value));
 }
 
-static void authorize_and_dispatch(struct exchange *exchange)
+static void dispatch(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
 
-    if (!exchange_authorize(exchange) || !exchange_past_allow(exchange)) {
+    if (!exchange_past_allow(exchange)) {
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&
@@ -245,10 +256,20 @@ static void authorize_and_dispatch(struct exchange *exchange)
     }
 }
 
+static void on_seated(struct exchange *exchange)
+{
+    exchange_authorize(exchange, dispatch);
+}
+
+static void on_routed(struct exchange *exchange)
+{
+    exchange_fairness_enter(exchange, on_seated);
+}
+
 static void authenticate_and_dispatch(struct exchange *exchange)
 {
     if (exchange_authenticate(exchange)) {
-        exchange_custom_catch_up(exchange, authorize_and_dispatch);
+        exchange_custom_catch_up(exchange, on_routed);
     }
 }
 
@@ -358,13 +379,16 @@ void exchange_shared_init(
     list_init(&shared->watches);
     list_init(&shared->rollbacks);
     list_init(&shared->relays);
+    list_init(&shared->registered);
     rights_init(&shared->rights);
+    exchange_fairness_init(shared);
     (void)!audit_create(env, core, &shared->waiting, &shared->audit);
 }
 
 void exchange_shared_deinit(struct exchange_shared *shared)
 {
     webhook_client_destroy(&shared->webhook_client);
+    registered_discovery_deinit(shared);
     CHECK(shared->waiting == 0);
     CHECK(list_is_empty(&shared->watches));
     while (!list_is_empty(&shared->relays)) {
@@ -372,6 +396,7 @@ void exchange_shared_deinit(struct exchange_shared *shared)
         CHECK(exchange->relay.is_leaving); /* Others have an owner. */
         exchange_destroy(&exchange);
     }
+    exchange_fairness_deinit(shared);
     audit_destroy(&shared->audit);
     openapi_store_deinit(&shared->openapi);
     rights_deinit(&shared->rights);
@@ -410,9 +435,11 @@ void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *bat
 
     if (feed_batch_is_reset(batch)) {
         rights_forget(&shared->rights);
+        exchange_fairness_note(shared, NULL);
     }
     for (uint32_t i = 0; i < changes->count; i++) {
         rights_note(&shared->rights, &changes->items[i]);
+        exchange_fairness_note(shared, &changes->items[i]);
     }
     feed_window_push(&shared->window, batch, &is_reset);
     each_watch(shared, false);
@@ -446,6 +473,8 @@ void exchange_shared_tick(struct exchange_shared *shared)
     feed_window_age(&shared->window, env_now_ms(shared->env));
     each_watch(shared, true);
     each_relay(shared);
+    exchange_fairness_tick(shared);
+    registered_discovery_tick(shared);
     if (shared->audit != NULL) {
         audit_tick(shared->audit);
     }

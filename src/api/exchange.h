@@ -74,7 +74,9 @@ struct exchange_shared {
     struct tls_context *node_tls;  /* For connections to nodes; NULL: not secured, for tests. */
     struct tls_context *pod_tls;   /* The same to pods, whom nobody vouches for. */
     struct tls_context *proxy_tls; /* What extension API servers are shown. */
-    struct webhook_client *webhook_client; /* NULL until the first call. */
+    struct webhook_client *webhook_client;  /* NULL until the first call. */
+    struct exchange_dispatcher *dispatcher; /* Of exchange_fairness.c. */
+    struct list registered;                 /* Of registered_discovery.c. */
 };
 
 struct exchange_sink {

@@ -511,16 +511,11 @@ static struct bytes lower(struct arena *arena, struct bytes text)
     return bytes_of(copy, copy == NULL ? 0 : text.size);
 }
 
-bool exchange_authorize(struct exchange *exchange)
+struct rbac_action exchange_action(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
-    struct bytes fields = url_parameter(&exchange->url, "fieldSelector");
-    struct rbac_user user = exchange_rbac_user(exchange);
     struct rbac_action action = {0};
 
-    if (route->place == ROUTE_HEALTH || route->place == ROUTE_VERSION) {
-        return true;
-    }
     if (route->place == ROUTE_REGISTERED) {
         action = exchange->registration->action;
     } else if (route->place == ROUTE_OBJECTS) {
@@ -536,15 +531,48 @@ bool exchange_authorize(struct exchange *exchange)
             action.namespace = route->name; /* A namespace stands in itself. */
         }
         if (action.name.size == 0 && (route->verb == ROUTE_LIST || route->verb == ROUTE_WATCH)) {
-            action.name = selected_name(fields);
+            action.name = selected_name(url_parameter(&exchange->url, "fieldSelector"));
         }
     } else {
         action.verb = lower(&exchange->arena, exchange->head.method);
         action.path = exchange->url.path;
     }
-    if (may(exchange, &user, &action, fields)) {
-        return true;
+    return action;
+}
+
+static void authorize_in_newest(struct exchange *exchange)
+{
+    struct rbac_user user = exchange_rbac_user(exchange);
+    struct rbac_action action = exchange_action(exchange);
+    bool is_allowed = exchange->view != NULL &&
+                      node_rights_allow(exchange->view, node_rights_name(&user), &action,
+                          url_parameter(&exchange->url, "fieldSelector"), &exchange->arena);
+
+    exchange->on_unread = NULL;
+    view_release(&exchange->view);
+    if (is_allowed) {
+        exchange->on_authorized(exchange);
+    } else {
+        exchange_forbid(exchange, &action);
     }
-    exchange_forbid(exchange, &action);
-    return false;
+}
+
+void exchange_authorize(struct exchange *exchange, exchange_step_fn on_authorized)
+{
+    const struct route *route = &exchange->route;
+    struct rbac_user user = exchange_rbac_user(exchange);
+    struct rbac_action action = exchange_action(exchange);
+
+    if (route->place == ROUTE_HEALTH || route->place == ROUTE_VERSION ||
+        may(exchange, &user, &action, url_parameter(&exchange->url, "fieldSelector"))) {
+        on_authorized(exchange);
+    } else if (route->place == ROUTE_OBJECTS && !exchange->past.is_asked &&
+               node_rights_name(&user).size > 0) {
+        /* The node may have learnt of its pod from a thread or server that is ahead of this one. */
+        exchange->on_authorized = on_authorized;
+        exchange->on_unread = authorize_in_newest;
+        exchange_read(exchange, false, authorize_in_newest);
+    } else {
+        exchange_forbid(exchange, &action);
+    }
 }

@@ -25,8 +25,11 @@ struct exchange_user {
  * for and allowed. False: it failed, and the failure was answered. */
 bool exchange_authenticate(struct exchange *exchange);
 
-/* Whether the route may be gone; false: 403 was answered. */
-bool exchange_authorize(struct exchange *exchange);
+/* What the request does, in the terms of RBAC. */
+struct rbac_action exchange_action(struct exchange *exchange);
+
+/* Call `on_authorized`, now or later, if the actor may do that. Otherwise answer 403. */
+void exchange_authorize(struct exchange *exchange, exchange_step_fn on_authorized);
 
 /* Whether the actor, or another user, may do something; nothing is answered. */
 bool exchange_may(struct exchange *exchange, const struct rbac_action *action);

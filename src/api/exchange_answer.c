@@ -3,6 +3,7 @@
 #include "api/exchange_impl.h"
 
 #include "api/audit/exchange_audit.h"
+#include "api/http/gzip.h"
 #include "api/kube_proto.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -10,6 +11,8 @@
 #include "base/sha256.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+
+enum { GZIP_SIZE_MIN = 128 << 10 }; /* As in Kubernetes. */
 
 bool exchange_is_head(const struct exchange *exchange)
 {
@@ -51,8 +54,34 @@ void exchange_warn(struct exchange *exchange, struct bytes text)
     exchange_add_header(exchange, "Warning", line);
 }
 
+bool exchange_choose_gzip(struct exchange *exchange)
+{
+    static const char lines[] = "Content-Encoding: gzip\r\nVary: Accept-Encoding\r\n";
+
+    return !exchange_is_head(exchange) &&
+           gzip_is_accepted(http_head_value(&exchange->head, "accept-encoding")) &&
+           buffer_append(&exchange->reply.headers, lines, sizeof lines - 1) == ERR_OK;
+}
+
+static void compress_body(struct exchange *exchange)
+{
+    struct exchange_reply *reply = &exchange->reply;
+    size_t headers_size = reply->headers.size, size = reply->body.size;
+
+    if (size <= GZIP_SIZE_MIN || !exchange_choose_gzip(exchange)) {
+        return;
+    }
+    if (gzip_compress(&reply->body) != ERR_OK) {
+        reply->headers.size = headers_size;
+    }
+    if (exchange->fairness.ticket.level != NULL) {
+        exchange_charge(exchange, EXCHANGE_COMPRESSING * size);
+    }
+}
+
 void exchange_answer_body(struct exchange *exchange, unsigned code, const char *content_type)
 {
+    compress_body(exchange);
     exchange_audit_answer(exchange, code);
     exchange->reply.code = code;
     exchange->reply.content_type = content_type;

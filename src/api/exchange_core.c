@@ -19,6 +19,7 @@ void exchange_release(struct exchange *exchange)
 {
     budget_hold(core_held(exchange->shared->core), &exchange->held, 0);
     view_release(&exchange->view);
+    fairness_leave(&exchange->fairness.ticket);
     exchange_custom_deinit(exchange);
     if (exchange->past.back.on_released != NULL) {
         exchange->past.back.on_released(exchange);
@@ -86,25 +87,6 @@ void exchange_wait(struct exchange *exchange, exchange_step_fn on_ask)
     if (begin_waiting(exchange, NULL)) {
         on_ask(exchange);
     }
-}
-
-static void on_paused(struct env_job *job)
-{
-    struct exchange *exchange = LIST_ITEM(job, struct exchange, pause);
-
-    if (exchange_stop_waiting(exchange)) {
-        exchange->on_step(exchange);
-    }
-}
-
-void exchange_pause(struct exchange *exchange, exchange_step_fn on_step)
-{
-    exchange->shared->waiting++;
-    exchange->is_waiting = true;
-    exchange->on_step = on_step;
-    exchange->pause.on_done = on_paused;
-    exchange_note_held(exchange);
-    env_post(exchange->shared->env, &exchange->pause);
 }
 
 /* A follower with a full disk cannot catch up, so it sends the client to the leader. */

@@ -107,6 +107,9 @@ static void choose_propagation(struct exchange *exchange)
 {
     if (exchange->removal.propagation == REMOVAL_AS_SET && exchange->route.kind->is_orphaning) {
         exchange->removal.propagation = REMOVAL_AS_SET_ELSE_ORPHAN;
+    }
+    if (exchange->removal.propagation == REMOVAL_AS_SET_ELSE_ORPHAN &&
+        exchange->route.kind->builtin == KIND_JOB) {
         exchange_warn(exchange,
             text_format(&exchange->arena,
                 "child pods are preserved by default when %s are deleted; set "

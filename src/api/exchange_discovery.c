@@ -35,11 +35,11 @@ static void answer_version(struct exchange *exchange)
         {"minCompatibilityMajor", EXCHANGE_MAJOR},
         {"minCompatibilityMinor", "35"},
         {"gitVersion", ""},
-        {"gitCommit", ""},
-        {"gitTreeState", "clean"},
-        {"buildDate", "1970-01-01T00:00:00Z"},
+        {"gitCommit", RECKON_COMMIT},
+        {"gitTreeState", RECKON_TREE_STATE},
+        {"buildDate", RECKON_COMMIT_TIME},
         {"goVersion", ""},
-        {"compiler", "gcc"},
+        {"compiler", RECKON_COMPILER},
         {"platform", "linux/" PLATFORM_ARCHITECTURE},
     };
     struct tree tree;
@@ -66,8 +66,9 @@ static enum err describe(struct exchange *exchange, struct doc *out_doc)
     }
     if (exchange->media.form == MEDIA_DISCOVERY) {
         err = discovery_aggregated(&discovery, route->place == ROUTE_CORE_VERSIONS, out_doc);
-        return err == ERR_OK && route->place == ROUTE_GROUPS ? exchange_add_stale(exchange, out_doc)
-                                                             : err;
+        return err == ERR_OK && route->place == ROUTE_GROUPS
+                   ? exchange_add_aggregated(exchange, out_doc)
+                   : err;
     }
     switch (route->place) {
     case ROUTE_CORE_VERSIONS:
@@ -88,8 +89,8 @@ void exchange_discover(struct exchange *exchange)
 {
     enum route_place place = exchange->route.place;
     bool is_core = place == ROUTE_CORE_VERSIONS;
-    /* What others serve only they can describe: clients ask for each group then. */
-    bool is_registered = place == ROUTE_GROUPS && exchange_has_registered(exchange);
+    /* Until an extension API server has described its group, clients ask for each group. */
+    bool is_undescribed = place == ROUTE_GROUPS && exchange_has_undescribed(exchange);
     struct doc doc;
     enum err err;
 
@@ -113,7 +114,7 @@ void exchange_discover(struct exchange *exchange)
         exchange_answer_issuer(exchange);
         return;
     }
-    if (!exchange_choose_media(exchange, is_core || (place == ROUTE_GROUPS && !is_registered)
+    if (!exchange_choose_media(exchange, is_core || (place == ROUTE_GROUPS && !is_undescribed)
                                              ? MEDIA_CAN_DISCOVERY | MEDIA_CAN_CODES
                                              : MEDIA_CAN_CODES)) {
         return;

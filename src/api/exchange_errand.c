@@ -130,7 +130,6 @@ static bool is_object_large(const struct exchange *exchange)
 
 bool exchange_takes_long(const struct exchange *exchange)
 {
-    static const char *const streams[] = {"attach", "exec", "log", "portforward", "proxy", NULL};
     const struct route *route = &exchange->route;
 
     if (exchange->shared->aside == NULL || exchange->is_body_fed ||
@@ -141,8 +140,7 @@ bool exchange_takes_long(const struct exchange *exchange)
         return route->place == ROUTE_OPENAPI_V2 || route->place == ROUTE_OPENAPI_V3 ||
                route->place == ROUTE_OPENAPI_DOCUMENT || route->place == ROUTE_RECORD;
     }
-    if (route->subresource != NULL &&
-        schema_list_has(streams, bytes_of_string(route->subresource->name))) {
+    if (route_is_stream(route)) {
         return false;
     }
     if (route->verb >= ROUTE_CREATE &&

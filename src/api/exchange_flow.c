@@ -14,6 +14,7 @@
 #include "api/exchange_impl.h"
 #include "api/exchange_list_item.h"
 #include "api/exchange_neighbour.h"
+#include "api/http/gzip.h"
 #include "api/kube_proto.h"
 #include "api/metrics/exchange_metrics.h"
 #include "api/webhook/exchange_webhook_conversion.h"
@@ -303,6 +304,41 @@ static void answer_head(struct exchange *exchange, const char *content_type)
     exchange->sink->on_ended(exchange->sink_data);
 }
 
+/* Count the work of a turn that does not end in exchange_pause(). */
+static void charge_rest(struct exchange *exchange)
+{
+    if (exchange->flow.work < EXCHANGE_TURN || exchange->flow.is_over) {
+        exchange_charge(exchange, exchange->flow.work);
+    }
+}
+
+static enum err compress_portion(struct exchange *exchange, struct buffer *portion)
+{
+    if (exchange->gzip == NULL) {
+        return ERR_OK;
+    }
+    exchange->flow.work += EXCHANGE_COMPRESSING * portion->size;
+    return gzip_writer_compress(exchange->gzip, portion, exchange->flow.is_over);
+}
+
+/* The first portion decides: a response that streams is large. */
+static enum err begin_gzip(struct exchange *exchange)
+{
+    size_t headers_size = exchange->reply.headers.size;
+    enum err err;
+
+    if (!exchange_choose_gzip(exchange)) {
+        return ERR_OK;
+    }
+    exchange->gzip = gzip_writer_create();
+    err =
+        exchange->gzip == NULL ? ERR_NO_MEMORY : compress_portion(exchange, &exchange->reply.body);
+    if (err != ERR_OK) {
+        exchange->reply.headers.size = headers_size;
+    }
+    return err;
+}
+
 /* What is in the body already comes first. */
 void exchange_flow_write(
     struct exchange *exchange, const char *content_type, exchange_write_fn on_write)
@@ -317,6 +353,10 @@ void exchange_flow_write(
     }
     flow->on_write = on_write;
     err = on_write(exchange, body);
+    if (err == ERR_OK && !flow->is_over) {
+        err = begin_gzip(exchange);
+    }
+    charge_rest(exchange);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;
@@ -333,7 +373,11 @@ void exchange_flow_write(
     buffer_deinit(body);
     buffer_init(body, EXCHANGE_REPLY_MAX);
     flow->is_busy = false;
-    exchange_flow_advance(exchange);
+    if (flow->work >= EXCHANGE_TURN) {
+        exchange_pause(exchange, exchange_flow_advance);
+    } else {
+        exchange_flow_advance(exchange);
+    }
 }
 
 /* What stands before the objects is known. */
@@ -354,6 +398,9 @@ static void choose(struct exchange *exchange)
     struct object *large = flow->large; /* Written aside by now. */
     enum err err = ERR_OK;
 
+    if (!exchange_take_turn(exchange, choose)) {
+        return;
+    }
     flow->work = 0;
     if (large != NULL) {
         err = flow->list_item_err == ERR_OK ? add_chosen(exchange, large) : flow->list_item_err;
@@ -414,7 +461,8 @@ void exchange_flow_advance(struct exchange *exchange)
     size_t room = exchange_room(exchange) / 2; /* A portion comes on top. */
 
     /* The sink may take something at once and ask for more before it returns. */
-    if (flow->is_busy || exchange->is_waiting) {
+    if (flow->is_busy || exchange->is_waiting ||
+        !exchange_take_turn(exchange, exchange_flow_advance)) {
         return;
     }
     flow->is_busy = true;
@@ -423,13 +471,16 @@ void exchange_flow_advance(struct exchange *exchange)
     while (!flow->is_over && !is_held_up(flow) && flow->work < EXCHANGE_TURN &&
            exchange->sink->queued(exchange->sink_data) < room) {
         buffer_clear(&portion);
-        if (flow->on_write(exchange, &portion) != ERR_OK) {
+        if (flow->on_write(exchange, &portion) != ERR_OK ||
+            compress_portion(exchange, &portion) != ERR_OK) {
+            buffer_clear(&portion);
             exchange->reply.is_cut = true;
             flow->is_over = true;
         }
         exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(&portion));
     }
     flow->is_busy = false;
+    charge_rest(exchange);
     if (is_held_up(flow) && exchange->sink->queued(exchange->sink_data) < room) {
         if (exchange_list_item_begin(exchange, flow->large, exchange_flow_advance) == ERR_OK) {
             return;
@@ -451,4 +502,5 @@ void exchange_flow_deinit(struct exchange *exchange)
     buffer_deinit(&exchange->flow.chosen);
     arena_deinit(&exchange->flow.scratch);
     image_writer_destroy(&exchange->image);
+    gzip_writer_destroy(&exchange->gzip);
 }

@@ -16,6 +16,7 @@
 #include "api/exchange_relay.h"
 #include "api/exchange_secret.h"
 #include "api/exchange_socket.h"
+#include "api/fairness/exchange_fairness.h"
 #include "api/history/exchange_past.h"
 #include "api/http/url.h"
 #include "api/media.h"
@@ -84,11 +85,13 @@ struct exchange {
     struct exchange_past past;
     struct core_write write;
     struct core_figures figures;
-    struct env_job pause;
+    struct exchange_fairness fairness;
+    struct gzip_writer *gzip; /* Of a compressed response that streams; else NULL. */
     struct exchange_errand errand;
     size_t held; /* Of core_held(). */
     exchange_step_fn on_step;
     exchange_step_fn on_unread; /* Answers where a read fails; NULL: with the error. */
+    exchange_step_fn on_authorized;
     struct exchange_attempt attempt;
     struct exchange_webhooks webhooks;
     struct admission_report admission; /* Of this attempt. */
@@ -138,6 +141,9 @@ void exchange_answer(struct exchange *exchange, unsigned code, const struct doc 
 /* The body has been written to the reply already. */
 void exchange_answer_body(struct exchange *exchange, unsigned code, const char *content_type);
 
+/* Whether the client accepts gzip. If so, the headers now say that the response is compressed. */
+bool exchange_choose_gzip(struct exchange *exchange);
+
 /* A text for people, whatever they accept. */
 void exchange_answer_text(struct exchange *exchange, unsigned code, const char *text);
 
@@ -182,7 +188,8 @@ bool exchange_stop_waiting(struct exchange *exchange);
  * wait. */
 void exchange_wait(struct exchange *exchange, exchange_step_fn on_ask);
 
-/* Let the front's other exchanges have their turn, then go on with `on_step`. */
+/* Let the front's other exchanges have their turn, then go on with `on_step`
+ * (exchange_fairness.c). */
 void exchange_pause(struct exchange *exchange, exchange_step_fn on_step);
 
 /* exchange_attempt.c: from here on the change may have to be begun anew, with on_step(). */
@@ -256,6 +263,7 @@ struct doc exchange_table_columns(struct exchange *exchange, struct tree *tree);
 #define EXCHANGE_TURN ((size_t)4 << 20)
 #define EXCHANGE_READING 16
 #define EXCHANGE_OBJECT 256
+#define EXCHANGE_COMPRESSING 16
 
 /* What stands before the objects of the list. exchange_list.c. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err exchange_write_list_head(struct exchange *exchange, struct buffer *out);

@@ -2,6 +2,7 @@
 #include "api/exchange_registered.h"
 
 #include "api/exchange_node.h"
+#include "api/registered/registered_discovery.h"
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
@@ -76,7 +77,8 @@ static uint32_t read_versions(struct exchange *exchange, struct version versions
 
         if (object_doc_of(object, builtin_kind(KIND_API_SERVICE), 0, &exchange->arena, &doc) !=
                 ERR_OK ||
-            tree_at(&doc, "spec.service") == NULL) {
+            tree_at(&doc, "spec.service") == NULL ||
+            registered_discovery_is_local(exchange->shared->window.view, tree_at(&doc, "spec"))) {
             continue;
         }
         spec = tree_at(&doc, "spec");
@@ -124,7 +126,7 @@ static bool make_group(struct tree *tree, const struct version *versions, uint32
     return true;
 }
 
-bool exchange_has_registered(struct exchange *exchange)
+bool exchange_has_undescribed(struct exchange *exchange)
 {
     struct version *versions =
         has_any(exchange) ? arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions)
@@ -132,7 +134,8 @@ bool exchange_has_registered(struct exchange *exchange)
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (!versions[i].is_unavailable) {
+        if (!versions[i].is_unavailable &&
+            !registered_discovery_is_known(exchange->shared, versions[i].group, versions[i].name)) {
             return true;
         }
     }
@@ -156,7 +159,7 @@ static struct doc *aggregated_group(struct tree *tree, struct doc *items, struct
     return tree->err == ERR_OK ? &items->elements[items->count - 1] : NULL;
 }
 
-enum err exchange_add_stale(struct exchange *exchange, struct doc *list)
+enum err exchange_add_aggregated(struct exchange *exchange, struct doc *list)
 {
     struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
@@ -165,15 +168,35 @@ enum err exchange_add_stale(struct exchange *exchange, struct doc *list)
     tree_init(&tree, &exchange->arena);
     for (uint32_t i = 0; i < count; i++) {
         struct doc *group = aggregated_group(&tree, tree_member(list, "items"), versions[i].group);
-        struct doc version = doc_object();
+        struct doc version = registered_discovery_describe(
+            exchange->shared, &tree, versions[i].group, versions[i].name);
 
-        tree_set(&tree, &version, "version", doc_string(versions[i].name));
-        tree_set(&tree, &version, "freshness", doc_text("Stale"));
+        if (versions[i].is_unavailable) {
+            tree_set(&tree, &version, "freshness", doc_text("Stale"));
+        }
         if (group != NULL) {
             tree_append(&tree, tree_member(group, "versions"), version);
         }
     }
     return versions == NULL ? ERR_NO_MEMORY : tree.err;
+}
+
+/* This server may serve other versions of the group itself. */
+static void merge_group(struct tree *tree, struct doc *groups, const struct doc *group)
+{
+    const struct doc *added = tree_at(group, "versions");
+
+    for (uint32_t i = 0; i < groups->count; i++) {
+        struct doc *known = &groups->elements[i];
+
+        if (bytes_are_equal(tree_text(known, "name"), tree_text(group, "name"))) {
+            for (uint32_t j = 0; j < tree_count(added); j++) {
+                tree_append(tree, tree_member(known, "versions"), added->elements[j]);
+            }
+            return;
+        }
+    }
+    tree_append(tree, groups, *group);
 }
 
 enum err exchange_add_registered(struct exchange *exchange, struct doc *list)
@@ -192,7 +215,7 @@ enum err exchange_add_registered(struct exchange *exchange, struct doc *list)
             is_first = is_first && !bytes_are_equal(versions[j].group, versions[i].group);
         }
         if (is_first && make_group(&tree, versions, count, versions[i].group, &group)) {
-            tree_append(&tree, groups, group);
+            merge_group(&tree, groups, &group);
         }
     }
     return versions == NULL ? ERR_NO_MEMORY : tree.err;

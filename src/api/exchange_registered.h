@@ -29,11 +29,11 @@ void exchange_registered_find(struct exchange *exchange);
 /* Ask whoever serves it. */
 void exchange_ask_registered(struct exchange *exchange);
 
-/* Whether any such group may be available. Only its own server can describe its resources. */
-bool exchange_has_registered(struct exchange *exchange);
+/* Whether a group may be available whose resources are not known yet (registered_discovery.h). */
+bool exchange_has_undescribed(struct exchange *exchange);
 
-/* Append the groups to an APIGroupDiscoveryList as Stale, or to an APIGroupList. ERR_NO_MEMORY. */
-MUST_USE enum err exchange_add_stale(struct exchange *exchange, struct doc *list);
+/* Append the groups to an APIGroupDiscoveryList, or to an APIGroupList. ERR_NO_MEMORY. */
+MUST_USE enum err exchange_add_aggregated(struct exchange *exchange, struct doc *list);
 MUST_USE enum err exchange_add_registered(struct exchange *exchange, struct doc *list);
 
 /* Append for Prometheus which of them nobody is there to serve. */

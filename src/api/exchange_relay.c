@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "api/exchange_impl.h"
+#include "api/http/gzip.h"
+#include "api/http/html_links.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "state/fork.h"
@@ -155,21 +157,68 @@ static void fail(struct exchange *exchange, const char *text)
                                 "%s%s", peer->failure, text));
 }
 
+static struct html_links links_of(struct exchange *exchange)
+{
+    const struct exchange_peer *peer = &exchange->relay.peer;
+
+    return (struct html_links){.origin = text_format(&exchange->arena, "%s://%s",
+                                   peer->tls == NULL ? "http" : "https", peer->address),
+        .prefix = bytes_of_string(peer->prefix != NULL ? peer->prefix : "")};
+}
+
 /* A place on the other side as the client has to ask for it here. */
 static struct bytes place_here(struct exchange *exchange, struct bytes place)
 {
-    const struct exchange_peer *peer = &exchange->relay.peer;
-    struct bytes own = text_format(
-        &exchange->arena, "%s://%s", peer->tls == NULL ? "http" : "https", peer->address);
+    const struct html_links links = links_of(exchange);
+    struct bytes path;
 
-    if (place.size > own.size && memcmp(place.base, own.base, own.size) == 0 &&
-        place.base[own.size] == '/') {
-        place = bytes_of(place.base + own.size, place.size - own.size);
+    return html_links_is_local(&links, place, &path)
+               ? text_format(&exchange->arena, "%.*s%.*s", TEXT_OF(links.prefix), TEXT_OF(path))
+               : place;
+}
+
+/* Whether the response with this head is an HTML page that can be read. */
+static bool is_page(struct exchange_relay *relay, const struct http_reply *reply, struct bytes head)
+{
+    struct bytes name, value, type;
+    bool is_html = false;
+
+    if (relay->peer.prefix == NULL || !reply->has_body || reply->code == 101 ||
+        reply->code == 206) {
+        return false;
     }
-    return peer->prefix == NULL || place.size == 0 || place.base[0] != '/' ||
-                   text_begins(place, "//")
-               ? place
-               : text_format(&exchange->arena, "%s%.*s", peer->prefix, TEXT_OF(place));
+    while (http_reply_next_field(&head, &name, &value)) {
+        if (text_is_alike(name, "content-type")) {
+            is_html = text_next(&value, ';', &type) && text_is_alike(text_trim(type), "text/html");
+        } else if (text_is_alike(name, "content-encoding")) {
+            relay->is_gzipped = text_is_alike(value, "gzip");
+            if (!relay->is_gzipped) {
+                return false;
+            }
+        }
+    }
+    return is_html;
+}
+
+/* Send the page, unchanged if it is too large or cannot be decompressed. */
+static void send_page(struct exchange *exchange, struct bytes page)
+{
+    AUTO(buffer_deinit) struct buffer plain = {.size_max = EXCHANGE_RELAY_PAGE_MAX};
+    AUTO(buffer_deinit) struct buffer rewritten = {.size_max = (size_t)4 * EXCHANGE_RELAY_PAGE_MAX};
+    const struct html_links links = links_of(exchange);
+    bool is_gzipped = exchange->relay.is_gzipped;
+    enum err err = is_gzipped ? gzip_decompress(page, &plain) : ERR_OK;
+
+    if (err == ERR_OK) {
+        err = html_links_rewrite(&links, is_gzipped ? buffer_bytes(&plain) : page, &rewritten);
+    }
+    if (err == ERR_OK && is_gzipped) {
+        err = gzip_compress(&rewritten);
+    }
+    page = err == ERR_OK ? buffer_bytes(&rewritten) : page;
+    exchange->reply.framing = EXCHANGE_SIZED;
+    exchange->reply.size = page.size;
+    exchange->sink->on_streamed(exchange->sink_data, page);
 }
 
 static const char *text_of(struct arena *arena, struct bytes name)
@@ -216,6 +265,10 @@ static void on_begun(void *data, struct http_reply *reply, struct bytes head)
                     : reply->has_body   ? EXCHANGE_OPEN
                                         : EXCHANGE_BODILESS;
     copy_headers(exchange, head);
+    exchange->relay.is_page = is_page(&exchange->relay, reply, head);
+    if (exchange->relay.is_page) {
+        return;
+    }
     exchange->sink->on_streamed(exchange->sink_data, bytes_of(NULL, 0));
     if (ours->framing == EXCHANGE_UPGRADED) {
         exchange->sink->on_wanted(exchange->sink_data);
@@ -227,6 +280,10 @@ static void on_progress(void *data, struct http_reply *reply, struct buffer *bod
     struct exchange *exchange = data;
 
     (void)reply;
+    if (exchange->relay.is_page && body->size <= EXCHANGE_RELAY_PAGE_MAX) {
+        return;
+    }
+    exchange->relay.is_page = false;
     exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(body));
     buffer_clear(body);
     if (exchange->sink->queued(exchange->sink_data) > EXCHANGE_RELAY_MAX) {
@@ -252,6 +309,15 @@ static void on_ended(void *data, enum err result, const char *text, bool is_sent
     if (!exchange->relay.has_begun) {
         fail(exchange, text);
         return;
+    }
+    if (exchange->relay.is_page) {
+        struct bytes page = buffer_bytes(api_connection_body(exchange->relay.connection));
+
+        if (result == ERR_OK) {
+            send_page(exchange, page);
+        } else {
+            exchange->sink->on_streamed(exchange->sink_data, page);
+        }
     }
     exchange->reply.is_cut = result != ERR_OK;
     exchange->sink->on_ended(exchange->sink_data);
@@ -296,6 +362,7 @@ void exchange_relay_begin(
     if (is_refused(exchange)) {
         return;
     }
+    exchange_fairness_release(exchange);
     buffer_init(&head, 2 * HTTP_HEAD_SIZE_MAX);
     *relay = (struct exchange_relay){.peer = *peer,
         .is_upgrade = exchange_wants_upgrade(exchange) && exchange->socket.sink == NULL,

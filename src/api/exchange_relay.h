@@ -5,7 +5,9 @@
  *   client ──▶ exchange_feed() ────────▶ api_connection ──▶ node
  *   client ◀── sink.on_streamed() ◀───── api_connection ◀── node
  *
- * Bytes are copied and not understood. Headers that concern one connection, and those that prove
+ * Bytes are copied unchanged, except for the links in a proxied HTML page of up to
+ * EXCHANGE_RELAY_PAGE_MAX bytes.
+ * Headers that concern one connection, and those that prove
  * who the client is, stay here (RFC 9110, 7.6.1).
  *
  * Owner    the exchange; only the files exchange*.c include this.
@@ -20,6 +22,8 @@
 #include "api/client/api_connection.h"
 #include "api/exchange.h"
 #include "base/doc.h"
+
+#define EXCHANGE_RELAY_PAGE_MAX (4u << 20)
 
 /* Texts are constants or the exchange's arena's. */
 struct exchange_peer {
@@ -44,6 +48,8 @@ struct exchange_relay {
     bool is_upgrade;      /* The client asked for another protocol. */
     bool is_chunked;      /* The body that is fed, whose size is not known. */
     bool has_begun;       /* The answer's head was handed on. */
+    bool is_page;         /* The response is HTML, and held back until its links are rewritten. */
+    bool is_gzipped;      /* That page is compressed. */
     bool is_leaving;      /* The client has gone: nobody else has the exchange any more. */
 };
 

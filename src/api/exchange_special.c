@@ -10,6 +10,7 @@ static const struct {
     exchange_step_fn run;
 } specials[] = {
     {"", "bindings", NULL, exchange_bind_pod},
+    {"", "componentstatuses", NULL, exchange_check_components},
     {"", "nodes", "proxy", exchange_proxy_node},
     {"", "pods", "attach", exchange_ask_node},
     {"", "pods", "binding", exchange_bind_pod},

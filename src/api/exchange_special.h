@@ -16,6 +16,7 @@ exchange_step_fn exchange_special_find(const struct route *route);
 
 /* One function for each line of the table in exchange_special.c. */
 void exchange_bind_pod(struct exchange *exchange);
+void exchange_check_components(struct exchange *exchange);
 void exchange_evict_pod(struct exchange *exchange);
 void exchange_scale_object(struct exchange *exchange);
 void exchange_request_token(struct exchange *exchange);

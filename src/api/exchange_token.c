@@ -219,7 +219,8 @@ static void answer_token(struct exchange *exchange, const struct account_token *
         return;
     }
     timestamp_write(1000 * (uint64_t)token->issued, now);
-    timestamp_write(1000 * (uint64_t)token->expires, end);
+    timestamp_write(
+        1000 * (uint64_t)(token->warn_after != 0 ? token->warn_after : token->expires), end);
     tree_init(&tree, &exchange->arena);
     tree_set(&tree, &status, "token", tree_copy_text(&tree, buffer_bytes(&text)));
     tree_set(&tree, &status, "expirationTimestamp", tree_copy_text(&tree, bytes_of_string(end)));
@@ -240,6 +241,20 @@ static void answer_token(struct exchange *exchange, const struct account_token *
         return;
     }
     exchange_answer(exchange, 201, doc);
+}
+
+/* The token that admission mounts into every pod is valid for a year, because some programs read it
+ * only once. The node is told the requested expiry and still replaces it every hour. */
+static void extend_projected(struct account_token *token)
+{
+    enum { PROJECTED_S = 3607, EXTENDED_S = 365 * 24 * 3600 };
+
+    if (token->bound != NULL && strcmp(token->bound, "pod") == 0 &&
+        token->expires - token->issued == PROJECTED_S && token->audiences.count == 1 &&
+        text_is(doc_bytes(&token->audiences.elements[0]), ACCOUNT_TOKEN_ISSUER)) {
+        token->warn_after = token->expires;
+        token->expires = token->issued + EXTENDED_S;
+    }
 }
 
 static void on_state_read(struct exchange *exchange)
@@ -279,6 +294,7 @@ static void on_state_read(struct exchange *exchange)
         exchange_fail_err(exchange, ERR_NO_MEMORY);
         return;
     }
+    extend_projected(&token);
     answer_token(exchange, &token);
 }
 

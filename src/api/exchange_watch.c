@@ -469,10 +469,14 @@ void exchange_watch_advance(struct exchange *exchange)
 {
     AUTO(buffer_deinit) struct buffer events = {0};
     struct exchange_watch *watch = &exchange->watch;
+    bool is_initial = watch->is_telling;
     enum err err;
 
     /* The sink may take something at once and ask for more before it returns. */
     if (watch->is_busy || exchange->is_waiting || exchange->webhooks.conversion != NULL) {
+        return;
+    }
+    if (is_initial && !exchange_take_turn(exchange, resume)) {
         return;
     }
     watch->is_busy = true;
@@ -492,6 +496,12 @@ void exchange_watch_advance(struct exchange *exchange)
         }
     } while (err == ERR_OK && events.size > 0);
     watch->is_busy = false;
+    if (is_initial && watch->work < EXCHANGE_TURN) {
+        exchange_charge(exchange, watch->work);
+    }
+    if (!watch->is_telling) {
+        exchange_fairness_release(exchange);
+    }
     if (err == ERR_GONE) {
         end_as_too_old(exchange, watch->revision);
     } else if (err == ERR_PENDING) {

@@ -4,6 +4,14 @@
 #include "base/text.h"
 #include "state/registry/type_registry.h"
 
+bool route_is_stream(const struct route *route)
+{
+    static const char *const streams[] = {"attach", "exec", "log", "portforward", "proxy", NULL};
+
+    return route->place == ROUTE_OBJECTS && route->subresource != NULL &&
+           schema_list_has(streams, bytes_of_string(route->subresource->name));
+}
+
 const char *route_verb_name(enum route_verb verb)
 {
     static const char *const names[] = {

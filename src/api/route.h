@@ -76,6 +76,9 @@ struct route_scope {
 void route_find_in(const struct route_scope *scope, const struct url *url, struct bytes method,
     struct route *out_route);
 
+/* Whether it leads to a container or through a proxy, and may last for any time. */
+bool route_is_stream(const struct route *route);
+
 /* "get", "list", as RBAC names it; "" for ROUTE_NO_VERB. */
 const char *route_verb_name(enum route_verb verb);
 

@@ -301,7 +301,7 @@ static void add_resource(struct tree *tree, const struct schema_kind *kind, stru
     tree_set(tree, &entry, "verbs", tree_strings(tree, kind->verbs));
     add_words(tree, &entry, "shortNames", kind->short_names);
     add_words(tree, &entry, "categories", kind->categories);
-    if (kind->list != NULL) {
+    if (kind->list != NULL && schema_list_has(kind->verbs, bytes_of_string("watch"))) {
         tree_set(tree, &entry, "storageVersionHash", storage_hash(tree, kind));
     }
     tree_append(tree, resources, entry);

@@ -46,12 +46,13 @@ void exchange_past_find(struct exchange *exchange)
 
 /* -- Who may what ------------------------------------------------------------------------------ */
 
-static bool is_alive(const struct route *route)
+/* These reviews store nothing. They are answered from the present rights, which also govern reads
+ * of the past. */
+static bool is_self_review(const struct route *route)
 {
-    static const char *const streams[] = {"attach", "exec", "log", "portforward", "proxy", NULL};
-
-    return route->place == ROUTE_OBJECTS && route->subresource != NULL &&
-           schema_list_has(streams, bytes_of_string(route->subresource->name));
+    return route->kind->builtin == KIND_SELF_SUBJECT_ACCESS_REVIEW ||
+           route->kind->builtin == KIND_SELF_SUBJECT_RULES_REVIEW ||
+           route->kind->builtin == KIND_SELF_SUBJECT_REVIEW;
 }
 
 static bool refuse(struct exchange *exchange, unsigned code, const char *reason, struct bytes text)
@@ -72,12 +73,16 @@ bool exchange_past_allow(struct exchange *exchange)
         exchange_forbid(exchange, &action);
         return false;
     }
+    if (is_self_review(&exchange->route)) {
+        past->is_asked = false;
+        return true;
+    }
     if (!text_is(exchange->head.method, "GET") && !exchange_is_head(exchange)) {
         return refuse(exchange, 405, "MethodNotAllowed",
             bytes_of_string("point-in-time views are read-only; use kubectl rollback to restore an "
                             "earlier state"));
     }
-    if (is_alive(&exchange->route)) {
+    if (route_is_stream(&exchange->route)) {
         return refuse(exchange, 405, "MethodNotAllowed",
             bytes_of_string("containers cannot be accessed in a point-in-time view"));
     }

@@ -107,6 +107,7 @@ static void on_told(struct core_figures *figures)
     metric_text_init(&text, body);
     env_metrics_write(&text, EXCHANGE_VERSION);
     exchange_tell_registered(exchange, &text);
+    exchange_fairness_write_metrics(exchange, &text);
     webhook_client_metrics_write(core_webhook_metrics(exchange->shared->core), &text);
     if (text.err == ERR_OK) {
         text.err = request_metrics_write(core_request_metrics(exchange->shared->core), body);

@@ -104,6 +104,7 @@ bool exchange_send_batch(struct exchange *exchange, struct webhook_cache *cache,
     *batch = (struct webhook_batch){
         .cache = cache, .timeout_ms = timeout_ms, .on_done = on_done, .is_unwanted = is_unwanted};
     exchange_note_held(exchange);
+    exchange_fairness_release(exchange);
     return client != NULL && webhook_client_send(client, batch) == ERR_OK;
 }
 

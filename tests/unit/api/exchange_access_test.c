@@ -9,8 +9,10 @@
 #include <stdio.h>
 
 #include "api/account_token.h"
+#include "api/front_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "schema/moment.h"
 #include "support/api_rig.h"
 #include "support/credentials.h"
 
@@ -650,6 +652,66 @@ static void one_answer_has_a_bounded_number_of_news(void **cmocka_state)
     api_answer_deinit(&answer);
 }
 
+static void a_node_is_not_refused_by_a_thread_that_lags(void **cmocka_state)
+{
+    struct feed_window *window = &((struct api_rig *)*cmocka_state)->front->shared.window;
+    struct view *before = view_ref(window->view), *newest;
+
+    ask_only(cmocka_state, "POST", "/api/v1/namespaces/one/serviceaccounts",
+        "{\"metadata\":{\"name\":\"bot\"}}", 201);
+    ask_only(cmocka_state, "POST", "/api/v1/namespaces/one/pods",
+        "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"nodeName\":\"n\",\"serviceAccountName\":"
+        "\"bot\",\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        201);
+    newest = window->view;
+    window->view = before;
+    ask_as_node(cmocka_state, "GET", "/api/v1/namespaces/one/pods/p", "", 200);
+    ask_as_node(cmocka_state, "GET", "/api/v1/namespaces/one/secrets/s", "", 403);
+    window->view = newest;
+    view_unref(before);
+}
+
+static void only_the_projected_token_of_a_pod_is_extended(void **cmocka_state)
+{
+    static const struct {
+        int seconds;
+        const char *audience;
+        int64_t life;
+    } cases[] = {{3607, ACCOUNT_TOKEN_ISSUER, 31536000}, {3600, ACCOUNT_TOKEN_ISSUER, 3600},
+        {3607, "vault", 3607}};
+    struct api_rig *rig = *cmocka_state;
+    char body[256];
+
+    ask_only(cmocka_state, "POST", "/api/v1/namespaces/one/serviceaccounts",
+        "{\"metadata\":{\"name\":\"bot\"}}", 201);
+    ask_only(cmocka_state, "POST", "/api/v1/namespaces/one/pods",
+        "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"nodeName\":\"n\",\"serviceAccountName\":"
+        "\"bot\",\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}",
+        201);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct account_token token;
+        struct api_answer answer;
+        struct moment told;
+
+        (void)snprintf(body, sizeof body,
+            "{\"spec\":{\"expirationSeconds\":%d,\"audiences\":[\"%s\"],\"boundObjectRef\":{"
+            "\"apiVersion\":\"v1\",\"kind\":\"Pod\",\"name\":\"p\"}}}",
+            cases[i].seconds, cases[i].audience);
+        answer = ask(
+            cmocka_state, "POST", "/api/v1/namespaces/one/serviceaccounts/bot/token", body, 201);
+        assert_int_equal(
+            moment_parse(api_answer_text(&answer, "status.expirationTimestamp"), &told), ERR_OK);
+        assert_int_equal(
+            account_token_read(key, &rig->front->shared.tokens,
+                api_answer_text(&answer, "status.token"), bytes_of_string(cases[i].audience),
+                rig->front->shared.window.view, told.seconds - 1, &answer.arena, &token),
+            ERR_OK);
+        assert_int_equal(told.seconds - token.issued, cases[i].seconds);
+        assert_int_equal(token.expires - token.issued, cases[i].life);
+        api_answer_deinit(&answer);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -674,6 +736,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(one_answer_has_a_bounded_number_of_news, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             news_of_secrets_are_for_who_may_read_them, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_node_is_not_refused_by_a_thread_that_lags, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            only_the_projected_token_of_a_pod_is_extended, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -215,6 +215,22 @@ static void what_leads_nowhere_is_told(void **cmocka_state)
         place, "GET", PODS "/p/proxy/", "", 503, "error trying to reach service: 127.0.0.1:", "");
 }
 
+static void options_are_handed_on_and_links_are_rewritten(void **cmocka_state)
+{
+    struct place *place = *cmocka_state;
+
+    (void)cmocka_state;
+    assert_answer(place, "OPTIONS", PODS "/p/proxy/", "", 200, "ok", "OPTIONS / HTTP/1.1\r\n");
+    assert_answer(place, "OPTIONS", PODS "/p", "", 405, "", "");
+    place->node.answer = bytes_of_string("HTTP/1.1 200 OK\r\nContent-Type: text/html; "
+                                         "charset=utf-8\r\nContent-Length: 11\r\n\r\n<a href=/x>");
+    assert_answer(
+        place, "GET", PODS "/p/proxy/", "", 200, "\r\n\r\n<a href=" PODS "/p/proxy/x>", "");
+    place->node.answer = bytes_of_string(
+        "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 11\r\n\r\n<a href=/x>");
+    assert_answer(place, "GET", PODS "/p/proxy/", "", 200, "\r\n\r\n<a href=/x>", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +241,8 @@ int main(void)
             reading_from_a_node_is_no_right_to_run_commands, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_service_is_asked_where_it_leads, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_leads_nowhere_is_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            options_are_handed_on_and_links_are_rewritten, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -153,6 +153,18 @@ static void the_past_needs_a_right_of_its_own(void **cmocka_state)
     api_answer_deinit(&answer);
 }
 
+static void clients_can_ask_what_they_may_do(void **cmocka_state)
+{
+    struct api_answer answer;
+
+    (void)cmocka_state;
+    ask("POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", "",
+        "{\"spec\":{\"resourceAttributes\":{\"verb\":\"list\",\"resource\":\"pods\"}}}", 201,
+        &answer);
+    assert_says(&answer, "\"allowed\":true");
+    api_answer_deinit(&answer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +177,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             what_is_too_old_too_new_or_no_moment_is_told_apart, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_past_needs_a_right_of_its_own, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(clients_can_ask_what_they_may_do, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Prometheus metrics of API Priority and Fairness, with the names that kube-apiserver uses.
+ *
+ * Owner    create/destroy; the core has one for all API threads.
+ * Thread   any.
+ * Limit    FAIRNESS_METRICS_SERIES_MAX pairs of FlowSchema and priority level; further ones are
+ *          counted together, with empty labels.
+ */
+#ifndef API_FAIRNESS_FAIRNESS_METRICS_H
+#define API_FAIRNESS_FAIRNESS_METRICS_H
+
+#include "base/metric_text.h"
+
+#define FAIRNESS_METRICS_SERIES_MAX 1024
+
+struct fairness_metrics;
+struct fairness_series;
+
+/* How a request stopped waiting for its seats. */
+enum fairness_outcome {
+    FAIRNESS_DISPATCHED,
+    FAIRNESS_NO_SEAT, /* Of a level without queues. */
+    FAIRNESS_QUEUE_FULL,
+    FAIRNESS_TIMED_OUT,
+    FAIRNESS_CANCELED,
+    FAIRNESS_OUTCOME_COUNT
+};
+
+/* ERR_NO_MEMORY. */
+MUST_USE enum err fairness_metrics_create(struct fairness_metrics **out_metrics);
+
+/* Leaves NULL; accepts NULL inside. */
+void fairness_metrics_destroy(struct fairness_metrics **metrics);
+
+/* The counters of this pair; they live as long as `metrics`. */
+struct fairness_series *fairness_metrics_series(
+    struct fairness_metrics *metrics, struct bytes schema, struct bytes level);
+
+/* Requests that have joined (1) or left (-1) a queue. */
+void fairness_metrics_note_queued(struct fairness_series *series, int64_t requests);
+
+void fairness_metrics_note_outcome(
+    struct fairness_series *series, enum fairness_outcome outcome, uint64_t waited_ns);
+
+/* A request has taken `seats`, or with a negative number given them up. */
+void fairness_metrics_note_seats(struct fairness_series *series, int64_t seats);
+
+void fairness_metrics_write(const struct fairness_metrics *metrics, struct metric_text *text);
+
+#endif

@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/fairness/flow_schemas.h"
+
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "schema/flowcontrol/flowcontrol_defaults.h"
+#include "state/object_doc.h"
+
+/* A subject of a rule, with what the rule matches. */
+struct flow_subject {
+    bool is_group;
+    bool is_prefix; /* Any name that begins with `name` matches. */
+    struct bytes name;
+    const struct doc *resource_rules, *path_rules;
+};
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+/* Add the stored objects of a kind to `objects`, by name. */
+static void read_stored(
+    struct tree *tree, const struct view *view, enum builtin builtin, struct doc *objects)
+{
+    const struct schema_kind *kind = builtin_kind(builtin);
+    struct object_key_range range;
+    const struct object *object;
+    struct view_list list;
+    enum err err = object_key_range_of(
+        bytes_of_string(kind->group), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct doc doc, copy;
+
+        err = object_doc_of(object, kind, 0, tree->arena, &doc);
+        if (err == ERR_OK) {
+            err = doc_copy(&doc, tree->arena, &copy);
+        }
+        if (err == ERR_OK) {
+            tree_set_bytes(tree, objects, tree_text(tree_at(&copy, "metadata"), "name"), copy);
+        }
+    }
+    tree->err = tree->err == ERR_OK ? err : tree->err;
+}
+
+static void add_defaults(struct tree *tree, struct doc *schemas, struct doc *levels)
+{
+    bool needs_all = schemas->count == 0;
+
+    for (size_t i = 0; i < FLOWCONTROL_DEFAULTS_COUNT; i++) {
+        const struct flowcontrol_default *one = &flowcontrol_defaults[i];
+        struct doc *objects = one->kind == KIND_FLOW_SCHEMA ? schemas : levels;
+        struct bytes name = bytes_of_string(one->name);
+        struct doc object = doc_object();
+
+        if ((needs_all || flowcontrol_defaults_is_mandatory(name)) &&
+            doc_get(objects, name) == NULL) {
+            tree_set(tree, &object, "spec", flowcontrol_defaults_spec(tree, one));
+            tree_set_bytes(tree, objects, name, object);
+        }
+    }
+}
+
+static struct fairness_limits read_limits(const struct doc *level)
+{
+    bool is_exempt = text_is(tree_text(tree_at(level, "spec"), "type"), "Exempt");
+    const struct doc *spec =
+        is_exempt ? tree_at(level, "spec.exempt") : tree_at(level, "spec.limited");
+    const struct doc *borrowing = tree_at(spec, "borrowingLimitPercent");
+    const struct doc *queuing = tree_at(spec, "limitResponse.queuing");
+
+    return (struct fairness_limits){.is_exempt = is_exempt,
+        .shares = (uint32_t)tree_int(spec, "nominalConcurrencyShares"),
+        .lendable_percent = (uint32_t)tree_int(spec, "lendablePercent"),
+        .borrowing_percent = borrowing != NULL ? borrowing->integer : -1,
+        .queues = (uint32_t)tree_int(queuing, "queues"),
+        .hand_size = (uint32_t)tree_int(queuing, "handSize"),
+        .queue_length_max = (uint32_t)tree_int(queuing, "queueLengthLimit")};
+}
+
+static struct flow_subject read_subject(
+    struct tree *tree, const struct doc *rule, const struct doc *given)
+{
+    const struct doc *account = tree_at(given, "serviceAccount"), *group = tree_at(given, "group");
+    const struct doc *named = account != NULL ? account
+                              : group != NULL ? group
+                                              : tree_at(given, "user");
+    struct flow_subject subject = {.is_group = group != NULL,
+        .is_prefix = text_is(tree_text(named, "name"), "*"),
+        .name = tree_text(named, "name"),
+        .resource_rules = tree_at(rule, "resourceRules"),
+        .path_rules = tree_at(rule, "nonResourceRules")};
+
+    if (subject.is_prefix) {
+        subject.name.size = 0;
+        subject.is_group = false;
+    }
+    if (account != NULL) {
+        subject.name = text_format(tree->arena, "system:serviceaccount:%.*s:%.*s",
+            TEXT_OF(tree_text(account, "namespace")), TEXT_OF(subject.name));
+        tree->err = subject.name.size == 0 ? ERR_TOO_BIG : tree->err;
+    }
+    return subject;
+}
+
+static void read_subjects(struct tree *tree, const struct doc *rules, struct flow_schema *schema)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        count += tree_count(tree_at(&rules->elements[i], "subjects"));
+    }
+    schema->subjects = arena_alloc_array(tree->arena, count + 1, sizeof *schema->subjects);
+    if (schema->subjects == NULL) {
+        tree->err = ERR_TOO_BIG;
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        const struct doc *subjects = tree_at(&rules->elements[i], "subjects");
+
+        for (uint32_t j = 0; j < tree_count(subjects); j++) {
+            schema->subjects[schema->subjects_count++] =
+                read_subject(tree, &rules->elements[i], &subjects->elements[j]);
+        }
+    }
+}
+
+static struct flow_schema read_schema(
+    struct tree *tree, const struct doc_member *object, const struct doc *level)
+{
+    const struct doc *spec = tree_at(&object->value, "spec");
+    struct bytes method = tree_text(tree_at(spec, "distinguisherMethod"), "type");
+    struct bytes uid = tree_text(tree_at(&object->value, "metadata"), "uid");
+    struct bytes level_uid = tree_text(tree_at(level, "metadata"), "uid");
+    struct flow_schema schema = {.name = doc_key(object),
+        .precedence = tree_int(spec, "matchingPrecedence"),
+        .distinguisher = text_is(method, "ByUser")        ? FLOW_BY_USER
+                         : text_is(method, "ByNamespace") ? FLOW_BY_NAMESPACE
+                                                          : FLOW_BY_NOTHING};
+
+    if (uid.size > 0 && level_uid.size > 0) {
+        schema.headers = text_format(tree->arena,
+            "X-Kubernetes-Pf-Flowschema-Uid: %.*s\r\nX-Kubernetes-Pf-Prioritylevel-Uid: %.*s\r\n",
+            TEXT_OF(uid), TEXT_OF(level_uid));
+    }
+    read_subjects(tree, tree_at(spec, "rules"), &schema);
+    return schema;
+}
+
+static int compare_schemas(const void *left, const void *right)
+{
+    const struct flow_schema *a = left, *b = right;
+
+    return a->precedence != b->precedence ? (a->precedence < b->precedence ? -1 : 1)
+                                          : bytes_compare(a->name, b->name);
+}
+
+static struct fairness_level *set_level(
+    struct fairness *fairness, struct bytes name, const struct doc *level)
+{
+    struct fairness_limits limits = read_limits(level);
+
+    return fairness_set_level(fairness, name, &limits);
+}
+
+enum err flow_schemas_read(struct flow_schemas *schemas, const struct view *view,
+    struct fairness *fairness, struct fairness_metrics *metrics)
+{
+    struct doc objects = doc_object(), levels = doc_object();
+    struct tree tree;
+
+    flow_schemas_deinit(schemas);
+    arena_init(&schemas->arena, FLOW_SCHEMAS_MEMORY_MAX);
+    tree_init(&tree, &schemas->arena);
+    if (view != NULL) {
+        read_stored(&tree, view, KIND_FLOW_SCHEMA, &objects);
+        read_stored(&tree, view, KIND_PRIORITY_LEVEL_CONFIGURATION, &levels);
+    }
+    add_defaults(&tree, &objects, &levels);
+    schemas->items = arena_alloc_array(tree.arena, objects.count, sizeof *schemas->items);
+    if (tree.err != ERR_OK || schemas->items == NULL) {
+        return tree.err != ERR_OK ? tree.err : ERR_TOO_BIG;
+    }
+    fairness_begin_levels(fairness);
+    for (uint32_t i = 0; i < levels.count; i++) {
+        (void)set_level(fairness, doc_key(&levels.members[i]), &levels.members[i].value);
+    }
+    fairness_end_levels(fairness);
+    for (uint32_t i = 0; i < objects.count; i++) {
+        struct bytes name = tree_text(
+            tree_at(&objects.members[i].value, "spec.priorityLevelConfiguration"), "name");
+        const struct doc *level = doc_get(&levels, name);
+
+        if (level != NULL) {
+            struct flow_schema *schema = &schemas->items[schemas->count++];
+
+            *schema = read_schema(&tree, &objects.members[i], level);
+            schema->level = set_level(fairness, name, level);
+            schema->series = fairness_metrics_series(metrics, schema->name, name);
+        }
+    }
+    schemas->count = tree.err == ERR_OK ? schemas->count : 0;
+    qsort(schemas->items, schemas->count, sizeof *schemas->items, compare_schemas);
+    return tree.err;
+}
+
+void flow_schemas_deinit(struct flow_schemas *schemas)
+{
+    arena_deinit(&schemas->arena);
+    *schemas = (struct flow_schemas){0};
+}
+
+/* -- Matching ---------------------------------------------------------------------------------- */
+
+static bool begins_with(struct bytes text, struct bytes prefix)
+{
+    return text.size >= prefix.size && bytes_are_equal(bytes_of(text.base, prefix.size), prefix);
+}
+
+static bool is_subject(const struct flow_subject *subject, const struct rbac_user *user)
+{
+    if (!subject->is_group) {
+        return subject->is_prefix ? begins_with(user->name, subject->name)
+                                  : bytes_are_equal(user->name, subject->name);
+    }
+    for (size_t i = 0; i < user->groups_count; i++) {
+        if (bytes_are_equal(user->groups[i], subject->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the list has "*" or `word`; with a `part`, "word/part". */
+static bool is_listed(const struct doc *list, struct bytes word, struct bytes part)
+{
+    size_t size = part.size == 0 ? word.size : word.size + 1 + part.size;
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        struct bytes item = doc_bytes(&list->elements[i]);
+
+        if (text_is(item, "*") ||
+            (item.size == size && begins_with(item, word) &&
+                (part.size == 0 ||
+                    (item.base[word.size] == '/' &&
+                        bytes_are_equal(bytes_of(item.base + word.size + 1, part.size), part))))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_word(const struct doc *rule, const char *list, struct bytes word)
+{
+    return is_listed(doc_get(rule, bytes_of_string(list)), word, bytes_of(NULL, 0));
+}
+
+static bool matches_resource(const struct doc *rule, const struct rbac_action *action)
+{
+    return is_listed(doc_get(rule, bytes_of_string("resources")), action->resource,
+               action->subresource) &&
+           has_word(rule, "apiGroups", action->group) &&
+           (action->namespace.size == 0 ? tree_is_true(rule, "clusterScope")
+                                        : has_word(rule, "namespaces", action->namespace));
+}
+
+/* A path matches itself and all below it; one that ends in a wildcard, only what is below. */
+static bool matches_path(const struct doc *rule, struct bytes path)
+{
+    const struct doc *list = doc_get(rule, bytes_of_string("nonResourceURLs"));
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        struct bytes prefix = doc_bytes(&list->elements[i]);
+
+        prefix.size -= prefix.size > 0 && prefix.base[prefix.size - 1] == '*';
+        if (begins_with(path, prefix) &&
+            (prefix.size == 0 || prefix.size == path.size || prefix.base[prefix.size - 1] == '/' ||
+                path.base[prefix.size] == '/')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool matches(const struct flow_subject *subject, const struct rbac_action *action)
+{
+    bool is_path = action->path.size > 0;
+    const struct doc *rules = is_path ? subject->path_rules : subject->resource_rules;
+
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        const struct doc *rule = &rules->elements[i];
+
+        if (has_word(rule, "verbs", action->verb) &&
+            (is_path ? matches_path(rule, action->path) : matches_resource(rule, action))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct flow_schema *flow_schemas_match(const struct flow_schemas *schemas,
+    const struct rbac_user *user, const struct rbac_action *action)
+{
+    const struct flow_schema *catch_all = NULL;
+
+    for (uint32_t i = 0; i < schemas->count; i++) {
+        const struct flow_schema *schema = &schemas->items[i];
+
+        for (uint32_t j = 0; j < schema->subjects_count; j++) {
+            if (is_subject(&schema->subjects[j], user) && matches(&schema->subjects[j], action)) {
+                return schema;
+            }
+        }
+        catch_all = text_is(schema->name, "catch-all") ? schema : catch_all;
+    }
+    return catch_all;
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/text.h"
+#include "support/api_rig.h"
+
+static struct api_rig rig;
+static struct api_answer answer;
+
+static void ask(
+    const char *method, const char *path, const char *headers, const char *body, unsigned code)
+{
+    api_answer_deinit(&answer);
+    api_rig_request(&rig, method, path, headers, bytes_of_string(body), &answer);
+    assert_int_equal(answer.code, code);
+}
+
+static void assert_text(const char *path, const char *expected)
+{
+    if (!text_is(api_answer_text(&answer, path), expected)) {
+        fail_msg("%s is not %s in %.*s", path, expected, (int)answer.text.size,
+            (const char *)answer.text.base);
+    }
+}
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init_simulated(&rig);
+    api_rig_make_namespace(&rig, "one");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_answer_deinit(&answer);
+    api_rig_deinit(&rig);
+    return 0;
+}
+
+static void the_components_are_healthy_while_the_log_has_a_leader(void **cmocka_state)
+{
+    (void)cmocka_state;
+    ask("GET", "/api/v1/componentstatuses", "", "", 200);
+    assert_text("items.2.metadata.name", "scheduler");
+    assert_text("items.2.conditions.0.status", "True");
+    ask("GET", "/api/v1/componentstatuses/other", "", "", 404);
+    rig.read_refusal = ERR_TIMEOUT;
+    ask("GET", "/api/v1/componentstatuses/etcd-0", "", "", 200);
+    assert_text("conditions.0.status", "False");
+    ask("GET", "/api/v1/componentstatuses?fieldSelector=metadata.name%3Dscheduler",
+        "Accept: application/json;as=Table;g=meta.k8s.io;v=v1\r\n", "", 200);
+    assert_text("rows.0.cells.0", "scheduler");
+    assert_text("rows.0.cells.1", "Unhealthy");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            the_components_are_healthy_while_the_log_has_a_leader, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/http/gzip.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "support/api_rig.h"
+
+static void only_gzip_with_a_weight_is_accepted(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_true(gzip_is_accepted(bytes_of_string("br, GZIP;q=0.5")));
+    assert_true(gzip_is_accepted(bytes_of_string("gzip")));
+    assert_false(gzip_is_accepted(bytes_of_string("gzip; q=0.0, br")));
+    assert_false(gzip_is_accepted(bytes_of_string("x-gzipped")));
+    assert_false(gzip_is_accepted(bytes_of(NULL, 0)));
+}
+
+static void truncated_or_oversized_data_is_refused(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer data = {.size_max = 100};
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 5};
+
+    (void)cmocka_state;
+    assert_int_equal(buffer_append(&data, "hello", 5), ERR_OK);
+    assert_int_equal(gzip_compress(&data), ERR_OK);
+    assert_int_equal(gzip_decompress(bytes_of(data.base, data.size - 1), &out), ERR_MALFORMED);
+    assert_int_equal(gzip_decompress(buffer_bytes(&data), &out), ERR_TOO_BIG);
+}
+
+#define MAPS "/api/v1/namespaces/one/configmaps"
+
+static void assert_compressed(struct api_rig *rig, const char *path, bool is_compressed)
+{
+    AUTO(buffer_deinit) struct buffer plain = {.size_max = 4 << 20};
+    struct api_answer answer, zipped;
+    struct bytes body;
+
+    api_rig_request(rig, "GET", path, "", bytes_of(NULL, 0), &answer);
+    api_rig_request(rig, "GET", path, "Accept-Encoding: gzip\r\n", bytes_of(NULL, 0), &zipped);
+    assert_int_equal(api_answer_header(&answer, "Content-Encoding").size, 0);
+    assert_int_equal(
+        text_is(api_answer_header(&zipped, "Content-Encoding"), "gzip"), is_compressed);
+    body = buffer_rest(&zipped.text, zipped.body_at, SIZE_MAX);
+    if (is_compressed) {
+        assert_int_equal(gzip_decompress(body, &plain), ERR_OK);
+        body = buffer_bytes(&plain);
+    }
+    assert_true(bytes_are_equal(body, buffer_rest(&answer.text, answer.body_at, SIZE_MAX)));
+    api_answer_deinit(&answer);
+    api_answer_deinit(&zipped);
+}
+
+static void large_responses_are_compressed_whether_they_stream_or_not(void **cmocka_state)
+{
+    static char map[200000];
+    struct api_answer answer;
+    struct api_rig rig;
+
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    api_rig_make_namespace(&rig, "one");
+    for (int i = 0; i < 7; i++) {
+        (void)snprintf(map, sizeof map,
+            "{\"metadata\":{\"name\":\"m%d\"},\"data\":{\"a\":\"%0*d\"}}", i, i == 0 ? 1 : 150000,
+            0);
+        api_rig_request(&rig, "POST", MAPS, "", bytes_of_string(map), &answer);
+        assert_int_equal(answer.code, 201);
+        api_answer_deinit(&answer);
+    }
+    assert_compressed(&rig, MAPS "/m0", false);
+    assert_compressed(&rig, MAPS "/m1", true);
+    assert_compressed(&rig, MAPS, true);
+    api_rig_deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_gzip_with_a_weight_is_accepted),
+        cmocka_unit_test(truncated_or_oversized_data_is_refused),
+        cmocka_unit_test(large_responses_are_compressed_whether_they_stream_or_not),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
