@@ -12,6 +12,7 @@ import sys
 PACKAGES = {
     "flux": ["flux>=2.6,<3"],
     "helm": ["kubernetes-helm>=4,<5"],
+    "k9s": ["k9s>=0.50,<1"],
     "kube-proxy": ["kubernetes-node>=1.34,<2"],
     "kubernetes": ["kubernetes-server>=1.34,<2", "etcd>=3.4,<4"],
     "opa": ["opa>=1.17,<2"],

@@ -1,0 +1,231 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""reckon beside kube-apiserver, kube-controller-manager and kube-scheduler.
+
+Both run the scenarios of workloads/scenarios.py, and must have the same objects after each step.
+The default roles, the default FlowSchemas and discovery are compared too, and workloads are moved
+from Kubernetes to reckon.
+"""
+
+import collections
+import contextlib
+import itertools
+import re
+import subprocess
+import time
+
+import harness
+from harness import PATIENCE_S, expect
+from workloads.scenarios import SCENARIOS, Actor, workload
+from workloads.side import Side, normalize, path_of
+
+# Fields that differ on purpose, or between Kubernetes 1.34 and 1.36.
+DIFFERENCES = re.compile("|".join([
+    r"terminatingReplicas=",  # Since 1.35.
+    r"deprecated\.daemonset\.template\.generation",  # docs/workloads/controllers.md
+    r"^Service/w \.status\.(loadBalancer|conditions\[reckon\.dev/)",  # The built-in LoadBalancer.
+    r"^HorizontalPodAutoscaler.*(\[reckon\.dev/|\.message=)",  # Its history; no metrics-server.
+]))
+# Events that Kubernetes records only when it loses a race with itself.
+RACES = {"FailedToUpdateEndpoint", "FailedToCreateEndpoint", "FailedToUpdateEndpointSlices",
+         "UnexpectedJob", "MissingJob", "NoPods", "FailedUpdateStatus", "FailedRescale"}
+RBAC = "/apis/rbac.authorization.k8s.io/v1/"
+FLOWCONTROL = "/apis/flowcontrol.apiserver.k8s.io/v1/"
+
+
+class Peer(harness.Kubernetes):
+    def __init__(self, folder):
+        folder.mkdir()
+        super().__init__(str(folder))
+
+    def begin(self, _count):
+        super().begin(1)
+        self.spawn("kube-scheduler", "--kubeconfig=%s/kubeconfig" % self.folder,
+                   "--leader-elect=false", "--secure-port=0")
+
+
+def poll(peer, sides, look):
+    """Run the kubelets until look() has no complaints left."""
+    end = time.monotonic() + PATIENCE_S
+    while True:
+        for side in sides:
+            side.run_kubelets()
+        complaints = look()
+        if not complaints:
+            return
+        expect(time.monotonic() < end, "\n".join(["no differences", *complaints]))
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            raise SystemExit("kube-controller-manager exited with %d" %
+                             peer.processes["kube-controller-manager"].wait(timeout=0.5))
+
+
+def add_namespace(peer, sides, name):
+    for side in sides:
+        side.ask("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
+    peer.wait_for_path("/api/v1/namespaces/%s/serviceaccounts/default" % name)
+
+
+class Run:
+    """One scenario on both sides."""
+
+    def __init__(self, name, sides):
+        steps, self.kinds, self.reasons = SCENARIOS[name]
+        self.name, self.sides = name, sides
+        self.steps = [steps(Actor(side, name)) for side in sides]
+        self.goals = [next(one) for one in self.steps]
+        self.number = 1
+        self.is_over = False
+
+    def compare_objects(self):
+        fields = []
+        for side, goal in zip(self.sides, self.goals):
+            lines = normalize(side.objects(self.name, self.kinds))
+            known = [re.sub(r"/\S+", "", line, count=1) for line in lines]
+            if any(pattern.startswith("Event") for pattern in goal):
+                known += ["Event " + event[2] for event in side.events(self.name)]
+            for pattern, count in goal.items():
+                if sum(line.startswith(pattern) for line in known) != count:
+                    return ["%s does not have %d of %s" % (side.name, count, pattern)]
+            fields.append(collections.Counter(itertools.filterfalse(DIFFERENCES.search, lines)))
+        return ["only %s has %s" % (side.name, line) for side, one, other
+                in zip(self.sides, fields, reversed(fields)) for line in one - other]
+
+    def compare_events(self):
+        theirs, ours = (side.events(self.name) for side in self.sides)
+        return ["Kubernetes has no event " + reason for reason in self.reasons
+                if reason not in {event[2] for event in theirs}] + [
+            "only Kubernetes has the event %s" % (event,) for event in theirs - ours
+            if event[2] in self.reasons or event[2] not in RACES]
+
+    def advance(self):
+        """Take the next step if both sides agree. Returns why the scenario is not over."""
+        if self.is_over:
+            return []
+        complaints = self.compare_objects() if self.goals[0] else self.compare_events()
+        if not complaints and self.goals[0]:
+            self.goals = [next(one, None) for one in self.steps]
+            self.number += 1
+            complaints = ["has just begun"]
+        self.is_over = not complaints
+        return ["%s, step %d: %s" % (self.name, self.number, one) for one in complaints]
+
+
+def run_scenarios(peer, sides):
+    for name in SCENARIOS:
+        add_namespace(peer, sides, name)
+    runs = [Run(name, sides) for name in SCENARIOS]
+    poll(peer, sides, lambda: [one for run in runs for one in run.advance()])
+    print("%d scenarios agree in %d steps" % (len(runs), sum(run.number - 1 for run in runs)))
+
+
+def unfinished(side, namespace, kind):
+    """Complaints until the rollout of the workload is complete."""
+    one = side.objects(namespace, [kind])[0]
+    status = one["status"]
+    counts = {status.get(field) for field in (
+        ("updatedNumberScheduled", "numberAvailable") if kind == "DaemonSet"
+        else ("replicas", "updatedReplicas", "availableReplicas"))}
+    pods = side.objects(namespace, ["Pod"])
+    is_done = counts == {3} == {len(pods)} and (
+        status["observedGeneration"] == one["metadata"]["generation"])
+    return [] if is_done else ["%s: %s has the status %s" % (side.name, kind, status)]
+
+
+def move_workloads(peer, sides):
+    """Workloads with two revisions keep their pods when they are copied, dependents first."""
+    theirs, ours = sides
+    kinds = {"moved-" + kind.lower(): kind for kind in ("Deployment", "StatefulSet", "DaemonSet")}
+
+    def settle(side):
+        poll(peer, sides, lambda: [complaint for namespace, kind in kinds.items()
+                                   for complaint in unfinished(side, namespace, kind)])
+
+    for namespace, kind in kinds.items():
+        add_namespace(peer, sides, namespace)
+        Actor(theirs, namespace).create(
+            kind, spec=workload() if kind == "DaemonSet" else workload(replicas=3))
+    settle(theirs)
+    for namespace, kind in kinds.items():
+        Actor(theirs, namespace).set_image(kind, "ready:2")
+    settle(theirs)
+    copies, parts = {}, ["Pod", "ReplicaSet", "ControllerRevision"]
+    for namespace, kind in kinds.items():
+        for one in theirs.objects(namespace, [*parts, kind]):
+            for field in ("uid", "resourceVersion", "ownerReferences", "managedFields"):
+                one["metadata"].pop(field, None)
+            one.pop("status", None)
+            made = ours.ask("POST", path_of(one["kind"], namespace), one)
+            copies.setdefault(namespace, set()).add(made["metadata"]["uid"])
+    settle(ours)
+    for namespace, kind in kinds.items():
+        found = ours.objects(namespace, [*parts, kind])
+        expect({one["metadata"]["uid"] for one in found} == copies[namespace],
+               "the %s keeps its pods and revisions: %s" % (kind, found))
+        expect(all(one["metadata"].get("ownerReferences") for one in found[:-1]),
+               "the %s has adopted them" % kind)
+
+
+def permissions(side):
+    """What the default roles allow and whom they are bound to, one permission per element."""
+    found = set()
+    for plural in ("clusterroles", "clusterrolebindings", "roles", "rolebindings"):
+        for one in side.ask("GET", RBAC + plural)["items"]:
+            name = one["metadata"]["name"]
+            place = (plural, one["metadata"].get("namespace", ""), name)
+            # reckon's controllers need no roles, and it adds roles for its own APIs.
+            if re.match("system:controller:|reckon:|system:aggregated-metrics-reader", name):
+                continue
+            found.add((*place, one.get("roleRef", {}).get("name")))
+            found |= {(*place, str(sorted(subject.items()))) for subject in one.get("subjects", [])}
+            for rule in one.get("rules") or []:
+                found |= set(itertools.product([place], *(rule.get(field, [""]) for field in (
+                    "apiGroups", "resources", "resourceNames", "nonResourceURLs", "verbs"))))
+    return {one for one in found if "metrics.k8s.io" not in one}
+
+
+def flow_control(side):
+    return {line for plural in ("flowschemas", "prioritylevelconfigurations")
+            for one in side.ask("GET", FLOWCONTROL + plural)["items"]
+            for line in normalize([{"kind": plural, "metadata": {"name": one["metadata"]["name"]},
+                                    "spec": one["spec"]}])}
+
+
+def stable_resources(side):
+    versions = ["/apis/" + version["groupVersion"] for group in side.ask("GET", "/apis")["groups"]
+                for version in group["versions"] if re.fullmatch(r"v\d+", version["version"])]
+    return {(path, one["name"], one["kind"], one["namespaced"], word)
+            for path in ["/api/v1", *versions] for one in side.ask("GET", path)["resources"]
+            for word in one["verbs"] + one.get("shortNames", []) + one.get("categories", [])}
+
+
+def compare_defaults(peer, sides):
+    def look():
+        complaints = []
+        for read in (permissions, flow_control, stable_resources):
+            theirs, ours = map(read, sides)
+            expect(len(theirs) > 100, "Kubernetes has " + read.__name__)
+            complaints += ["only Kubernetes has %s" % (one,) for one in theirs - ours]
+            if read is not stable_resources:
+                complaints += ["only reckon has %s" % (one,) for one in ours - theirs]
+        return sorted(complaints)
+
+    poll(peer, sides, look)
+
+
+def main():
+    harness.enter("kubernetes")
+    with harness.Cluster() as cluster, Peer(cluster.folder / "peer") as peer:
+        peer.begin(1)
+        sides = [Side("Kubernetes", peer.ports["api"], peer.tls),
+                 Side("reckon", 6443, cluster.group.tls)]
+        for side in sides:
+            side.add_nodes()
+        poll(peer, sides, lambda: [side.name + " has tainted nodes" for side in sides
+                                   if not side.are_nodes_ready()])
+        run_scenarios(peer, sides)
+        move_workloads(peer, sides)
+        compare_defaults(peer, sides)
+
+
+if __name__ == "__main__":
+    main()
