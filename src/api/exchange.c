@@ -256,14 +256,44 @@ static void dispatch(struct exchange *exchange)
     }
 }
 
-static void on_seated(struct exchange *exchange)
+static void forbid(struct exchange *exchange)
 {
-    exchange_authorize(exchange, dispatch);
+    struct rbac_action action = exchange_action(exchange);
+
+    exchange_forbid(exchange, &action);
+}
+
+static void authorize_node_again(struct exchange *exchange)
+{
+    bool is_allowed =
+        exchange->view != NULL && exchange_is_node_authorized(exchange, exchange->view);
+
+    exchange->on_unread = NULL;
+    view_release(&exchange->view);
+    if (is_allowed) {
+        dispatch(exchange);
+    } else {
+        forbid(exchange);
+    }
+}
+
+static void authorize(struct exchange *exchange)
+{
+    if (exchange_is_authorized(exchange)) {
+        dispatch(exchange);
+    } else if (exchange->route.place == ROUTE_OBJECTS && !exchange->past.is_asked &&
+               exchange_is_node(exchange)) {
+        /* The node may have learnt of its pod from a thread or server that is ahead of this one. */
+        exchange->on_unread = authorize_node_again;
+        exchange_read(exchange, false, authorize_node_again);
+    } else {
+        forbid(exchange);
+    }
 }
 
 static void on_routed(struct exchange *exchange)
 {
-    exchange_fairness_enter(exchange, on_seated);
+    exchange_fairness_enter(exchange, authorize);
 }
 
 static void authenticate_and_dispatch(struct exchange *exchange)

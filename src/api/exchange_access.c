@@ -540,39 +540,27 @@ struct rbac_action exchange_action(struct exchange *exchange)
     return action;
 }
 
-static void authorize_in_newest(struct exchange *exchange)
+bool exchange_is_authorized(struct exchange *exchange)
 {
     struct rbac_user user = exchange_rbac_user(exchange);
     struct rbac_action action = exchange_action(exchange);
-    bool is_allowed = exchange->view != NULL &&
-                      node_rights_allow(exchange->view, node_rights_name(&user), &action,
-                          url_parameter(&exchange->url, "fieldSelector"), &exchange->arena);
 
-    exchange->on_unread = NULL;
-    view_release(&exchange->view);
-    if (is_allowed) {
-        exchange->on_authorized(exchange);
-    } else {
-        exchange_forbid(exchange, &action);
-    }
+    return exchange->route.place == ROUTE_HEALTH || exchange->route.place == ROUTE_VERSION ||
+           may(exchange, &user, &action, url_parameter(&exchange->url, "fieldSelector"));
 }
 
-void exchange_authorize(struct exchange *exchange, exchange_step_fn on_authorized)
+bool exchange_is_node(const struct exchange *exchange)
 {
-    const struct route *route = &exchange->route;
+    struct rbac_user user = exchange_rbac_user(exchange);
+
+    return node_rights_name(&user).size > 0;
+}
+
+bool exchange_is_node_authorized(struct exchange *exchange, const struct view *view)
+{
     struct rbac_user user = exchange_rbac_user(exchange);
     struct rbac_action action = exchange_action(exchange);
 
-    if (route->place == ROUTE_HEALTH || route->place == ROUTE_VERSION ||
-        may(exchange, &user, &action, url_parameter(&exchange->url, "fieldSelector"))) {
-        on_authorized(exchange);
-    } else if (route->place == ROUTE_OBJECTS && !exchange->past.is_asked &&
-               node_rights_name(&user).size > 0) {
-        /* The node may have learnt of its pod from a thread or server that is ahead of this one. */
-        exchange->on_authorized = on_authorized;
-        exchange->on_unread = authorize_in_newest;
-        exchange_read(exchange, false, authorize_in_newest);
-    } else {
-        exchange_forbid(exchange, &action);
-    }
+    return node_rights_allow(view, node_rights_name(&user), &action,
+        url_parameter(&exchange->url, "fieldSelector"), &exchange->arena);
 }

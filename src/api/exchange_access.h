@@ -28,8 +28,12 @@ bool exchange_authenticate(struct exchange *exchange);
 /* What the request does, in the terms of RBAC. */
 struct rbac_action exchange_action(struct exchange *exchange);
 
-/* Call `on_authorized`, now or later, if the actor may do that. Otherwise answer 403. */
-void exchange_authorize(struct exchange *exchange, exchange_step_fn on_authorized);
+/* Whether the actor may do that, as far as this thread knows; nothing is answered. */
+bool exchange_is_authorized(struct exchange *exchange);
+
+/* Whether the actor is a node, and whether the rules for nodes allow its request in `view`. */
+bool exchange_is_node(const struct exchange *exchange);
+bool exchange_is_node_authorized(struct exchange *exchange, const struct view *view);
 
 /* Whether the actor, or another user, may do something; nothing is answered. */
 bool exchange_may(struct exchange *exchange, const struct rbac_action *action);

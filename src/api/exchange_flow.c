@@ -63,6 +63,16 @@ static enum err read_object(
 
 /* -- Which objects ----------------------------------------------------------------------------- */
 
+/* An item is copied if the object has its text already, else the object is read. */
+static void count_item(struct exchange *exchange, const struct object *object)
+{
+    enum object_form form = exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON;
+
+    if (!is_plain(exchange) || object_text(object, form).size == 0) {
+        exchange->flow.work += EXCHANGE_READING * object_body(object).size;
+    }
+}
+
 /* The message of an object in protobuf, which may have been written aside. */
 static enum err make_message(struct exchange *exchange, struct object *object,
     struct protobuf_writer *writer, struct bytes *out_message)
@@ -74,7 +84,7 @@ static enum err make_message(struct exchange *exchange, struct object *object,
         return ERR_OK;
     }
     arena_reset(&flow->scratch);
-    flow->work += is_plain(exchange) ? 0 : EXCHANGE_READING * object_body(object).size;
+    count_item(exchange, object);
     return exchange_list_item_message(exchange, object, &flow->scratch, writer, out_message);
 }
 
@@ -214,8 +224,8 @@ static enum err append_json(struct exchange *exchange, struct object *object, st
     }
     if (!is_plain(exchange)) {
         arena_reset(&flow->scratch);
-        flow->work += EXCHANGE_READING * object_body(object).size;
     }
+    count_item(exchange, object);
     return err == ERR_OK ? exchange_list_item_write(exchange, object, &flow->scratch, out) : err;
 }
 

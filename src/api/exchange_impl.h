@@ -91,7 +91,6 @@ struct exchange {
     size_t held; /* Of core_held(). */
     exchange_step_fn on_step;
     exchange_step_fn on_unread; /* Answers where a read fails; NULL: with the error. */
-    exchange_step_fn on_authorized;
     struct exchange_attempt attempt;
     struct exchange_webhooks webhooks;
     struct admission_report admission; /* Of this attempt. */
@@ -260,7 +259,7 @@ struct doc exchange_table_row(struct exchange *exchange, struct tree *tree, cons
 struct doc exchange_table_columns(struct exchange *exchange, struct tree *tree);
 
 /* Work before others have their turn, in bytes that are copied; reading one counts as several. */
-#define EXCHANGE_TURN ((size_t)4 << 20)
+#define EXCHANGE_TURN ((size_t)1 << 20)
 #define EXCHANGE_READING 16
 #define EXCHANGE_OBJECT 256
 #define EXCHANGE_COMPRESSING 16

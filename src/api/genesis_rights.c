@@ -172,7 +172,9 @@ static struct doc make_binding(struct tree *tree, const struct line *line)
     }
     tree_set(tree, &binding, "metadata", make_metadata(tree, line));
     tree_set(tree, &binding, "roleRef", role);
-    tree_set(tree, &binding, "subjects", subjects);
+    if (subjects.count > 0) {
+        tree_set(tree, &binding, "subjects", subjects);
+    }
     return binding;
 }
 

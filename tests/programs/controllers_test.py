@@ -25,6 +25,7 @@ DIFFERENCES = re.compile("|".join([
     r"deprecated\.daemonset\.template\.generation",  # docs/workloads/controllers.md
     r"^Service/w \.status\.(loadBalancer|conditions\[reckon\.dev/)",  # The built-in LoadBalancer.
     r"^HorizontalPodAutoscaler.*(\[reckon\.dev/|\.message=)",  # Its history; no metrics-server.
+    r"^(EndpointSlice|ReplicaSet)/\S+ \S+[gG]eneration=",  # Counts how writes were batched.
 ]))
 # Events that Kubernetes records only when it loses a race with itself.
 RACES = {"FailedToUpdateEndpoint", "FailedToCreateEndpoint", "FailedToUpdateEndpointSlices",
@@ -87,8 +88,10 @@ class Run:
                 if sum(line.startswith(pattern) for line in known) != count:
                     return ["%s does not have %d of %s" % (side.name, count, pattern)]
             fields.append(collections.Counter(itertools.filterfalse(DIFFERENCES.search, lines)))
-        return ["only %s has %s" % (side.name, line) for side, one, other
-                in zip(self.sides, fields, reversed(fields)) for line in one - other]
+        theirs, ours = fields
+        # Kubernetes omits the trigger time from a write that it has had to repeat.
+        return ["only Kubernetes has " + line for line in theirs - ours] + [
+            "only reckon has " + line for line in ours - theirs if "trigger-time" not in line]
 
     def compare_events(self):
         theirs, ours = (side.events(self.name) for side in self.sides)

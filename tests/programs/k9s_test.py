@@ -38,9 +38,10 @@ def main():
         revision = create_pod(cluster, "the-last-row")["metadata"]["resourceVersion"]
         cluster.kubectl("delete", "pod", "gone-since")
         create_pod(cluster, "made-later")
-        cluster.kubectl("config", "set-cluster", cluster.kubectl(
-            "config", "view", "--minify", "-o", "jsonpath={.clusters[0].name}"),
-            "--server=https://127.0.0.1:6443/at/" + revision)
+        name, server = cluster.kubectl(
+            "config", "view", "-o", "jsonpath={.clusters[0].name} {.clusters[0].cluster.server}"
+        ).split()
+        cluster.kubectl("config", "set-cluster", name, "--server=%s/at/%s" % (server, revision))
 
         terminal, its_end = pty.openpty()
         fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 40, 200, 0, 0))
@@ -51,7 +52,8 @@ def main():
         cluster.callback(k9s.wait)
         cluster.callback(k9s.kill)
         shown = read_until(terminal, b"the-last-row")
-        expect(b"gone-since" in shown and b"made-later" not in shown, "the pods of then: %s" % shown)
+        expect(b"gone-since" in shown and b"made-later" not in shown,
+               "the pods of then: %s" % shown)
 
 
 if __name__ == "__main__":

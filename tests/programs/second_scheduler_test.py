@@ -18,10 +18,15 @@ def start_scheduler(cluster):
     cluster.kubectl("create", "serviceaccount", NAME, "-n", "kube-system")
     for role in ("system:kube-scheduler", "system:volume-scheduler"):
         cluster.kubectl("create", "clusterrolebinding", NAME + role, "--clusterrole", role, ACCOUNT)
-    token = cluster.kubectl("create", "token", NAME, "-n", "kube-system").strip()
-    config = json.loads(cluster.kubectl("config", "view", "--raw", "--minify", "-o", "json"))
-    config["users"][0]["user"] = {"token": token}
-    (cluster.folder / "scheduler.kubeconfig").write_text(json.dumps(config))
+    request = cluster.create("/api/v1/namespaces/kube-system/serviceaccounts/%s/token" % NAME,
+                             {"spec": {}})
+    (cluster.folder / "scheduler.kubeconfig").write_text(json.dumps({
+        "current-context": "c",
+        "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
+        "clusters": [{"name": "c", "cluster": {
+            "server": cluster.kubectl("config", "view", "-o", "jsonpath={..server}"),
+            "certificate-authority": cluster.group.data(1) + "/pki/ca.crt"}}],
+        "users": [{"name": "u", "user": {"token": request["status"]["token"]}}]}))
     (cluster.folder / "scheduler.json").write_text(json.dumps({
         "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
         "clientConnection": {"kubeconfig": "scheduler.kubeconfig"},

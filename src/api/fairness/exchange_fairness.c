@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "api/exchange_access.h"
-#include "api/fairness/flow_schemas.h"
+#include "api/fairness/exchange_fairness_impl.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -18,42 +18,12 @@ enum {
     NS_PER_MS = 1000000
 };
 
-struct exchange_dispatcher {
-    struct exchange_shared *shared;
-    struct fairness fairness;
-    struct flow_schemas schemas;
-    uint8_t seed[SIPHASH_KEY_SIZE];
-    struct env_job job;
-    const struct exchange *resumed; /* Whose turn it is; only compared. */
-    size_t work;                    /* Long work since the job last ran. */
-    bool is_posted;
-    bool is_current; /* `schemas` has all changes. */
-};
-
 static struct exchange *exchange_of(struct fairness_ticket *ticket)
 {
     return LIST_ITEM(ticket, struct exchange, fairness.ticket);
 }
 
 /* -- The job ----------------------------------------------------------------------------------- */
-
-static void post(struct exchange_dispatcher *dispatcher)
-{
-    if (!dispatcher->is_posted) {
-        dispatcher->is_posted = true;
-        dispatcher->shared->waiting++;
-        env_post(dispatcher->shared->env, &dispatcher->job);
-    }
-}
-
-static void note_dequeued(struct exchange *exchange, enum fairness_outcome outcome)
-{
-    struct exchange_fairness *state = &exchange->fairness;
-
-    fairness_metrics_note_queued(state->series, -1);
-    fairness_metrics_note_outcome(
-        state->series, outcome, env_now_ns(exchange->shared->env) - state->ticket.arrived_ns);
-}
 
 static void start_queued(struct exchange_dispatcher *dispatcher)
 {
@@ -65,11 +35,11 @@ static void start_queued(struct exchange_dispatcher *dispatcher)
             return;
         }
         exchange = exchange_of(ticket);
-        note_dequeued(exchange, FAIRNESS_DISPATCHED);
+        exchange_fairness_note_dequeued(exchange, FAIRNESS_DISPATCHED);
         fairness_metrics_note_seats(exchange->fairness.series, ticket->seats);
         exchange->fairness.on_seated(exchange);
     }
-    post(dispatcher);
+    exchange_dispatcher_post(dispatcher);
 }
 
 /* Between two runs the thread reads its sockets, so a short request waits for one turn at most. */
@@ -94,7 +64,7 @@ static void on_job_due(struct env_job *job)
         dispatcher->resumed = NULL;
     }
     if (dispatcher->fairness.paused > 0) {
-        post(dispatcher);
+        exchange_dispatcher_post(dispatcher);
     }
 }
 
@@ -120,7 +90,7 @@ static const struct flow_schemas *current_schemas(struct exchange_shared *shared
     }
     dispatcher->is_current = err == ERR_OK;
     if (dispatcher->fairness.queued > 0) {
-        post(dispatcher);
+        exchange_dispatcher_post(dispatcher);
     }
     return &dispatcher->schemas;
 }
@@ -223,25 +193,6 @@ void exchange_fairness_enter(
     }
 }
 
-void exchange_fairness_release(struct exchange *exchange)
-{
-    struct exchange_dispatcher *dispatcher = exchange->shared->dispatcher;
-    struct fairness_ticket *ticket = &exchange->fairness.ticket;
-
-    if (ticket->phase == FAIRNESS_IDLE) {
-        return;
-    }
-    if (ticket->phase == FAIRNESS_QUEUED) {
-        note_dequeued(exchange, FAIRNESS_CANCELED);
-    } else if (ticket->seats > 0) {
-        fairness_metrics_note_seats(exchange->fairness.series, -(int64_t)ticket->seats);
-    }
-    fairness_release(&dispatcher->fairness, ticket);
-    if (dispatcher->fairness.queued > 0) {
-        post(dispatcher);
-    }
-}
-
 /* -- Turns ------------------------------------------------------------------------------------- */
 
 static void wait_for_turn(struct exchange *exchange, exchange_step_fn on_step)
@@ -251,7 +202,7 @@ static void wait_for_turn(struct exchange *exchange, exchange_step_fn on_step)
     exchange->on_step = on_step;
     exchange_note_held(exchange);
     fairness_pause(&exchange->shared->dispatcher->fairness, &exchange->fairness.ticket);
-    post(exchange->shared->dispatcher);
+    exchange_dispatcher_post(exchange->shared->dispatcher);
 }
 
 bool exchange_take_turn(struct exchange *exchange, void (*on_step)(struct exchange *exchange))
@@ -264,14 +215,6 @@ bool exchange_take_turn(struct exchange *exchange, void (*on_step)(struct exchan
     }
     wait_for_turn(exchange, on_step);
     return false;
-}
-
-void exchange_charge(struct exchange *exchange, size_t work)
-{
-    struct exchange_dispatcher *dispatcher = exchange->shared->dispatcher;
-
-    dispatcher->work += work;
-    fairness_charge(&dispatcher->fairness, &exchange->fairness.ticket, work);
 }
 
 void exchange_pause(struct exchange *exchange, exchange_step_fn on_step)
@@ -342,9 +285,9 @@ void exchange_fairness_tick(struct exchange_shared *shared)
     (void)current_schemas(shared);
     while (now_ns > wait_ns &&
            (ticket = fairness_oldest(&dispatcher->fairness, now_ns - wait_ns)) != NULL) {
-        note_dequeued(exchange_of(ticket), FAIRNESS_TIMED_OUT);
+        exchange_fairness_note_dequeued(exchange_of(ticket), FAIRNESS_TIMED_OUT);
         fairness_release(&dispatcher->fairness, ticket);
         reject(exchange_of(ticket));
     }
-    post(dispatcher);
+    exchange_dispatcher_post(dispatcher);
 }

@@ -10,6 +10,9 @@
 /* The exempt level has no shares by default, yet its lists take turns like the others. */
 enum { PERCENT = 100, EXEMPT_WEIGHT = 100 };
 
+/* Only administrators name levels, and queue numbers come from a keyed hash already. */
+static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+
 struct fairness_queue {
     struct list link; /* In fairness_level.active. */
     struct list tickets;
@@ -35,6 +38,7 @@ void fairness_init(struct fairness *fairness)
 {
     *fairness = (struct fairness){0};
     list_init(&fairness->levels);
+    map_init(&fairness->by_name, seed, MAP_COUNT_MAX);
 }
 
 void fairness_deinit(struct fairness *fairness)
@@ -42,6 +46,7 @@ void fairness_deinit(struct fairness *fairness)
     fairness_begin_levels(fairness);
     fairness_end_levels(fairness);
     CHECK(list_is_empty(&fairness->levels));
+    map_deinit(&fairness->by_name);
 }
 
 void fairness_begin_levels(struct fairness *fairness)
@@ -53,8 +58,6 @@ void fairness_begin_levels(struct fairness *fairness)
 
 static struct fairness_level *add_level(struct fairness *fairness, struct bytes name)
 {
-    /* Queue numbers come from a keyed hash already. */
-    static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
     struct fairness_level *level = calloc(1, sizeof *level);
 
     CHECK(level != NULL);
@@ -62,6 +65,10 @@ static struct fairness_level *add_level(struct fairness *fairness, struct bytes 
     map_init(&level->queues, seed, MAP_COUNT_MAX);
     list_init(&level->active);
     list_init(&level->paused);
+    if (map_set(&fairness->by_name, bytes_of_string(level->name), level) != ERR_OK) {
+        free(level);
+        return NULL;
+    }
     list_push_back(&fairness->levels, &level->link);
     return level;
 }
@@ -69,15 +76,15 @@ static struct fairness_level *add_level(struct fairness *fairness, struct bytes 
 struct fairness_level *fairness_set_level(
     struct fairness *fairness, struct bytes name, const struct fairness_limits *limits)
 {
-    struct list *link = fairness->levels.next;
-    struct fairness_level *level;
+    struct fairness_level *level = map_get(&fairness->by_name, name);
 
-    while (link != &fairness->levels && !text_is(name, level_of(link)->name)) {
-        link = link->next;
+    if (level == NULL) {
+        level = add_level(fairness, name);
     }
-    level = link != &fairness->levels ? level_of(link) : add_level(fairness, name);
-    level->limits = *limits;
-    level->is_removed = false;
+    if (level != NULL) {
+        level->limits = *limits;
+        level->is_removed = false;
+    }
     return level;
 }
 
@@ -101,6 +108,7 @@ void fairness_end_levels(struct fairness *fairness)
                                  shares);
         } else if (level->tickets == 0) {
             list_remove(link);
+            (void)map_remove(&fairness->by_name, bytes_of_string(level->name));
             map_deinit(&level->queues);
             free(level);
         }

@@ -60,6 +60,7 @@ struct fairness_ticket {
 
 struct fairness {
     struct list levels;
+    struct map by_name;
     uint32_t queued, paused; /* Tickets. */
     uint64_t work;           /* Of the level that was resumed last. */
 };
@@ -70,7 +71,7 @@ void fairness_init(struct fairness *fairness);
 void fairness_deinit(struct fairness *fairness);
 
 /* A new configuration: begin, set each level, end. Levels that are not set again are removed.
- * Requests keep their seats and their places in the queues. */
+ * Requests keep their seats and their places in the queues. Setting returns NULL without memory. */
 void fairness_begin_levels(struct fairness *fairness);
 struct fairness_level *fairness_set_level(
     struct fairness *fairness, struct bytes name, const struct fairness_limits *limits);

@@ -198,6 +198,7 @@ enum err flow_schemas_read(struct flow_schemas *schemas, const struct view *view
 
             *schema = read_schema(&tree, &objects.members[i], level);
             schema->level = set_level(fairness, name, level);
+            tree.err = schema->level == NULL ? ERR_NO_MEMORY : tree.err;
             schema->series = fairness_metrics_series(metrics, schema->name, name);
         }
     }

@@ -12,6 +12,7 @@
 #include "history/rollback/rollback_managers.h"
 #include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
+#include "schema/flowcontrol/flowcontrol_defaults.h"
 #include "state/object_doc.h"
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -35,6 +36,10 @@ bool rollback_excludes_object(const struct rollback_subject *subject)
             return true;
         }
     }
+    if (subject->then == NULL &&
+        flowcontrol_defaults_find(subject->kind->builtin, subject->key.name) != NULL) {
+        return true; /* An upgrade has added it, and the leader would recreate it. */
+    }
     /* The server maintains the default RBAC objects, but a deleted one may be recreated. */
     return (subject->kind->builtin == KIND_CONFIG_MAP &&
                text_is(subject->key.name, "kube-root-ca.crt")) ||
@@ -48,7 +53,9 @@ void rollback_copy_controller_annotations(
     struct tree *tree, const struct doc *from, struct doc *object)
 {
     static const char *const paths[] = {"metadata annotations deployment.kubernetes.io/revision",
-        "metadata annotations reckon.dev/autoscaler"};
+        /* Releases up to 0.3.0 wrote these. */
+        "metadata annotations reckon.dev/autoscaler",
+        "metadata annotations reckon.dev/balanced-by"};
 
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         doc_path_set(tree, object, paths[i], doc_path_get(from, paths[i]));

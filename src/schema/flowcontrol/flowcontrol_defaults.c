@@ -25,9 +25,7 @@
 #define USER(name) "{kind: User, user: {name: 'system:" name "'}}"
 #define KUBE_SYSTEM "{kind: ServiceAccount, serviceAccount: {namespace: kube-system, name: '*'}}"
 #define EVERYONE GROUP("unauthenticated") ", " GROUP("authenticated")
-#define LEASES(verbs)                                                                              \
-    "{verbs: [" verbs "], apiGroups: [coordination.k8s.io], resources: [leases], namespaces: "     \
-                      "['*']}"
+#define LEASES "apiGroups: [coordination.k8s.io], resources: [leases], namespaces: ['*']"
 #define EVERYTHING                                                                                 \
     "resourceRules: [{verbs: ['*'], apiGroups: ['*'], resources: ['*'], clusterScope: true, "      \
     "namespaces: ['*']}], nonResourceRules: [{verbs: ['*'], nonResourceURLs: ['*']}]"
@@ -46,10 +44,10 @@ const struct flowcontrol_default flowcontrol_defaults[FLOWCONTROL_DEFAULTS_COUNT
         "nonResourceRules: [{verbs: [get], nonResourceURLs: [/healthz, /readyz, /livez]}]"),
     SCHEMA("system-leader-election", "leader-election", 100, BY("User"),
         USER("kube-controller-manager") ", " USER("kube-scheduler") ", " KUBE_SYSTEM,
-        "resourceRules: [" LEASES("get, create, update") "]"),
+        "resourceRules: [{verbs: [get, create, update], " LEASES "}]"),
     SCHEMA("system-node-high", "node-high", 400, BY("User"), GROUP("nodes"),
         "resourceRules: [{verbs: ['*'], apiGroups: [''], resources: [nodes, nodes/status], "
-        "clusterScope: true, namespaces: ['*']}, " LEASES("'*'") "]"),
+        "clusterScope: true, namespaces: ['*']}, {verbs: ['*'], " LEASES "}]"),
     SCHEMA("system-nodes", "system", 500, BY("User"), GROUP("nodes"), EVERYTHING),
     SCHEMA("kube-controller-manager", "workload-high", 800, BY("Namespace"),
         USER("kube-controller-manager"), EVERYTHING),

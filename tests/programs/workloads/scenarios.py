@@ -46,9 +46,8 @@ def scenario(kinds, events=""):
 
 
 def template(image="ready", **spec):
-    return {"metadata": {"labels": {"app": "w"}},
-            "spec": {"containers": [{"name": "c", "image": image if ":" in image else image + ":1"}],
-                     **spec}}
+    container = {"name": "c", "image": image if ":" in image else image + ":1"}
+    return {"metadata": {"labels": {"app": "w"}}, "spec": {"containers": [container], **spec}}
 
 
 def workload(image="ready", **spec):
@@ -180,8 +179,8 @@ def volume_bound(do):
     do.create("PersistentVolumeClaim", spec=CLAIM)
     yield {'PersistentVolumeClaim .status.phase="Pending"': 1, "Event FailedBinding": 1}
     do.create("PersistentVolume", do.namespace, spec={
-        "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "2Gi"}, "hostPath": {"path": "/v"},
-        "claimRef": {"namespace": do.namespace, "name": "w"}})
+        "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "2Gi"},
+        "hostPath": {"path": "/v"}, "claimRef": {"namespace": do.namespace, "name": "w"}})
     yield {'PersistentVolumeClaim .status.phase="Bound"': 1}
     do.delete("PersistentVolumeClaim")
     yield {'PersistentVolume .status.phase="Released"': 1}
@@ -256,7 +255,8 @@ def pod_unschedulable(do):
 def autoscaler_without_metrics(do):
     do.create("Deployment", spec=workload(replicas=1))
     yield {"Deployment .status.availableReplicas=1": 1}
-    do.create("HorizontalPodAutoscaler", spec={"minReplicas": 2, "maxReplicas": 3, "scaleTargetRef": {
-        "apiVersion": "apps/v1", "kind": "Deployment", "name": "w"}})
+    do.create("HorizontalPodAutoscaler", spec={
+        "minReplicas": 2, "maxReplicas": 3,
+        "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "w"}})
     yield {condition("HorizontalPodAutoscaler", "ScalingActive", "status", False): 1,
            "Deployment .status.availableReplicas=2": 1}

@@ -135,6 +135,7 @@ static void the_state_is_told_as_the_client_takes_it(void **cmocka_state)
         assert_true(client.queued < EXCHANGE_QUEUE_MAX + LARGEST);
         client.queued = 0;
         exchange_resume(client.watch);
+        api_rig_run_for(&client.rig, 1); /* It may have to wait for its turn. */
     }
     assert_int_equal(count(&client, "\"type\":\"ADDED\""), COUNT + 1);
     assert_int_equal(count(&client, "initial-events-end"), 1);

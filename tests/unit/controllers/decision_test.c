@@ -298,13 +298,13 @@ static void who_is_refused_something_new_is_told_why(void **cmocka_state)
     static const char unknown[] =
         "pods \"a-\" is forbidden: no PriorityClass with name x was found";
     struct decision decision = decision_of(DECISION_CREATE, "pods",
-        doc_of("{metadata: {name: a-x7, generateName: a-, namespace: default}, spec: "
+        doc_of("{metadata: {name: a-x7k2p, generateName: a-, namespace: default}, spec: "
                "{priorityClassName: x, containers: [{name: c, image: i}]}}"));
 
     (void)cmocka_state;
     assert_int_equal(encode(&decision, 1), ERR_FORBIDDEN);
     assert_true(bytes_are_equal(making.refusal.why, bytes_of_string(unknown)));
-    decision.doc = doc_of("{metadata: {name: a-x7, generateName: a-, namespace: default}, spec: "
+    decision.doc = doc_of("{metadata: {name: a-x7k2p, generateName: a-, namespace: default}, spec: "
                           "{containers: [{name: C, image: i}]}}");
     assert_int_equal(encode(&decision, 1), ERR_INVALID);
     assert_true(text_begins(making.refusal.why,

@@ -54,7 +54,8 @@ static void a_name_that_was_made_is_told_as_it_was_asked_for(void **cmocka_state
 {
     static const struct {
         const char *json, *told;
-    } cases[] = {{"{\"metadata\":{\"name\":\"a-x7\",\"generateName\":\"a-\"}}", "a-"},
+    } cases[] = {{"{\"metadata\":{\"name\":\"a-x7k2p\",\"generateName\":\"a-\"}}", "a-"},
+        {"{\"metadata\":{\"name\":\"a-0\",\"generateName\":\"a-\"}}", "a-0"},
         {"{\"metadata\":{\"name\":\"b\",\"generateName\":\"a-\"}}", "b"},
         {"{\"metadata\":{\"name\":\"a\"}}", "a"}, {"{}", ""}};
     AUTO(arena_deinit) struct arena arena = {0};

@@ -89,7 +89,7 @@ static void more_than_a_thousand_addresses_are_cut_and_it_is_said(void **cmocka_
     crew_rig_drop(&rig, "pods", "p7");
     endpoints = settled();
     assert_int_equal(count_addresses(&endpoints), 1000);
-    assert_null(tree_at(&endpoints, "metadata.annotations"));
+    assert_int_equal(tree_text(tree_at(&endpoints, "metadata.annotations"), OVER_CAPACITY).size, 0);
 }
 
 static void pods_with_other_ports_make_another_subset(void **cmocka_state)

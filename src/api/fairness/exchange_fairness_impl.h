@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the files exchange_fairness*.c share.
+ *
+ * Owner    exchange_fairness.c.
+ * Thread   the front's thread.
+ */
+#ifndef API_FAIRNESS_EXCHANGE_FAIRNESS_IMPL_H
+#define API_FAIRNESS_EXCHANGE_FAIRNESS_IMPL_H
+
+#include "api/fairness/exchange_fairness.h"
+#include "api/fairness/flow_schemas.h"
+
+struct exchange_dispatcher {
+    struct exchange_shared *shared;
+    struct fairness fairness;
+    struct flow_schemas schemas;
+    uint8_t seed[SIPHASH_KEY_SIZE];
+    struct env_job job;
+    const struct exchange *resumed; /* Whose turn it is; only compared. */
+    size_t work;                    /* Long work since the job last ran. */
+    bool is_posted;
+    bool is_current; /* `schemas` has all changes. */
+};
+
+/* Have the job run in the next turn of the event loop. */
+void exchange_dispatcher_post(struct exchange_dispatcher *dispatcher);
+
+/* Count a request that leaves its queue. */
+void exchange_fairness_note_dequeued(struct exchange *exchange, enum fairness_outcome outcome);
+
+#endif
