@@ -204,7 +204,7 @@ static void more_shares_take_effect_for_requests_that_wait(void **cmocka_state)
     assert_int_equal(clients[1].code, 200);
 }
 
-static void a_short_request_does_not_wait_for_long_lists(void **cmocka_state)
+static void a_short_list_does_not_wait_for_the_long_lists_of_another_level(void **cmocka_state)
 {
     (void)cmocka_state;
     for (int i = 0; i < 7; i++) {
@@ -212,7 +212,7 @@ static void a_short_request_does_not_wait_for_long_lists(void **cmocka_state)
     }
     assert_in_range(ended, 0, 3); /* These fit into one turn. */
     ended = 0;
-    begin(&clients[7], "slow", MAPS "?limit=1");
+    begin(&clients[7], "slow", "/api/v1/namespaces/one/pods");
     api_rig_run_for(&rig, 1000);
     assert_int_equal(clients[7].ended, 1);
     assert_in_range(ended, 5, 8);
@@ -229,7 +229,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             more_shares_take_effect_for_requests_that_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(
-            a_short_request_does_not_wait_for_long_lists, setup, teardown),
+            a_short_list_does_not_wait_for_the_long_lists_of_another_level, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
