@@ -166,7 +166,8 @@ static void make_greedy_request(EVP_PKEY *key, struct buffer *out)
     assert_true(X509_REQ_sign(request, key, EVP_sha256()) > 0);
     assert_int_equal(PEM_write_bio_X509_REQ(bio, request), 1);
     buffer_clear(out);
-    assert_int_equal(buffer_append(out, base, (size_t)BIO_get_mem_data(bio, &base)), ERR_OK);
+    size_t pem_size = (size_t)BIO_get_mem_data(bio, &base);
+    assert_int_equal(buffer_append(out, base, pem_size), ERR_OK);
     BIO_free(bio);
     sk_X509_EXTENSION_pop_free(extensions, X509_EXTENSION_free);
     X509_REQ_free(request);
@@ -242,7 +243,8 @@ static void a_request_that_its_key_did_not_sign_is_refused(void **cmocka_state)
     bio = BIO_new(BIO_s_mem());
     assert_true(PEM_write_bio(bio, name, "", der, der_size) > 0);
     buffer_clear(&request);
-    assert_int_equal(buffer_append(&request, base, (size_t)BIO_get_mem_data(bio, &base)), ERR_OK);
+    size_t pem_size = (size_t)BIO_get_mem_data(bio, &base);
+    assert_int_equal(buffer_append(&request, base, pem_size), ERR_OK);
     assert_int_equal(
         pki_certificate_sign(&issuer, buffer_bytes(&request), &profile, &certificate, &error),
         ERR_UNAUTHORIZED);
