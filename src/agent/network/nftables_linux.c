@@ -3,6 +3,7 @@
 
 #include <nftables/libnftables.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/library.h"
 
@@ -44,6 +45,16 @@ static enum err load(struct libnftables *lib, struct error *error)
         (library_function_fn *)lib, error);
 }
 
+/* libnftables does not set FD_CLOEXEC on its socket, and does not tell its number. A conmon that
+ * inherited it would go on owning the agent's tables. Kernels before 5.11 have no such tables. */
+static struct nft_ctx *create_context(const struct libnftables *lib)
+{
+    struct nft_ctx *context = lib->nft_ctx_new(NFT_CTX_DEFAULT);
+
+    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    return context;
+}
+
 enum err nftables_ask(const char *text, struct buffer *out_answer, struct error *error)
 {
     struct libnftables lib;
@@ -53,7 +64,7 @@ enum err nftables_ask(const char *text, struct buffer *out_answer, struct error 
     if (err != ERR_OK) {
         return err;
     }
-    context = lib.nft_ctx_new(NFT_CTX_DEFAULT);
+    context = create_context(&lib);
     if (context != NULL && out_answer != NULL) {
         lib.nft_ctx_output_set_flags(context, NFT_CTX_OUTPUT_HANDLE);
     }
@@ -82,7 +93,7 @@ enum err nftables_hold(struct nft_ctx **owner, const char *text, struct error *e
     if (err != ERR_OK) {
         return err;
     }
-    *owner = *owner != NULL ? *owner : lib.nft_ctx_new(NFT_CTX_DEFAULT);
+    *owner = *owner != NULL ? *owner : create_context(&lib);
     return run(&lib, *owner, text, error);
 }
 
