@@ -12,5 +12,8 @@ api: 0.0.0.0:6443
 # The first server starts a cluster. Others join with a token that `reckon member add` prints there.
 #token-file: /etc/reckon/server.token
 
+# More names for the API's certificate, such as those of a load balancer.
+#tls-san: [api.example.org, 10.0.0.100]
+
 #metrics: 127.0.0.1:7421
 #retention-days: 30

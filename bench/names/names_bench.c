@@ -26,7 +26,7 @@
 #include "schema/tree.h"
 #include "support/report.h"
 
-#define DOMAIN ".default.svc." DNS_DOMAIN
+#define DOMAIN ".default.svc." CLUSTER_CONFIG_DOMAIN
 
 enum { NAMES = 10000, WINDOW = 64, MESSAGE_MAX = 1500, PATH_SIZE = 256, READY_S = 20 };
 
@@ -78,7 +78,7 @@ static void serve(uint16_t port)
     arena_init(&arena, 64 << 20);
     tree_init(&tree, &arena);
     CHECK(env_posix_create(&env) == ERR_OK);
-    CHECK(dns_table_create(seed, &table) == ERR_OK);
+    CHECK(dns_table_create(seed, CLUSTER_CONFIG_DOMAIN, &table) == ERR_OK);
     CHECK(dns_forwarder_create(env, &forwarder) == ERR_OK);
     for (unsigned i = 0; i < NAMES; i++) {
         add_service(table, &tree, i);
@@ -125,7 +125,7 @@ static void run_unbound(uint16_t port)
     fprintf(file,
         "server:\n num-threads: 1\n interface: 127.0.0.1@%u\n do-daemonize: no\n chroot: \"\"\n"
         " username: \"\"\n pidfile: \"\"\n use-syslog: no\n logfile: /dev/null\n"
-        " module-config: \"iterator\"\n local-zone: \"" DNS_DOMAIN ".\" static\n",
+        " module-config: \"iterator\"\n local-zone: \"" CLUSTER_CONFIG_DOMAIN ".\" static\n",
         port);
     for (unsigned i = 0; i < NAMES; i++) {
         name_of(i, name);

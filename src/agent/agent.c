@@ -325,6 +325,7 @@ static enum err create_services(struct agent *agent)
         .filter = agent->options.filter,
         .node = agent->options.name,
         .bridge = NETWORK_BRIDGE,
+        .cluster = agent->options.cluster,
         .leaves_services = agent->options.leaves_services,
         .leaves_policies = agent->options.leaves_policies,
         .is_guarded = !agent->options.leaves_policies && !agent->options.has_cni,
@@ -355,6 +356,7 @@ static enum err create_names(struct agent *agent)
     const struct cluster_dns_options options = {.env = agent->options.env,
         .feed = agent->feed,
         .data_dir = agent->options.data_dir,
+        .domain = agent->options.cluster->domain,
         .resolv_conf = agent->options.resolv_conf,
         .on_address_needed = agent->options.on_address_needed,
         .tcp_port = agent->options.dns_tcp_port,
@@ -522,6 +524,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         return ERR_NO_MEMORY;
     }
     agent->options = *options;
+    agent->options.cluster = options->cluster != NULL ? options->cluster : &cluster_config_default;
     list_init(&agent->orphans);
     list_init(&agent->commands);
     env_random(options->env, seed, sizeof seed);
@@ -542,6 +545,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .data_dir = options->data_dir,
         .host_address = options->address,
         .host_address6 = agent->address6,
+        .cluster_domain = agent->options.cluster->domain,
         .resolver = cluster_dns_facts(agent->names),
         .hosts = options->hosts,
         .feed = agent->feed,
@@ -629,6 +633,11 @@ enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void 
     }
     node_set_ready(agent->node, false, "node is shutting down");
     return node_shutdown_create(&options, &agent->shutdown);
+}
+
+bool agent_configure_dns(struct agent *agent, const struct doc *config_map)
+{
+    return cluster_dns_configure(agent->names, config_map);
 }
 
 struct service_feed *agent_feed(struct agent *agent)

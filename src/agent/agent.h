@@ -21,6 +21,7 @@
 #include "agent/stats/stats_export.h"
 #include "agent/volumes/volumes.h"
 #include "api/client/api_client.h"
+#include "schema/config/cluster_config.h"
 
 #define AGENT_PODS_MAX 4096
 
@@ -36,6 +37,7 @@ struct agent_options {
     struct packet_filter *filter;          /* For Services; NULL: they are not looked at. */
     bool leaves_services, leaves_policies; /* To other programs, such as kube-proxy. */
     bool has_cni;
+    const struct cluster_config *cluster; /* NULL: the defaults. */
     const char *data_dir;
     const char *name;        /* Of the node. */
     const char *address;     /* InternalIP. */
@@ -72,6 +74,9 @@ void agent_destroy(struct agent **agent);
 /* Mark the node as not ready and stop its pods (node_shutdown.h); no pod starts afterwards. At most
  * once. ERR_UNAVAILABLE: the agent has not taken over the pods yet; ERR_NO_MEMORY. */
 MUST_USE enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void *data);
+
+/* As cluster_dns_configure(). */
+bool agent_configure_dns(struct agent *agent, const struct doc *config_map);
 
 /* The cluster's Services and EndpointSlices; lives as long as the agent. */
 struct service_feed *agent_feed(struct agent *agent);

@@ -374,8 +374,8 @@ static enum err name_host(
     }
     if (tree_is_true(doc, "setHostnameAsFQDN") && domain.size > 0 &&
         tree_at(doc, "hostnameOverride") == NULL) {
-        name = text_format(arena, "%.*s.%.*s.%.*s.svc.cluster.local", TEXT_OF(name),
-            TEXT_OF(domain), TEXT_OF(spec->namespace));
+        name = text_format(arena, "%.*s.%.*s.%.*s.svc.%s", TEXT_OF(name), TEXT_OF(domain),
+            TEXT_OF(spec->namespace), spec->cluster_domain);
     }
     if (name.size > HOSTNAME_MAX) {
         return error_set(error, ERR_TOO_BIG,

@@ -76,7 +76,9 @@ static void add_own_line(struct sheet *sheet, const struct pod_spec *spec, const
         add(sheet, subdomain);
         add_text(sheet, ".");
         add(sheet, spec->namespace);
-        add_text(sheet, ".svc.cluster.local\t");
+        add_text(sheet, ".svc.");
+        add_text(sheet, spec->cluster_domain);
+        add_text(sheet, "\t");
     }
     add(sheet, name);
     add_text(sheet, "\n");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/pod_spec.h"
 
+#include "schema/config/cluster_config.h"
 #include "schema/tree.h"
 
 enum { HOST_LABEL_MAX = 63 };
@@ -66,6 +67,7 @@ enum err pod_spec_read(const struct doc *pod, struct pod_spec *out_spec)
         .uid = tree_text(metadata, "uid"),
         .namespace = tree_text(metadata, "namespace"),
         .name = tree_text(metadata, "name"),
+        .cluster_domain = CLUSTER_CONFIG_DOMAIN,
         .restart = read_restart(doc, POD_RESTART_ALWAYS),
         .grace_s = grace == NULL || grace->type != DOC_INT ? POD_SPEC_GRACE_S
                    : grace->integer < 0                    ? 1

@@ -41,6 +41,7 @@ struct pod_spec_container {
 struct pod_spec {
     const struct doc *pod;
     struct bytes uid, namespace, name;
+    const char *cluster_domain; /* The default, until the caller sets another. */
     enum pod_spec_restart restart;
     int64_t grace_s;           /* terminationGracePeriodSeconds. */
     int64_t active_deadline_s; /* 0: none. */

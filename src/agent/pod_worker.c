@@ -25,7 +25,8 @@ static void unref_copy(struct pod_copy *copy)
     }
 }
 
-static enum err make_copy(const struct doc *pod, struct pod_copy **out_copy)
+static enum err make_copy(
+    const struct pod_worker *worker, const struct doc *pod, struct pod_copy **out_copy)
 {
     struct pod_copy *copy = calloc(1, sizeof *copy);
     enum err err;
@@ -42,6 +43,9 @@ static enum err make_copy(const struct doc *pod, struct pod_copy **out_copy)
     if (err != ERR_OK) {
         unref_copy(copy);
         return err;
+    }
+    if (worker->shared.cluster_domain != NULL) {
+        copy->spec.cluster_domain = worker->shared.cluster_domain;
     }
     *out_copy = copy;
     return ERR_OK;
@@ -406,7 +410,7 @@ enum err pod_worker_create(
     list_init(&worker->calls);
     list_init(&worker->late);
     arena_init(&worker->sent_arena, POD_WORKER_DOC_MAX);
-    err = make_copy(pod, &worker->copy);
+    err = make_copy(worker, pod, &worker->copy);
     if (err == ERR_OK) {
         snprintf(worker->uid, sizeof worker->uid, "%.*s", TEXT_OF(worker->copy->spec.uid));
         err = make_room(worker, 0, worker->copy->spec.count);
@@ -576,7 +580,7 @@ void pod_worker_update(struct pod_worker *worker, const struct doc *pod)
     struct pod_copy *copy;
     uint32_t before;
 
-    if (make_copy(pod, &copy) != ERR_OK) {
+    if (make_copy(worker, pod, &copy) != ERR_OK) {
         return; /* What is known goes on to be true. */
     }
     before = worker->copy->spec.count;

@@ -218,6 +218,12 @@ enum err service_source_create(
     for (size_t i = 0; (address = api_client_server(options->client, i)) != NULL; i++) {
         release_server(options->filter, address);
     }
+    if (options->cluster != NULL) {
+        source->reserved.node_ports = options->cluster->node_ports;
+    }
+    if (options->cluster != NULL && (options->cluster->disabled & CLUSTER_COMPONENT_DNS) != 0) {
+        balancer_include_dns(source->balancer);
+    }
     reserve_machines(source);
     balancer_set_sink(
         source->balancer, (struct warning_sink){on_service_refused, options->recorder});

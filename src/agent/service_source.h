@@ -14,6 +14,7 @@
 #include "agent/event_recorder.h"
 #include "agent/network/packet_filter.h"
 #include "agent/service_feed.h"
+#include "schema/config/cluster_config.h"
 
 struct service_source;
 
@@ -28,6 +29,7 @@ struct service_source_options {
     struct event_recorder *recorder;       /* Outlives the source; NULL: no Events. */
     uint16_t port;                         /* Where the agent serves. */
     bool leaves_services, leaves_policies; /* They get no rules. */
+    const struct cluster_config *cluster;  /* NULL: the defaults. */
     bool is_guarded;                       /* As in table_keeper_options. */
 };
 

@@ -13,6 +13,7 @@
 #include "schema/priority_class.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+#include "state/view_config.h"
 #include "writer/admission/service_alloc.h"
 #include "writer/writing.h"
 
@@ -247,7 +248,8 @@ static enum err add_storage_class(struct genesis *genesis)
     struct tree *tree = &genesis->writing.tree;
     struct doc doc = doc_object(), metadata = doc_object(), notes = doc_object();
 
-    if (view_get(genesis->view, &key) != NULL) {
+    if (view_get(genesis->view, &key) != NULL ||
+        (view_config(genesis->view).disabled & CLUSTER_COMPONENT_LOCAL_STORAGE) != 0) {
         return ERR_OK;
     }
     tree_set(tree, &notes, "storageclass.kubernetes.io/is-default-class", doc_text("true"));

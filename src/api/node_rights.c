@@ -439,6 +439,10 @@ static bool allows_core(const struct view *view, struct bytes node,
     if (text_is(resource, "services") || text_is(resource, "namespaces")) {
         return is_reading(action) && action->subresource.size == 0;
     }
+    if (text_is(resource, "configmaps") && text_is(action->namespace, "kube-system") &&
+        text_is(action->name, "kube-dns")) {
+        return is_reading(action); /* The configuration of cluster DNS. */
+    }
     if (text_is(resource, "secrets") || text_is(resource, "configmaps")) {
         return is_reading(action) &&
                (is_needed(view, node, action) ||
@@ -540,6 +544,7 @@ bool node_rights_allow(const struct view *view, struct bytes node, const struct 
     return (text_is(action->group, "reckon.dev") && is_reading(action) &&
                (text_is(action->resource, "revocations") ||
                    text_is(action->resource, "authorities") ||
+                   text_is(action->resource, "clusterconfigs") ||
                    text_is(action->resource, "noderoutes"))) ||
            (text_is(action->group, "authentication.k8s.io") &&
                text_is(action->resource, "tokenreviews")) ||

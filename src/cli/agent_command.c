@@ -32,6 +32,8 @@ struct running {
     struct env *env;
     struct agent_host *host;
     enum pods_phase pods;
+    bool is_restart_due;
+    bool has_served;
     bool is_exit_due;   /* When the pods have stopped. */
     struct error error; /* Why it stopped. */
     char dir[PATH_MAX]; /* The data directory. */
@@ -45,10 +47,26 @@ static void on_failed(void *data, const struct error *error)
     env_posix_stop(running->env);
 }
 
+/* A node that is shutting down needs no new settings. */
+static void on_outdated(void *data)
+{
+    struct running *running = data;
+
+    if (running->pods == PODS_RUNNING) {
+        running->is_restart_due = true;
+        env_posix_stop(running->env);
+    }
+}
+
 /* One line on standard output, for scripts. */
 static void on_serving(void *data, const char *name, const char *address)
 {
-    (void)data;
+    struct running *running = data;
+
+    if (running->has_served) {
+        return;
+    }
+    running->has_served = true;
     printf("node %s serves at %s\n", name, address);
     fflush(stdout);
     service_manager_tell("READY=1");
@@ -146,13 +164,16 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     if (err != ERR_OK) {
         return error_set(&running->error, err, "out of memory");
     }
-    err = agent_host_create(running->env, options, &running->host, &running->error);
-    if (err != ERR_OK) {
-        return err;
-    }
     env_timer_start(timer, THRIFT_FIRST_MS, THRIFT_MS);
-    env_posix_run(running->env);
-    agent_host_destroy(&running->host);
+    do {
+        running->is_restart_due = false;
+        err = agent_host_create(running->env, options, &running->host, &running->error);
+        if (err != ERR_OK) {
+            return err;
+        }
+        env_posix_run(running->env);
+        agent_host_destroy(&running->host);
+    } while (running->is_restart_due && !running->is_exit_due && running->error.code == ERR_OK);
     return running->error.code;
 }
 
@@ -196,6 +217,7 @@ enum exit_code run_agent(const struct arguments *arguments)
         .runtime_handlers = arguments->runtime_handler,
         .log_links = arguments->log_links,
         .on_failed = on_failed,
+        .on_outdated = on_outdated,
         .on_serving = on_serving,
         .data = &running};
 

@@ -29,6 +29,7 @@
 #include "base/trace.h"
 #include "cli/host_list.h"
 #include "cli/node/api_servers.h"
+#include "cli/node/node_settings.h"
 #include "security/pki.h"
 #include "security/tls.h"
 #include "server/data_dir.h"
@@ -61,6 +62,7 @@ struct agent_host {
     struct node_guard *guard;
     struct output_keeper *keeper;
     struct api_client *client;
+    struct node_settings settings;
     struct renewal *renewal;
     uint64_t due_ms;       /* When the node's certificate is to be renewed. */
     uint64_t end_ms;       /* When it ends. */
@@ -86,7 +88,7 @@ static enum err save_identity(
     } files[] = {{DATA_FILE_AUTHORITY_CERTIFICATE, reply->authority_certificate},
         {DATA_FILE_NODE_KEY, key}, {DATA_FILE_API_SERVERS, reply->addresses},
         {DATA_FILE_NODE_CERTIFICATE, reply->certificate}};
-    enum err err = ERR_OK;
+    enum err err = node_settings_forget(host->env, dir, error);
 
     for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
         err = data_dir_write(host->env, dir, files[i].file, files[i].content, error);
@@ -316,6 +318,11 @@ static uint16_t dns_tcp_port(const struct agent_host_options *options)
                : CLUSTER_DNS_REDIRECT_PORT;
 }
 
+static bool serves_dns(const struct agent_host *host)
+{
+    return (host->settings.cluster.disabled & CLUSTER_COMPONENT_DNS) == 0;
+}
+
 static enum err make_parts(struct agent_host *host, struct error *error)
 {
     const struct agent_host_options *from = &host->options;
@@ -324,17 +331,23 @@ static enum err make_parts(struct agent_host *host, struct error *error)
         .plain_http = host->registries.items,
         .handlers = from->runtime_handlers,
         .log_links = from->log_links};
+    char ranges[CLUSTER_CONFIG_CIDR_SIZE];
     struct bridge_linux_options network = {.dir = from->dir,
-        .cluster_cidr = from->cluster_cidr != NULL ? from->cluster_cidr : AGENT_HOST_CLUSTER_CIDR,
+        .cluster_cidr = ranges,
         .mode = bridge_linux_mode(from->pod_network),
         .address = host->address,
         .agent_port = from->port != 0 ? from->port : NODE_SERVER_PORT,
         .dns_tcp_port = dns_tcp_port(from),
         .cni_conf_dir = from->cni_conf_dir,
         .cni_bin_dirs = from->cni_bin_dirs};
-    enum err err = ERR_OK;
+    enum err err = node_settings_pod_ranges(
+        &host->settings, from->cluster_cidr, from->pod_cidr, ranges, error);
 
-    if (from->insecure_registries != NULL) {
+    if (err == ERR_OK && !serves_dns(host)) {
+        dns_holder_linux_stop(from->dir);
+        err = dns_link_linux_remove(error);
+    }
+    if (err == ERR_OK && from->insecure_registries != NULL) {
         err = host_list_read(&host->registries, bytes_of_string(from->insecure_registries), error);
         error_prefix(error, "--insecure-registry");
     }
@@ -471,15 +484,32 @@ static enum err make_keeper(struct agent_host *host, struct error *error)
     return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
 }
 
-static enum err make_agent(struct agent_host *host, struct error *error)
+static enum err make_client(struct agent_host *host, struct error *error)
 {
-    struct api_client_options client = {.env = host->env,
+    const struct api_client_options client = {.env = host->env,
         .tls = host->tls,
         .server_name = API_NAME,
         .agent = "reckon-agent/" RECKON_VERSION,
         .addresses = servers_of(host)->items,
         .addresses_count = servers_of(host)->count};
+    enum err err = api_client_create(&client, &host->client);
+
+    host->settings = (struct node_settings){.env = host->env,
+        .dir = host->options.dir,
+        .on_outdated = host->options.on_outdated,
+        .data = host->options.data};
+    node_settings_load(&host->settings);
+    if (err == ERR_OK) {
+        err = node_settings_follow(&host->settings, host->client);
+    }
+    return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
+}
+
+static enum err make_agent(struct agent_host *host, struct error *error)
+{
     struct agent_options agent = {.env = host->env,
+        .client = host->client,
+        .cluster = &host->settings.cluster,
         .runtime = host->runtime,
         .network = host->network,
         .volumes = host->volumes,
@@ -496,7 +526,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .resolv_conf = host->options.resolv_conf,
         .drivers_dir = CSI_ROOT "/" CSI_REGISTRY_FOLDER,
         .unsafe_sysctls = host->options.unsafe_sysctls,
-        .on_address_needed = dns_link_linux_set,
+        .on_address_needed = serves_dns(host) ? dns_link_linux_set : NULL,
         .on_sockets_needed = dns_holder_linux_open,
         .dns_tcp_port = dns_tcp_port(&host->options),
         .is_asked = arrivals_linux_has,
@@ -508,18 +538,15 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .on_exited = on_exited,
         .data = host};
     struct renewal_options renewal = {.env = host->env,
+        .client = host->client,
         .node = host->name,
         .due_ms = host->due_ms,
         .trusted = buffer_bytes(&host->trusted),
         .on_renewed = on_renewed,
         .data = host};
-    enum err err = api_client_create(&client, &host->client);
+    enum err err = renewal_create(&renewal, &host->renewal);
 
     host_linux_address6(host->address, host->address6);
-    if (err == ERR_OK) {
-        renewal.client = host->client;
-        err = renewal_create(&renewal, &host->renewal);
-    }
     if (err == ERR_OK) {
         err = revocations_create(host->env, host->client, on_revoked, host, &host->revocations);
     }
@@ -528,8 +555,10 @@ static enum err make_agent(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK) {
         node_server_set_guard(host->server, host->guard);
-        agent.client = host->client;
         err = agent_create(&agent, &host->agent);
+    }
+    if (err == ERR_OK && serves_dns(host)) {
+        err = node_settings_follow_dns(&host->settings, host->client, host->agent);
     }
     return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
 }
@@ -544,12 +573,16 @@ static enum err serve(struct agent_host *host, struct error *error)
     if (err == ERR_OK) {
         err = find_address(host, error);
     }
-    if (err == ERR_OK && data_dir_read_path(host->env, HOSTS, &host->hosts, NULL) != ERR_OK) {
+    if (err == ERR_OK) {
+        err = make_client(host, error);
+    }
+    if (err != ERR_OK || !host->settings.is_known) {
+        return err;
+    }
+    if (data_dir_read_path(host->env, HOSTS, &host->hosts, NULL) != ERR_OK) {
         buffer_clear(&host->hosts);
     }
-    if (err == ERR_OK) {
-        err = make_parts(host, error);
-    }
+    err = make_parts(host, error);
     if (err == ERR_OK) {
         err = make_server(host, error);
     }
@@ -643,6 +676,7 @@ void agent_host_destroy(struct agent_host **pointer)
     node_server_destroy(&host->server);
     node_guard_destroy(&host->guard);
     api_servers_destroy(&host->servers);
+    node_settings_deinit(&host->settings);
     agent_destroy(&host->agent);
     revocations_destroy(&host->revocations);
     renewal_destroy(&host->renewal);

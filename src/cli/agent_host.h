@@ -38,6 +38,8 @@ struct agent_host_options {
     const char *log_links;                 /* The same. */
     /* It cannot go on. */
     void (*on_failed)(void *data, const struct error *error);
+    /* The cluster has other settings: destroy the host, and create another one. */
+    void (*on_outdated)(void *data);
     /* The API knows the node; the agent's own server is at `address` ("host:port"). */
     void (*on_serving)(void *data, const char *name, const char *address);
     void *data;

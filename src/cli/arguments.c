@@ -439,6 +439,25 @@ enum err arguments_settle(const struct subcommand *subcommand, struct arguments 
                : error_set(error, ERR_INVALID, "%s: expected true or false", flags[flag].name);
 }
 
+const char *arguments_value(
+    const struct arguments *arguments, int flag, char number[ARGUMENTS_NUMBER_SIZE])
+{
+    const void *field = (const char *)arguments + flags[flag].offset;
+
+    CHECK(arguments->given[flag]);
+    switch (flags[flag].kind) {
+    case FLAG_SWITCH:
+        return "true";
+    case FLAG_LIST:
+        return ((const struct flag_list *)field)->text;
+    case FLAG_NUMBER:
+        snprintf(number, ARGUMENTS_NUMBER_SIZE, "%" PRIu64, *(const uint64_t *)field);
+        return number;
+    default:
+        return *(const char *const *)field;
+    }
+}
+
 const char *arguments_list(const struct flag_list *list)
 {
     return list->text[0] != '\0' ? list->text : NULL;

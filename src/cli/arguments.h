@@ -14,6 +14,7 @@
 
 #define ARGUMENTS_OPERANDS_MAX 2
 #define ARGUMENTS_LIST_MAX 4096
+#define ARGUMENTS_NUMBER_SIZE 24
 
 /* Exit codes of the program. */
 enum exit_code {
@@ -87,6 +88,11 @@ const char *arguments_plugin(const char *program);
  * `value` stays where it is. ERR_INVALID names what is wrong. */
 MUST_USE enum err arguments_settle(const struct subcommand *subcommand, struct arguments *arguments,
     struct bytes name, const char *value, struct error *error);
+
+/* The value of a flag that was given, as it would be typed; "true" for a switch. It points into
+ * `arguments`, argv or `number`. */
+const char *arguments_value(
+    const struct arguments *arguments, int flag, char number[ARGUMENTS_NUMBER_SIZE]);
 
 /* The text of a list; NULL if the flag is absent. */
 const char *arguments_list(const struct flag_list *list);

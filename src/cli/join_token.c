@@ -46,8 +46,9 @@ static enum err record_token(
     AUTO(buffer_deinit) struct buffer object = {0};
     char name[JOIN_RECORD_NAME_MAX];
     uint8_t uid[OBJECT_UID_SIZE];
-    struct token_record record = {
-        .expires_ms = token->expires_ms, .node = bytes_of_string(node_of(console))};
+    struct token_record record = {.expires_ms = token->expires_ms,
+        .node = bytes_of_string(node_of(console)),
+        .more_uses = console->arguments->uses > 0 ? (uint32_t)console->arguments->uses - 1 : 0};
     struct operation operation = {.kind = OPERATION_PUT, .uid = uid, .is_expecting = true};
     struct console_outcome outcome;
     enum err err;
@@ -76,15 +77,31 @@ static enum err refuse_fork(struct console *console, struct error *error)
                      error, ERR_FORBIDDEN, "this is %s: servers and nodes cannot join it", words);
 }
 
+enum err join_token_create(struct console *console, const char *resource,
+    char out_text[TOKEN_TEXT_MAX + 1], struct error *error)
+{
+    AUTO(token_deinit) struct token token = {0};
+    struct status_record record;
+    enum err err = refuse_fork(console, error);
+
+    if (err == ERR_OK) {
+        err = console_status(console, &record, error);
+    }
+    if (err == ERR_OK) {
+        err = fill_token(console, console->arguments, &record.replica, &token, error);
+    }
+    if (err == ERR_OK) {
+        err = token_encode(&token, out_text, error);
+    }
+    return err == ERR_OK ? record_token(console, &token, resource, error) : err;
+}
+
 enum exit_code join_token_print(
     const struct arguments *arguments, const char *resource, const char *words)
 {
     AUTO(console_close) struct console console = {0};
-    AUTO(token_deinit) struct token token = {0};
     char text[TOKEN_TEXT_MAX + 1];
-    struct status_record record;
     struct error error = {0};
-    enum err err;
 
     if (arguments->node != NULL && strlen(arguments->node) > JOIN_RECORD_NODE_MAX) {
         fprintf(stderr, "reckon %s: --node: a node name must not exceed %d bytes\n", words,
@@ -96,23 +113,12 @@ enum exit_code join_token_print(
             arguments->node);
         return EXIT_CODE_USAGE;
     }
-    err = console_open(&console, arguments, &error);
-    if (err == ERR_OK) {
-        err = refuse_fork(&console, &error);
+    if (arguments->node != NULL && arguments->uses > 1) {
+        fprintf(stderr, "reckon %s: --node and --uses are mutually exclusive\n", words);
+        return EXIT_CODE_USAGE;
     }
-    if (err == ERR_OK) {
-        err = console_status(&console, &record, &error);
-    }
-    if (err == ERR_OK) {
-        err = fill_token(&console, arguments, &record.replica, &token, &error);
-    }
-    if (err == ERR_OK) {
-        err = token_encode(&token, text, &error);
-    }
-    if (err == ERR_OK) {
-        err = record_token(&console, &token, resource, &error);
-    }
-    if (err != ERR_OK) {
+    if (console_open(&console, arguments, &error) != ERR_OK ||
+        join_token_create(&console, resource, text, &error) != ERR_OK) {
         return console_fail(&console, words, &error);
     }
     printf("%s\n", text);

@@ -1,16 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Making a token that lets one server or one node join, and printing it.
+ * Making a token that lets a server or nodes join, and printing it.
  *
+ * Owner    the console is the caller's.
  * Thread   one.
  */
 #ifndef CLI_JOIN_TOKEN_H
 #define CLI_JOIN_TOKEN_H
 
-#include "cli/arguments.h"
+#include "cli/console.h"
+#include "security/token.h"
 
 /* Let the cluster know a new token among `resource` (JOIN_RECORD_TOKENS, JOIN_RECORD_NODE_TOKENS)
- * and print its text. `words` are those of the subcommand. */
+ * as the console's arguments describe it. */
+MUST_USE enum err join_token_create(struct console *console, const char *resource,
+    char out_text[TOKEN_TEXT_MAX + 1], struct error *error);
+
+/* The same, and print its text. `words` are those of the subcommand. */
 enum exit_code join_token_print(
     const struct arguments *arguments, const char *resource, const char *words);
 

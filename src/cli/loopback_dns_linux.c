@@ -67,7 +67,7 @@ static _Noreturn void relay(const struct resolvers *resolvers, int machine_netns
     struct env *env;
 
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || env_posix_create(&env) != ERR_OK ||
-        dns_table_create(seed, &table) != ERR_OK) {
+        dns_table_create(seed, CLUSTER_CONFIG_DOMAIN, &table) != ERR_OK) {
         _exit(1);
     }
     for (size_t i = 0; i < resolvers->count; i++) {

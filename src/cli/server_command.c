@@ -147,6 +147,10 @@ static bool has_valid_flags(const struct arguments *arguments)
         problem = "--join and --token-file are mutually exclusive";
     } else if (arguments->token_auth_file != NULL && is_api_off(arguments)) {
         problem = "--token-auth-file has no effect with --api off";
+    } else if (arguments->given[FLAG_tls_san] && is_api_off(arguments)) {
+        problem = "--tls-san has no effect with --api off";
+    } else if (arguments->manifests != NULL && is_api_off(arguments)) {
+        problem = "--manifests has no effect with --api off";
     } else if (arguments->witness_entries != 0 && arguments->witness == NULL) {
         problem = "--witness-entries needs --witness";
     }
@@ -175,6 +179,21 @@ static uint64_t state_quota(const struct arguments *arguments)
                                           : memory_limit_read("") / MEMORY_PER_STATE;
 }
 
+static struct bytes text_or_none(const char *text)
+{
+    return bytes_of_string(text != NULL ? text : "");
+}
+
+static struct cluster_config_input cluster_flags(const struct arguments *arguments)
+{
+    return (struct cluster_config_input){.cluster_cidr = text_or_none(arguments->cluster_cidr),
+        .domain = text_or_none(arguments->cluster_domain),
+        .node_ports = text_or_none(arguments->service_node_port_range),
+        .disable = bytes_of_string(arguments->disable.text),
+        .node_mask = arguments->node_cidr_mask_size_ipv4,
+        .node_mask6 = arguments->node_cidr_mask_size_ipv6};
+}
+
 enum exit_code run_server(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
@@ -193,6 +212,9 @@ enum exit_code run_server(const struct arguments *arguments)
         .token_auth_file = arguments->token_auth_file,
         .denies_external_ips = arguments->deny_external_ips,
         .service_cidr = arguments->service_cidr,
+        .cluster = cluster_flags(arguments),
+        .manifests = arguments->manifests,
+        .tls_sans = arguments_list(&arguments->tls_san),
         .witness = arguments->witness,
         .witness_entries = arguments->witness_entries,
         .certificate_ms = arguments->certificate_minutes * 60 * 1000,

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reactor that gives each node its part of the pods' network, 10.244.0.0/16: a /24 each. Where
- * Services have addresses of IPv6, the node gets the part of fd00:10:244::/48 with the same number.
+ * The reactor that gives each node its part of the cluster's pod range. Where Services have
+ * addresses of IPv6, the node also gets the part of the IPv6 range with the same number.
  *
  * All nodes that wait are served by one decision, in the order in which they came: so two leaders
  * who do not know of one another change the same nodes, and only one of them succeeds.
  */
-#include <stdio.h>
-
-#include "base/check.h"
 #include "base/ip.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
@@ -17,13 +14,11 @@
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_config.h"
 
-enum { NETWORKS = 256 };
+enum { WAITING_MAX = 256, PARTS_MAX = 1 << CLUSTER_CONFIG_NODE_BITS_MAX };
 
 #define KEY "node networks"
-#define PREFIX "10.244."
-#define SUFFIX ".0/24"
-#define NETWORK6 "fd00:10:244::/48"
 
 struct waiting {
     const struct object *object;
@@ -33,8 +28,10 @@ struct waiting {
 /* What a pass over all nodes finds. */
 struct pass {
     bool has_ipv6; /* The cluster. */
-    bool is_taken[NETWORKS];
-    struct waiting waiting[NETWORKS];
+    struct cluster_config config;
+    uint32_t parts; /* That the range has for nodes. */
+    bool is_taken[PARTS_MAX];
+    struct waiting waiting[WAITING_MAX];
     uint32_t count;
 };
 
@@ -44,25 +41,31 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     (void)view;
     /* Also where one was served: there may be more than one pass serves. What else changes of a
      * node is nothing to us, though it waits: in a large cluster most do. */
-    if (kind->builtin == KIND_NODE && (change->before == NULL || change->after == NULL ||
-                                          object_peek_has(change->before, "spec", "podCIDR") !=
-                                              object_peek_has(change->after, "spec", "podCIDR"))) {
+    if (kind->builtin == KIND_CLUSTER_CONFIG ||
+        (kind->builtin == KIND_NODE &&
+            (change->before == NULL || change->after == NULL ||
+                object_peek_has(change->before, "spec", "podCIDR") !=
+                    object_peek_has(change->after, "spec", "podCIDR")))) {
         reactor_touch(touch, bytes_of_string(KEY));
     }
 }
 
-static void take_network(struct pass *pass, struct bytes network)
+/* A range that a node asked for may have any size. */
+static void take_network(struct pass *pass, struct bytes text)
 {
-    uint64_t number;
-    struct bytes middle;
+    const struct ip_network *all = &pass->config.pods;
+    unsigned shift = IP_V4_SIZE * 8 - pass->config.node_mask;
+    uint64_t base = ip_number(&all->base), first, end;
+    struct ip_network network;
 
-    if (!text_begins(network, PREFIX) || network.size <= strlen(PREFIX) + strlen(SUFFIX)) {
+    if (!ip_network_read(text, &network) || network.base.size != IP_V4_SIZE) {
         return;
     }
-    middle =
-        bytes_of(network.base + strlen(PREFIX), network.size - strlen(PREFIX) - strlen(SUFFIX));
-    if (text_read_uint(middle, &number) && number < NETWORKS) {
-        pass->is_taken[number] = true;
+    first = ip_number(&network.base);
+    end = first + ip_network_size(&network);
+    for (uint64_t part = first > base ? (first - base) >> shift : 0;
+         part < pass->parts && base + (part << shift) < end; part++) {
+        pass->is_taken[part] = true;
     }
 }
 
@@ -75,10 +78,10 @@ static void add_waiting(struct pass *pass, const struct object *object)
     while (at > 0 && pass->waiting[at - 1].created > waiting.created) {
         at--;
     }
-    if (at == NETWORKS) {
+    if (at == WAITING_MAX) {
         return;
     }
-    if (pass->count == NETWORKS) {
+    if (pass->count == WAITING_MAX) {
         pass->count--;
     }
     memmove(
@@ -127,21 +130,22 @@ static enum err find_ipv6(const struct reactor_input *input, struct pass *pass)
     return err;
 }
 
-static struct doc make_ipv6(struct tree *tree, uint32_t network)
+static struct doc make_part(
+    struct tree *tree, const struct ip_network *all, unsigned mask, uint32_t number)
 {
+    struct ip ip = all->base;
     char text[IP_TEXT_MAX];
-    struct ip_network all;
-    struct ip ip;
 
-    CHECK(ip_network_read(bytes_of_string(NETWORK6), &all));
-    ip = all.base;
-    ip.bytes[7] = (uint8_t)network; /* The last byte of 64 bits. */
+    for (unsigned bit = mask; number != 0; number >>= 1) {
+        bit--;
+        ip.bytes[bit / 8] |= (uint8_t)((number & 1) << (7 - bit % 8));
+    }
     ip_write(&ip, text);
-    return tree_format(tree, "%s/64", text);
+    return tree_format(tree, "%s/%u", text, mask);
 }
 
 static enum err give(const struct reactor_input *input, const struct object *object,
-    uint32_t network, bool has_ipv6, struct reaction *reaction)
+    uint32_t network, const struct pass *pass, struct reaction *reaction)
 {
     const struct schema_kind *kind = builtin_kind(KIND_NODE);
     struct doc node, networks = doc_array();
@@ -153,7 +157,7 @@ static enum err give(const struct reactor_input *input, const struct object *obj
     if (err != ERR_OK) {
         return err;
     }
-    if (network == NETWORKS) {
+    if (network == pass->parts) {
         event.about = node;
         reaction_note(reaction, input->arena, &event, true, "Node %.*s status is now: %s",
             TEXT_OF(lookup_key(object).name), "CIDRNotAvailable");
@@ -162,10 +166,11 @@ static enum err give(const struct reactor_input *input, const struct object *obj
     tree_init(&tree, input->arena);
     spec = tree_object_in(&tree, &node, "spec");
     if (spec != NULL) {
-        struct doc text = tree_format(&tree, PREFIX "%u" SUFFIX, network);
+        struct doc text = make_part(&tree, &pass->config.pods, pass->config.node_mask, network);
         tree_append(&tree, &networks, text);
-        if (has_ipv6) {
-            tree_append(&tree, &networks, make_ipv6(&tree, network));
+        if (pass->has_ipv6) {
+            tree_append(&tree, &networks,
+                make_part(&tree, &pass->config.pods6, pass->config.node_mask6, network));
         }
         tree_set(&tree, spec, "podCIDR", text);
         tree_set(&tree, spec, "podCIDRs", networks);
@@ -183,19 +188,24 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return ERR_NO_MEMORY;
     }
     memset(pass, 0, sizeof *pass);
+    pass->config = view_config(input->view);
+    pass->parts = 1u << (pass->config.node_mask - pass->config.pods.bits);
     err = find_nodes(input, pass);
     if (err == ERR_OK && pass->count > 0) {
         err = find_ipv6(input, pass);
     }
+    if (pass->has_ipv6 && pass->parts >> (pass->config.node_mask6 - pass->config.pods6.bits) != 0) {
+        pass->parts = 1u << (pass->config.node_mask6 - pass->config.pods6.bits);
+    }
     for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
-        while (network < NETWORKS && pass->is_taken[network]) {
+        while (network < pass->parts && pass->is_taken[network]) {
             network++;
         }
-        err = give(input, pass->waiting[i].object, network, pass->has_ipv6, out_reaction);
-        network += network < NETWORKS;
+        err = give(input, pass->waiting[i].object, network, pass, out_reaction);
+        network += network < pass->parts;
     }
     return err;
 }
 
 const struct reactor node_network_reactor = {
-    .name = "node-ipam-controller", .version = 2, .on_change = on_change, .react = react};
+    .name = "node-ipam-controller", .version = 3, .on_change = on_change, .react = react};

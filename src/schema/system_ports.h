@@ -10,19 +10,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SYSTEM_PORTS_NODE_FIRST 30000 /* The NodePort range. */
-#define SYSTEM_PORTS_NODE_LAST 32767
-
 /* The default TCP ports of the agent, of the servers' peer protocol and of SSH. A Service that took
  * one on a machine's address would lock the administrator out. */
 static inline bool system_ports_is_reserved(int64_t port)
 {
     return port == 10250 || port == 7420 || port == 22;
-}
-
-static inline bool system_ports_is_node_port(int64_t port)
-{
-    return port >= SYSTEM_PORTS_NODE_FIRST && port <= SYSTEM_PORTS_NODE_LAST;
 }
 
 #endif

@@ -50,6 +50,7 @@ struct token_record {
     uint8_t hash[TOKEN_HASH_SIZE]; /* token_hash() */
     uint64_t expires_ms;           /* As in the token. */
     struct bytes node;             /* The only one that it lets in; empty: any new one. */
+    uint32_t more_uses;            /* How many may join after the next one. */
 };
 
 /* Write the NUL-ended text form. ERR_INVALID: no address, too many, or one that is empty, too long

@@ -17,6 +17,7 @@
 #include "log/entry.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
+#include "server/config/manifest_dir.h"
 #include "server/data_dir.h"
 #include "server/log_core.h"
 #include "server/metric_reader.h"
@@ -24,6 +25,7 @@
 #include "state/fork.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "state/view_config.h"
 #include "writer/admission/service_alloc.h"
 
 enum { SERVICES_MIN = 16 }; /* Addresses: the first ones have their place. */
@@ -46,6 +48,7 @@ struct api_host {
     struct tls_context *pod_tls;   /* For connections to pods. */
     struct tls_context *proxy_tls; /* What extension API servers are shown. */
     struct metric_reader *metrics;
+    struct manifest_dir *manifests;
     struct jwt_key *token_key;
     struct signer signer;
     struct gate *gate;          /* Closed while `authority` is changed. */
@@ -62,6 +65,8 @@ struct api_host {
     bool is_beginning;                 /* Either of them is under way. */
     char address[ENV_HOST_MAX + 16];   /* As clients reach it. */
     char advertise[ENV_HOST_MAX + 16]; /* Its host stands in for a wildcard. */
+    char cluster_address[IP_TEXT_MAX]; /* As in the certificate, */
+    struct cluster_config config;      /* and the domain of this. */
 };
 
 /* -- The beginning of a cluster ---------------------------------------------------------------- */
@@ -280,6 +285,13 @@ static enum err find_cluster_address(
     return ERR_OK;
 }
 
+static struct cluster_config read_config(const struct api_host *host)
+{
+    AUTO(view_release) struct view *view = state_view(state_machine_state(host->options.machine));
+
+    return view_config(view);
+}
+
 static enum err make_tls(struct api_host *host, struct error *error)
 {
     static const char *const protocols[] = {"h2", "http/1.1", "http/1.0", NULL};
@@ -291,14 +303,19 @@ static enum err make_tls(struct api_host *host, struct error *error)
         .protocols = protocols,
         .tells_refusal = true,
         .allows_tls12 = true};
-    char cluster[IP_TEXT_MAX];
-    enum err err = find_cluster_address(host, cluster, error);
+    const struct authority_api_names names = {.listen = host->options.listen,
+        .advertise = host->advertise,
+        .cluster_address = host->cluster_address,
+        .domain = host->config.domain,
+        .others = host->options.tls_sans};
+    enum err err = find_cluster_address(host, host->cluster_address, error);
 
+    host->config = read_config(host);
     buffer_init(&certificate, DATA_FILE_SIZE_MAX);
     buffer_init(&key, DATA_FILE_SIZE_MAX);
     if (err == ERR_OK) {
-        err = authority_issue_api(host->options.env, host->options.authority, host->options.listen,
-            host->advertise, cluster, &certificate, &key, error);
+        err = authority_issue_api(
+            host->options.env, host->options.authority, &names, &certificate, &key, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -321,6 +338,18 @@ void api_host_renew(struct api_host *host)
 
     if (make_tls(host, &error) != ERR_OK) {
         trace(TRACE_WARNING, "api", "cannot renew the API server's certificates: %s", error.text);
+    }
+}
+
+void api_host_follow_config(struct api_host *host)
+{
+    struct cluster_config config = read_config(host);
+    char address[IP_TEXT_MAX];
+
+    if (find_cluster_address(host, address, NULL) == ERR_OK &&
+        (strcmp(address, host->cluster_address) != 0 ||
+            strcmp(config.domain, host->config.domain) != 0)) {
+        api_host_renew(host);
     }
 }
 
@@ -430,6 +459,20 @@ static enum err make_metric_reader(struct api_host *host)
     return metric_reader_create(&options, &host->metrics);
 }
 
+/* As a member too. */
+static enum err follow_manifests(struct api_host *host, struct error *error)
+{
+    const char *const addresses[] = {host->address};
+    const struct api_client_options client = {.tls = host->node_tls,
+        .server_name = AUTHORITY_API_NAME,
+        .addresses = addresses,
+        .addresses_count = 1};
+
+    return host->options.manifests == NULL
+               ? ERR_OK
+               : manifest_dir_create(host->options.manifests, &client, &host->manifests, error);
+}
+
 static enum err begin(struct api_host *host, struct error *error)
 {
     const struct tls_options stranger = {
@@ -501,6 +544,9 @@ enum err api_host_create(
     host->options = *options;
     choose_advertise(host);
     err = begin(host, error);
+    if (err == ERR_OK) {
+        err = follow_manifests(host, error);
+    }
     if (err != ERR_OK) {
         api_host_destroy(&host);
         return err;
@@ -541,6 +587,7 @@ void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *
 {
     host->on_stopped = on_stopped;
     host->data = data;
+    manifest_dir_destroy(&host->manifests);
     metric_reader_destroy(&host->metrics);
     seal_keeper_close(host->seals);
     core_close(host->core.core);
@@ -557,6 +604,7 @@ void api_host_destroy(struct api_host **pointer)
     if (host == NULL) {
         return;
     }
+    manifest_dir_destroy(&host->manifests);
     metric_reader_destroy(&host->metrics);
     for (unsigned i = 0; i < FRONTS; i++) {
         env_posix_thread_stop(&host->fronts[i].thread);

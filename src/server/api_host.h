@@ -29,6 +29,8 @@ struct api_host_options {
     const char *token_auth_file; /* With tokens of users (user_tokens.h); NULL: there is none. */
     const char *service_cidr;    /* Where the addresses of a new cluster's Services come from; NULL:
                                     the usual network. */
+    const char *tls_sans;        /* More names of the API, as in authority_api_names; NULL: none. */
+    const char *manifests;       /* A directory of them (manifest_dir.h); NULL: none. */
     bool denies_external_ips;    /* Services get no new ones. */
     const char *advertise;       /* Where the server itself is reached: one more name of it. */
     /* The machine's IP address, advertised for an API on all interfaces where `advertise` is a
@@ -52,6 +54,9 @@ uint64_t api_host_strangers(const struct api_host *host);
 
 /* Show new certificates from now on; where that fails, those from before. Connections stay. */
 void api_host_renew(struct api_host *host);
+
+/* Renew the certificates if the state gives the API other names than they have. */
+void api_host_follow_config(struct api_host *host);
 
 /* This server leads now: make what every cluster has from its beginning, where it is missing. */
 void api_host_lead(struct api_host *host);

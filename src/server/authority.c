@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/authority.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/check.h"
 #include "base/env_address.h"
+#include "base/text.h"
 #include "schema/proxy_name.h"
+#include "schema/syntax.h"
 #include "server/data_dir.h"
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
@@ -321,53 +325,101 @@ bool authority_is_api_name(const char *host)
     return strcasecmp(host, AUTHORITY_API_NAME) == 0;
 }
 
-/* Put the host of `address` among the names, unless it means every interface. */
-static enum err add_host(const char *address, char host[ENV_HOST_MAX], const char **dns_names,
-    const char **ip_addresses, struct error *error)
-{
-    uint16_t port;
-    enum err err = env_address_split(address, host, &port, error);
-    const char **list = is_ip_address(host) ? ip_addresses : dns_names;
+/* The subject alternative names of a certificate. */
+struct sans {
+    char texts[API_NAMES + AUTHORITY_OTHER_NAMES_MAX + 6][ENV_HOST_MAX];
+    const char
+        *lists[2][API_NAMES + AUTHORITY_OTHER_NAMES_MAX + 7]; /* DNS names, then addresses. */
+    size_t count;
+};
 
-    if (err != ERR_OK || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) {
-        return err;
-    }
+static void add_name(struct sans *sans, const char *name)
+{
+    const char **list = sans->lists[is_ip_address(name)];
+
     while (*list != NULL) {
-        if (strcmp(*list++, host) == 0) {
-            return ERR_OK;
+        if (strcmp(*list++, name) == 0) {
+            return;
         }
     }
-    *list = host;
+    CHECK(sans->count < sizeof sans->texts / sizeof sans->texts[0]);
+    *list = sans->texts[sans->count];
+    snprintf(sans->texts[sans->count++], ENV_HOST_MAX, "%s", name);
+}
+
+/* Put the host of `address` among the names, unless it means every interface. */
+static enum err add_host(struct sans *sans, const char *address, struct error *error)
+{
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    enum err err = env_address_split(address, host, &port, error);
+
+    if (err == ERR_OK && strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0) {
+        add_name(sans, host);
+    }
+    return err;
+}
+
+static enum err add_others(struct sans *sans, struct bytes others, struct error *error)
+{
+    struct bytes text;
+
+    for (size_t count = 0; text_next(&others, ',', &text); count++) {
+        char name[ENV_HOST_MAX];
+        size_t size = (size_t)snprintf(name, sizeof name, "%.*s", TEXT_OF(text_trim(text)));
+
+        for (char *at = name; *at != '\0'; at++) {
+            *at = (char)tolower((unsigned char)*at);
+        }
+        if (count == AUTHORITY_OTHER_NAMES_MAX) {
+            return error_set(error, ERR_INVALID, "--tls-san: there are more than %d names",
+                AUTHORITY_OTHER_NAMES_MAX);
+        }
+        if (size >= sizeof name ||
+            (!is_ip_address(name) &&
+                !syntax_is_right(SCHEMA_FORMAT_dns_subdomain,
+                    bytes_of_string(strncmp(name, "*.", 2) == 0 ? name + 2 : name)))) {
+            return error_set(error, ERR_INVALID,
+                "--tls-san: \"%.100s\" is not a host name or an IP address", name);
+        }
+        add_name(sans, name);
+    }
     return ERR_OK;
 }
 
-enum err authority_issue_api(struct env *env, const struct authority *authority, const char *listen,
-    const char *advertise, const char *cluster, struct buffer *out_certificate,
-    struct buffer *out_key, struct error *error)
+enum err authority_issue_api(struct env *env, const struct authority *authority,
+    const struct authority_api_names *names, struct buffer *out_certificate, struct buffer *out_key,
+    struct error *error)
 {
-    const char *dns_names[API_NAMES + 3] = {0}; /* Two more, and the end. */
-    const char *ip_addresses[8] = {"127.0.0.1", "::1", cluster};
     struct pki_authority signer = authority_of(authority);
-    char listen_host[ENV_HOST_MAX];
-    char advertise_host[ENV_HOST_MAX];
+    struct sans sans = {0};
+    char service[ENV_HOST_MAX];
     struct pki_profile profile;
-    enum err err;
+    enum err err = init_signed(env, authority, &profile, error);
 
-    memcpy(dns_names, api_names, sizeof api_names);
-    err = init_signed(env, authority, &profile, error);
+    for (size_t i = 0; i < API_NAMES; i++) {
+        add_name(&sans, api_names[i]);
+    }
+    if (names->domain != NULL) {
+        snprintf(service, sizeof service, "kubernetes.default.svc.%s", names->domain);
+        add_name(&sans, service);
+    }
+    add_name(&sans, "127.0.0.1");
+    add_name(&sans, "::1");
+    add_name(&sans, names->cluster_address);
+    err = err == ERR_OK ? add_host(&sans, names->listen, error) : err;
+    err = err == ERR_OK ? add_host(&sans, names->advertise, error) : err;
+    if (err == ERR_OK && names->others != NULL) {
+        err = add_others(&sans, bytes_of_string(names->others), error);
+    }
     if (err != ERR_OK) {
         return err;
     }
     profile.common_name = AUTHORITY_API_NAME;
-    profile.dns_names = dns_names;
-    profile.ip_addresses = ip_addresses;
+    profile.dns_names = sans.lists[0];
+    profile.ip_addresses = sans.lists[1];
     profile.usages = PKI_USAGE_SERVER;
-    err = add_host(listen, listen_host, dns_names, ip_addresses, error);
-    if (err == ERR_OK) {
-        err = add_host(advertise, advertise_host, dns_names, ip_addresses, error);
-    }
-    return err == ERR_OK ? pki_certificate_issue(&signer, &profile, out_certificate, out_key, error)
-                         : err;
+    return pki_certificate_issue(&signer, &profile, out_certificate, out_key, error);
 }
 
 enum err authority_issue_proxy(struct env *env, const struct authority *authority,

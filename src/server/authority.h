@@ -19,6 +19,7 @@
 #define AUTHORITY_API_NAME "kube-apiserver" /* Common name of every server's API. */
 #define AUTHORITY_YEARS 10                  /* Of the authority itself. */
 #define AUTHORITY_LIFE_DAYS 365             /* Of what it signs. */
+#define AUTHORITY_OTHER_NAMES_MAX 64
 
 struct authority {
     struct buffer certificate; /* PEM: of the one that signs, then of others that are trusted. */
@@ -79,12 +80,19 @@ MUST_USE enum err authority_sign_client(struct env *env, const struct authority 
 /* Whether clients know the API by this host name, wherever it is. */
 bool authority_is_api_name(const char *host);
 
-/* For a server's Kubernetes API, listening at `listen`; further names are those that clients use
- * inside a cluster, the host of `advertise`, and the `cluster` address; NULL: none. The holder is
- * no server in the cluster's eyes. */
+/* The names of an API, beside those that clients use inside any cluster. */
+struct authority_api_names {
+    const char *listen, *advertise; /* "host:port". */
+    const char *cluster_address;    /* The ClusterIP of the Service `kubernetes`. */
+    const char *domain;             /* Of the cluster; NULL: the default. */
+    const char *others;             /* Host names and IP addresses, comma-separated; NULL: none. */
+};
+
+/* For a server's Kubernetes API. The holder is no server in the cluster's eyes. ERR_INVALID names
+ * one of `others`, or that there are more than AUTHORITY_OTHER_NAMES_MAX. */
 MUST_USE enum err authority_issue_api(struct env *env, const struct authority *authority,
-    const char *listen, const char *advertise, const char *cluster, struct buffer *out_certificate,
-    struct buffer *out_key, struct error *error);
+    const struct authority_api_names *names, struct buffer *out_certificate, struct buffer *out_key,
+    struct error *error);
 
 /* A certificate by which extension API servers know this cluster's servers, whoever asks. */
 MUST_USE enum err authority_issue_proxy(struct env *env, const struct authority *authority,

@@ -15,7 +15,7 @@
 #include "state/fork.h"
 #include "state/object.h"
 
-enum { BODY_MAX = 64 << 10, REPLY_MAX = 256 << 10, ATTEMPTS_MAX = 8 };
+enum { BODY_MAX = 64 << 10, REPLY_MAX = 256 << 10, ATTEMPTS_MAX = 4 * DOORKEEPER_MAX };
 
 struct doorkeeper {
     struct doorkeeper_options options;
@@ -271,11 +271,30 @@ static const char *tokens_of(const struct asking *asking)
     return asking->node[0] == '\0' ? JOIN_RECORD_TOKENS : JOIN_RECORD_NODE_TOKENS;
 }
 
+/* Turn the deletion of a token that has more uses into an update, whose body goes to `out_body`. */
+static enum err keep_token(
+    const struct object *token, struct operation *operation, struct buffer *out_body)
+{
+    struct token_record record;
+    enum err err = join_record_decode_token(object_body(token), &record);
+
+    if (err != ERR_OK || record.more_uses == 0) {
+        return err;
+    }
+    record.more_uses--;
+    err = join_record_encode_token(&record, out_body);
+    operation->kind = OPERATION_PUT;
+    operation->uid = object_uid(token);
+    operation->payload = buffer_bytes(out_body);
+    return err;
+}
+
 static enum err encode_taking(
-    struct asking *asking, uint64_t token_revision, struct buffer *out_body)
+    struct asking *asking, const struct object *token, struct buffer *out_body)
 {
     struct env *env = asking->doorkeeper->options.env;
     AUTO(buffer_deinit) struct buffer server = {0};
+    AUTO(buffer_deinit) struct buffer rest = {.size_max = BODY_MAX};
     char token_name[JOIN_RECORD_NAME_MAX];
     char server_name[JOIN_RECORD_NAME_MAX];
     uint8_t claim[JOIN_RECORD_CLAIM_SIZE];
@@ -298,13 +317,17 @@ static enum err encode_taking(
     operations[0] = (struct operation){.kind = OPERATION_DELETE,
         .key = object_key_of(JOIN_RECORD_GROUP, tokens_of(asking), "", token_name),
         .is_expecting = true,
-        .expected_revision = token_revision};
+        .expected_revision = object_revision(token)};
     operations[1] = (struct operation){.kind = OPERATION_PUT,
         .key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", server_name),
         .uid = uid,
         .is_expecting = true,
         .payload = buffer_bytes(&server)};
-    return join_record_encode_body(env, operations, asking->node[0] == '\0' ? 2 : 1, out_body);
+    if (asking->node[0] == '\0') {
+        return join_record_encode_body(env, operations, 2, out_body);
+    }
+    err = keep_token(token, &operations[0], &rest);
+    return err == ERR_OK ? join_record_encode_body(env, operations, 1, out_body) : err;
 }
 
 static enum err judge_node(
@@ -335,10 +358,9 @@ static enum err judge_level(const struct asking *asking, struct error *error)
                      TEXT_OF(needed.version));
 }
 
-/* Whether the token is one that the cluster knows, and lets this one in; gives the revision of its
- * object. */
+/* Whether the token is one that the cluster knows, and lets this one in; gives its object. */
 static enum err judge_token(
-    const struct asking *asking, uint64_t *out_revision, struct error *error)
+    const struct asking *asking, const struct object **out_token, struct error *error)
 {
     char name[JOIN_RECORD_NAME_MAX];
     struct token_record record;
@@ -354,7 +376,7 @@ static enum err judge_token(
     if (err != ERR_OK) {
         return error_set(error, err, "cannot read the token object %s", name);
     }
-    *out_revision = object_revision(object);
+    *out_token = object;
     err = token_verify(&record, asking->token_id, asking->token_secret,
         env_wall_ms(asking->doorkeeper->options.env), error);
     return err == ERR_OK && asking->node[0] != '\0' ? judge_node(asking, &record, error) : err;
@@ -365,7 +387,7 @@ static void take_number(struct asking *asking)
     struct doorkeeper *doorkeeper = asking->doorkeeper;
     AUTO(buffer_deinit) struct buffer body = {0};
     struct error error = {0};
-    uint64_t revision = 0;
+    const struct object *token = NULL;
     enum err err;
 
     asking->server_id = find_claimed(asking);
@@ -375,7 +397,7 @@ static void take_number(struct asking *asking)
     }
     err = judge_level(asking, &error);
     if (err == ERR_OK) {
-        err = judge_token(asking, &revision, &error);
+        err = judge_token(asking, &token, &error);
     }
     if (err != ERR_OK) {
         trace(TRACE_WARNING, "server", "rejected the join request from %s: %s", asking->address,
@@ -386,7 +408,7 @@ static void take_number(struct asking *asking)
     asking->attempts++;
     asking->server_id = next_server_id(doorkeeper);
     buffer_init(&body, BODY_MAX);
-    err = encode_taking(asking, revision, &body);
+    err = encode_taking(asking, token, &body);
     if (err == ERR_OK) {
         asking->proposal = (struct proposal){.kind = COMMAND_OBJECTS,
             .actor = buffer_bytes(&doorkeeper->actor),

@@ -4,7 +4,8 @@
  *
  *   JOIN    a stranger shows a token: the token is deleted and a server's number taken in one
  *           entry, so that it works once; then its certificate is signed. A node's agent shows a
- *           token of its own kind and gets a certificate, but neither number nor the cluster's key
+ *           token of its own kind and gets a certificate, but neither number nor the cluster's key.
+ *           Such a token may have several uses, which the entry counts down
  *   ENTER   a server with a number asks to become a member: it is added as a learner, and votes
  *           when it has caught up
  *

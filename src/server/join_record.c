@@ -60,16 +60,20 @@ enum err join_record_encode_token(const struct token_record *record, struct buff
     struct pack_writer writer;
 
     pack_writer_init(&writer, out);
-    pack_write_map(&writer, record->node.size > 0 ? 4 : 3);
+    pack_write_map(&writer, record->more_uses > 0 ? 5 : record->node.size > 0 ? 4 : 3);
     write_key(&writer, "id");
     pack_write_bin(&writer, bytes_of(record->id, sizeof record->id));
     write_key(&writer, "hash");
     pack_write_bin(&writer, bytes_of(record->hash, sizeof record->hash));
     write_key(&writer, "expiresMs");
     pack_write_uint(&writer, record->expires_ms);
-    if (record->node.size > 0) {
+    if (record->node.size > 0 || record->more_uses > 0) {
         write_key(&writer, "node");
         pack_write_str(&writer, record->node);
+    }
+    if (record->more_uses > 0) {
+        write_key(&writer, "moreUses");
+        pack_write_uint(&writer, record->more_uses);
     }
     return pack_writer_result(&writer);
 }
@@ -82,16 +86,20 @@ enum err join_record_decode_token(struct bytes body, struct token_record *out_re
     enum err err;
 
     pack_reader_init(&reader, body);
-    count = pack_read_map(&reader, 4);
+    count = pack_read_map(&reader, 5);
     read_key(&reader, "id");
     pack_read_bin_into(&reader, record.id, sizeof record.id);
     read_key(&reader, "hash");
     pack_read_bin_into(&reader, record.hash, sizeof record.hash);
     read_key(&reader, "expiresMs");
     record.expires_ms = pack_read_uint(&reader, UINT64_MAX);
-    if (count == 4) {
+    if (count >= 4) {
         read_key(&reader, "node");
         record.node = pack_read_str(&reader, JOIN_RECORD_NODE_MAX);
+    }
+    if (count == 5) {
+        read_key(&reader, "moreUses");
+        record.more_uses = (uint32_t)pack_read_uint(&reader, UINT32_MAX);
     }
     err = end(&reader);
     if (err == ERR_OK && count < 3) {

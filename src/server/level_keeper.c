@@ -11,6 +11,7 @@
 #include "log/hello.h"
 #include "server/join_record.h"
 #include "server/record_writer.h"
+#include "state/view_config.h"
 
 enum { LOOK_FIRST_MS = 20, LOOK_MS = 500, BODY_MAX = 4096 };
 
@@ -206,14 +207,20 @@ void level_keeper_destroy(struct level_keeper **pointer)
 
 /* -- A new cluster ----------------------------------------------------------------------------- */
 
-static enum err encode_body(struct env *env, uint64_t server_id, struct buffer *out_body)
+static uint32_t count_operations(struct bytes config)
+{
+    return config.size > 0 ? 3 : 2;
+}
+
+static enum err encode_body(
+    struct env *env, uint64_t server_id, struct bytes config, struct buffer *out_body)
 {
     const struct level_record records[] = {needed_for(LEVEL_NEWEST), own_record()};
     struct buffer bodies[] = {{0}, {0}};
-    uint8_t uids[2][OBJECT_UID_SIZE];
+    uint8_t uids[3][OBJECT_UID_SIZE];
     char name[JOIN_RECORD_NAME_MAX];
     const char *const names[] = {LEVEL_CLUSTER, name};
-    struct operation operations[2];
+    struct operation operations[3];
     enum err err = ERR_OK;
 
     join_record_name_server(server_id, name);
@@ -227,20 +234,26 @@ static enum err encode_body(struct env *env, uint64_t server_id, struct buffer *
             .is_expecting = true,
             .payload = buffer_bytes(&bodies[i])};
     }
+    operations[2] = (struct operation){.kind = OPERATION_PUT,
+        .key = view_config_key(),
+        .uid = uids[2],
+        .is_expecting = true,
+        .payload = config};
     if (err == ERR_OK) {
-        err = join_record_encode_body(env, operations, 2, out_body);
+        err = join_record_encode_body(env, operations, count_operations(config), out_body);
     }
     buffer_deinit(&bodies[0]);
     buffer_deinit(&bodies[1]);
     return err;
 }
 
-static enum err encode_header(struct env *env, const struct buffer *body, struct buffer *out_header)
+static enum err encode_header(
+    struct env *env, const struct buffer *body, uint32_t operations, struct buffer *out_header)
 {
     struct entry_header header = {.kind = COMMAND_OBJECTS,
         .time_ms = env_wall_ms(env),
         .actor = {.user = bytes_of_string("system:reckon"), .method = bytes_of_string("server")},
-        .operations = 2};
+        .operations = operations};
 
     client_make_id(env, &header.id);
     entry_body_hash(buffer_bytes(body), header.body_hash);
@@ -248,7 +261,7 @@ static enum err encode_header(struct env *env, const struct buffer *body, struct
 }
 
 enum err level_keeper_begin(struct env *env, struct store *store, struct store_start *start,
-    uint64_t server_id, const char *address)
+    uint64_t server_id, const char *address, struct bytes config)
 {
     AUTO(buffer_deinit) struct buffer header = {0};
     AUTO(buffer_deinit) struct buffer body = {0};
@@ -257,9 +270,9 @@ enum err level_keeper_begin(struct env *env, struct store *store, struct store_s
 
     buffer_init(&header, ENTRY_HEADER_MAX);
     buffer_init(&body, ENTRY_BODY_MAX);
-    err = encode_body(env, server_id, &body);
+    err = encode_body(env, server_id, config, &body);
     if (err == ERR_OK) {
-        err = encode_header(env, &body, &header);
+        err = encode_header(env, &body, count_operations(config), &header);
     }
     command = (struct entry){.header = buffer_bytes(&header), .body = buffer_bytes(&body)};
     return err == ERR_OK ? replica_bootstrap(store, start, server_id, address, &command) : err;

@@ -31,8 +31,8 @@ struct level_record level_keeper_needs(const struct level_keeper *keeper);
 void level_keeper_destroy(struct level_keeper **keeper);
 
 /* Begin the log of a new cluster, whose first server this is, at the newest level: as
- * replica_bootstrap(). */
+ * replica_bootstrap(). `config` is the stored form of its settings; empty: the defaults. */
 MUST_USE enum err level_keeper_begin(struct env *env, struct store *store,
-    struct store_start *start, uint64_t server_id, const char *address);
+    struct store_start *start, uint64_t server_id, const char *address, struct bytes config);
 
 #endif

@@ -8,69 +8,13 @@
 #include "base/check.h"
 #include "base/env_address.h"
 #include "base/trace.h"
-#include "log/archive_lmdb.h"
-#include "log/porter.h"
-#include "server/address_book.h"
 #include "server/api_address.h"
-#include "server/api_host.h"
-#include "server/api_registrar.h"
-#include "server/certificates.h"
 #include "server/data_dir.h"
-#include "server/doorkeeper.h"
-#include "server/entering.h"
-#include "server/history/history_hosts.h"
-#include "server/joining.h"
-#include "server/level_keeper.h"
-#include "server/metrics_http.h"
-#include "server/port_guard.h"
-#include "server/purger.h"
-#include "server/quota_alert.h"
-#include "server/reactor_host.h"
+#include "server/server_impl.h"
 
 enum {
-    FIRST_SERVER_ID = 1,
     TRANSFER_MS = 2000,
     LINGER_MS = 100, /* For last answers to leave. */
-};
-
-#define LISTEN_DEFAULT "127.0.0.1:7420"
-#define LISTEN_ANY "127.0.0.1:0" /* Of forks: there may be many, and no member looks for them. */
-
-enum phase { OPENING, JOINING, RESTORING, SERVING, LEAVING, STOPPED };
-
-struct server {
-    struct env *env;
-    struct server_options options;
-    enum phase phase;
-    char address[ENV_ADDRESS_MAX]; /* Advertised. */
-    char default_api[ENV_ADDRESS_MAX];
-    struct address_book saved; /* The first is our own. */
-    struct store *store;
-    struct store_start start;
-    struct archive_identity identity;
-    struct authority authority;
-    struct certificates *certificates;
-    struct porter *porter;
-    struct joining *joining;
-    struct peers *peers;
-    struct state_machine *machine;
-    struct port_guard guard;
-    struct purger *purger;
-    struct replica *replica;
-    struct doorkeeper *doorkeeper;
-    struct history_hosts record;
-    struct desk *desk;
-    struct entering *entering;
-    struct metrics_http *http;
-    struct api_host *api;
-    struct api_registrar *registrar;
-    struct level_keeper *levels;
-    struct quota_alert *quota;
-    struct reactor_host *reactors;
-    struct env_timer *timer; /* Ends the last phase. */
-    struct replica_change transfer;
-    bool is_transferring;
-    struct error error; /* Why it stops. */
 };
 
 /* -- The end ----------------------------------------------------------------------------------- */
@@ -109,6 +53,7 @@ static void leave(struct server *server)
     history_hosts_close(&server->record);
     api_registrar_close(server->registrar);
     level_keeper_close(server->levels);
+    config_keeper_close(server->config);
     quota_alert_close(server->quota);
     if (server->api != NULL) {
         api_host_stop(server->api, on_api_stopped, server);
@@ -117,7 +62,7 @@ static void leave(struct server *server)
     env_timer_start(server->timer, server->desk != NULL ? LINGER_MS : 0, 0);
 }
 
-static void fail(struct server *server, const struct error *error)
+void server_fail(struct server *server, const struct error *error)
 {
     if (server->phase == LEAVING || server->phase == STOPPED) {
         return;
@@ -179,7 +124,7 @@ static void on_restored(void *data)
     struct error error = {0};
 
     if (server->phase == RESTORING && serve(server, &error) != ERR_OK) {
-        fail(server, &error);
+        server_fail(server, &error);
     }
 }
 
@@ -215,7 +160,7 @@ static void on_applied(void *data, uint64_t index, uint64_t revision)
 
 static void on_replica_stopped(void *data, const struct error *error)
 {
-    fail(data, error);
+    server_fail(data, error);
 }
 
 static void on_refused(void *data, const struct error *error)
@@ -224,7 +169,7 @@ static void on_refused(void *data, const struct error *error)
     struct error refusal = *error;
 
     error_prefix(&refusal, "the cluster rejected this server");
-    fail(server, &refusal);
+    server_fail(server, &refusal);
 }
 
 static void on_admission(void *data, struct desk_call *call, enum verb verb, struct bytes arguments,
@@ -415,6 +360,35 @@ static enum err register_api(struct server *server, struct error *error)
     return err == ERR_OK ? err : error_set(error, err, "cannot start: %s", err_text(err));
 }
 
+/* A server that joins learns the cluster's domain and Service range only now. */
+static void on_config_known(void *data)
+{
+    struct server *server = data;
+
+    if (server->api != NULL) {
+        api_host_follow_config(server->api);
+    }
+}
+
+static void on_config_refused(void *data, const struct error *error)
+{
+    server_fail(data, error);
+}
+
+static enum err keep_config(struct server *server, struct error *error)
+{
+    const struct config_keeper_options options = {.env = server->env,
+        .replica = server->replica,
+        .machine = server->machine,
+        .flags = server->options.cluster,
+        .on_known = on_config_known,
+        .on_refused = on_config_refused,
+        .data = server};
+    enum err err = config_keeper_create(&options, &server->config);
+
+    return err == ERR_OK ? err : error_set(error, err, "cannot start: %s", err_text(err));
+}
+
 static enum err make_record(struct server *server, struct error *error)
 {
     const struct history_hosts_options options = {.env = server->env,
@@ -445,6 +419,8 @@ static enum err make_api(struct server *server, struct error *error)
         .token_auth_file = server->options.token_auth_file,
         .denies_external_ips = server->options.denies_external_ips,
         .service_cidr = server->options.service_cidr,
+        .manifests = server->options.manifests,
+        .tls_sans = server->options.tls_sans,
         .advertise = server->address,
         .machine_address = server->options.machine_address,
         .on_figures_asked = on_metrics_asked,
@@ -503,6 +479,9 @@ static enum err serve(struct server *server, struct error *error)
     if (err == ERR_OK) {
         err = register_api(server, error);
     }
+    if (err == ERR_OK) {
+        err = keep_config(server, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -521,7 +500,7 @@ static enum err serve(struct server *server, struct error *error)
     return ERR_OK;
 }
 
-static enum err restore(struct server *server, struct error *error)
+enum err server_restore(struct server *server, struct error *error)
 {
     enum err err;
 
@@ -535,203 +514,7 @@ static enum err restore(struct server *server, struct error *error)
     return err == ERR_OK ? make_replica(server, error) : err;
 }
 
-/* -- A new cluster ----------------------------------------------------------------------------- */
-
-/* The authority first, then the identity: where we are interrupted, the next start begins
- * anew. */
-static enum err found(struct server *server, struct error *error)
-{
-    AUTO(authority_deinit) struct authority authority = {0};
-    enum err err;
-
-    env_random(server->env, server->identity.cluster_id, sizeof server->identity.cluster_id);
-    server->identity.server_id = FIRST_SERVER_ID;
-    authority_init(&authority, server->identity.cluster_id);
-    authority.life_ms = server->options.certificate_ms;
-    err = authority_make(server->env, &authority, error);
-    if (err == ERR_OK) {
-        err = authority_save(server->env, server->options.dir, &authority, error);
-    }
-    if (err == ERR_OK) {
-        err = certificates_make_admin(server->env, server->options.dir, &authority, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = store_set_identity(server->store, &server->identity);
-    if (err != ERR_OK) {
-        return error_set(error, err, "%s: cannot store the server's identity: %s",
-            server->options.dir, err_text(err));
-    }
-    trace(TRACE_INFO, "server", "created cluster %s", authority.cluster_name);
-    return ERR_OK;
-}
-
-static bool is_log_empty(const struct server *server)
-{
-    return server->start.term == 0 && server->start.mark.index == 0 &&
-           server->start.tail_count == 0;
-}
-
-/* The identity is there: begin the log where we founded the cluster and have not yet. */
-static enum err go_on(struct server *server, struct error *error)
-{
-    enum err err = ERR_OK;
-
-    authority_init(&server->authority, server->identity.cluster_id);
-    server->authority.life_ms = server->options.certificate_ms;
-    if (server->identity.server_id == FIRST_SERVER_ID && is_log_empty(server)) {
-        err = level_keeper_begin(
-            server->env, server->store, &server->start, FIRST_SERVER_ID, server->address);
-    }
-    return err == ERR_OK ? restore(server, error)
-                         : error_set(error, err, "%s: cannot initialize the log: %s",
-                               server->options.dir, err_text(err));
-}
-
-/* -- Joining ----------------------------------------------------------------------------------- */
-
-static void on_joined(
-    void *data, const struct join_reply *reply, struct bytes key, const struct error *refusal)
-{
-    struct server *server = data;
-    struct error error = *refusal;
-    enum err err = error.code;
-
-    if (err == ERR_OK) {
-        err = joining_save(server->env, server->options.dir, reply, key, &error);
-    }
-    if (err == ERR_OK) {
-        server->identity.server_id = reply->server_id;
-        memcpy(server->identity.cluster_id, reply->cluster_id, sizeof server->identity.cluster_id);
-        address_book_read(&server->saved, reply->addresses, 1);
-        snprintf(server->saved.list[0], ENV_ADDRESS_MAX, "%s", server->address);
-        err = address_book_save(&server->saved, server->env, server->options.dir, &error);
-    }
-    if (err == ERR_OK) {
-        err = store_set_identity(server->store, &server->identity);
-        if (err != ERR_OK) {
-            error_set(&error, err, "%s: cannot store the server's identity: %s",
-                server->options.dir, err_text(err));
-        }
-    }
-    if (err == ERR_OK) {
-        trace(TRACE_INFO, "server", "joined as server %llu",
-            (unsigned long long)server->identity.server_id);
-        err = go_on(server, &error);
-    }
-    if (err != ERR_OK) {
-        fail(server, &error);
-    }
-}
-
-/* -- The beginning ----------------------------------------------------------------------------- */
-
-static bool is_wildcard(const char *host)
-{
-    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
-}
-
-static enum err bind_address(struct server *server, struct error *error)
-{
-    const char *wanted = server->options.listen;
-    char host[ENV_HOST_MAX];
-    uint16_t port;
-    enum err err;
-
-    if (wanted == NULL) {
-        wanted = server->options.is_fork   ? LISTEN_ANY
-                 : server->saved.count > 0 ? server->saved.list[0]
-                                           : LISTEN_DEFAULT;
-    }
-    err = porter_create(server->env, wanted, &server->porter, error);
-    if (err != ERR_OK && server->saved.count > 0 && strcmp(wanted, server->saved.list[0]) == 0) {
-        struct error cause = *error;
-
-        return error_set(error, err,
-            "%s (if this machine's address has changed, see reckon recover --help)", cause.text);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    snprintf(server->address, sizeof server->address, "%s",
-        server->options.advertise != NULL ? server->options.advertise
-                                          : porter_address(server->porter));
-    err = env_address_split(server->address, host, &port, error);
-    if (err == ERR_OK && (is_wildcard(host) || port == 0)) {
-        err = error_set(error, ERR_INVALID,
-            "%s is not an address that other hosts can reach: specify one with --advertise",
-            server->address);
-    }
-    return err;
-}
-
-static enum err open_store(struct server *server, struct error *error)
-{
-    struct store_options options = {.dir = server->options.dir,
-        .archive_ops = &archive_lmdb_ops,
-        .journal_size = server->options.journal_size != 0 ? server->options.journal_size
-                                                          : STORE_JOURNAL_SIZE_DEFAULT,
-        .retention_ms = server->options.retention_ms,
-        .retention_bytes = server->options.retention_bytes,
-        .is_replayable = true};
-    enum err err = data_dir_make(server->env, server->options.dir, error);
-
-    if (err == ERR_OK) {
-        err = store_open(server->env, &options, &server->store, &server->start, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    data_dir_clean(server->env, server->options.dir);
-    return address_book_load(&server->saved, server->env, server->options.dir, error);
-}
-
-/* The cluster knows a member by its address; and a token that is for another cluster was meant for
- * another directory. */
-static enum err check_return(const struct server *server, struct error *error)
-{
-    if (server->saved.count > 0 && !server->options.is_fork &&
-        strcmp(server->saved.list[0], server->address) != 0) {
-        return error_set(error, ERR_INVALID,
-            "the cluster knows this server as %s, not %s; to move a cluster's only server, run "
-            "reckon recover --data %s --advertise %s; otherwise remove the member and join again",
-            server->saved.list[0], server->address, server->options.dir, server->address);
-    }
-    return server->options.token == NULL
-               ? ERR_OK
-               : joining_check(server->env, server->options.token, server->options.dir, error);
-}
-
-static enum err begin(struct server *server, struct error *error)
-{
-    enum err err = open_store(server, error);
-
-    if (err == ERR_OK) {
-        err = bind_address(server, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (server->start.has_identity) {
-        server->identity = server->start.identity;
-        err = check_return(server, error);
-        return err == ERR_OK ? go_on(server, error) : err;
-    }
-    if (!is_log_empty(server)) {
-        return error_set(error, ERR_CORRUPT,
-            "%s has a journal with entries but no archive that identifies their server; remove the "
-            "whole data directory and rejoin the cluster as a new server, or restore a backup",
-            server->options.dir);
-    }
-    if (server->options.token != NULL) {
-        server->phase = JOINING;
-        return joining_create(server->env, server->options.token, server->address, NULL, on_joined,
-            server, &server->joining, error);
-    }
-    err = found(server, error);
-    return err == ERR_OK ? go_on(server, error) : err;
-}
+/* -- Life -------------------------------------------------------------------------------------- */
 
 enum err server_create(struct env *env, const struct server_options *options,
     struct server **out_server, struct error *error)
@@ -746,7 +529,7 @@ enum err server_create(struct env *env, const struct server_options *options,
     server->options = *options;
     err = env_timer_create(env, on_timer_expired, server, &server->timer);
     if (err == ERR_OK) {
-        err = begin(server, error);
+        err = server_begin(server, error);
     }
     if (err != ERR_OK) {
         server_destroy(&server);
@@ -774,7 +557,9 @@ void server_destroy(struct server **pointer)
     if (server->purger != NULL) {
         purger_close(server->purger);
     }
+    config_keeper_close(server->config);
     replica_destroy(&server->replica);
+    config_keeper_destroy(&server->config);
     api_registrar_destroy(&server->registrar);
     level_keeper_destroy(&server->levels);
     quota_alert_destroy(&server->quota);

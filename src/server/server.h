@@ -15,6 +15,7 @@
 
 #include "base/env.h"
 #include "base/error.h"
+#include "schema/config/cluster_config.h"
 
 struct server;
 
@@ -27,15 +28,18 @@ struct server_options {
     const char *api;             /* Address of the Kubernetes API; NULL: see below. */
     const char *machine_address; /* As of api_host_options. */
     bool has_default_api; /* Without `api`: serve it at port 6443 of the listen address, if free. */
-    const char *token_auth_file; /* Tokens of its users (user_tokens.h); NULL: none. */
-    bool denies_external_ips;    /* Services get no new ones. */
-    const char *service_cidr;    /* Of a new cluster; NULL: the usual one. */
-    bool is_fork;                /* The process is what one needs (cli/history/fork_world.h). */
-    const char *witness;         /* Who keeps its checkpoints (witness_keeper.h); NULL: nobody. */
-    uint64_t witness_entries;    /* As witness_keeper_options.entries. */
-    uint64_t certificate_ms;     /* How long what it signs is valid; 0: the authority's default. */
-    uint64_t journal_size;       /* Bytes; 0: the store's default. */
-    uint64_t state_quota;        /* Bytes (state/size_quota.h); 0: none. */
+    const char *token_auth_file;         /* Tokens of its users (user_tokens.h); NULL: none. */
+    bool denies_external_ips;            /* Services get no new ones. */
+    const char *service_cidr;            /* Of a new cluster; NULL: the usual one. */
+    struct cluster_config_input cluster; /* Cluster-wide flags. */
+    const char *tls_sans;                /* As of api_host_options. */
+    const char *manifests;               /* The same. */
+    bool is_fork;             /* The process is what one needs (cli/history/fork_world.h). */
+    const char *witness;      /* Who keeps its checkpoints (witness_keeper.h); NULL: nobody. */
+    uint64_t witness_entries; /* As witness_keeper_options.entries. */
+    uint64_t certificate_ms;  /* How long what it signs is valid; 0: the authority's default. */
+    uint64_t journal_size;    /* Bytes; 0: the store's default. */
+    uint64_t state_quota;     /* Bytes (state/size_quota.h); 0: none. */
     uint64_t retention_ms;
     uint64_t retention_bytes;
     uint32_t heartbeat_ms; /* 0: the replica's default, as the next. */

@@ -23,3 +23,8 @@ foreach(procedure restore stolen-ca quorum-loss new-address damaged-server)
     set_tests_properties(docs/${procedure} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
+
+add_test(NAME docs/setup COMMAND ${Python3_EXECUTABLE} -B
+    ${CMAKE_CURRENT_SOURCE_DIR}/setup_test.py $<TARGET_FILE:reckon>)
+set_tests_properties(docs/setup PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+    ENVIRONMENT "${sanitizer_environment}")

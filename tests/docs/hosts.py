@@ -61,6 +61,8 @@ class Network:
         for name, source in (("reckon", reckon), ("kubectl", shutil.which("kubectl")),
                              ("systemctl", TOP / "tests/docs/systemctl.py")):
             shutil.copy(source, self.folder / "bin" / name)
+        (self.folder / "bin/journalctl").write_text('#!/bin/sh\ntail "/var/log/$5.log"\n')
+        (self.folder / "bin/journalctl").chmod(0o755)
         ip("link add lan type bridge")
         ip("link set lan up")
 

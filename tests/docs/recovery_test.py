@@ -13,7 +13,7 @@ import tempfile
 import blocks
 import hosts
 
-INSTALL = "docs/getting-started/install.md"
+INSTALL = "docs/getting-started/manual-setup.md"
 AVAILABILITY = "docs/operations/high-availability.md"
 BACKUP = "docs/operations/backup-restore.md"
 CERTIFICATES = "docs/security/certificates.md"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for systemctl in tests: start, stop, restart, kill, is-active, and enable or
+"""Stands in for systemctl in tests: start, stop, restart, kill, is-active, enable, and
 disable --now.
 
 It runs the ExecStart line of the package's unit in $UNITS, and like Type=notify it returns when the
@@ -57,6 +57,11 @@ def main():
     verb = [word for word in sys.argv[1:] if not word.startswith("reckon-")]
     if verb == ["is-active", "--quiet"]:
         sys.exit(3 if running(sys.argv[-1].removesuffix(".service")) is None else 0)
+    if verb[-1] == "--quiet":
+        verb.pop()
+        sys.argv.remove("--quiet")
+    if verb == ["enable"]:
+        return
     if verb == ["kill", "--kill-whom=main", "--signal=USR1"]:
         signal.pidfd_send_signal(running(sys.argv[-1].removesuffix(".service")), signal.SIGUSR1)
         return

@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 PACKAGES = {
+    "coredns": ["coredns>=1.8.4,<2"],
     "flux": ["flux>=2.6,<3"],
     "helm": ["kubernetes-helm>=4,<5"],
     "k9s": ["k9s>=0.50,<1"],

@@ -17,7 +17,7 @@ void dns_rig_init(struct dns_rig *rig)
 
     *rig = (struct dns_rig){0};
     arena_init(&rig->arena, MEMORY);
-    CHECK(dns_table_create(seed, &rig->table) == ERR_OK);
+    CHECK(dns_table_create(seed, CLUSTER_CONFIG_DOMAIN, &rig->table) == ERR_OK);
 }
 
 void dns_rig_deinit(struct dns_rig *rig)
@@ -53,7 +53,7 @@ void dns_rig_drop_slice(struct dns_rig *rig, const char *key)
 
 static int write_value(const struct dns_value *value, char *to, size_t size)
 {
-    static const char rest[] = ".svc." DNS_DOMAIN;
+    static const char rest[] = ".svc." CLUSTER_CONFIG_DOMAIN;
     char address[INET6_ADDRSTRLEN];
     size_t target_size = value->target == NULL ? 0 : strlen(value->target);
 
@@ -88,7 +88,9 @@ const char *dns_rig_ask(struct dns_rig *rig, const char *name, enum dns_type typ
         size += snprintf(text + size, 2, "%s", i == 0 ? "" : " ");
         size += write_value(answer.lines[i].value, text + size, DNS_TEXT_MAX);
     }
-    CHECK(answer.has_authority || (answer.count > 0 && answer.code != DNS_UNKNOWN));
+    CHECK(answer.authority.owner != NULL ||
+          !dns_answer_is_below(question.name, CLUSTER_CONFIG_DOMAIN) ||
+          (answer.count > 0 && answer.code != DNS_UNKNOWN));
     if (answer.code == DNS_UNKNOWN || answer.count == 0) {
         snprintf(text + size, 16, "%s%s", size > 0 ? " " : "",
             answer.code == DNS_UNKNOWN ? "NXDOMAIN" : "NODATA");

@@ -4,18 +4,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/dns/dns_config.h"
 #include "agent/dns/dns_server.h"
 #include "agent/dns/dns_store.h"
+#include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
 
-enum { RETRY_MS = 2000, PATH_SIZE = 1024 };
+enum { RETRY_MS = 2000, PATH_SIZE = 1024, CONFIG_ARENA_MAX = 8 << 20 };
 
 struct cluster_dns {
     struct cluster_dns_options options;
     struct dns_table *table;
     struct dns_store *store;
     struct dns_forwarder *forwarder;
+    /* By the place of their stub domain. They stay, because queries may wait for them. */
+    struct dns_forwarder *stubs[DNS_CONFIG_STUBS_MAX];
+    struct dns_config config;
+    struct arena config_arena;
     struct node_resolver *resolver;
     struct dns_server *server;
     struct env_timer *timer; /* Looks after the server. */
@@ -28,10 +34,21 @@ struct cluster_dns {
 
 /* -- The server -------------------------------------------------------------------------------- */
 
+static struct dns_forwarder *on_stub_wanted(void *data, const char *name)
+{
+    struct cluster_dns *names = data;
+    int place = dns_config_find_stub(&names->config, name);
+
+    return place < 0 ? NULL : names->stubs[place];
+}
+
 static enum err open_server(struct cluster_dns *names, const char *address, struct error *error)
 {
-    struct dns_server_options options = {
-        .env = names->options.env, .table = names->table, .forwarder = names->forwarder};
+    struct dns_server_options options = {.env = names->options.env,
+        .table = names->table,
+        .forwarder = names->forwarder,
+        .on_stub_wanted = on_stub_wanted,
+        .data = names};
     uint16_t port = names->options.port == 0 ? CLUSTER_DNS_PORT : names->options.port;
     uint16_t tcp_port = names->options.tcp_port == 0 ? port : names->options.tcp_port;
     char text[ENV_ADDRESS_MAX], tcp_text[ENV_ADDRESS_MAX];
@@ -101,6 +118,11 @@ static void set_resolvers(struct cluster_dns *names)
     struct resolver_file file;
     size_t count = 0;
 
+    if (names->config.upstreams.count > 0) {
+        dns_forwarder_set_resolvers(
+            names->forwarder, names->config.upstreams.addresses, names->config.upstreams.count);
+        return;
+    }
     resolver_file_read(names->facts.of_node, &file);
     for (size_t i = 0; i < file.servers.count && count < DNS_RESOLVERS_MAX; i++) {
         struct bytes server = file.servers.items[i];
@@ -187,7 +209,8 @@ static enum err create_parts(struct cluster_dns *names)
 
     env_random(options->env, seed, sizeof seed);
     snprintf(path, sizeof path, "%s/names", options->data_dir);
-    err = dns_table_create(seed, &names->table);
+    err = dns_table_create(
+        seed, options->domain != NULL ? options->domain : CLUSTER_CONFIG_DOMAIN, &names->table);
     if (err == ERR_OK) {
         err = dns_store_create(options->env, path, names->table, &names->store);
     }
@@ -240,9 +263,76 @@ void cluster_dns_destroy(struct cluster_dns **pointer)
     env_timer_destroy(&names->timer);
     node_resolver_destroy(&names->resolver);
     dns_forwarder_destroy(&names->forwarder);
+    for (size_t i = 0; i < DNS_CONFIG_STUBS_MAX; i++) {
+        dns_forwarder_destroy(&names->stubs[i]);
+    }
+    arena_deinit(&names->config_arena);
     dns_store_destroy(&names->store);
     dns_table_destroy(&names->table);
     free(names);
+}
+
+/* Forwarding to the server's own address would be a loop. */
+static enum err check_resolvers(
+    const struct cluster_dns *names, const struct dns_resolvers *resolvers, struct error *error)
+{
+    char own[ENV_ADDRESS_MAX];
+
+    snprintf(own, sizeof own, "%s:%d", names->facts.server, CLUSTER_DNS_PORT);
+    for (size_t i = 0; i < resolvers->count; i++) {
+        if (strcmp(resolvers->addresses[i], own) == 0) {
+            return error_set(error, ERR_INVALID, "%s is cluster DNS itself", own);
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err prepare_config(struct cluster_dns *names, const struct doc *config_map,
+    struct arena *arena, struct dns_config *out_config, struct error *error)
+{
+    enum err err = dns_config_read(
+        tree_at(config_map, "data"), dns_table_domain(names->table), arena, out_config, error);
+
+    err = err == ERR_OK ? check_resolvers(names, &out_config->upstreams, error) : err;
+    for (size_t i = 0; err == ERR_OK && i < out_config->stubs_count; i++) {
+        err = check_resolvers(names, &out_config->stubs[i].resolvers, error);
+        if (err == ERR_OK && names->stubs[i] == NULL) {
+            err = dns_forwarder_create(names->options.env, &names->stubs[i]);
+        }
+    }
+    return err != ERR_OK
+               ? err
+               : dns_table_set_hosts(names->table, out_config->hosts, out_config->hosts_count);
+}
+
+bool cluster_dns_configure(struct cluster_dns *names, const struct doc *config_map)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct arena former = names->config_arena;
+    struct dns_config config;
+    struct error error = {0};
+    enum err err;
+
+    arena_init(&arena, CONFIG_ARENA_MAX);
+    err = prepare_config(names, config_map, &arena, &config, &error);
+    if (err != ERR_OK) {
+        if (error.code == ERR_OK) {
+            error_set(&error, err, "%s", err_text(err));
+        }
+        error_prefix(&error, "cluster DNS keeps its previous configuration");
+        event_recorder_warn(names->options.recorder, (struct event_about){.kind = "ConfigMap"},
+            config_map, "InvalidDNSConfig", error.text);
+        return false;
+    }
+    names->config = config;
+    names->config_arena = arena;
+    arena = former;
+    for (size_t i = 0; i < config.stubs_count; i++) {
+        dns_forwarder_set_resolvers(
+            names->stubs[i], config.stubs[i].resolvers.addresses, config.stubs[i].resolvers.count);
+    }
+    set_resolvers(names);
+    return true;
 }
 
 bool cluster_dns_is_known(const struct cluster_dns *names)

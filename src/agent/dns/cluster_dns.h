@@ -34,6 +34,7 @@ struct cluster_dns_options {
     struct env *env;
     struct service_feed *feed;
     const char *data_dir;
+    const char *domain;        /* Of the cluster; NULL: the default. */
     const char *resolv_conf;   /* Path of the node's file; NULL: as in node_resolver.h. */
     const char *resolv_behind; /* The same. */
     uint16_t port;             /* 0: CLUSTER_DNS_PORT. */
@@ -57,6 +58,10 @@ MUST_USE enum err cluster_dns_create(
 
 /* Leaves NULL; accepts NULL inside. */
 void cluster_dns_destroy(struct cluster_dns **names);
+
+/* Follow `config_map`, the ConfigMap of dns_config.h; NULL: there is none. An invalid one gets an
+ * Event and changes nothing: false. */
+bool cluster_dns_configure(struct cluster_dns *names, const struct doc *config_map);
 
 /*
  * Whether pods may start: it is known whether the cluster has a DNS server, and at which address.

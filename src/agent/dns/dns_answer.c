@@ -5,18 +5,17 @@
 
 #include "base/text.h"
 
-#define PODS "pod." DNS_DOMAIN
-
 enum { HOPS_MAX = 8 };
 
 struct finding {
     const struct dns_zone *zone;
+    const char *domain;
     struct dns_answer *answer;
     uint32_t lines_max;
     struct arena *arena;
 };
 
-static bool is_below(const char *name, const char *domain)
+bool dns_answer_is_below(const char *name, const char *domain)
 {
     size_t size = strlen(name), domain_size = strlen(domain);
 
@@ -84,6 +83,18 @@ static void add_extra(struct finding *finding)
     }
 }
 
+/* The part of `name` that is "pod." and the cluster's domain; NULL if it does not end so. */
+static const char *find_pods(const struct finding *finding, const char *name)
+{
+    size_t size = strlen(name), suffix = strlen("pod.") + strlen(finding->domain);
+    const char *pods = size < suffix ? NULL : name + size - suffix;
+
+    return pods != NULL && strncmp(pods, "pod.", strlen("pod.")) == 0 &&
+                   dns_answer_is_below(pods, finding->domain) && (pods == name || pods[-1] == '.')
+               ? pods
+               : NULL;
+}
+
 /* The address in "10-244-1-7.NAMESPACE.pod.cluster.local"; NULL where there is none. */
 static const struct dns_value *read_pod(struct finding *finding, const char *name)
 {
@@ -94,7 +105,7 @@ static const struct dns_value *read_pod(struct finding *finding, const char *nam
     struct dns_value *copy;
 
     if (dot == NULL || strchr(dot + 1, '.') == NULL ||
-        strcmp(strchr(dot + 1, '.') + 1, PODS) != 0 || dot - name >= (long)sizeof text) {
+        strchr(dot + 1, '.') + 1 != find_pods(finding, name) || dot - name >= (long)sizeof text) {
         return NULL;
     }
     for (int is_v6 = 0; is_v6 < 2 && !is_v4; is_v6++) {
@@ -115,7 +126,7 @@ static const struct dns_value *read_pod(struct finding *finding, const char *nam
 static void find_pod(struct finding *finding, const struct dns_question *question)
 {
     const struct dns_value *value = read_pod(finding, question->name);
-    size_t above = strlen(question->name) - strlen(PODS);
+    size_t above = (size_t)(find_pods(finding, question->name) - question->name);
 
     if (value != NULL && is_asked(question->type, value)) {
         finding->answer->count += add(finding, question->name, value);
@@ -134,6 +145,17 @@ static const struct dns_record *find_alias(const struct dns_entry *entry, uint16
                : NULL;
 }
 
+static bool is_ours(const struct finding *finding, const char *name)
+{
+    const struct dns_entry *entry;
+
+    if (dns_answer_is_below(name, finding->domain)) {
+        return true;
+    }
+    entry = dns_zone_find(finding->zone, name);
+    return entry != NULL && entry->count > 0;
+}
+
 static void find(struct finding *finding, const struct dns_question *question, uint32_t turn)
 {
     struct dns_answer *answer = finding->answer;
@@ -142,7 +164,7 @@ static void find(struct finding *finding, const struct dns_question *question, u
 
     for (int i = 0; i < HOPS_MAX; i++) {
         const struct dns_entry *entry = dns_zone_find(finding->zone, name);
-        if (entry == NULL && is_below(name, PODS)) {
+        if (entry == NULL && find_pods(finding, name) != NULL) {
             find_pod(finding, &(struct dns_question){name, question->type});
             return;
         }
@@ -157,7 +179,7 @@ static void find(struct finding *finding, const struct dns_question *question, u
         }
         answer->count += add(finding, entry->name, &alias->value);
         name = alias->value.target;
-        if (!is_below(name, DNS_DOMAIN)) {
+        if (!is_ours(finding, name)) {
             answer->left = name;
             return;
         }
@@ -165,29 +187,16 @@ static void find(struct finding *finding, const struct dns_question *question, u
     answer->code = DNS_FAILED; /* A circle. */
 }
 
-static bool is_ours(const struct dns_zone *zone, const char *name)
-{
-    const struct dns_entry *entry;
-
-    if (is_below(name, DNS_DOMAIN)) {
-        return true;
-    }
-    if (!is_below(name, "in-addr.arpa") && !is_below(name, "ip6.arpa")) {
-        return false;
-    }
-    entry = dns_zone_find(zone, name);
-    return entry != NULL && entry->count > 0;
-}
-
 bool dns_answer_find(const struct dns_table *table, const struct dns_question *question,
     uint32_t turn, uint32_t lines_max, struct arena *arena, struct dns_answer *out_answer)
 {
     struct finding finding = {.zone = dns_table_zone(table),
+        .domain = dns_table_domain(table),
         .answer = out_answer,
         .lines_max = lines_max < DNS_ANSWER_LINES_MAX ? lines_max : DNS_ANSWER_LINES_MAX,
         .arena = arena};
 
-    if (!is_ours(finding.zone, question->name)) {
+    if (!is_ours(&finding, question->name)) {
         return false;
     }
     *out_answer = (struct dns_answer){0};
@@ -198,10 +207,12 @@ bool dns_answer_find(const struct dns_table *table, const struct dns_question *q
     }
     find(&finding, question, turn);
     add_extra(&finding);
-    out_answer->has_authority =
-        out_answer->left == NULL && out_answer->code != DNS_FAILED &&
+    if (dns_answer_is_below(question->name, finding.domain) && out_answer->left == NULL &&
+        out_answer->code != DNS_FAILED &&
         (out_answer->code == DNS_UNKNOWN || out_answer->count == 0 ||
             (out_answer->lines[out_answer->count - 1].value->type == DNS_CNAME &&
-                question->type != DNS_CNAME && question->type != DNS_ANY));
+                question->type != DNS_CNAME && question->type != DNS_ANY))) {
+        out_answer->authority = (struct dns_line){finding.domain, dns_table_authority(table)};
+    }
     return true;
 }

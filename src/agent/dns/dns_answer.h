@@ -6,10 +6,10 @@
  *               │yes
  *               └──▶ code, answers, additional records, and what remains to be resolved upstream
  *
- * The server is authoritative for everything below DNS_DOMAIN, and for reverse look-ups (PTR) of
- * Service and endpoint addresses. A name that exists without a record of the requested type gets no
- * answers (NODATA). A name that does not exist gets DNS_UNKNOWN (NXDOMAIN). Both replies include
- * the zone's SOA record (RFC 2308).
+ * The server is authoritative for everything below the cluster's domain, for static hosts, and for
+ * reverse look-ups (PTR) of Service and endpoint addresses. A name that exists without a record of
+ * the requested type gets no answers (NODATA). A name that does not exist gets DNS_UNKNOWN
+ * (NXDOMAIN). Both replies include the zone's SOA record (RFC 2308).
  *
  * Owner    the arena and the table, which must not change while the answer is in use.
  * Thread   any: a pure function.
@@ -49,9 +49,12 @@ struct dns_answer {
     struct dns_line *lines; /* Answers, then additional records. */
     uint32_t count;         /* Of answers. */
     uint32_t extra_count;
-    bool has_authority; /* The SOA record goes into the authority section. */
-    const char *left;   /* The external target if the last answer is such a CNAME; or NULL. */
+    struct dns_line authority; /* The SOA record for the authority section; zeroed: none. */
+    const char *left; /* The external target if the last answer is such a CNAME; or NULL. */
 };
+
+/* Whether `name` is `domain` or a name below it. */
+bool dns_answer_is_below(const char *name, const char *domain);
 
 /*
  * False: the name is not in the cluster's zones. `turn` rotates the order of multiple addresses;

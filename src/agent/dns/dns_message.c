@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/text.h"
 
 enum {
     HEADER_SIZE = 12,
@@ -181,8 +182,14 @@ static void push_text(struct making *making, const char *text)
 
 static void push_authority(struct making *making, const char *server, uint32_t serial)
 {
+    char contact[DNS_TEXT_MAX];
+
+    snprintf(contact, sizeof contact, "hostmaster.%s",
+        server + (text_begins(bytes_of_string(server), DNS_SERVER_PREFIX)
+                         ? strlen(DNS_SERVER_PREFIX)
+                         : 0));
     push_name(making, server);
-    push_name(making, "hostmaster." DNS_DOMAIN);
+    push_name(making, contact);
     push_number(making, serial);
     push_number(making, REFRESH_S);
     push_number(making, RETRY_S);
@@ -250,16 +257,15 @@ static ldns_rdf *make_owner(const struct dns_query *query, const char *name)
 static bool put_answer(ldns_pkt *reply, const struct dns_query *query,
     const struct dns_answer *answer, uint32_t serial)
 {
-    const struct dns_value authority = {.type = DNS_SOA, .target = "ns.dns." DNS_DOMAIN};
     bool is_done = true;
 
     for (uint32_t i = 0; i < answer->count + answer->extra_count && is_done; i++) {
         is_done = put(reply, i < answer->count ? LDNS_SECTION_ANSWER : LDNS_SECTION_ADDITIONAL,
             make_record(make_owner(query, answer->lines[i].owner), answer->lines[i].value, serial));
     }
-    if (is_done && answer->has_authority) {
-        is_done = put(
-            reply, LDNS_SECTION_AUTHORITY, make_record(make_name(DNS_DOMAIN), &authority, serial));
+    if (is_done && answer->authority.owner != NULL) {
+        is_done = put(reply, LDNS_SECTION_AUTHORITY,
+            make_record(make_name(answer->authority.owner), answer->authority.value, serial));
     }
     ldns_pkt_set_rcode(reply, (uint8_t)answer->code);
     ldns_pkt_set_aa(reply, answer->left == NULL);

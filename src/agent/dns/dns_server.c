@@ -49,6 +49,17 @@ static struct dns_ask ask_of(struct dns_case *one, const struct dns_answer *answ
         .flags = one->query.flags, .question = {one->left, one->query.question.type}};
 }
 
+static struct dns_forwarder *forwarder_of(
+    const struct dns_server *server, const struct dns_ask *ask)
+{
+    const struct dns_server_options *options = &server->options;
+    struct dns_forwarder *stub = options->on_stub_wanted == NULL
+                                     ? NULL
+                                     : options->on_stub_wanted(options->data, ask->question.name);
+
+    return stub != NULL ? stub : options->forwarder;
+}
+
 void dns_case_drop(struct dns_case *one)
 {
     dns_waiter_leave(&one->waiter);
@@ -81,7 +92,7 @@ static bool ask_others(struct dns_case *one, const struct dns_ask *ask)
 
     one->waiter.on_answered = on_answered;
     if (server->waiting_count == DNS_SERVER_WAITING_MAX ||
-        dns_forwarder_ask(server->options.forwarder, ask, &one->waiter) != ERR_OK) {
+        dns_forwarder_ask(forwarder_of(server, ask), ask, &one->waiter) != ERR_OK) {
         return false;
     }
     list_push_back(&server->waiting, &one->link);
@@ -108,7 +119,7 @@ static bool answer_now(struct dns_case *one)
         return true;
     }
     ask = ask_of(one, answer);
-    if (dns_forwarder_cached(one->server->options.forwarder, &ask, &upstream)) {
+    if (dns_forwarder_cached(forwarder_of(one->server, &ask), &ask, &upstream)) {
         reply(one, answer, &upstream);
         return true;
     }

@@ -29,6 +29,9 @@ struct dns_server_options {
     const char *tcp_address; /* NULL: the same. */
     const struct dns_table *table;
     struct dns_forwarder *forwarder;
+    /* The forwarder of a stub domain that has the name, or NULL. May be NULL itself. */
+    struct dns_forwarder *(*on_stub_wanted)(void *data, const char *name);
+    void *data;
 };
 
 /* ERR_CONNECTION and similar: it cannot listen on the address; ERR_NO_MEMORY. */

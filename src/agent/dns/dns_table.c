@@ -12,7 +12,6 @@
 #include "schema/tree.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
-#define SERVER_NAME "ns.dns." DNS_DOMAIN
 
 enum { KEY_MAX = 512, ADDRESS_MAX = INET6_ADDRSTRLEN, STATIC_RECORDS = 3 };
 
@@ -42,6 +41,10 @@ struct dns_table {
     struct map services; /* Also those of which only slices were seen. */
     struct map slices;
     struct namespace_budget budget;
+    char domain[CLUSTER_CONFIG_DOMAIN_MAX + 1];
+    char server[sizeof DNS_SERVER_PREFIX + CLUSTER_CONFIG_DOMAIN_MAX];
+    struct dns_value authority;
+    struct share hosts;
     struct share restored;
     uint32_t restored_capacity;
     uint32_t serial;
@@ -51,7 +54,7 @@ struct dns_table {
 
 /* New records of an object; the first failure sticks, and what can be added is. */
 struct writing {
-    struct dns_zone *zone;
+    struct dns_table *table;
     struct share share;
     uint32_t capacity;
     uint32_t room; /* For so many records in all. */
@@ -78,7 +81,7 @@ static void put(struct writing *writing, const char *name, const struct dns_valu
         share->records = records;
         writing->capacity = capacity;
     }
-    err = dns_zone_add(writing->zone, name, value, &share->records[share->count]);
+    err = dns_zone_add(&writing->table->zone, name, value, &share->records[share->count]);
     share->count += err == ERR_OK;
     writing->err = writing->err == ERR_OK ? err : writing->err;
 }
@@ -102,7 +105,7 @@ static struct bytes namespace_of(const char *key)
 static struct writing begin_writing(
     struct dns_table *table, const char *key, const struct share *share)
 {
-    return (struct writing){.zone = &table->zone,
+    return (struct writing){.table = table,
         .room = share->count + namespace_budget_room(&table->budget, namespace_of(key))};
 }
 
@@ -195,12 +198,12 @@ static void put_port(
 /* -- Services ---------------------------------------------------------------------------------- */
 
 /* "name.namespace.svc.cluster.local" of "namespace/name". */
-static bool name_service(const char *key, char out[DNS_TEXT_MAX])
+static bool name_service(const struct dns_table *table, const char *key, char out[DNS_TEXT_MAX])
 {
     const char *slash = strchr(key, '/');
     int size = slash == NULL ? -1
-                             : snprintf(out, DNS_TEXT_MAX, "%s.%.*s.svc." DNS_DOMAIN, slash + 1,
-                                   (int)(slash - key), key);
+                             : snprintf(out, DNS_TEXT_MAX, "%s.%.*s.svc.%s", slash + 1,
+                                   (int)(slash - key), key, table->domain);
 
     return size > 0 && size < DNS_TEXT_MAX;
 }
@@ -221,7 +224,7 @@ static void put_cluster_address(
     put(writing, name, &address);
     put_back(writing, &address, name);
     if (strcmp(key, DNS_SERVICE_KEY) == 0) {
-        put(writing, SERVER_NAME, &address);
+        put(writing, writing->table->server, &address);
     }
 }
 
@@ -232,7 +235,7 @@ static void write_service(struct writing *writing, const struct service *service
     const struct doc *ports = tree_at(spec, "ports");
     char name[DNS_TEXT_MAX], target[DNS_TEXT_MAX];
 
-    if (!name_service(service->key, name)) {
+    if (!name_service(writing->table, service->key, name)) {
         return;
     }
     if (tree_is_word(tree_text(spec, "type"), "ExternalName")) {
@@ -334,7 +337,7 @@ static enum err write_slice(struct dns_table *table, struct slice *slice)
     const struct doc *ports = tree_at(slice->doc, "ports");
     char name[DNS_TEXT_MAX];
 
-    if (service != NULL && name_service(slice->service->key, name) &&
+    if (service != NULL && name_service(table, slice->service->key, name) &&
         !tree_is_word(tree_text(tree_at(service, "spec"), "type"), "ExternalName")) {
         put_endpoints(&writing, slice, name, NULL);
         if (ports != NULL && is_headless(service)) {
@@ -498,29 +501,49 @@ enum err dns_table_set_slice(struct dns_table *table, struct bytes key, const st
     return err;
 }
 
+enum err dns_table_set_hosts(struct dns_table *table, const struct dns_host *hosts, size_t count)
+{
+    struct writing writing = {.table = table, .room = UINT32_MAX};
+    struct dns_value address;
+
+    for (size_t i = 0; i < count; i++) {
+        if (read_address(hosts[i].address, &address)) {
+            put(&writing, hosts[i].name, &address);
+            put_back(&writing, &address, hosts[i].name);
+        }
+    }
+    free_share(table, &table->hosts);
+    table->hosts = writing.share;
+    table->serial++;
+    return writing.err;
+}
+
 /* -- Life -------------------------------------------------------------------------------------- */
 
 /* What is there without any Service. */
 static enum err add_static(struct dns_table *table)
 {
-    static const struct {
+    char version[DNS_TEXT_MAX];
+    const struct {
         const char *name;
         struct dns_value value;
     } list[STATIC_RECORDS] = {
-        {DNS_DOMAIN, {.type = DNS_SOA, .target = SERVER_NAME}},
-        {DNS_DOMAIN, {.type = DNS_NS, .target = SERVER_NAME}},
-        {"dns-version." DNS_DOMAIN, {.type = DNS_TXT, .target = "1.1.0"}},
+        {table->domain, table->authority},
+        {table->domain, {.type = DNS_NS, .target = table->server}},
+        {version, {.type = DNS_TXT, .target = "1.1.0"}},
     };
     struct dns_record *record;
     enum err err = ERR_OK;
 
+    snprintf(version, sizeof version, "dns-version.%s", table->domain);
     for (size_t i = 0; i < STATIC_RECORDS && err == ERR_OK; i++) {
         err = dns_zone_add(&table->zone, list[i].name, &list[i].value, &record);
     }
     return err;
 }
 
-enum err dns_table_create(const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_table **out_table)
+enum err dns_table_create(
+    const uint8_t seed[SIPHASH_KEY_SIZE], const char *domain, struct dns_table **out_table)
 {
     struct dns_table *table = calloc(1, sizeof *table);
     enum err err;
@@ -528,6 +551,9 @@ enum err dns_table_create(const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_table
     if (table == NULL) {
         return ERR_NO_MEMORY;
     }
+    snprintf(table->domain, sizeof table->domain, "%s", domain);
+    snprintf(table->server, sizeof table->server, DNS_SERVER_PREFIX "%s", domain);
+    table->authority = (struct dns_value){.type = DNS_SOA, .target = table->server};
     dns_zone_init(&table->zone, seed);
     map_init(&table->services, seed, MAP_COUNT_MAX);
     map_init(&table->slices, seed, MAP_COUNT_MAX);
@@ -563,6 +589,7 @@ void dns_table_destroy(struct dns_table **pointer)
         free(value);
     }
     free(table->restored.records);
+    free(table->hosts.records);
     namespace_budget_deinit(&table->budget);
     map_deinit(&table->slices);
     map_deinit(&table->services);
@@ -579,7 +606,7 @@ void dns_table_tell(struct dns_table *table,
 
 enum err dns_table_restore(struct dns_table *table, const char *name, const struct dns_value *value)
 {
-    struct writing writing = {.zone = &table->zone,
+    struct writing writing = {.table = table,
         .share = table->restored,
         .capacity = table->restored_capacity,
         .room = UINT32_MAX};
@@ -600,7 +627,7 @@ void dns_table_settle(struct dns_table *table)
 
 void dns_table_server(const struct dns_table *table, char out_address[DNS_ADDRESS_MAX])
 {
-    const struct dns_entry *entry = dns_zone_find(&table->zone, SERVER_NAME);
+    const struct dns_entry *entry = dns_zone_find(&table->zone, table->server);
     const struct dns_record *record = entry == NULL ? NULL : dns_zone_next(entry, NULL);
 
     out_address[0] = '\0';
@@ -615,6 +642,16 @@ void dns_table_server(const struct dns_table *table, char out_address[DNS_ADDRES
 const struct dns_zone *dns_table_zone(const struct dns_table *table)
 {
     return &table->zone;
+}
+
+const char *dns_table_domain(const struct dns_table *table)
+{
+    return table->domain;
+}
+
+const struct dns_value *dns_table_authority(const struct dns_table *table)
+{
+    return &table->authority;
 }
 
 uint32_t dns_table_serial(const struct dns_table *table)

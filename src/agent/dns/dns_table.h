@@ -21,17 +21,18 @@
 
 #include "agent/dns/dns_zone.h"
 #include "base/doc.h"
+#include "schema/config/cluster_config.h"
 
-#define DNS_TABLE_SRV_MAX 50000        /* SRV records of one EndpointSlice. */
-#define DNS_TABLE_NAMESPACE_MAX 500000 /* Records of one namespace (namespace_budget.h). */
-#define DNS_DOMAIN "cluster.local"
+#define DNS_TABLE_SRV_MAX 50000                /* SRV records of one EndpointSlice. */
+#define DNS_TABLE_NAMESPACE_MAX 500000         /* Records of one namespace (namespace_budget.h). */
+#define DNS_SERVER_PREFIX "ns.dns."            /* The server's name, before the domain. */
 #define DNS_SERVICE_KEY "kube-system/kube-dns" /* The Service with the cluster DNS address. */
 
 struct dns_table;
 
-/* ERR_NO_MEMORY. */
+/* `domain` is the cluster's; copied. ERR_NO_MEMORY. */
 MUST_USE enum err dns_table_create(
-    const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_table **out_table);
+    const uint8_t seed[SIPHASH_KEY_SIZE], const char *domain, struct dns_table **out_table);
 
 /* Leaves NULL; accepts NULL inside. */
 void dns_table_destroy(struct dns_table **table);
@@ -45,7 +46,23 @@ MUST_USE enum err dns_table_set_service(
 MUST_USE enum err dns_table_set_slice(
     struct dns_table *table, struct bytes key, const struct doc *slice);
 
+/* A static name of an address. */
+struct dns_host {
+    const char *name; /* As in dns_zone.h. */
+    struct bytes address;
+};
+
+/* Replace the static hosts. An address leads back to each of its names. Errors as
+ * dns_zone_add(). */
+MUST_USE enum err dns_table_set_hosts(
+    struct dns_table *table, const struct dns_host *hosts, size_t count);
+
 const struct dns_zone *dns_table_zone(const struct dns_table *table);
+
+const char *dns_table_domain(const struct dns_table *table);
+
+/* The SOA record of the domain. */
+const struct dns_value *dns_table_authority(const struct dns_table *table);
 
 /* Call `on_changed` for each record that is added or removed from now on, as in dns_zone. */
 void dns_table_tell(struct dns_table *table,

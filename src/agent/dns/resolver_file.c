@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/dns/resolver_file.h"
 
-#include "agent/dns/dns_table.h"
 #include "base/buffer.h"
 #include "base/text.h"
 #include "schema/tree.h"
@@ -117,9 +116,10 @@ static void begin_cluster(struct resolver_file *file, const struct pod_spec *spe
     const char *server, const struct resolver_file *of_node, struct arena *arena)
 {
     add_word(&file->servers, bytes_of_string(server));
-    add_word(&file->searches, text_format(arena, "%.*s.svc." DNS_DOMAIN, TEXT_OF(spec->namespace)));
-    add_word(&file->searches, bytes_of_string("svc." DNS_DOMAIN));
-    add_word(&file->searches, bytes_of_string(DNS_DOMAIN));
+    add_word(&file->searches,
+        text_format(arena, "%.*s.svc.%s", TEXT_OF(spec->namespace), spec->cluster_domain));
+    add_word(&file->searches, text_format(arena, "svc.%s", spec->cluster_domain));
+    add_word(&file->searches, bytes_of_string(spec->cluster_domain));
     for (size_t i = 0; i < of_node->searches.count; i++) {
         add_word(&file->searches, of_node->searches.items[i]);
     }

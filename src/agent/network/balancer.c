@@ -51,7 +51,7 @@ struct balancer {
     struct map locals;  /* By address. */
     struct list due;
     uint32_t plans; /* So far. */
-    bool has_begun, has_told;
+    bool has_begun, has_told, includes_dns;
     uint32_t zone_size;
     uint8_t zone[ZONE_MAX];
 };
@@ -149,7 +149,8 @@ static uint32_t plan_family(
     struct balancer *balancer, struct member *member, int family, char problem[PROBLEM_SIZE])
 {
     struct table_keeper *keeper = balancer->keepers[family];
-    bool is_dns = text_is(bytes_of(member->key, member->key_size), DNS_SERVICE);
+    bool is_dns =
+        !balancer->includes_dns && text_is(bytes_of(member->key, member->key_size), DNS_SERVICE);
     struct service_plan_omissions omissions = {0};
     struct service_plan_input input = {.family = &service_rules_families[family],
         .node = balancer->node,
@@ -284,6 +285,11 @@ void balancer_reserve(
             set_due(balancer, member);
         }
     }
+}
+
+void balancer_include_dns(struct balancer *balancer)
+{
+    balancer->includes_dns = true;
 }
 
 void balancer_set_sink(struct balancer *balancer, struct warning_sink sink)

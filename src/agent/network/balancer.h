@@ -27,6 +27,9 @@ MUST_USE enum err balancer_create(struct env *env,
     struct table_keeper *const keepers[SERVICE_RULES_FAMILIES], const char *node,
     struct balancer **out_balancer);
 
+/* Treat kube-dns as any other Service: pods serve it. Before the first Service is told. */
+void balancer_include_dns(struct balancer *balancer);
+
 void balancer_set_sink(struct balancer *balancer, struct warning_sink sink);
 
 /* Keep Services from these addresses, which outlive the balancer. Call it again when they have

@@ -23,6 +23,7 @@ void cluster_addresses_init(
     map_init(&addresses->cluster_ips, seed, MAP_COUNT_MAX);
     buffer_init(&addresses->machines, LIST_SIZE_MAX);
     buffer_init(&addresses->networks, LIST_SIZE_MAX);
+    addresses->node_ports = cluster_config_default.node_ports;
 }
 
 void cluster_addresses_deinit(struct cluster_addresses *addresses)
@@ -103,8 +104,9 @@ bool cluster_addresses_is_reserved(
 {
     const struct machine *machines = (const void *)addresses->machines.base;
     const struct ip_network *networks = (const void *)addresses->networks.base;
-    bool is_system = (claim->is_tcp && system_ports_is_reserved(claim->port)) ||
-                     (!claim->may_be_node_port && system_ports_is_node_port(claim->port));
+    bool is_system =
+        (claim->is_tcp && system_ports_is_reserved(claim->port)) ||
+        (!claim->may_be_node_port && port_range_has(addresses->node_ports, claim->port));
 
     for (size_t i = 0; i < addresses->machines.size / sizeof *machines; i++) {
         if ((is_system || (claim->is_tcp && claim->port == machines[i].own_port)) &&

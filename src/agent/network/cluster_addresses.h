@@ -13,11 +13,13 @@
 #include "base/buffer.h"
 #include "base/ip.h"
 #include "base/map.h"
+#include "schema/config/cluster_config.h"
 
 struct cluster_addresses {
-    struct map cluster_ips; /* By address; how many Services have each. */
-    struct buffer machines; /* The addresses of nodes and servers, each with its own port. */
-    struct buffer networks; /* Of struct ip_network: those of pods. */
+    struct map cluster_ips;       /* By address; how many Services have each. */
+    struct buffer machines;       /* The addresses of nodes and servers, each with its own port. */
+    struct buffer networks;       /* Of struct ip_network: those of pods. */
+    struct port_range node_ports; /* The default at first. */
 };
 
 /* What a Service asks for. */

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/doctor/pod_checks_linux.h"
 
+#include <dirent.h>
+#include <limits.h>
+#include <linux/magic.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/dns/dns_message.h"
@@ -16,13 +21,13 @@
 #include "cli/admin_api.h"
 #include "cli/admin_tls.h"
 #include "cli/node/api_servers.h"
+#include "cli/node/node_settings.h"
 #include "schema/tree.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
 #define NODE_PREFIX "system:node:"
 #define RUNNING_PODS "/api/v1/pods?limit=500&fieldSelector=status.phase%3DRunning"
-#define API_NAME "kubernetes.default.svc.cluster.local"
 
 enum {
     ARENA_MAX = 512 << 20,
@@ -163,6 +168,33 @@ static bool find_address(const struct checks *checks, const struct doc *pod, str
            ip_read(tree_text(tree_at(pod, "status"), "podIP"), out_ip);
 }
 
+static bool is_namespace(const char *path)
+{
+    struct statfs facts;
+
+    return statfs(path, &facts) == 0 && facts.f_type == NSFS_MAGIC;
+}
+
+/* An agent of `reckon up` pins namespaces in a mount namespace of its own. `path` then becomes one
+ * through the root directory of a process there. */
+static bool locate_namespace(char path[FOLDER_PATH_MAX])
+{
+    char whole[PATH_MAX];
+    const struct dirent *entry;
+    struct error ignored;
+    bool is_found = is_namespace(path);
+    DIR *processes = is_found || realpath(path, whole) == NULL ? NULL : opendir("/proc");
+
+    while (processes != NULL && !is_found && (entry = readdir(processes)) != NULL) {
+        is_found = folder_path(path, &ignored, "/proc/%s/root%s", entry->d_name, whole) == ERR_OK &&
+                   is_namespace(path);
+    }
+    if (processes != NULL) {
+        closedir(processes);
+    }
+    return is_found;
+}
+
 static enum err find_source(struct checks *checks, struct error *error)
 {
     char path[API_CLIENT_TARGET_MAX];
@@ -186,7 +218,7 @@ static enum err find_source(struct checks *checks, struct error *error)
         if (find_address(checks, pod, &ip) &&
             folder_path(checks->netns, error, "%s/netns/%.*s", checks->dir,
                 TEXT_OF(metadata_of(pod, "uid"))) == ERR_OK &&
-            folder_has(checks->netns)) {
+            locate_namespace(checks->netns)) {
             checks->source = pod;
         }
     }
@@ -409,12 +441,12 @@ static enum err check_api(
     return ERR_OK;
 }
 
-static enum err resolve(
-    const struct checks *checks, const struct pod_dial_target *server, struct error *error)
+static enum err resolve(const struct checks *checks, const struct pod_dial_target *server,
+    const char *name, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer query = {.size_max = REPLY_MAX};
     AUTO(folder_close) int socket = -1;
-    struct dns_ask ask = {.question = {.name = API_NAME, .type = DNS_A}};
+    struct dns_ask ask = {.question = {.name = name, .type = DNS_A}};
     uint8_t reply[REPLY_MAX];
     struct dns_facts facts;
     ssize_t size;
@@ -444,6 +476,8 @@ static enum err check_dns(
     struct checks *checks, struct doctor_finding *finding, struct error *error)
 {
     struct pod_dial_target server = {.port = DNS_PORT, .is_udp = true};
+    struct node_settings settings = {.env = checks->env, .dir = checks->dir};
+    char name[DNS_TEXT_MAX];
     struct error failure = {0};
     struct doc service;
     enum err err = get_service(
@@ -455,10 +489,12 @@ static enum err check_dns(
     if (!ip_read(tree_text(tree_at(&service, "spec"), "clusterIP"), &server.ip)) {
         return error_set(error, ERR_INVALID, "the Service kube-system/kube-dns has no ClusterIP");
     }
-    err = resolve(checks, &server, &failure);
-    report(finding, err == ERR_OK ? DOCTOR_FINE : DOCTOR_TROUBLE, "pod %.*s %s " API_NAME "%s%s",
+    node_settings_load(&settings);
+    snprintf(name, sizeof name, "kubernetes.default.svc.%s", settings.cluster.domain);
+    err = resolve(checks, &server, name, &failure);
+    report(finding, err == ERR_OK ? DOCTOR_FINE : DOCTOR_TROUBLE, "pod %.*s %s %s%s%s",
         TEXT_OF(metadata_of(checks->source, "name")), err == ERR_OK ? "resolves" : "cannot resolve",
-        err == ERR_OK ? "" : ": ", failure.text);
+        name, err == ERR_OK ? "" : ": ", failure.text);
     return ERR_OK;
 }
 

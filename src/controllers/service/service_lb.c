@@ -23,6 +23,7 @@
 #include "schema/system_ports.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_config.h"
 
 #define KEY "node balancers"
 #define MARK "reckon.dev/NodeLoadBalancer"
@@ -49,6 +50,7 @@ struct slice {
 
 struct pass {
     const struct reactor_input *input;
+    bool is_disabled; /* It only withdraws the addresses that it assigned. */
     struct tree tree;
     struct node *nodes; /* Those that are ready, by name. */
     uint32_t nodes_count;
@@ -79,9 +81,10 @@ static bool may_be_marked(const struct object *service)
                                   mentions(service, "metadata", "annotations", OLD_MARK));
 }
 
-static bool is_served(const struct object *service)
+static bool is_served(const struct pass *pass, const struct object *service)
 {
-    return is_balanced(service) && !object_peek_has(service, "spec", "loadBalancerClass");
+    return !pass->is_disabled && is_balanced(service) &&
+           !object_peek_has(service, "spec", "loadBalancerClass");
 }
 
 static bool is_local(const struct object *service)
@@ -124,7 +127,8 @@ static bool is_alike(const struct change *change, const char *first, const char 
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    if ((kind->builtin == KIND_SERVICE &&
+    if (kind->builtin == KIND_CLUSTER_CONFIG ||
+        (kind->builtin == KIND_SERVICE &&
             (is_balanced(change->before) || is_balanced(change->after) ||
                 may_be_marked(change->after))) ||
         (kind->builtin == KIND_ENDPOINT_SLICE &&
@@ -450,7 +454,7 @@ static enum err find_services(struct pass *pass, struct candidates *found)
         return ERR_NO_MEMORY;
     }
     while ((object = view_list_next(&list)) != NULL) {
-        if (is_served(object) || may_be_marked(object)) {
+        if (is_served(pass, object) || may_be_marked(object)) {
             found->items[found->count++] = object;
         }
     }
@@ -500,12 +504,13 @@ static enum err look(
     is_marked = status_condition_find(&service, MARK) != NULL;
     has_old_mark =
         doc_get(tree_at(&service, "metadata.annotations"), bytes_of_string(OLD_MARK)) != NULL;
-    was_ours = is_marked || has_old_mark || (is_served(object) && lists_only_nodes(pass, &service));
+    was_ours =
+        is_marked || has_old_mark || (is_served(pass, object) && lists_only_nodes(pass, &service));
     if (!was_ours && tree_count(tree_at(&service, "status.loadBalancer.ingress")) > 0) {
         return ERR_OK; /* Another program's. */
     }
-    is_ours = is_served(object) && take_ports(pass, tree_at(&service, "spec.ports"));
-    *out_is_refused = is_served(object) && !is_ours;
+    is_ours = is_served(pass, object) && take_ports(pass, tree_at(&service, "spec.ports"));
+    *out_is_refused = is_served(pass, object) && !is_ours;
     if (!is_ours && !was_ours) {
         return ERR_OK;
     }
@@ -549,7 +554,8 @@ static enum err serve(struct pass *pass, const struct object *object, struct rea
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
-    struct pass pass = {.input = input};
+    struct pass pass = {.input = input,
+        .is_disabled = (view_config(input->view).disabled & CLUSTER_COMPONENT_SERVICELB) != 0};
     struct candidates found = {0};
     bool does_ask = false;
     enum err err;

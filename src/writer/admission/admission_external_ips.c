@@ -8,6 +8,7 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "schema/system_ports.h"
+#include "state/view_config.h"
 #include "writer/metadata.h"
 
 /* The external IPs and ports of one version of a Service. */
@@ -96,18 +97,20 @@ static void check_networks(struct check *check, const struct doc *cidrs, const c
 static void check_machine(struct check *check, struct bytes address, int64_t own_port)
 {
     uint16_t peer_port = check->admission->writing->source.external_ips.peer_port;
+    struct port_range node_ports;
     struct ip ip;
 
     if (!ip_read(address, &ip) || !has_ip(&check->now, &ip)) {
         return;
     }
+    node_ports = view_config(check->admission->writing->source.view).node_ports;
     for (uint32_t i = 0; i < tree_count(check->now.ports); i++) {
         const struct doc *port = &check->now.ports->elements[i];
         int64_t number = tree_int(port, "port");
         bool is_system = is_tcp(port) && (system_ports_is_reserved(number) || number == own_port ||
                                              number == peer_port);
         bool is_node_port =
-            system_ports_is_node_port(number) && number != tree_int(port, "nodePort");
+            port_range_has(node_ports, number) && number != tree_int(port, "nodePort");
 
         if ((is_system || is_node_port) &&
             !(has_ip(&check->old, &ip) && has_port(&check->old, port))) {

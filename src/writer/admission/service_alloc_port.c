@@ -10,26 +10,41 @@
 #include "base/text.h"
 #include "schema/system_ports.h"
 #include "state/object_peek.h"
+#include "state/view_config.h"
 
 #define GROUP "reckon.dev"
 #define RESOURCE "nodeports"
 
-enum {
-    PORT_COUNT = SYSTEM_PORTS_NODE_LAST - SYSTEM_PORTS_NODE_FIRST + 1,
-    ASKED = 86, /* The first ones are left to who asks for one, while there are others. */
-    NUMBER_COUNT = 65536
+enum { NUMBER_COUNT = 65536, API_PORT = 6443, ASKED_MIN = 16, ASKED_MAX = 128, ASKED_SHARE = 32 };
+
+struct port_set {
+    uint8_t bits[NUMBER_COUNT / 8];
 };
 
-/* One Service's ports of the nodes, by how far they are behind the first. */
+/* One Service's ports of the nodes. */
 struct claims {
-    bool had[PORT_COUNT];    /* Before. */
-    bool has[PORT_COUNT];    /* From now on. */
+    struct port_range range;
+    struct port_set had;     /* Before. They stay valid when the range changes. */
+    struct port_set has;     /* From now on. */
     uint16_t *asked, *given; /* Of each port of the Service: that of the nodes. */
 };
 
-static bool is_in_range(int64_t number)
+/* A wide range may include them. */
+static bool is_reserved(int64_t number)
 {
-    return number >= SYSTEM_PORTS_NODE_FIRST && number <= SYSTEM_PORTS_NODE_LAST;
+    return system_ports_is_reserved(number) || number == API_PORT;
+}
+
+static bool is_in(const struct port_set *set, int64_t number)
+{
+    return number > 0 && number < NUMBER_COUNT && (set->bits[number / 8] & 1 << number % 8) != 0;
+}
+
+static void add_to(struct port_set *set, int64_t number)
+{
+    if (number > 0 && number < NUMBER_COUNT) {
+        set->bits[number / 8] |= (uint8_t)(1 << number % 8);
+    }
 }
 
 static struct object_key key_of(struct allocation *allocation, int64_t number)
@@ -62,11 +77,11 @@ static bool take(struct allocation *allocation, struct claims *claims, int64_t n
     const struct object *object = key.name.size == 0 ? NULL : view_get(grant->view, &key);
     struct doc doc = doc_object(), said = doc_object(), spec = doc_null();
 
-    if (claims->had[number - SYSTEM_PORTS_NODE_FIRST]) {
-        claims->has[number - SYSTEM_PORTS_NODE_FIRST] = true;
+    if (is_in(&claims->had, number)) {
+        add_to(&claims->has, number);
         return true;
     }
-    if (claims->has[number - SYSTEM_PORTS_NODE_FIRST] || allocation->err != ERR_OK ||
+    if (is_in(&claims->has, number) || allocation->err != ERR_OK ||
         service_alloc_is_given(grant, &key)) {
         return false;
     }
@@ -82,22 +97,35 @@ static bool take(struct allocation *allocation, struct claims *claims, int64_t n
     tree_set(allocation->tree, &said, "name", doc_string(grant->name));
     tree_set(allocation->tree, &doc, "spec", said);
     service_alloc_put(allocation, &key, object, &doc);
-    claims->has[number - SYSTEM_PORTS_NODE_FIRST] = allocation->err == ERR_OK;
+    add_to(&claims->has, number);
     return allocation->err == ERR_OK;
+}
+
+/* How many ports at the start of the range are left to Services that ask for one, while there are
+ * others (KEP-3668). */
+static uint64_t count_asked(uint64_t count)
+{
+    uint64_t share = count / ASKED_SHARE;
+
+    return count <= ASKED_MIN  ? 0
+           : share < ASKED_MIN ? ASKED_MIN
+           : share < ASKED_MAX ? share
+                               : ASKED_MAX;
 }
 
 /* Some free port; 0 where there is none. */
 static int64_t pick(struct allocation *allocation, struct claims *claims)
 {
-    uint64_t start = service_alloc_chance(allocation) % (PORT_COUNT - ASKED);
+    uint64_t count = claims->range.last - claims->range.first + 1u, asked = count_asked(count);
+    uint64_t start = service_alloc_chance(allocation) % (count - asked);
 
-    for (uint64_t i = 0; i < PORT_COUNT && allocation->err == ERR_OK; i++) {
-        int64_t place = i < PORT_COUNT - ASKED
-                            ? ASKED + (int64_t)((start + i) % (PORT_COUNT - ASKED))
-                            : (int64_t)(PORT_COUNT - 1 - i);
+    for (uint64_t i = 0; i < count && allocation->err == ERR_OK; i++) {
+        uint64_t place = i < count - asked ? asked + (start + i) % (count - asked) : count - 1 - i;
+        int64_t number = claims->range.first + (int64_t)place;
 
-        if (!claims->had[place] && take(allocation, claims, SYSTEM_PORTS_NODE_FIRST + place)) {
-            return SYSTEM_PORTS_NODE_FIRST + place;
+        if (!is_in(&claims->had, number) && !is_reserved(number) &&
+            take(allocation, claims, number)) {
+            return number;
         }
     }
     if (allocation->err == ERR_OK) {
@@ -113,11 +141,13 @@ static void take_asked(
     struct doc value = doc_int(number);
     char detail[120];
 
-    if (!is_in_range(number)) {
+    if (!port_range_has(claims->range, number) && !is_in(&claims->had, number)) {
         (void)snprintf(detail, sizeof detail,
             "provided port is not in the valid range. The range of valid ports is %d-%d",
-            SYSTEM_PORTS_NODE_FIRST, SYSTEM_PORTS_NODE_LAST);
+            claims->range.first, claims->range.last);
         issues_invalid(allocation->issues, at, &value, detail);
+    } else if (is_reserved(number)) {
+        issues_invalid(allocation->issues, at, &value, "provided port is reserved for the cluster");
     } else if (!take(allocation, claims, number) && allocation->err == ERR_OK) {
         issues_invalid(allocation->issues, at, &value, "provided port is already allocated");
     }
@@ -128,18 +158,11 @@ static void take_asked(
 static void note_had(struct allocation *allocation, struct claims *claims)
 {
     const struct doc *ports = tree_at(allocation->before, "ports");
-    int64_t health = tree_int(allocation->before, "healthCheckNodePort");
 
     for (uint32_t i = 0; i < tree_count(ports); i++) {
-        int64_t number = tree_int(&ports->elements[i], "nodePort");
-
-        if (is_in_range(number)) {
-            claims->had[number - SYSTEM_PORTS_NODE_FIRST] = true;
-        }
+        add_to(&claims->had, tree_int(&ports->elements[i], "nodePort"));
     }
-    if (is_in_range(health)) {
-        claims->had[health - SYSTEM_PORTS_NODE_FIRST] = true;
-    }
+    add_to(&claims->had, tree_int(allocation->before, "healthCheckNodePort"));
 }
 
 /* Ports with the same number, for several protocols, share one of the nodes. */
@@ -215,6 +238,7 @@ void service_alloc_ports(struct allocation *allocation)
     }
     memset(claims.asked, 0, NUMBER_COUNT * sizeof(uint16_t));
     memset(claims.given, 0, NUMBER_COUNT * sizeof(uint16_t));
+    claims.range = view_config(allocation->grant->view).node_ports;
     note_had(allocation, &claims);
     give_ports(allocation, &claims);
     if (allocation->needs.has_health_port && allocation->err == ERR_OK) {
@@ -225,7 +249,7 @@ void service_alloc_ports(struct allocation *allocation)
 void service_alloc_release_ports(struct allocation *allocation)
 {
     const struct doc *ports = tree_at(allocation->before, "ports");
-    bool is_seen[PORT_COUNT] = {false};
+    struct port_set seen = {0};
 
     for (uint32_t i = 0; i <= tree_count(ports) && allocation->err == ERR_OK; i++) {
         int64_t number = i < tree_count(ports)
@@ -233,11 +257,10 @@ void service_alloc_release_ports(struct allocation *allocation)
                              : tree_int(allocation->before, "healthCheckNodePort");
         struct object_key key;
 
-        if (!is_in_range(number) || is_seen[number - SYSTEM_PORTS_NODE_FIRST] ||
-            has_port(allocation->spec, number)) {
+        if (number <= 0 || is_in(&seen, number) || has_port(allocation->spec, number)) {
             continue;
         }
-        is_seen[number - SYSTEM_PORTS_NODE_FIRST] = true;
+        add_to(&seen, number);
         key = key_of(allocation, number);
         service_alloc_delete(allocation, &key);
     }

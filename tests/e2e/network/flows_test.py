@@ -151,6 +151,7 @@ def main():
         here.k("exec", "client", "--", "/bin/busybox", "nslookup",
                "kubernetes.default.svc.cluster.local", expect="10.96.0.1\n")
         dns_shares_its_port(here, here.await_pods())
+        here.expect_no_warning("NetworkPolicies will lapse")
         timeout = here.on(1, "cat /proc/sys/net/netfilter/nf_conntrack_tcp_timeout_close_wait")
         if int(timeout) < 3600:
             raise SystemExit("a half-closed connection is forgotten after %s s" % timeout.strip())

@@ -68,6 +68,7 @@ class RoutedMachine(machine.Machine):
     def __init__(self, reckon, folder, nodes=3, flags=(), ranges=RANGES):
         super().__init__(reckon, folder, servers=1, nodes=nodes, registry=5000, flags=flags)
         self.ranges = ranges
+        self.server_flags = []
         self.cgroup = "reckon-routed%d" % os.getpid()
         self.hosts, self.keepers = {}, []
         self.lock = threading.Lock()
@@ -86,23 +87,36 @@ class RoutedMachine(machine.Machine):
                 f"ip address add fd00:30:{subnet}::1/64 dev lan{subnet} nodad")
         run("echo 1 > /proc/sys/net/ipv4/ip_forward;"
             "echo 1 > /proc/sys/net/ipv6/conf/all/forwarding")
-        with open(self.server(1) + ".trace", "ab") as trace:
-            self.up = subprocess.Popen(
-                [self.reckon, "server", "--data", self.server(1), "--listen", ROUTER + ":7420",
-                 "--api", ROUTER + ":6443", "--journal-size", "16", "--service-cidr", self.ranges],
-                stdout=subprocess.PIPE, stderr=trace, text=True)
-        if not self.up.stdout.readline():
-            raise SystemExit("the server ended with %d" % self.up.wait())
+        self.start_server(*self.server_flags)
         subprocess.run([os.path.join(machine.TOP, "tools/sample_images.py"), self.folder,
                         self.start_registry()], check=True, timeout=machine.TIMEOUT_S)
         self.write(self.config, self.quietly("kubeconfig"))
         self.write(self.folder + "/resolv.conf", "nameserver %s\n" % ROUTER)
         self.set_flags(*self.flags)
+        token = self.quietly("token", "create", "--uses", str(self.nodes))
         for number in range(1, self.nodes + 1):
-            self.write(self.node(number) + ".token", self.quietly("token", "create").split()[-1])
+            self.write(self.node(number) + ".token", token)
             self.keepers.append(threading.Thread(target=self.keep, args=(number,)))
             self.keepers[-1].start()
         self.until(lambda: len(self.get("nodes")) == self.nodes, "all nodes have joined")
+
+    def server_command(self, *flags):
+        return [self.reckon, "server", "--data", self.server(1), "--listen", ROUTER + ":7420",
+                "--api", ROUTER + ":6443", "--journal-size", "16", "--service-cidr", self.ranges,
+                *flags]
+
+    def start_server(self, *flags):
+        self.stop_server()
+        with open(self.server(1) + ".trace", "ab") as trace:
+            self.up = subprocess.Popen(self.server_command(*flags), stdout=subprocess.PIPE,
+                                       stderr=trace, text=True)
+        if not self.up.stdout.readline():
+            raise SystemExit("the server ended with %d" % self.up.wait())
+
+    def stop_server(self):
+        if self.up is not None:
+            self.up.terminate()
+            self.up.wait()
 
     def quietly(self, *words):
         return subprocess.run([self.reckon, *words, "--data", self.server(1)], check=True,
@@ -128,6 +142,11 @@ class RoutedMachine(machine.Machine):
             os.kill(before, signal.SIGTERM)
             self.until(lambda number=number, before=before: self.agent(number) != before,
                        "the agent has restarted")
+
+    def expect_no_warning(self, text):
+        for number in range(1, self.nodes + 1):
+            if text.encode() in traces.read(self.node(number) + ".trace"):
+                raise SystemExit("node%d has logged: %s" % (number, text))
 
     def processes(self, command, name):
         """Process 1 of a node has the agent's arguments too."""
@@ -190,9 +209,7 @@ class RoutedMachine(machine.Machine):
         for keeper in self.keepers:
             keeper.join()
         self.stop_registry()
-        if self.up is not None:
-            self.up.terminate()
-            self.up.wait()
+        self.stop_server()
         self.until(self.remove_cgroups, "the cgroups are empty")
 
     def remove_cgroups(self):

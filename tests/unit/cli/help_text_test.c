@@ -31,7 +31,7 @@ static void the_overview_has_sections_and_hides_internal_subcommands(void **cmoc
     const char *help = help_of(NULL, NULL);
 
     (void)cmocka_state;
-    assert_non_null(strstr(help, "\nRun a cluster:\n  up  "));
+    assert_non_null(strstr(help, "\nRun a cluster:\n  init  "));
     assert_non_null(strstr(help, "\nHistory and rollback:\n  history  "));
     assert_null(strstr(help, "up node"));
     assert_true(help_text_is_hidden(arguments_subcommand(SUBCOMMAND_up_node)));

@@ -78,6 +78,26 @@ static void nodes_get_ipv6_where_services_have_it(void **cmocka_state)
     assert_string_equal(crew_rig_text(&rig, &node, "spec.podCIDRs.1"), "fd00:10:244:1::/64");
 }
 
+static void nodes_get_parts_of_the_configured_ranges(void **cmocka_state)
+{
+    struct doc node;
+
+    (void)cmocka_state;
+    crew_rig_put(&rig, "{apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, metadata: {name: "
+                       "kubernetes}, spec: {cidrs: [10.96.0.0/12, 'fd00:10:96::/112']}}");
+    crew_rig_put(&rig,
+        "{apiVersion: reckon.dev/v1, kind: ClusterConfig, metadata: {name: cluster}, "
+        "spec: {clusterCIDR: '10.8.0.0/14,fd01::/100', nodeCIDRMaskSizeIPv4: 26, "
+        "nodeCIDRMaskSizeIPv6: 116}}");
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: own}, spec: {podCIDR: "
+                       "10.8.0.0/16}}");
+    put_node("next");
+    crew_rig_settle(&rig);
+    assert_string_equal(network("next"), "10.9.0.0/26");
+    node = crew_rig_get(&rig, "nodes", "next");
+    assert_string_equal(crew_rig_text(&rig, &node, "spec.podCIDRs.1"), "fd01::40:0/116");
+}
+
 static void networks_given_by_others_are_kept(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -142,6 +162,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_get_ipv6_where_services_have_it, setup, teardown),
         TEST(nodes_get_networks_in_the_order_of_their_coming),
+        TEST(nodes_get_parts_of_the_configured_ranges),
         TEST(networks_given_by_others_are_kept),
         TEST(two_leaders_never_give_one_network_twice),
         TEST(when_all_are_given_the_node_says_so),

@@ -97,10 +97,17 @@ static void a_node_is_no_server_to_strangers(void **cmocka_state)
     posix_world_init(&world);
     authority_init(&authority, cluster_id);
     assert_int_equal(authority_make(world.env, &authority, NULL), ERR_OK);
-    assert_int_equal(authority_issue_api(world.env, &authority, "0.0.0.0:0", "10.0.0.1:7420",
-                         "10.96.0.1", &certificate, &key, NULL),
-        ERR_OK);
+    struct authority_api_names names = {
+        "0.0.0.0:0", "10.0.0.1:7420", "10.96.0.1", "example.test", "https://api.example.org"};
+    assert_int_equal(
+        authority_issue_api(world.env, &authority, &names, &certificate, &key, NULL), ERR_INVALID);
+    names.others = "API.example.org, 192.0.2.9";
+    assert_int_equal(
+        authority_issue_api(world.env, &authority, &names, &certificate, &key, NULL), ERR_OK);
     x509 = read_x509(&certificate);
+    assert_int_equal(X509_check_host(x509, "kubernetes.default.svc.example.test", 0, 0, NULL), 1);
+    assert_int_equal(X509_check_host(x509, "api.example.org", 0, 0, NULL), 1);
+    assert_int_equal(X509_check_ip_asc(x509, "192.0.2.9", 0), 1);
     assert_int_equal(X509_check_host(x509, "kubernetes.default.svc", 0, 0, NULL), 1);
     assert_int_equal(X509_check_ip_asc(x509, "10.0.0.1", 0), 1);
     X509_free(x509);

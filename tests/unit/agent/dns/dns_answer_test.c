@@ -64,7 +64,7 @@ static void an_external_name_is_followed_inside_and_left_to_others_outside(void 
     assert_true(dns_answer_find(rig.table, &question, 0, 10, &rig.arena, &answer));
     assert_int_equal(answer.count, 1);
     assert_string_equal(answer.left, "db.example.com");
-    assert_false(answer.has_authority);
+    assert_null(answer.authority.owner);
     assert_string_equal(
         dns_rig_ask(&rig, "alias.default.svc.cluster.local", DNS_A), "=web.default 10.96.0.7");
     assert_string_equal(

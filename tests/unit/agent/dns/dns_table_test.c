@@ -134,7 +134,7 @@ static void the_servers_own_name_follows_its_service(void **cmocka_state)
     dns_rig_init(&rig);
     dns_rig_set(&rig, "{kind: Service, metadata: {namespace: kube-system, name: kube-dns}, "
                       "spec: {clusterIP: 10.96.0.10}}");
-    assert_string_equal(dns_rig_ask(&rig, DNS_DOMAIN, DNS_NS), "ns.dns.cluster.local");
+    assert_string_equal(dns_rig_ask(&rig, CLUSTER_CONFIG_DOMAIN, DNS_NS), "ns.dns.cluster.local");
     assert_string_equal(dns_rig_ask(&rig, "ns.dns.cluster.local", DNS_A), "10.96.0.10");
     dns_rig_deinit(&rig);
 }

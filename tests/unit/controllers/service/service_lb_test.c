@@ -61,6 +61,20 @@ static const char *address(const char *service, const char *place)
     return crew_rig_text(&rig, &doc, path);
 }
 
+static void a_disabled_controller_withdraws_its_addresses(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_node("a", "10.0.0.11", "own");
+    put_service("web", 80, "");
+    assert_string_equal(address("web", "0"), "10.0.0.11");
+    crew_rig_put(&rig,
+        "{apiVersion: reckon.dev/v1, kind: ClusterConfig, metadata: {name: cluster}, "
+        "spec: {disable: servicelb}}");
+    put_service("new", 81, "");
+    assert_string_equal(address("web", "0"), "");
+    assert_string_equal(address("new", "0"), "");
+}
+
 static void a_service_gets_the_addresses_of_the_ready_nodes(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -238,6 +252,8 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_disabled_controller_withdraws_its_addresses, setup, teardown),
         TEST(a_service_gets_the_addresses_of_the_ready_nodes),
         TEST(the_addresses_are_of_the_families_that_the_service_has),
         TEST(ports_by_which_machines_are_reached_stay_theirs),

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The configuration of cluster DNS: the data of the ConfigMap kube-system/kube-dns.
+ *
+ *   upstreamNameservers   a list of resolvers that replace the node's
+ *   stubDomains           a map from domains to lists of their resolvers
+ *   hosts                 static names, in the format of hosts(5)
+ *
+ * The first two have the format of Kubernetes' kube-dns: JSON, of which YAML is accepted too.
+ *
+ * Owner    the arena.
+ * Thread   any: a pure function.
+ * Limit    DNS_CONFIG_SIZE_MAX bytes in all, DNS_CONFIG_STUBS_MAX stub domains, and
+ *          DNS_RESOLVERS_MAX resolvers in a list.
+ */
+#ifndef AGENT_DNS_DNS_CONFIG_H
+#define AGENT_DNS_DNS_CONFIG_H
+
+#include "agent/dns/dns_forwarder.h"
+
+#define DNS_CONFIG_SIZE_MAX (48u << 10)
+#define DNS_CONFIG_STUBS_MAX 32
+
+struct dns_resolvers {
+    const char *addresses[DNS_RESOLVERS_MAX]; /* "address:port". */
+    size_t count;
+};
+
+struct dns_stub {
+    const char *domain; /* As in dns_zone.h. */
+    struct dns_resolvers resolvers;
+};
+
+struct dns_config {
+    struct dns_resolvers upstreams; /* None: the node's. */
+    struct dns_stub stubs[DNS_CONFIG_STUBS_MAX];
+    size_t stubs_count;
+    struct dns_host *hosts;
+    size_t hosts_count;
+};
+
+/* `data` may be NULL. Nothing points into it afterwards. ERR_INVALID names the key and the value;
+ * ERR_NO_MEMORY. */
+MUST_USE enum err dns_config_read(const struct doc *data, const char *cluster_domain,
+    struct arena *arena, struct dns_config *out_config, struct error *error);
+
+/* The place of the longest stub domain that `name` is in; -1: there is none. */
+int dns_config_find_stub(const struct dns_config *config, const char *name);
+
+#endif

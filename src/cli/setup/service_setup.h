@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Configures and starts one of the package's systemd services.
+ *
+ * Owner    open/close; the caller's storage.
+ * Thread   one; everything blocks.
+ * Promise  if the service does not start, its configuration file is as it was before.
+ */
+#ifndef CLI_SETUP_SERVICE_SETUP_H
+#define CLI_SETUP_SERVICE_SETUP_H
+
+#include <limits.h>
+
+#include "base/arena.h"
+#include "base/buffer.h"
+#include "base/env.h"
+#include "cli/arguments.h"
+
+struct service_setup {
+    struct env *env;
+    const struct subcommand *subcommand; /* `server` or `agent`. */
+    const char *config_dir;
+    char path[PATH_MAX];        /* Of its configuration file. */
+    struct buffer former, text; /* That file's content. */
+    struct arena arena;
+    struct arguments settings; /* As the file had them. */
+    bool is_member;            /* Its data directory belongs to a cluster. */
+};
+
+/* Read the service's configuration in `config_dir`, which must stay. Accepts close after a
+ * failure. */
+MUST_USE enum err service_setup_open(struct service_setup *setup, struct env *env,
+    enum subcommand_id id, const char *config_dir, struct error *error);
+
+/* Accepts a zeroed struct. */
+void service_setup_close(struct service_setup *setup);
+
+/* Change a setting in memory. A relative path becomes absolute. */
+MUST_USE enum err service_setup_set(
+    struct service_setup *setup, int flag, const char *value, struct error *error);
+
+/* Write the token to a file that only root can read, and name that in the settings. */
+MUST_USE enum err service_setup_set_token(
+    struct service_setup *setup, const char *token, struct error *error);
+
+/* Write the file, start or restart the service, wait until it is ready, and enable it. A failure
+ * prints the end of the service's journal. */
+MUST_USE enum err service_setup_start(struct service_setup *setup, struct error *error);
+
+/* Run a program to its end. `output` is a file that gets its standard output; NULL: ours. */
+MUST_USE enum err service_setup_run(
+    struct env *env, const char *const *args, const char *output, struct error *error);
+
+#endif

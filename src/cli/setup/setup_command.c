@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon init and reckon join: one command per machine configures and starts the services.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "agent/host/host_linux.h"
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "cli/join_token.h"
+#include "cli/setup/service_setup.h"
+#include "server/data_dir.h"
+#include "server/join_record.h"
+#include "server/joining.h"
+
+#define CONFIG_DIR "/etc/reckon"
+#define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+,-./:=@_"
+
+enum { SERVER_PORT = 7420, MORE_SERVERS = 2, MORE_NODES = 100, PROGRAM_SIZE = PATH_MAX / 2 };
+
+struct setup {
+    const struct arguments *arguments;
+    struct env *env;
+    char program[PATH_MAX];
+    char config_dir[PROGRAM_SIZE + sizeof CONFIG_DIR];
+    char token[TOKEN_TEXT_MAX + 1]; /* To join with; "": this is the first machine. */
+    struct service_setup server, agent;
+};
+
+static void setup_deinit(struct setup *setup)
+{
+    service_setup_close(&setup->server);
+    service_setup_close(&setup->agent);
+    env_posix_destroy(&setup->env);
+    explicit_bzero(setup->token, sizeof setup->token);
+}
+
+/* PREFIX/bin/reckon has its configuration in PREFIX/etc/reckon, if that exists. */
+static void find_config(struct setup *setup)
+{
+    const char *bin = NULL;
+
+    if (realpath("/proc/self/exe", setup->program) != NULL) {
+        bin = strstr(setup->program, "/bin/reckon");
+    }
+    if (bin != NULL && bin - setup->program < PROGRAM_SIZE) {
+        snprintf(setup->config_dir, sizeof setup->config_dir, "%.*s" CONFIG_DIR,
+            (int)(bin - setup->program), setup->program);
+    }
+    if (bin == NULL || !folder_has(setup->config_dir)) {
+        snprintf(setup->config_dir, sizeof setup->config_dir, CONFIG_DIR);
+    }
+}
+
+static enum err begin(struct setup *setup, struct error *error)
+{
+    enum err err;
+
+    if (geteuid() != 0) {
+        return error_set(error, ERR_FORBIDDEN, "run this command as root");
+    }
+    find_config(setup);
+    if (env_posix_create(&setup->env) != ERR_OK) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    err =
+        service_setup_open(&setup->server, setup->env, SUBCOMMAND_server, setup->config_dir, error);
+    return err != ERR_OK ? err
+                         : service_setup_open(&setup->agent, setup->env, SUBCOMMAND_agent,
+                               setup->config_dir, error);
+}
+
+/* -- Flags ------------------------------------------------------------------------------------- */
+
+/* Whether a flag was given, and goes into the configuration of that service. */
+static bool is_for(const struct arguments *arguments, int flag, enum subcommand_id service)
+{
+    bool is_servers = arguments_subcommand(SUBCOMMAND_server)->has[flag];
+
+    return arguments->given[flag] && flag != FLAG_token_file &&
+           arguments_subcommand(service)->has[flag] && is_servers == (service == SUBCOMMAND_server);
+}
+
+static enum err copy_flags(
+    const struct arguments *arguments, struct service_setup *service, struct error *error)
+{
+    char number[ARGUMENTS_NUMBER_SIZE];
+    enum err err = ERR_OK;
+
+    for (int flag = 0; flag < FLAG_COUNT && err == ERR_OK; flag++) {
+        if (is_for(arguments, flag, service->subcommand->id)) {
+            err = service_setup_set(service, flag, arguments_value(arguments, flag, number), error);
+        }
+    }
+    return err;
+}
+
+/* Refuse the flags of a service that this machine does not run. Prints what is wrong. */
+static bool has_valid_flags(const struct arguments *arguments, const char *words, bool is_server)
+{
+    enum subcommand_id absent = is_server ? SUBCOMMAND_agent : SUBCOMMAND_server;
+
+    if (!is_server && arguments->disable_agent) {
+        fprintf(stderr, "reckon %s: --disable-agent needs --role server\n", words);
+        return false;
+    }
+    for (int flag = 0; flag < FLAG_COUNT && (!is_server || arguments->disable_agent); flag++) {
+        if (is_for(arguments, flag, absent) && flag != FLAG_address) {
+            fprintf(stderr, "reckon %s: --%s %s\n", words,
+                arguments_flag(arguments_subcommand(absent), flag).name,
+                is_server ? "has no effect with --disable-agent" : "needs --role server");
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- The services ------------------------------------------------------------------------------ */
+
+static enum err set_listen(struct setup *setup, struct error *error)
+{
+    AUTO(token_deinit) struct token token = {0};
+    char host[HOST_TEXT_MAX] = "", address[HOST_TEXT_MAX + 16];
+
+    if (setup->arguments->address != NULL) {
+        snprintf(host, sizeof host, "%s", setup->arguments->address);
+    } else if (setup->server.settings.listen != NULL || setup->server.is_member) {
+        return ERR_OK;
+    } else if (token_decode(bytes_of_string(setup->token), &token, NULL) == ERR_OK) {
+        host_linux_address(token.addresses[0], host);
+    } else {
+        host_linux_primary_address(host);
+    }
+    if (host[0] == '\0') {
+        return error_set(error, ERR_INVALID, "this machine's address is unknown: set --address");
+    }
+    snprintf(address, sizeof address, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host,
+        SERVER_PORT);
+    return service_setup_set(&setup->server, FLAG_listen, address, error);
+}
+
+static enum err start_server(struct setup *setup, struct error *error)
+{
+    enum err err = set_listen(setup, error);
+
+    if (err == ERR_OK) {
+        err = copy_flags(setup->arguments, &setup->server, error);
+    }
+    if (err == ERR_OK && setup->token[0] != '\0') {
+        err = service_setup_set_token(&setup->server, setup->token, error);
+    }
+    return err == ERR_OK ? service_setup_start(&setup->server, error) : err;
+}
+
+static enum err create_token(const struct setup *setup, const char *resource, uint64_t uses,
+    char out_token[TOKEN_TEXT_MAX + 1], struct error *error)
+{
+    const struct arguments arguments = {.data = setup->server.settings.data, .uses = uses};
+    AUTO(console_close) struct console console = {0};
+    enum err err = console_open(&console, &arguments, error);
+
+    return err == ERR_OK ? join_token_create(&console, resource, out_token, error) : err;
+}
+
+/* A server's machine gets the token for its own node from that server. */
+static enum err start_agent(struct setup *setup, bool is_server, struct error *error)
+{
+    enum err err = copy_flags(setup->arguments, &setup->agent, error);
+
+    if (err == ERR_OK && is_server && !setup->agent.is_member) {
+        err = create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, setup->token, error);
+    }
+    if (err == ERR_OK && !setup->agent.is_member) {
+        err = service_setup_set_token(&setup->agent, setup->token, error);
+    }
+    return err == ERR_OK ? service_setup_start(&setup->agent, error) : err;
+}
+
+static enum err start(struct setup *setup, bool is_server, struct error *error)
+{
+    enum err err = is_server ? start_server(setup, error) : ERR_OK;
+
+    return err != ERR_OK || setup->arguments->disable_agent ? err
+                                                            : start_agent(setup, is_server, error);
+}
+
+static enum exit_code finish(const char *words, enum err err, const struct error *error)
+{
+    if (err != ERR_OK) {
+        fprintf(
+            stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
+    }
+    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+}
+
+/* -- reckon init ------------------------------------------------------------------------------- */
+
+static enum err write_kubeconfig(const struct setup *setup, struct error *error)
+{
+    const char *const args[] = {
+        setup->program, "kubeconfig", "--data", setup->server.settings.data, NULL};
+    char path[PATH_MAX];
+    enum err err;
+
+    snprintf(path, sizeof path, "%s/kubeconfig", setup->config_dir);
+    err = data_dir_write_path(setup->env, path, bytes_of_string(""), error);
+    err = err == ERR_OK ? service_setup_run(setup->env, args, path, error) : err;
+    if (err == ERR_OK) {
+        printf(
+            "\nThe cluster is running. To use it as administrator:\n\n    export KUBECONFIG=%s\n",
+            path);
+    }
+    return err;
+}
+
+static void print_quoted(const char *value)
+{
+    if (value[strspn(value, PLAIN)] == '\0') {
+        printf(" %s", value);
+        return;
+    }
+    printf(" '");
+    for (; *value != '\0'; value++) {
+        printf("%s%c", *value == '\'' ? "'\\'" : "", *value);
+    }
+    putchar('\'');
+}
+
+/* The other servers need this one's settings, except its addresses and the cluster-wide ones. */
+static void print_server_flags(const struct arguments *arguments)
+{
+    const struct subcommand *join = arguments_subcommand(SUBCOMMAND_join);
+    char number[ARGUMENTS_NUMBER_SIZE];
+
+    for (int flag = 0; flag < FLAG_COUNT; flag++) {
+        if (is_for(arguments, flag, SUBCOMMAND_server) && join->has[flag] &&
+            flag != FLAG_serve_api && flag != FLAG_metrics) {
+            const struct arguments_flag row = arguments_flag(join, flag);
+
+            printf(" --%s", row.name);
+            if (row.placeholder != NULL) {
+                print_quoted(arguments_value(arguments, flag, number));
+            }
+        }
+    }
+    printf("%s", arguments->disable_agent ? " --disable-agent" : "");
+}
+
+static bool is_on_loopback(const struct setup *setup)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+
+    return data_dir_read(setup->env, setup->server.settings.data, DATA_FILE_ADDRESSES, &text,
+               NULL) == ERR_OK &&
+           text_begins(buffer_bytes(&text), "127.");
+}
+
+static enum err print_join_commands(struct setup *setup, struct error *error)
+{
+    enum err err = ERR_OK;
+
+    if (is_on_loopback(setup)) {
+        printf("\nOther machines cannot join, because the server listens on a loopback address. To "
+               "change that, see reckon recover --help.\n");
+        return ERR_OK;
+    }
+    printf("\nFor high availability, run one of these on each of two more machines:\n");
+    for (int i = 0; i < MORE_SERVERS && err == ERR_OK; i++) {
+        err = create_token(setup, JOIN_RECORD_TOKENS, 1, setup->token, error);
+        if (err == ERR_OK) {
+            printf("\n    reckon join --role server");
+            print_server_flags(setup->arguments);
+            printf(" %s\n", setup->token);
+        }
+    }
+    if (err == ERR_OK) {
+        err = create_token(setup, JOIN_RECORD_NODE_TOKENS, MORE_NODES, setup->token, error);
+    }
+    if (err == ERR_OK) {
+        printf(
+            "\nTo add up to %d nodes, run on each:\n\n    reckon join %s\n\n"
+            "Keep the tokens secret. They expire in 24 hours; reckon member add and reckon token "
+            "create print new ones.\n",
+            MORE_NODES, setup->token);
+    }
+    return err;
+}
+
+enum exit_code run_init(const struct arguments *arguments)
+{
+    AUTO(setup_deinit) struct setup setup = {.arguments = arguments};
+    struct error error = {0};
+    enum err err;
+
+    if (!has_valid_flags(arguments, "init", true)) {
+        return EXIT_CODE_USAGE;
+    }
+    err = begin(&setup, &error);
+    if (err == ERR_OK && setup.agent.is_member && !setup.server.is_member) {
+        err = error_set(&error, ERR_EXISTS, "this machine is already a node of a cluster (%s)",
+            setup.agent.settings.data);
+    }
+    err = err == ERR_OK ? start(&setup, true, &error) : err;
+    err = err == ERR_OK ? write_kubeconfig(&setup, &error) : err;
+    err = err == ERR_OK ? print_join_commands(&setup, &error) : err;
+    return finish("init", err, &error);
+}
+
+/* -- reckon join ------------------------------------------------------------------------------- */
+
+static enum err read_token(struct setup *setup, struct error *error)
+{
+    const struct arguments *arguments = setup->arguments;
+    AUTO(pki_secret_deinit) struct buffer file = {.size_max = 2 * TOKEN_TEXT_MAX};
+    AUTO(token_deinit) struct token token = {0};
+    enum err err = arguments->token_file == NULL
+                       ? ERR_OK
+                       : data_dir_read_path(setup->env, arguments->token_file, &file, error);
+    struct bytes text = arguments->token_file == NULL ? bytes_of_string(arguments->operands[0])
+                                                      : buffer_bytes(&file);
+
+    while (text.size > 0 && text.base[text.size - 1] <= ' ') {
+        text.size--;
+    }
+    err = err == ERR_OK ? token_decode(text, &token, error) : err;
+    if (err == ERR_OK) {
+        snprintf(setup->token, sizeof setup->token, "%.*s", TEXT_OF(text));
+    }
+    return err;
+}
+
+/* A service that belongs to another cluster would start, and ignore the token. */
+static enum err check_cluster(
+    const struct setup *setup, const struct service_setup *service, struct error *error)
+{
+    return service->is_member
+               ? joining_check(setup->env, setup->token, service->settings.data, error)
+               : ERR_OK;
+}
+
+enum exit_code run_join(const struct arguments *arguments)
+{
+    AUTO(setup_deinit) struct setup setup = {.arguments = arguments};
+    bool is_server = arguments->role != NULL && strcmp(arguments->role, "server") == 0;
+    struct error error = {0};
+    enum err err;
+
+    if ((arguments->operands_count == 1) == (arguments->token_file != NULL)) {
+        fprintf(stderr, "reckon join needs either a token or --token-file\n");
+        return EXIT_CODE_USAGE;
+    }
+    if (!has_valid_flags(arguments, "join", is_server)) {
+        return EXIT_CODE_USAGE;
+    }
+    err = begin(&setup, &error);
+    err = err == ERR_OK ? read_token(&setup, &error) : err;
+    err = err == ERR_OK ? check_cluster(&setup, &setup.server, &error) : err;
+    err = err == ERR_OK ? check_cluster(&setup, &setup.agent, &error) : err;
+    err = err == ERR_OK ? start(&setup, is_server, &error) : err;
+    if (err == ERR_OK) {
+        printf("this machine has joined the cluster as a %s\n", is_server ? "server" : "node");
+    }
+    return finish("join", err, &error);
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The settings that all servers and nodes share, and their form as the object
+ * `clusterconfigs.reckon.dev/cluster` (docs/internals/decisions/0140-cluster-config.md).
+ *
+ * Owner    the caller's storage.
+ * Thread   any: pure functions.
+ */
+#ifndef SCHEMA_CONFIG_CLUSTER_CONFIG_H
+#define SCHEMA_CONFIG_CLUSTER_CONFIG_H
+
+#include "base/error.h"
+#include "base/ip.h"
+#include "schema/tree.h"
+
+#define CLUSTER_CONFIG_RESOURCE "clusterconfigs"
+#define CLUSTER_CONFIG_NAME "cluster"
+#define CLUSTER_CONFIG_DOMAIN "cluster.local"
+#define CLUSTER_CONFIG_DOMAIN_MAX 100   /* Leaves room for the names below it. */
+#define CLUSTER_CONFIG_NODE_BITS_MAX 16 /* A range has at most 2^16 parts for nodes. */
+#define CLUSTER_CONFIG_CIDR_SIZE (2 * IP_TEXT_MAX + 10)
+
+enum cluster_component {
+    CLUSTER_COMPONENT_DNS = 1,
+    CLUSTER_COMPONENT_SERVICELB = 2,
+    CLUSTER_COMPONENT_LOCAL_STORAGE = 4
+};
+
+struct port_range {
+    uint16_t first, last;
+};
+
+struct cluster_config {
+    struct ip_network pods, pods6;
+    unsigned node_mask, node_mask6; /* Prefix lengths of a node's ranges. */
+    char domain[CLUSTER_CONFIG_DOMAIN_MAX + 1];
+    struct port_range node_ports;
+    unsigned disabled; /* Of enum cluster_component. */
+};
+
+/* The settings as flags and the object have them; empty or 0: not set. */
+struct cluster_config_input {
+    struct bytes cluster_cidr, domain, node_ports, disable;
+    uint64_t node_mask, node_mask6;
+};
+
+/* What a cluster has without the object. */
+extern const struct cluster_config cluster_config_default;
+
+/* Replace the settings that `input` has. ERR_INVALID names the flag; `config` is then unchanged.
+ * `error` may be NULL. */
+MUST_USE enum err cluster_config_override(
+    struct cluster_config *config, const struct cluster_config_input *input, struct error *error);
+
+/* Whether a running cluster may go from one to the other. ERR_INVALID names the flag. */
+MUST_USE enum err cluster_config_check_change(
+    const struct cluster_config *from, const struct cluster_config *to, struct error *error);
+
+/* ERR_INVALID if a pod range overlaps one of the comma-separated Service ranges. */
+MUST_USE enum err cluster_config_check_services(
+    const struct cluster_config *config, struct bytes service_cidrs, struct error *error);
+
+bool cluster_config_is_equal(const struct cluster_config *a, const struct cluster_config *b);
+
+/* Read the object's `spec`; NULL gives the defaults. Errors as cluster_config_override(). */
+MUST_USE enum err cluster_config_read(
+    const struct doc *spec, struct cluster_config *out_config, struct error *error);
+
+/* The object, without its name. */
+struct doc cluster_config_doc(struct tree *tree, const struct cluster_config *config);
+
+/* Both pod ranges, with a comma between them. */
+void cluster_config_write_cidr(
+    const struct cluster_config *config, char out_text[CLUSTER_CONFIG_CIDR_SIZE]);
+
+static inline bool port_range_has(struct port_range range, int64_t port)
+{
+    return port >= range.first && port <= range.last;
+}
+
+#endif

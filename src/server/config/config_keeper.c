@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/config/config_keeper.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/trace.h"
+#include "schema/builtin.h"
+#include "server/record_writer.h"
+#include "state/level.h"
+#include "state/object_doc.h"
+#include "state/view_config.h"
+#include "writer/admission/service_alloc.h"
+
+enum { RETRY_MS = 200, ARENA_MAX = 1 << 20, BODY_MAX = 4096 };
+
+struct config_keeper {
+    struct config_keeper_options options;
+    struct env_timer *timer;
+    struct replica_read read;
+    struct record_writer writer;
+    bool is_known;
+    bool has_warned; /* That older servers keep the flags from taking effect. */
+    bool is_closed;
+};
+
+static enum err encode(const struct cluster_config *config, struct buffer *out_body)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct tree tree;
+    struct doc doc;
+
+    arena_init(&arena, ARENA_MAX);
+    tree_init(&tree, &arena);
+    doc = cluster_config_doc(&tree, config);
+    return tree.err != ERR_OK ? tree.err : object_doc_pack(&doc, &arena, out_body);
+}
+
+static enum err check_services(
+    const struct view *view, const struct cluster_config *config, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct object_key key = object_key_of("networking.k8s.io", "servicecidrs", "", "kubernetes");
+    const struct object *object = view_get(view, &key);
+    const struct doc *ranges = NULL;
+    enum err err = ERR_OK;
+    struct doc doc;
+
+    arena_init(&arena, ARENA_MAX);
+    if (object != NULL &&
+        object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, &arena, &doc) == ERR_OK) {
+        ranges = tree_at(&doc, "spec.cidrs");
+    }
+    for (uint32_t i = 0; i < tree_count(ranges) && err == ERR_OK; i++) {
+        err = cluster_config_check_services(config, doc_bytes(&ranges->elements[i]), error);
+    }
+    return err;
+}
+
+static void propose(struct config_keeper *keeper, const struct cluster_config *config)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+
+    if (!keeper->writer.is_busy && encode(config, &body) == ERR_OK) {
+        trace(TRACE_WARNING, "server", "changing the cluster-wide settings to this server's flags");
+        record_writer_put(
+            &keeper->writer, CLUSTER_CONFIG_RESOURCE, CLUSTER_CONFIG_NAME, buffer_bytes(&body));
+    }
+}
+
+/* A server whose flag still has a range from before it was widened must be able to start. */
+static void keep_wider(const struct ip_network *present, struct ip_network *wanted)
+{
+    if (wanted->bits > present->bits && ip_network_contains(present, &wanted->base)) {
+        trace(TRACE_WARNING, "server",
+            "--cluster-cidr: the cluster's range is wider (/%u), and stays so", present->bits);
+        *wanted = *present;
+    }
+}
+
+/* ERR_PENDING: compare again later. */
+static enum err compare(struct config_keeper *keeper, struct error *error)
+{
+    AUTO(view_release) struct view *view = state_view(state_machine_state(keeper->options.machine));
+    const struct cluster_config present = view_config(view);
+    struct cluster_config wanted = present;
+    enum err err = cluster_config_override(&wanted, &keeper->options.flags, error);
+
+    keep_wider(&present.pods, &wanted.pods);
+    keep_wider(&present.pods6, &wanted.pods6);
+    if (err != ERR_OK || cluster_config_is_equal(&present, &wanted)) {
+        return err;
+    }
+    err = cluster_config_check_change(&present, &wanted, error);
+    if (err == ERR_OK && keeper->options.flags.cluster_cidr.size > 0) {
+        err = check_services(view, &wanted, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (view_level(view) >= LEVEL_PRODUCTION) {
+        propose(keeper, &wanted);
+    } else if (!keeper->has_warned) {
+        keeper->has_warned = true;
+        trace(TRACE_WARNING, "server",
+            "the cluster-wide flags take effect when all servers run version %s or newer",
+            level_version(LEVEL_PRODUCTION));
+    }
+    return ERR_PENDING;
+}
+
+static void on_read(struct replica_read *read, enum err result)
+{
+    struct config_keeper *keeper = LIST_ITEM(read, struct config_keeper, read);
+    const struct config_keeper_options *options = &keeper->options;
+    struct error error = {0};
+
+    if (keeper->is_closed) {
+        return;
+    }
+    if (result == ERR_OK && !keeper->is_known) {
+        keeper->is_known = true;
+        options->on_known(options->data);
+    }
+    result = result == ERR_OK ? compare(keeper, &error) : ERR_PENDING;
+    if (result == ERR_PENDING) {
+        env_timer_start(keeper->timer, RETRY_MS, 0);
+    } else if (result != ERR_OK) {
+        options->on_refused(options->data, &error);
+    }
+}
+
+static void on_timer_expired(void *data)
+{
+    struct config_keeper *keeper = data;
+
+    keeper->read = (struct replica_read){.on_done = on_read};
+    if (replica_read(keeper->options.replica, &keeper->read) != ERR_OK) {
+        env_timer_start(keeper->timer, RETRY_MS, 0);
+    }
+}
+
+enum err config_keeper_create(
+    const struct config_keeper_options *options, struct config_keeper **out_keeper)
+{
+    struct config_keeper *keeper = calloc(1, sizeof *keeper);
+    enum err err;
+
+    if (keeper == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    keeper->options = *options;
+    err = record_writer_init(&keeper->writer, options->env, options->replica, options->machine);
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_timer_expired, keeper, &keeper->timer);
+    }
+    if (err != ERR_OK) {
+        config_keeper_destroy(&keeper);
+        return err;
+    }
+    env_timer_start(keeper->timer, 0, 0);
+    *out_keeper = keeper;
+    return ERR_OK;
+}
+
+void config_keeper_close(struct config_keeper *keeper)
+{
+    if (keeper != NULL) {
+        keeper->is_closed = true;
+        env_timer_stop(keeper->timer);
+    }
+}
+
+void config_keeper_destroy(struct config_keeper **pointer)
+{
+    struct config_keeper *keeper = *pointer;
+
+    *pointer = NULL;
+    if (keeper != NULL) {
+        env_timer_destroy(&keeper->timer);
+        record_writer_deinit(&keeper->writer);
+        free(keeper);
+    }
+}
+
+enum err config_keeper_first(const struct cluster_config_input *flags, const char *service_cidrs,
+    struct buffer *out_body, struct error *error)
+{
+    struct cluster_config config = cluster_config_default;
+    enum err err = cluster_config_override(&config, flags, error);
+
+    if (err == ERR_OK && flags->cluster_cidr.size > 0) {
+        err = cluster_config_check_services(&config,
+            bytes_of_string(service_cidrs != NULL ? service_cidrs : SERVICE_ALLOC_RANGE), error);
+    }
+    if (err != ERR_OK || cluster_config_is_equal(&config, &cluster_config_default)) {
+        return err;
+    }
+    err = encode(&config, out_body);
+    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The objects of one manifest file, and where each is applied.
+ *
+ * Owner    the arena.
+ * Thread   any: pure functions.
+ */
+#ifndef SERVER_CONFIG_MANIFEST_FILE_H
+#define SERVER_CONFIG_MANIFEST_FILE_H
+
+#include "base/buffer.h"
+#include "base/doc.h"
+#include "base/error.h"
+
+/* Whether a file of that name is a manifest. */
+bool manifest_file_is_named(const char *name);
+
+/* An array of all objects of a YAML or JSON text, with the items of Lists in their place. The error
+ * names the line, or the object that lacks apiVersion, kind or name. */
+MUST_USE enum err manifest_file_read(
+    struct bytes text, struct arena *arena, struct doc *out_objects, struct error *error);
+
+/* Append the path of the discovery document of the object's API version, with a NUL. */
+MUST_USE enum err manifest_file_discovery_path(const struct doc *object, struct buffer *out_path);
+
+/* Append the target of a forced server-side apply, with a NUL. `resources` is that discovery
+ * document. ERR_NOT_FOUND: it lacks the kind. */
+MUST_USE enum err manifest_file_apply_path(
+    const struct doc *object, const struct doc *resources, struct buffer *out_path);
+
+#endif

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How a server gets its identity: it creates a cluster, joins one, or finds it in its store.
+ */
+#include "server/server_impl.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/env_address.h"
+#include "base/trace.h"
+#include "log/archive_lmdb.h"
+#include "server/data_dir.h"
+
+enum { FIRST_SERVER_ID = 1 };
+
+#define LISTEN_DEFAULT "127.0.0.1:7420"
+#define LISTEN_ANY "127.0.0.1:0" /* Of forks: there may be many, and no member looks for them. */
+
+/* -- A new cluster ----------------------------------------------------------------------------- */
+
+/* The authority first, then the identity: where we are interrupted, the next start begins
+ * anew. */
+static enum err found(struct server *server, struct error *error)
+{
+    AUTO(authority_deinit) struct authority authority = {0};
+    AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err =
+        config_keeper_first(&server->options.cluster, server->options.service_cidr, &config, error);
+
+    if (err != ERR_OK) {
+        return err; /* Wrong flags leave no identity behind. */
+    }
+    env_random(server->env, server->identity.cluster_id, sizeof server->identity.cluster_id);
+    server->identity.server_id = FIRST_SERVER_ID;
+    authority_init(&authority, server->identity.cluster_id);
+    authority.life_ms = server->options.certificate_ms;
+    err = authority_make(server->env, &authority, error);
+    if (err == ERR_OK) {
+        err = authority_save(server->env, server->options.dir, &authority, error);
+    }
+    if (err == ERR_OK) {
+        err = certificates_make_admin(server->env, server->options.dir, &authority, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = store_set_identity(server->store, &server->identity);
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s: cannot store the server's identity: %s",
+            server->options.dir, err_text(err));
+    }
+    trace(TRACE_INFO, "server", "created cluster %s", authority.cluster_name);
+    return ERR_OK;
+}
+
+static bool is_log_empty(const struct server *server)
+{
+    return server->start.term == 0 && server->start.mark.index == 0 &&
+           server->start.tail_count == 0;
+}
+
+/* The identity is there: begin the log where we founded the cluster and have not yet. */
+static enum err go_on(struct server *server, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err = ERR_OK;
+
+    authority_init(&server->authority, server->identity.cluster_id);
+    server->authority.life_ms = server->options.certificate_ms;
+    if (server->identity.server_id == FIRST_SERVER_ID && is_log_empty(server)) {
+        err = config_keeper_first(
+            &server->options.cluster, server->options.service_cidr, &config, error);
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = level_keeper_begin(server->env, server->store, &server->start, FIRST_SERVER_ID,
+            server->address, buffer_bytes(&config));
+    }
+    return err == ERR_OK ? server_restore(server, error)
+                         : error_set(error, err, "%s: cannot initialize the log: %s",
+                               server->options.dir, err_text(err));
+}
+
+/* -- Joining ----------------------------------------------------------------------------------- */
+
+static void on_joined(
+    void *data, const struct join_reply *reply, struct bytes key, const struct error *refusal)
+{
+    struct server *server = data;
+    struct error error = *refusal;
+    enum err err = error.code;
+
+    if (err == ERR_OK) {
+        err = joining_save(server->env, server->options.dir, reply, key, &error);
+    }
+    if (err == ERR_OK) {
+        server->identity.server_id = reply->server_id;
+        memcpy(server->identity.cluster_id, reply->cluster_id, sizeof server->identity.cluster_id);
+        address_book_read(&server->saved, reply->addresses, 1);
+        snprintf(server->saved.list[0], ENV_ADDRESS_MAX, "%s", server->address);
+        err = address_book_save(&server->saved, server->env, server->options.dir, &error);
+    }
+    if (err == ERR_OK) {
+        err = store_set_identity(server->store, &server->identity);
+        if (err != ERR_OK) {
+            error_set(&error, err, "%s: cannot store the server's identity: %s",
+                server->options.dir, err_text(err));
+        }
+    }
+    if (err == ERR_OK) {
+        trace(TRACE_INFO, "server", "joined as server %llu",
+            (unsigned long long)server->identity.server_id);
+        err = go_on(server, &error);
+    }
+    if (err != ERR_OK) {
+        server_fail(server, &error);
+    }
+}
+
+/* -- The beginning ----------------------------------------------------------------------------- */
+
+static bool is_wildcard(const char *host)
+{
+    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+}
+
+static enum err bind_address(struct server *server, struct error *error)
+{
+    const char *wanted = server->options.listen;
+    char host[ENV_HOST_MAX];
+    uint16_t port;
+    enum err err;
+
+    if (wanted == NULL) {
+        wanted = server->options.is_fork   ? LISTEN_ANY
+                 : server->saved.count > 0 ? server->saved.list[0]
+                                           : LISTEN_DEFAULT;
+    }
+    err = porter_create(server->env, wanted, &server->porter, error);
+    if (err != ERR_OK && server->saved.count > 0 && strcmp(wanted, server->saved.list[0]) == 0) {
+        struct error cause = *error;
+
+        return error_set(error, err,
+            "%s (if this machine's address has changed, see reckon recover --help)", cause.text);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    snprintf(server->address, sizeof server->address, "%s",
+        server->options.advertise != NULL ? server->options.advertise
+                                          : porter_address(server->porter));
+    err = env_address_split(server->address, host, &port, error);
+    if (err == ERR_OK && (is_wildcard(host) || port == 0)) {
+        err = error_set(error, ERR_INVALID,
+            "%s is not an address that other hosts can reach: specify one with --advertise",
+            server->address);
+    }
+    return err;
+}
+
+static enum err open_store(struct server *server, struct error *error)
+{
+    struct store_options options = {.dir = server->options.dir,
+        .archive_ops = &archive_lmdb_ops,
+        .journal_size = server->options.journal_size != 0 ? server->options.journal_size
+                                                          : STORE_JOURNAL_SIZE_DEFAULT,
+        .retention_ms = server->options.retention_ms,
+        .retention_bytes = server->options.retention_bytes,
+        .is_replayable = true};
+    enum err err = data_dir_make(server->env, server->options.dir, error);
+
+    if (err == ERR_OK) {
+        err = store_open(server->env, &options, &server->store, &server->start, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    data_dir_clean(server->env, server->options.dir);
+    return address_book_load(&server->saved, server->env, server->options.dir, error);
+}
+
+/* The cluster knows a member by its address; and a token that is for another cluster was meant for
+ * another directory. */
+static enum err check_return(const struct server *server, struct error *error)
+{
+    if (server->saved.count > 0 && !server->options.is_fork &&
+        strcmp(server->saved.list[0], server->address) != 0) {
+        return error_set(error, ERR_INVALID,
+            "the cluster knows this server as %s, not %s; to move a cluster's only server, run "
+            "reckon recover --data %s --advertise %s; otherwise remove the member and join again",
+            server->saved.list[0], server->address, server->options.dir, server->address);
+    }
+    return server->options.token == NULL
+               ? ERR_OK
+               : joining_check(server->env, server->options.token, server->options.dir, error);
+}
+
+enum err server_begin(struct server *server, struct error *error)
+{
+    enum err err = open_store(server, error);
+
+    if (err == ERR_OK) {
+        err = bind_address(server, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (server->start.has_identity) {
+        server->identity = server->start.identity;
+        err = check_return(server, error);
+        return err == ERR_OK ? go_on(server, error) : err;
+    }
+    if (!is_log_empty(server)) {
+        return error_set(error, ERR_CORRUPT,
+            "%s has a journal with entries but no archive that identifies their server; remove the "
+            "whole data directory and rejoin the cluster as a new server, or restore a backup",
+            server->options.dir);
+    }
+    if (server->options.token != NULL) {
+        server->phase = JOINING;
+        return joining_create(server->env, server->options.token, server->address, NULL, on_joined,
+            server, &server->joining, error);
+    }
+    err = found(server, error);
+    return err == ERR_OK ? go_on(server, error) : err;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "state/view_config.h"
+
+#include "base/auto.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+enum { ARENA_MAX = 1 << 20 };
+
+struct object_key view_config_key(void)
+{
+    return object_key_of("reckon.dev", CLUSTER_CONFIG_RESOURCE, "", CLUSTER_CONFIG_NAME);
+}
+
+struct cluster_config view_config(const struct view *view)
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct object_key key = view_config_key();
+    const struct object *object = view_get(view, &key);
+    struct cluster_config config = cluster_config_default;
+    struct doc doc;
+
+    arena_init(&arena, ARENA_MAX);
+    if (object != NULL &&
+        object_doc_of(object, builtin_kind(KIND_CLUSTER_CONFIG), 0, &arena, &doc) == ERR_OK) {
+        (void)!cluster_config_read(tree_at(&doc, "spec"), &config, NULL);
+    }
+    return config;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The cluster-wide settings of a view.
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef STATE_VIEW_CONFIG_H
+#define STATE_VIEW_CONFIG_H
+
+#include "schema/config/cluster_config.h"
+#include "state/view.h"
+
+struct object_key view_config_key(void);
+
+/* The defaults where the view has no valid settings. */
+struct cluster_config view_config(const struct view *view);
+
+#endif

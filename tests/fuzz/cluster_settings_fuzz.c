@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Any text as each cluster-wide flag, as each key of the DNS ConfigMap, as a manifest, and as a
+ * configuration file that is edited. */
+#include "agent/dns/dns_config.h"
+#include "base/auto.h"
+#include "base/check.h"
+#include "cli/setup/config_edit.h"
+#include "server/config/manifest_file.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
+
+static void as_flags(struct tree *tree, struct bytes text)
+{
+    const struct cluster_config_input inputs[] = {
+        {.cluster_cidr = text}, {.domain = text}, {.node_ports = text}, {.disable = text}};
+
+    for (size_t i = 0; i < sizeof inputs / sizeof inputs[0]; i++) {
+        struct cluster_config config = cluster_config_default, read;
+        struct doc doc;
+
+        if (cluster_config_override(&config, &inputs[i], NULL) == ERR_OK) {
+            doc = cluster_config_doc(tree, &config);
+            CHECK(cluster_config_read(tree_at(&doc, "spec"), &read, NULL) == ERR_OK);
+            CHECK(cluster_config_is_equal(&read, &config));
+        }
+    }
+}
+
+static void as_dns_config(struct tree *tree, struct bytes text)
+{
+    static const char *const keys[] = {"hosts", "stubDomains", "upstreamNameservers"};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        struct doc data = doc_object();
+        struct dns_config config;
+        struct error error = {0};
+
+        tree_set(tree, &data, keys[i], doc_string(text));
+        if (dns_config_read(&data, CLUSTER_CONFIG_DOMAIN, tree->arena, &config, &error) == ERR_OK) {
+            (void)dns_config_find_stub(&config, "www.example.org");
+        }
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
+    struct bytes text = bytes_of(base, size);
+    struct doc objects = doc_array();
+    struct tree tree;
+
+    tree_init(&tree, &arena);
+    as_flags(&tree, text);
+    as_dns_config(&tree, text);
+    if (buffer_append(&out, base, size) == ERR_OK) {
+        (void)!config_edit_set(&out, "data", "/var/lib/reckon");
+    }
+    (void)!manifest_file_read(text, &arena, &objects, NULL);
+    for (uint32_t i = 0; i < objects.count; i++) {
+        (void)!manifest_file_discovery_path(&objects.elements[i], &out);
+        (void)!manifest_file_apply_path(&objects.elements[i], &objects.elements[0], &out);
+    }
+    return 0;
+}

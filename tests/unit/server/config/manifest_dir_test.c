@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include <cmocka.h>
+
+#include "support/reckon_rig.h"
+
+static struct reckon_rig rig;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_init(&rig, RECKON);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_deinit(&rig);
+    return 0;
+}
+
+static void write_file(const char *name, const char *text)
+{
+    char path[256];
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/manifests/%s", rig.dir, name);
+    file = fopen(path, "w");
+    assert_non_null(file);
+    assert_true(fputs(text, file) >= 0 && fclose(file) == 0);
+}
+
+static void a_broken_file_is_reported_and_stops_no_other(void **cmocka_state)
+{
+    char dir[128];
+
+    (void)cmocka_state;
+    snprintf(dir, sizeof dir, "%s/manifests", rig.dir);
+    assert_int_equal(mkdir(dir, 0700), 0);
+    write_file("a.yaml", "kind: [");
+    write_file("b.json", "{\"apiVersion\": \"v1\", \"kind\": \"ConfigMap\", \"metadata\": "
+                         "{\"name\": \"b\"}, \"data\": {\"color\": \"blue\"}}");
+    write_file("notes.txt", "kind: [");
+    assert_int_equal(
+        reckon_rig_start(&rig, 1, NULL, "--api", "127.0.0.1:0", "--manifests", dir, NULL),
+        RECKON_RIG_SERVING);
+    reckon_rig_wait(&rig, "blue", "object", "get", "/configmaps/default/b", "--data",
+        rig.servers[1].data, NULL);
+    reckon_rig_wait(&rig, "a.yaml: ", "object", "list", "/events", "--json", "--data",
+        rig.servers[1].data, NULL);
+    assert_null(strstr(rig.out, "notes.txt"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_broken_file_is_reported_and_stops_no_other, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
