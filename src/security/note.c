@@ -159,7 +159,6 @@ enum err note_key_publish(const struct note_key *key, struct buffer *out_text)
     char *base = NULL;
     enum err err;
     int size;
-    size_t size;
 
     text_write_hex(bytes_of(key->id, sizeof key->id), digits);
     size = snprintf(head, sizeof head, "%s+%s+", key->name, digits);
@@ -176,8 +175,8 @@ enum err note_key_publish(const struct note_key *key, struct buffer *out_text)
     if (pem == NULL || PEM_write_bio_PUBKEY(pem, key->key) <= 0) {
         return openssl_fail(NULL, ERR_NO_MEMORY, "cannot write a public key");
     }
-    size = (size_t)BIO_get_mem_data(pem, &base);
-    return buffer_append(out_text, base, size);
+    size = (int)BIO_get_mem_data(pem, &base);
+    return buffer_append(out_text, base, (size_t)size);
 }
 
 /* -- Notes ------------------------------------------------------------------------------------- */
