@@ -61,6 +61,7 @@ class Field:
         self.flags, self.list = [], "PLAIN"
         self.values = self.keys = self.merge_key = self.fallback = None
         self.needed = ""
+        self.bounds_detail = self.ceilings = None
         self.minimum = self.maximum = 0
         self.format = self.check = None
         # In protobuf: the number of the message around it, where there is one, and its own.
@@ -259,6 +260,15 @@ class Tables:
             field.fallback = json.loads(value) if is_json else value
         elif name == "enum":
             field.values = value.split(",")
+        elif name == "values":
+            field.values = value.split(",")
+            field.flags.append("LAX_VALUES")
+        elif name in ("unchecked", "replace", "granular"):
+            field.flags.append(name.upper())
+        elif name == "message":
+            field.bounds_detail = value
+        elif name == "atmost":
+            field.ceilings = value.split(",")
         elif name in ("min", "max"):
             field.flags.append("HAS_" + name.upper())
             setattr(field, "minimum" if name == "min" else "maximum", int(value))
@@ -308,6 +318,8 @@ class Tables:
             self.check_numbers(struct)
             for field in struct.fields:
                 self.where = field.where
+                if not set(field.ceilings or []) <= set(names):
+                    raise Bad("atmost names no field of %s" % struct.name)
                 if not field.doc:
                     raise Bad("%s.%s has no text" % (struct.name, field.name))
             if not struct.doc:
@@ -471,6 +483,8 @@ class Writer:
             ".keys = " + self.string_list(field.keys),
             ".merge_key = " + quote(field.merge_key),
             ".needed_detail = " + quote(field.needed),
+            ".bounds_detail = " + quote(field.bounds_detail),
+            ".ceilings = " + self.string_list(field.ceilings),
             ".min = %d" % field.minimum, ".max = %d" % field.maximum,
             ".flags = " + flags,
             ".check = SCHEMA_CHECK_" + (field.check or "NONE"),

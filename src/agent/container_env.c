@@ -103,6 +103,7 @@ enum err container_env_field(struct bytes path, const struct container_env_sourc
     struct bytes key;
     bool is_known = false;
 
+    path = text_is(path, "spec.host") ? bytes_of_string("spec.nodeName") : path;
     for (size_t i = 0; plain[i] != NULL; i++) {
         if (text_is(path, plain[i])) {
             const struct doc *value = tree_at(source->pod, plain[i]);

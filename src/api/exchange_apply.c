@@ -6,6 +6,7 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/managed_fields.h"
 #include "schema/scale.h"
 #include "schema/schema_decode.h"
@@ -62,6 +63,13 @@ static bool check_config(
             exchange, failure_bad(&exchange->arena, "metadata.managedFields must be nil"));
         return false;
     }
+    if (name.size == 0 && exchange->route.subresource == NULL) {
+        exchange_fail(exchange, failure_bad(&exchange->arena,
+                                    "the name of the object (%.*s based on URL) was "
+                                    "undeterminable: name must be provided",
+                                    TEXT_OF(exchange->route.name)));
+        return false;
+    }
     if (name.size > 0 && !bytes_are_equal(name, exchange->route.name)) {
         exchange_fail(
             exchange, failure_bad(&exchange->arena,
@@ -81,7 +89,7 @@ static bool check_config(
 
 /* What the endpoint does not take: the status, or everything else. */
 static struct doc reduce_config(
-    struct exchange *exchange, struct tree *tree, const struct doc *config)
+    struct exchange *exchange, struct tree *tree, const struct doc *config, const struct doc *old)
 {
     const struct doc *metadata = doc_get(config, bytes_of_string("metadata"));
     const char *part = exchange_is_part(exchange, "status") ? "status" : "spec";
@@ -99,6 +107,9 @@ static struct doc reduce_config(
             tree_set(tree, &reduced, part, *taken);
         }
         named = doc_object();
+    }
+    if (old != NULL && exchange->route.kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST) {
+        (void)doc_object_remove(&reduced, bytes_of_string("spec")); /* It is immutable. */
     }
     tree_set(tree, &named, "name", doc_string(exchange->route.name));
     if (exchange->route.namespace.size > 0) {
@@ -257,7 +268,7 @@ bool exchange_apply_config(struct exchange *exchange, const struct doc *old)
         return false;
     }
     tree_init(&tree, &exchange->arena);
-    reduced = reduce_config(exchange, &tree, &config);
+    reduced = reduce_config(exchange, &tree, &config, old);
     err = old != NULL ? ERR_OK
                       : schema_decode(kind->object, &nothing, &exchange->arena, &live, NULL, NULL);
     if (err == ERR_OK) {

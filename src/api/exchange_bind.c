@@ -8,6 +8,7 @@
 #include "base/timestamp.h"
 #include "schema/builtin.h"
 #include "schema/pod_condition.h"
+#include "schema/syntax.h"
 
 static bool fail_conflict(struct exchange *exchange, struct bytes why)
 {
@@ -141,6 +142,11 @@ void exchange_bind_pod(struct exchange *exchange)
     }
     if (exchange->route.name.size == 0) {
         exchange_fail(exchange, failure_bad(&exchange->arena, "the Binding does not name a pod"));
+        return;
+    }
+    if (!syntax_is_right(SCHEMA_FORMAT_path_segment, exchange->route.name)) {
+        exchange_fail(exchange, failure_bad(&exchange->arena, "Name parameter invalid: \"%.*s\"",
+                                    TEXT_OF(exchange->route.name)));
         return;
     }
     if (check_target(exchange, kind)) {

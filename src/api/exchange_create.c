@@ -54,7 +54,7 @@ static void on_state_read(struct exchange *exchange)
     if (!exchange_check_grant(exchange, NULL) || !exchange_check_node(exchange, NULL)) {
         return;
     }
-    exchange_advise(exchange);
+    exchange_advise(exchange, NULL);
     if (!exchange_set_typed(exchange)) {
         return;
     }

@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "schema/cluster/access_review.h"
 
 enum {
     CONTENTS_MAX = 4096,
@@ -16,6 +17,19 @@ enum {
 
 /* -- What reviews have in common --------------------------------------------------------------- */
 
+/* What only the server sets is ignored, as in any new object. */
+static bool clear_metadata(struct exchange *exchange)
+{
+    static const char *const names[] = {
+        "uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "selfLink"};
+    struct doc *metadata = tree_member(&exchange->doc, "metadata");
+
+    for (size_t i = 0; metadata != NULL && i < sizeof names / sizeof names[0]; i++) {
+        (void)doc_object_remove(metadata, bytes_of_string(names[i]));
+    }
+    return true;
+}
+
 /* What was sent, as the kind of the endpoint: to exchange->doc. */
 static bool read_review(struct exchange *exchange)
 {
@@ -23,7 +37,7 @@ static bool read_review(struct exchange *exchange)
 
     return exchange_choose_media(exchange, MEDIA_CAN_CODES) &&
            exchange_read_write_options(exchange) && exchange_read_doc(exchange, &raw) &&
-           exchange_decode_object(exchange, &raw);
+           exchange_decode_object(exchange, &raw) && clear_metadata(exchange);
 }
 
 static void answer_review(struct exchange *exchange, struct tree *tree, struct doc status)
@@ -76,6 +90,7 @@ void exchange_review_self(struct exchange *exchange)
     }
     timestamp_write(env_wall_ms(exchange->shared->env), now);
     tree_init(&tree, &exchange->arena);
+    tree_set(&tree, &exchange->doc, "metadata", doc_object());
     answer_set_deep(&tree, &exchange->doc, "metadata", "creationTimestamp",
         tree_copy_text(&tree, bytes_of_string(now)));
     tree_set(&tree, &status, "userInfo",
@@ -157,50 +172,15 @@ static struct rbac_user user_of(const struct doc *spec, struct bytes groups[CORE
     return user;
 }
 
-static bool fail_attributes(struct exchange *exchange, struct bytes message, const char *field)
+static bool check_review(struct exchange *exchange, bool is_self)
 {
-    struct failure_cause cause = {.reason = bytes_of_string("FieldValueInvalid"),
-        .message = message,
-        .field = bytes_of_string(field)};
-    struct failure failure = failure_make(&exchange->arena, 422, "Invalid",
-        ".authorization.k8s.io \"\" is invalid: %s: %.*s", field, TEXT_OF(message));
+    struct schema_kind unnamed = *exchange->route.kind;
+    struct issues issues;
 
-    failure.has_details = true;
-    failure.group = bytes_of_string("authorization.k8s.io");
-    failure.causes = &cause;
-    failure.causes_count = 1;
-    exchange_fail(exchange, failure);
-    return false;
-}
-
-static bool check_spec(struct exchange *exchange, const struct doc *spec, bool is_self)
-{
-    bool has_resource = tree_at(spec, "resourceAttributes") != NULL;
-    bool has_path = tree_at(spec, "nonResourceAttributes") != NULL;
-    struct bytes namespace = answer_text_at(spec, "resourceAttributes", "namespace");
-
-    if (has_resource == has_path) {
-        return fail_attributes(exchange,
-            bytes_of_string(has_resource
-                                ? "Invalid value: null: cannot be specified in combination with "
-                                  "resourceAttributes"
-                                : "Invalid value: null: exactly one of nonResourceAttributes or "
-                                  "resourceAttributes must be specified"),
-            has_resource ? "spec.nonResourceAttributes" : "spec.resourceAttributes");
-    }
-    if (!is_self && tree_text(spec, "user").size == 0 && tree_count(tree_at(spec, "groups")) == 0) {
-        return fail_attributes(exchange,
-            bytes_of_string("Invalid value: \"\": at least one of user or group must be specified"),
-            "spec.user");
-    }
-    if (exchange->route.namespace.size > 0 &&
-        !bytes_are_equal(namespace, exchange->route.namespace)) {
-        return fail_attributes(exchange,
-            text_format(&exchange->arena, "Invalid value: \"%.*s\": must match metadata.namespace",
-                TEXT_OF(namespace)),
-            "spec.resourceAttributes.namespace");
-    }
-    return true;
+    unnamed.kind = ""; /* As Kubernetes names it in this error. */
+    issues_init(&issues, &exchange->arena);
+    access_review_check(&exchange->doc, is_self, exchange->route.namespace, &issues);
+    return exchange_judge(exchange, &unnamed, &issues, bytes_of(NULL, 0));
 }
 
 void exchange_review_access(struct exchange *exchange)
@@ -218,12 +198,16 @@ void exchange_review_access(struct exchange *exchange)
     }
     is_self = text_is(bytes_of_string(exchange->route.kind->kind), "SelfSubjectAccessReview");
     spec = doc_get(&exchange->doc, bytes_of_string("spec"));
-    if (!check_spec(exchange, spec, is_self)) {
+    if (!check_review(exchange, is_self)) {
         return;
     }
     action = action_of(spec);
     user = is_self ? exchange_rbac_user(exchange) : user_of(spec, groups);
     tree_init(&tree, &exchange->arena);
+    if (exchange->route.namespace.size > 0) {
+        answer_set_deep(
+            &tree, &exchange->doc, "metadata", "namespace", doc_string(exchange->route.namespace));
+    }
     tree_set(&tree, &status, "allowed", doc_bool(exchange_may_another(exchange, &user, &action)));
     answer_review(exchange, &tree, status);
 }
@@ -258,6 +242,7 @@ void exchange_review_rules(struct exchange *exchange)
         bool is_path = tree_count(tree_at(&rules.elements[i], "nonResourceURLs")) > 0;
         tree_append(&tree, is_path ? &paths : &resources, rules.elements[i]);
     }
+    tree_set(&tree, &exchange->doc, "metadata", doc_object());
     tree_set(&tree, &exchange->doc, "spec", doc_object());
     tree_set(&tree, &status, "resourceRules", resources);
     tree_set(&tree, &status, "nonResourceRules", paths);

@@ -226,18 +226,24 @@ bool exchange_report_unknown(
     return true;
 }
 
-void exchange_advise(struct exchange *exchange)
+void exchange_advise(struct exchange *exchange, const struct doc *old)
 {
+    bool is_changed =
+        old == NULL || !doc_is_equal(tree_at(old, "spec"), tree_at(&exchange->doc, "spec"));
     struct tree tree;
-    struct doc texts;
+    struct doc texts = doc_array();
 
     tree_init(&tree, &exchange->arena);
-    texts = advice_of(&tree, exchange->route.kind, &exchange->doc);
-    if (exchange->route.kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+    if (exchange->route.subresource == NULL) {
+        texts = advice_of(&tree, exchange->route.kind, &exchange->doc, old);
+    }
+    if (is_changed && exchange->route.kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         crd_validate_warn(&tree, &exchange->doc, &texts);
     }
     for (uint32_t i = 0; i < texts.count; i++) {
         exchange_warn(exchange, doc_bytes(&texts.elements[i]));
     }
-    exchange_advise_security(exchange);
+    if (is_changed) {
+        exchange_advise_security(exchange);
+    }
 }

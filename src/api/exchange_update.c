@@ -117,14 +117,6 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
     return revision != 0 || exchange->route.verb != ROUTE_UPDATE || check_has_revision(exchange);
 }
 
-static bool is_same(const struct doc *a, const struct doc *b, const char *field)
-{
-    const struct doc *left = doc_get(a, bytes_of_string(field));
-    const struct doc *right = doc_get(b, bytes_of_string(field));
-
-    return left == NULL || right == NULL ? left == right : doc_is_equal(left, right);
-}
-
 /* Only a deletion begins the end of an object. */
 static bool check_not_deleted(struct exchange *exchange, const struct doc *old)
 {
@@ -180,9 +172,7 @@ static void change_object(
         !exchange_check_node(exchange, old)) {
         return;
     }
-    if (!is_same(old, &exchange->doc, "spec") || !is_same(old, &exchange->doc, "data")) {
-        exchange_advise(exchange);
-    }
+    exchange_advise(exchange, old);
     if (exchange->is_dry_run || writing.count == 0) {
         exchange_answer_object(exchange, 200, exchange->is_dry_run ? &exchange->doc : old);
     } else {

@@ -92,7 +92,7 @@ bool exchange_set_revision(struct exchange *exchange);
 MUST_USE enum err exchange_begin_command(struct exchange *exchange);
 
 /* Warn of what exchange->doc has that is likely a mistake (advice.h). */
-void exchange_advise(struct exchange *exchange);
+void exchange_advise(struct exchange *exchange, const struct doc *old);
 
 /* Warn, and tell on the server's own output, where its pods do not keep to the standards that the
  * namespace warns of or has audited (pod_security.h). exchange_pod_security.c. */

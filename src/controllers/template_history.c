@@ -287,7 +287,7 @@ enum err template_history_sync(struct template_history *history, const struct sc
 enum err template_history_clean(struct template_history *history, int64_t limit,
     bool (*is_needed)(void *data, const struct template_revision *revision), void *data)
 {
-    int64_t surplus = -limit;
+    int64_t surplus = limit < 0 ? INT32_MIN : -limit; /* A negative limit keeps them all. */
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < history->count; i++) {

@@ -280,6 +280,10 @@ static void check_part(struct definition *definition, const struct doc *version,
         check_schema(definition, version, &at);
     } else if (part == PART_SUBRESOURCES) {
         check_scale(definition->issues, tree_at(value, "scale"), &at);
+    } else if (part == PART_SELECTABLES && value != NULL &&
+               tree_at(version, "schema.openAPIV3Schema") == NULL) {
+        issues_invalid_text(definition->issues, &at, bytes_of_string(""),
+            "may only be set when validations.schema is included");
     } else if (tree_count(value) > count_max) {
         issues_too_many(definition->issues, &at, value->count, count_max);
     } else {
@@ -494,6 +498,12 @@ static void check_conversion(const struct definition *definition)
 
     check_choice(definition->issues, conversion, "strategy", strategies, &at);
     if (text_is(tree_text(conversion, "strategy"), "Webhook")) {
+        struct location strategy = location_field(&at, "strategy");
+
+        if (tree_is_true(definition->spec, "preserveUnknownFields")) {
+            issues_invalid(definition->issues, &strategy, tree_at(conversion, "strategy"),
+                "must be None if spec.preserveUnknownFields is true");
+        }
         check_webhook(definition, tree_at(conversion, "webhook"), &at);
         return;
     }
@@ -553,6 +563,12 @@ static void check_spec(struct definition *definition)
         if (definition->is_common[part]) {
             check_part(definition, &definition->versions->elements[0], part, &definition->at);
         }
+    }
+    if (tree_text(tree_at(definition->versions, "0"), "name").size > 0) {
+        struct location at = location_field(&definition->at, "version");
+
+        check_label(
+            definition->issues, tree_text(&definition->versions->elements[0], "name"), false, &at);
     }
     check_conversion(definition);
     if (is_established(definition->old)) {

@@ -9,14 +9,18 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/places.h"
+#include "schema/pod/apparmor_annotation.h"
+#include "schema/pod/volume_overlap.h"
 #include "schema/quantity.h"
+#include "schema/storage/claim_source.h"
+#include "schema/syntax.h"
 
 #define MATCHES_NOTHING "a null labelSelector results in matching no pod"
 
 /* Where pods are described, and what has been said of them. */
 struct advice {
     struct tree *tree;
-    const char *prefix; /* Of paths: "", "spec.template." or a CronJob's. */
+    struct bytes prefix; /* Of paths: "", "spec.template." or a CronJob's. */
     struct doc texts;
 };
 
@@ -29,8 +33,8 @@ __attribute__((format(printf, 2, 3))) static void say(
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    tree_append(
-        advice->tree, &advice->texts, tree_format(advice->tree, "%s%s", advice->prefix, text));
+    tree_append(advice->tree, &advice->texts,
+        tree_format(advice->tree, "%.*s%s", TEXT_OF(advice->prefix), text));
 }
 
 /* -- Names that have others now ---------------------------------------------------------------- */
@@ -49,6 +53,7 @@ static const struct successor node_labels[] = {
         "deprecated since v1.17; use \"topology.kubernetes.io/zone\" instead"},
     {"beta.kubernetes.io/instance-type",
         "deprecated since v1.17; use \"node.kubernetes.io/instance-type\" instead"},
+    {"node-role.kubernetes.io/master", "use \"node-role.kubernetes.io/control-plane\" instead"},
     {NULL, NULL},
 };
 
@@ -72,6 +77,45 @@ static void look_at_selector(struct advice *advice, const struct doc *spec)
         if (text != NULL) {
             say(advice, "spec.nodeSelector[%.*s]: %s", TEXT_OF(key), text);
         }
+    }
+}
+
+static void look_at_node_term(struct advice *advice, const struct doc *term, struct bytes path)
+{
+    const struct doc *list = tree_at(term, "matchExpressions");
+    const char *complaints[SYNTAX_COMPLAINTS_MAX];
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        const struct doc *values = tree_at(&list->elements[i], "values");
+        struct bytes key = tree_text(&list->elements[i], "key");
+        const char *text = successor_of(node_labels, key);
+
+        if (text != NULL) {
+            say(advice, "%.*s.matchExpressions[%u].key: %.*s is %s", TEXT_OF(path), i, TEXT_OF(key),
+                text);
+        }
+        for (uint32_t k = 0; k < tree_count(values); k++) {
+            struct bytes value = doc_bytes(&values->elements[k]);
+            size_t count = syntax_check(SCHEMA_FORMAT_label_value, value, complaints);
+
+            for (size_t c = 0; c < count; c++) {
+                say(advice, "%.*s.matchExpressions[%u].values[%u]: %.*s is invalid, %s",
+                    TEXT_OF(path), i, k, TEXT_OF(value), complaints[c]);
+            }
+        }
+    }
+}
+
+static void look_at_node_terms(
+    struct advice *advice, const struct doc *object, const char *path, bool is_preferred)
+{
+    const struct doc *terms = tree_at(object, path);
+
+    for (uint32_t i = 0; i < tree_count(terms); i++) {
+        look_at_node_term(advice,
+            is_preferred ? tree_at(&terms->elements[i], "preference") : &terms->elements[i],
+            text_format(
+                advice->tree->arena, "%s[%u]%s", path, i, is_preferred ? ".preference" : ""));
     }
 }
 
@@ -130,16 +174,68 @@ static void look_at_annotation(
 
 /* -- Volumes and containers -------------------------------------------------------------------- */
 
+static void look_at_source(struct advice *advice, const struct doc *volume, struct bytes path)
+{
+    static const struct successor sources[] = {
+        {"photonPersistentDisk",
+            "photonPersistentDisk: deprecated in v1.11, non-functional in v1.16+"},
+        {"gitRepo", "gitRepo: deprecated in v1.11, and disabled by default in v1.33+"},
+        {"scaleIO", "scaleIO: deprecated in v1.16, non-functional in v1.22+"},
+        {"flocker", "flocker: deprecated in v1.22, non-functional in v1.25+"},
+        {"storageos", "storageOS: deprecated in v1.22, non-functional in v1.25+"},
+        {"quobyte", "quobyte: deprecated in v1.22, non-functional in v1.25+"},
+        {"glusterfs", "glusterfs: deprecated in v1.25, non-functional in v1.26+"},
+        {"cephfs", "cephfs: deprecated in v1.28, non-functional in v1.31+"},
+        {"rbd", "rbd: deprecated in v1.28, non-functional in v1.31+"},
+        {NULL, NULL},
+    };
+
+    for (uint32_t i = 0; i < tree_count(volume); i++) {
+        const char *text = successor_of(sources, doc_key(&volume->members[i]));
+
+        if (text != NULL) {
+            say(advice, "%.*s.%s", TEXT_OF(path), text);
+        }
+    }
+}
+
+/* Bytes come whole: "512m" of memory is half a byte, and was meant to be 512Mi. */
+static void look_at_bytes(
+    struct advice *advice, const struct doc *amounts, const char *name, struct bytes path)
+{
+    struct bytes text = tree_text(amounts, name);
+    struct quantity amount;
+
+    if (text.size > 0 && quantity_parse(text, &amount) == ERR_OK &&
+        quantity_millis(&amount) % 1000 != 0) {
+        say(advice, "%.*s[%s]: fractional byte value \"%.*s\" is invalid, must be an integer",
+            TEXT_OF(path), name, TEXT_OF(text));
+    }
+}
+
+static void look_at_claim_spec(struct advice *advice, const struct doc *spec, struct bytes path)
+{
+    look_at_bytes(advice, tree_at(spec, "resources.requests"), "storage",
+        text_format(advice->tree->arena, "%.*s.resources.requests", TEXT_OF(path)));
+    look_at_bytes(advice, tree_at(spec, "resources.limits"), "storage",
+        text_format(advice->tree->arena, "%.*s.resources.limits", TEXT_OF(path)));
+}
+
 static void look_at_volumes(struct advice *advice, const struct doc *spec)
 {
     const struct doc *volumes = tree_at(spec, "volumes");
 
     for (uint32_t i = 0; i < tree_count(volumes); i++) {
-        if (tree_at(&volumes->elements[i], "gitRepo") != NULL) {
-            say(advice,
-                "spec.volumes[%u].gitRepo: deprecated in v1.11, and disabled by default in v1.33+",
-                i);
+        const struct doc *volume = &volumes->elements[i];
+        const struct doc *claim = tree_at(volume, "ephemeral.volumeClaimTemplate.spec");
+
+        look_at_source(advice, volume, text_format(advice->tree->arena, "spec.volumes[%u]", i));
+        if (claim != NULL) {
+            look_at_claim_spec(advice, claim,
+                text_format(
+                    advice->tree->arena, "spec.volumes[%u].ephemeral.volumeClaimTemplate.spec", i));
         }
+        volume_overlap_warn(advice->tree, volume, &advice->texts);
     }
 }
 
@@ -170,22 +266,10 @@ static void look_at_pull_secrets(struct advice *advice, const struct doc *spec)
     }
 }
 
-/* Bytes come whole: "512m" of memory is half a byte, and was meant to be 512Mi. */
 static void look_at_amounts(struct advice *advice, const struct doc *amounts, const char *path)
 {
-    static const char *const names[] = {"memory", "ephemeral-storage"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        struct bytes text = tree_text(amounts, names[i]);
-        struct quantity amount;
-
-        if (text.size > 0 && quantity_parse(text, &amount) == ERR_OK &&
-            quantity_millis(&amount) % 1000 != 0) {
-            say(advice,
-                "spec.%s[%s]: fractional byte value \"%.*s\" is invalid, must be an integer", path,
-                names[i], TEXT_OF(text));
-        }
-    }
+    look_at_bytes(advice, amounts, "memory", bytes_of_string(path));
+    look_at_bytes(advice, amounts, "ephemeral-storage", bytes_of_string(path));
 }
 
 static void look_at_resources(
@@ -197,9 +281,20 @@ static void look_at_resources(
         const struct doc *resources = tree_at(container, "resources");
         char path[64];
 
-        (void)snprintf(path, sizeof path, "%s[%u].resources.%s", list, place, parts[i]);
+        (void)snprintf(path, sizeof path, "spec.%s[%u].resources.%s", list, place, parts[i]);
         look_at_amounts(advice, tree_at(resources, parts[i]), path);
     }
+}
+
+/* As in PATH=$(PATH):/bin. */
+static bool extends_variable(struct advice *advice, const struct doc *variable)
+{
+    struct bytes value = tree_text(variable, "value");
+    struct bytes reference =
+        text_format(advice->tree->arena, "$(%.*s)", TEXT_OF(tree_text(variable, "name")));
+
+    return value.size > reference.size &&
+           memmem(value.base, value.size, reference.base, reference.size) != NULL;
 }
 
 /* The last variable of a name counts. */
@@ -211,7 +306,7 @@ static void look_at_env(
 
     for (uint32_t i = 1; i < tree_count(env); i++) {
         struct bytes name = tree_text(&env->elements[i], "name");
-        if (places_first(&names, name) < i) {
+        if (places_first(&names, name) < i && !extends_variable(advice, &env->elements[i])) {
             say(advice,
                 "spec.%s[%u].env[%u]: hides previous definition of \"%.*s\", which may be "
                 "dropped when using apply",
@@ -227,22 +322,53 @@ static void look_at_ports(
     const struct doc *ports = tree_at(container, "ports");
     struct places places = places_of_members(advice->tree, ports, identity);
 
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        const struct doc *port = &ports->elements[i];
+
+        if (tree_at(port, "hostIP") != NULL && tree_int(port, "hostPort") == 0) {
+            say(advice,
+                "spec.%s[%u].ports[%u]: hostIP set without hostPort: {Name:%.*s HostPort:0 "
+                "ContainerPort:%lld Protocol:%.*s HostIP:%.*s}",
+                list, place, i, TEXT_OF(tree_text(port, "name")),
+                (long long)tree_int(port, "containerPort"), TEXT_OF(tree_text(port, "protocol")),
+                TEXT_OF(tree_text(port, "hostIP")));
+        }
+    }
     for (uint32_t i = 1; i < tree_count(ports); i++) {
         uint32_t first =
             places_first(&places, places_key_of(advice->tree, &ports->elements[i], identity));
         if (first < i) {
             say(advice,
-                "spec.%s[%u].ports[%u]: duplicate port definition with %sspec.%s[%u].ports[%u]",
-                list, place, i, advice->prefix, list, place, first);
+                "spec.%s[%u].ports[%u]: duplicate port definition with %.*sspec.%s[%u].ports[%u]",
+                list, place, i, TEXT_OF(advice->prefix), list, place, first);
         }
     }
 }
 
-static void look_at_containers(struct advice *advice, const struct doc *spec, const char *list)
+static void look_at_apparmor(
+    struct advice *advice, const struct doc *pod, const struct doc *container)
 {
-    const struct doc *containers = tree_at(spec, list);
+    const struct doc *value = apparmor_annotation_of(advice->tree, pod, container);
+    struct doc profile;
+
+    if (value == NULL) {
+        return;
+    }
+    profile = apparmor_annotation_profile(advice->tree, doc_bytes(value));
+    if (!doc_is_equal(&profile, tree_at(pod, "spec.securityContext.appArmorProfile"))) {
+        say(advice,
+            "metadata.annotations[" APPARMOR_ANNOTATION_PREFIX
+            "%.*s]: deprecated since v1.30; use the \"appArmorProfile\" field instead",
+            TEXT_OF(tree_text(container, "name")));
+    }
+}
+
+static void look_at_containers(struct advice *advice, const struct doc *pod, const char *list)
+{
+    const struct doc *containers = tree_at(tree_at(pod, "spec"), list);
 
     for (uint32_t i = 0; i < tree_count(containers); i++) {
+        look_at_apparmor(advice, pod, &containers->elements[i]);
         look_at_resources(advice, &containers->elements[i], list, i);
         look_at_env(advice, &containers->elements[i], list, i);
         look_at_ports(advice, &containers->elements[i], list, i);
@@ -256,17 +382,23 @@ static void look_at_pod(struct advice *advice, const struct doc *pod)
     const struct doc *spec = tree_at(pod, "spec");
 
     look_at_selector(advice, spec);
+    look_at_node_terms(advice, pod,
+        "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution."
+        "nodeSelectorTerms",
+        false);
+    look_at_node_terms(advice, pod,
+        "spec.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution", true);
     look_at_spread(advice, spec);
     look_at_annotation(advice, annotations, "scheduler.alpha.kubernetes.io/critical-pod",
         "non-functional in v1.16+; use the \"priorityClassName\" field instead");
     look_at_volumes(advice, spec);
     look_at_twins(advice, spec, "hostAliases", "ip");
     look_at_pull_secrets(advice, spec);
-    look_at_amounts(advice, tree_at(spec, "overhead"), "overhead");
+    look_at_amounts(advice, tree_at(spec, "overhead"), "spec.overhead");
     look_at_annotation(advice, annotations, "seccomp.security.alpha.kubernetes.io/pod",
         "non-functional in v1.27+; use the \"seccompProfile\" field instead");
-    look_at_containers(advice, spec, "initContainers");
-    look_at_containers(advice, spec, "containers");
+    look_at_containers(advice, pod, "initContainers");
+    look_at_containers(advice, pod, "containers");
     if (tree_int(spec, "terminationGracePeriodSeconds") < 0) {
         say(advice, "spec.terminationGracePeriodSeconds: must be >= 0; negative values are invalid "
                     "and will be treated as 1");
@@ -307,6 +439,17 @@ static void look_at_service(struct advice *advice, const struct doc *service)
     const struct doc *spec = tree_at(service, "spec");
     bool is_name = tree_is_word(tree_text(spec, "type"), "ExternalName");
 
+    if (text_is(tree_text(spec, "clusterIP"), "None")) {
+        if (tree_at(spec, "loadBalancerIP") != NULL) {
+            say(advice, "spec.loadBalancerIP is ignored for headless services");
+        }
+        if (tree_at(spec, "externalIPs") != NULL) {
+            say(advice, "spec.externalIPs is ignored for headless services");
+        }
+        if (text_is(tree_text(spec, "sessionAffinity"), "ClientIP")) {
+            say(advice, "spec.SessionAffinity is ignored for headless services");
+        }
+    }
     if (tree_count(tree_at(spec, "externalIPs")) > 0) {
         say(advice, is_name ? "spec.externalIPs is ignored when spec.type is \"ExternalName\""
                             : "spec.externalIPs is deprecated and may no longer be implemented in "
@@ -317,23 +460,132 @@ static void look_at_service(struct advice *advice, const struct doc *service)
     }
 }
 
-struct doc advice_of(struct tree *tree, const struct schema_kind *kind, const struct doc *object)
-{
-    struct advice advice = {.tree = tree, .prefix = "", .texts = doc_array()};
-    bool is_cron_job = kind->builtin == KIND_CRON_JOB;
-    const struct doc *template =
-        tree_at(object, is_cron_job ? "spec.jobTemplate.spec.template" : "spec.template");
+/* -- Other kinds ------------------------------------------------------------------------------- */
 
-    if (kind->builtin == KIND_POD) {
-        look_at_pod(&advice, object);
+static void look_at_name(struct advice *advice, const struct doc *object, const char *use)
+{
+    const char *complaints[SYNTAX_COMPLAINTS_MAX];
+    size_t count = syntax_check(
+        SCHEMA_FORMAT_dns_label, tree_text(tree_at(object, "metadata"), "name"), complaints);
+
+    if (count > 0 && tree_at(object, "metadata.name") != NULL) {
+        say(advice,
+            "metadata.name: this is used in %s, which can result in surprising behavior; a DNS "
+            "label is recommended: [%s%s%s]",
+            use, complaints[0], count > 1 ? " " : "", count > 1 ? complaints[1] : "");
+    }
+}
+
+static void look_at_workload(
+    struct advice *advice, const struct schema_kind *kind, const struct doc *object, bool is_new)
+{
+    const struct doc *claims = tree_at(object, "spec.volumeClaimTemplates");
+    const char *path =
+        kind->builtin == KIND_CRON_JOB ? "spec.jobTemplate.spec.template" : "spec.template";
+
+    if (kind->builtin == KIND_POD_TEMPLATE) {
+        path = "template";
+    } else if (is_new && kind->builtin != KIND_DAEMON_SET) {
+        look_at_name(advice, object, "Pod names and hostnames");
+    }
+    for (uint32_t i = 0; i < tree_count(claims); i++) {
+        look_at_claim_spec(advice, tree_at(&claims->elements[i], "spec"),
+            text_format(advice->tree->arena, "spec.volumeClaimTemplates[%u]", i));
+    }
+    if (tree_int(tree_at(object, "spec"), "revisionHistoryLimit") < 0) {
+        say(advice, "spec.revisionHistoryLimit: a negative value retains all historical revisions; "
+                    "a value >= 0 is recommended");
+    }
+    advice->prefix = text_format(advice->tree->arena, "%s.", path);
+    look_at_pod(advice, tree_at(object, path));
+}
+
+static void look_at_storage(
+    struct advice *advice, const struct schema_kind *kind, const struct doc *object)
+{
+    const struct doc *spec = tree_at(object, "spec");
+
+    look_at_annotation(advice, tree_at(object, "metadata.annotations"),
+        CLAIM_SOURCE_CLASS_ANNOTATION,
+        "deprecated since v1.8; use \"storageClassName\" attribute instead");
+    if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+        look_at_claim_spec(advice, spec, bytes_of_string("spec"));
+        return;
+    }
+    if (text_is(tree_text(spec, "persistentVolumeReclaimPolicy"), "Recycle")) {
+        say(advice, "spec.persistentVolumeReclaimPolicy: The Recycle reclaim policy is deprecated. "
+                    "Instead, the recommended approach is to use dynamic provisioning.");
+    }
+    look_at_node_terms(advice, object, "spec.nodeAffinity.required.nodeSelectorTerms", false);
+    look_at_source(advice, spec, bytes_of_string("spec"));
+}
+
+/* Those that are new and have no domain. */
+static void look_at_finalizers(
+    struct advice *advice, const struct doc *object, const struct doc *old)
+{
+    static const char *const standard[] = {"orphan", "foregroundDeletion", NULL};
+    const struct doc *list = tree_at(object, "metadata.finalizers"),
+                     *before = tree_at(old, "metadata.finalizers");
+    struct places known = places_make(advice->tree, tree_count(before));
+
+    for (uint32_t i = 0; i < tree_count(before); i++) {
+        places_add(&known, doc_bytes(&before->elements[i]), i);
+    }
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        struct bytes name = doc_bytes(&list->elements[i]);
+
+        if (name.size > 0 && memchr(name.base, '/', name.size) == NULL &&
+            !schema_list_has(standard, name) && places_first(&known, name) == PLACES_NONE) {
+            say(advice,
+                "metadata.finalizers: \"%.*s\": prefer a domain-qualified finalizer name to avoid "
+                "accidental conflicts with other finalizer writers",
+                TEXT_OF(name));
+        }
+    }
+}
+
+static void look_at_other(struct advice *advice, const struct schema_kind *kind,
+    const struct doc *object, const struct doc *old)
+{
+    if (kind->custom != NULL) {
+        look_at_finalizers(advice, object, old);
     } else if (kind->builtin == KIND_SERVICE) {
-        look_at_service(&advice, object);
-    } else if (kind->group[0] == '\0' && text_is(bytes_of_string(kind->kind), "Secret")) {
-        look_at_secret(&advice, object);
-    } else if (template != NULL && (text_is(bytes_of_string(kind->group), "apps") ||
-                                       text_is(bytes_of_string(kind->group), "batch"))) {
-        advice.prefix = is_cron_job ? "spec.jobTemplate.spec.template." : "spec.template.";
-        look_at_pod(&advice, template);
+        look_at_service(advice, object);
+    } else if (kind->builtin == KIND_SECRET) {
+        look_at_secret(advice, object);
+    } else if (kind->builtin == KIND_PERSISTENT_VOLUME ||
+               kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+        look_at_storage(advice, kind, object);
+    } else if (kind->builtin == KIND_NODE && tree_at(object, "spec.externalID") != NULL) {
+        say(advice, "spec.externalID: this field is deprecated, and is unused by Kubernetes");
+    } else if (kind->builtin == KIND_ENDPOINT_SLICE && old == NULL &&
+               text_is(tree_text(object, "addressType"), "FQDN")) {
+        say(advice, "spec.addressType: FQDN endpoints are deprecated");
+    } else if (kind->builtin == KIND_INGRESS && old == NULL &&
+               tree_at(object, "spec.ingressClassName") == NULL &&
+               doc_get(tree_at(object, "metadata.annotations"),
+                   bytes_of_string("kubernetes.io/ingress.class")) != NULL) {
+        say(advice, "annotation \"kubernetes.io/ingress.class\" is deprecated, please use "
+                    "'spec.ingressClassName' instead");
+    }
+}
+
+struct doc advice_of(struct tree *tree, const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old)
+{
+    struct advice advice = {.tree = tree, .prefix = bytes_of_string(""), .texts = doc_array()};
+    bool has_template = kind->builtin == KIND_POD_TEMPLATE || kind->builtin == KIND_CRON_JOB ||
+                        (kind->custom == NULL && tree_at(object, "spec.template") != NULL);
+
+    if (kind->builtin == KIND_POD && old == NULL) {
+        look_at_name(&advice, object, "the Pod's hostname");
+        look_at_pod(&advice, object);
+    } else if (!has_template) {
+        look_at_other(&advice, kind, object, old);
+    } else if (old == NULL || !doc_is_equal(tree_at(object, "metadata.generation"),
+                                  tree_at(old, "metadata.generation"))) {
+        look_at_workload(&advice, kind, object, old == NULL);
     }
     return advice.texts;
 }

@@ -12,7 +12,9 @@
 #include "schema/schema.h"
 #include "schema/tree.h"
 
-/* An array of texts, one for each thing in `object`, which is decoded, to be warned of. */
-struct doc advice_of(struct tree *tree, const struct schema_kind *kind, const struct doc *object);
+/* An array of texts, one for each thing in `object`, which is decoded, to be warned of. `old` is
+ * what it replaces, or NULL. */
+struct doc advice_of(struct tree *tree, const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "schema/storage/claim_source.h"
 
 /* "RWO,ROX": the short names, each once, in Kubernetes' order. */
 static struct doc access_of(struct tree *tree, const struct doc *modes)
@@ -79,7 +80,7 @@ struct doc cell_claim_class(struct tree *tree, const struct doc *object, int64_t
 {
     (void)tree;
     (void)now;
-    return cell_text_or(tree_at(object, "spec.storageClassName"), "");
+    return cell_text_or(claim_source_class(object), "");
 }
 
 /* -- Volumes ----------------------------------------------------------------------------------- */

@@ -28,7 +28,11 @@ void checked_syntax(struct validation *validation, enum schema_format format, st
     size_t count = syntax_check(format, text, complaints);
 
     for (size_t i = 0; i < count; i++) {
-        issues_invalid_text(validation->issues, at, text, complaints[i]);
+        if (strcmp(complaints[i], SYNTAX_TOO_LONG) == 0) {
+            issues_add(validation->issues, ISSUE_TOO_LONG, at, NULL, SYNTAX_TOO_LONG);
+        } else {
+            issues_invalid_text(validation->issues, at, text, complaints[i]);
+        }
     }
 }
 
@@ -90,16 +94,148 @@ void checked_unchanged(struct validation *validation, const char *path, const ch
     }
 }
 
+/* Count the issues at and below `at`, and remove them if `is_removing`. */
+static uint32_t sift_issues(struct issues *issues, const struct location *at, bool is_removing)
+{
+    AUTO(buffer_deinit) struct buffer path = {.size_max = ISSUES_TEXT_MAX};
+    uint32_t count = issues->count, kept = 0;
+
+    if (count == 0 || location_write(at, &path) != ERR_OK) {
+        return 0;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct bytes field = issues->items[i].field;
+
+        if (field.size < path.size || memcmp(field.base, path.base, path.size) != 0 ||
+            (field.size > path.size && field.base[path.size] != '.' &&
+                field.base[path.size] != '[')) {
+            issues->items[is_removing ? kept : i] = issues->items[i];
+            kept++;
+        }
+    }
+    issues->count = is_removing ? kept : count;
+    return count - kept;
+}
+
+bool checked_has_issues(struct validation *validation, const struct location *at)
+{
+    return sift_issues(validation->issues, at, false) > 0;
+}
+
+void checked_drop_issues(struct validation *validation, const struct location *at)
+{
+    (void)sift_issues(validation->issues, at, true);
+}
+
+void checked_any_case(struct validation *validation, enum schema_format format, struct bytes text,
+    const struct location *at)
+{
+    uint8_t *lower;
+
+    if (syntax_is_right(format, text)) {
+        return;
+    }
+    lower = arena_copy(validation->tree.arena, text);
+    for (size_t i = 0; lower != NULL && i < text.size; i++) {
+        lower[i] = (uint8_t)(lower[i] >= 'A' && lower[i] <= 'Z' ? lower[i] - 'A' + 'a' : lower[i]);
+    }
+    if (lower == NULL || !syntax_is_right(format, bytes_of(lower, text.size))) {
+        checked_syntax(validation, format, text, at);
+    }
+}
+
+void checked_require(
+    struct validation *validation, const struct location *at, const char *name, const char *detail)
+{
+    struct location below = location_field(at, name);
+
+    issues_required(validation->issues, &below, detail);
+}
+
+void checked_refuse(struct validation *validation, const struct doc *object,
+    const struct location *at, const char *name, const char *detail)
+{
+    struct location below = location_field(at, name);
+
+    issues_invalid(validation->issues, &below, tree_at(object, name), detail);
+}
+
+void checked_forbid(
+    struct validation *validation, const struct location *at, const char *name, const char *detail)
+{
+    struct location below = location_field(at, name);
+
+    (void)sift_issues(validation->issues, &below, true);
+    issues_forbidden(validation->issues, &below, detail);
+}
+
+void checked_forbid_all(struct validation *validation, const struct doc *object,
+    const struct location *at, const char *const *names, const char *detail)
+{
+    for (; *names != NULL; names++) {
+        if (tree_at(object, *names) != NULL) {
+            checked_forbid(validation, at, *names, detail);
+        }
+    }
+}
+
+void checked_not_empty(struct validation *validation, const struct doc *object,
+    const struct location *at, const char *name)
+{
+    struct location below = location_field(at, name);
+
+    if (tree_at(object, name) != NULL && tree_text(object, name).size == 0) {
+        checked_drop_issues(validation, &below);
+        issues_required(validation->issues, &below, "");
+    }
+}
+
+void checked_member(struct validation *validation, const struct doc *object,
+    const struct location *at, const char *name, enum schema_format format)
+{
+    struct location below = location_field(at, name);
+
+    if (tree_at(object, name) != NULL) {
+        checked_syntax(validation, format, tree_text(object, name), &below);
+    }
+}
+
+void checked_unique(struct validation *validation, const struct doc *list,
+    const struct location *at, const char *member, bool is_at_element)
+{
+    struct places names;
+
+    if (tree_count(list) < 2) {
+        return;
+    }
+    names = places_of_member(&validation->tree, list, member);
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        const struct doc *item = &list->elements[i];
+        struct location element = location_index(at, i);
+        struct location below = location_field(&element, member);
+        struct bytes name = tree_text(item, member);
+
+        if (name.size > 0 && places_first(&names, name) < i) {
+            issues_duplicate(
+                validation->issues, is_at_element ? &element : &below, tree_at(item, member));
+        }
+    }
+}
+
+bool checked_is_changed(const struct validation *validation, const char *path)
+{
+    return validation->old != NULL &&
+           !doc_is_equal(tree_at(validation->object, path), tree_at(validation->old, path));
+}
+
 uint32_t checked_one_of(struct validation *validation, const struct doc *value,
     const struct location *at, const char *const *names, const char *detail)
 {
     uint32_t count = 0;
 
     for (; *names != NULL; names++) {
-        struct location below = location_field(at, *names);
-
         if (tree_at(value, *names) != NULL && count++ > 0) {
-            issues_forbidden(validation->issues, &below, detail);
+            checked_forbid(validation, at, *names, detail);
         }
     }
     return count;
@@ -169,15 +305,32 @@ static struct location without_metadata(const struct location *at)
     return short_one;
 }
 
-/* A prefix is checked as if a suffix followed. Once the name is set, it need only fit into a path.
- */
+/* Whether an update need only have a generateName that fits into a path. */
+static bool has_lax_prefix(const struct schema_kind *kind)
+{
+    static const enum builtin kinds[] = {KIND_CRON_JOB, KIND_CSI_DRIVER,
+        KIND_CUSTOM_RESOURCE_DEFINITION, KIND_DAEMON_SET, KIND_DEPLOYMENT, KIND_EVENT,
+        KIND_HORIZONTAL_POD_AUTOSCALER, KIND_LEASE, KIND_POD_TEMPLATE, KIND_PRIORITY_CLASS,
+        KIND_REPLICA_SET, KIND_RESOURCE_QUOTA, KIND_RESOURCE_SLICE, KIND_SERVICE, KIND_SERVICE_CIDR,
+        KIND_STATEFUL_SET};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if (kind->builtin == kinds[i]) {
+            return true;
+        }
+    }
+    return kind->custom != NULL;
+}
+
+/* A prefix is checked as if a suffix followed. */
 static void check_name_prefix(
     struct validation *validation, const struct doc *prefix, const struct location *above)
 {
     const char *complaints[SYNTAX_COMPLAINTS_MAX];
     struct location at = location_field(above, "generateName");
-    enum schema_format format =
-        validation->old == NULL ? validation->kind->name_format : SCHEMA_FORMAT_path_segment;
+    enum schema_format format = validation->old == NULL || !has_lax_prefix(validation->kind)
+                                    ? validation->kind->name_format
+                                    : SCHEMA_FORMAT_path_segment;
     struct bytes name = doc_bytes(prefix);
     size_t count;
 
@@ -247,7 +400,7 @@ void checked_annotations(
     for (uint32_t i = 0; i < tree_count(value); i++) {
         struct bytes key = doc_key(&value->members[i]);
 
-        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, key, &shown);
+        checked_any_case(validation, SCHEMA_FORMAT_qualified_name, key, &shown);
         if (!is_crd || !text_is(key, "kubectl.kubernetes.io/last-applied-configuration")) {
             size += key.size + value->members[i].value.count;
         }
@@ -255,6 +408,20 @@ void checked_annotations(
     if (size > ANNOTATIONS_SIZE_MAX) {
         issues_too_long(validation->issues, &shown, ANNOTATIONS_SIZE_MAX);
     }
+}
+
+struct bytes checked_version_of(struct bytes api_version)
+{
+    const uint8_t *slash =
+        api_version.size == 0 ? NULL : memchr(api_version.base, '/', api_version.size);
+    size_t start = slash == NULL ? 0 : (size_t)(slash + 1 - api_version.base);
+
+    if (start == 0) {
+        return api_version;
+    }
+    return memchr(slash + 1, '/', api_version.size - start) != NULL
+               ? bytes_of(NULL, 0)
+               : bytes_of(slash + 1, api_version.size - start);
 }
 
 static void check_owner_part(struct validation *validation, const struct doc *owner,
@@ -276,9 +443,9 @@ void checked_owner_references(
         const struct doc *owner = &value->elements[i];
         struct location version = location_field(at, "apiVersion");
 
-        if (tree_text(owner, "apiVersion").size == 0) {
-            issues_invalid_text(
-                validation->issues, &version, bytes_of(NULL, 0), "version must not be empty");
+        if (checked_version_of(tree_text(owner, "apiVersion")).size == 0) {
+            issues_invalid_text(validation->issues, &version, tree_text(owner, "apiVersion"),
+                "version must not be empty");
         }
         check_owner_part(validation, owner, "kind", at);
         check_owner_part(validation, owner, "name", at);
@@ -291,25 +458,31 @@ void checked_owner_references(
     }
 }
 
+static bool needs_finalizer_domain(const struct schema_kind *kind)
+{
+    static const char *const lax_groups[] = {"admissionregistration.k8s.io", "apiextensions.k8s.io",
+        "apiregistration.k8s.io", "coordination.k8s.io", "node.k8s.io", "policy", NULL};
+
+    return kind->custom == NULL && !schema_list_has(lax_groups, bytes_of_string(kind->group)) &&
+           !(kind->builtin == KIND_EVENT && kind->group[0] == '\0');
+}
+
 void checked_finalizers(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    /* The kinds that extend the API, custom resources and what they embed need no domain. */
-    const struct schema_kind *kind = validation->kind;
-    bool needs_domain = kind != NULL && kind->custom == NULL &&
-                        strcmp(kind->group, "apiextensions.k8s.io") != 0 &&
-                        strcmp(kind->group, "admissionregistration.k8s.io") != 0;
+    bool needs_domain = validation->kind != NULL && needs_finalizer_domain(validation->kind) &&
+                        at->above->above == NULL;
 
     for (uint32_t i = 0; i < tree_count(value); i++) {
         struct bytes name = doc_bytes(&value->elements[i]);
         struct location below = location_index(at, i);
 
-        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, name, needs_domain ? &below : at);
+        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, name, at);
         if (needs_domain && (name.size == 0 || memchr(name.base, '/', name.size) == NULL) &&
             !tree_is_word(name, "orphan") && !tree_is_word(name, "foregroundDeletion") &&
             !tree_is_word(name, "kubernetes")) {
-            issues_invalid_text(validation->issues, &below, name,
-                "name is neither a standard finalizer name nor is it fully qualified");
+            issues_invalid_text(validation->issues, text_is(at->above->name, "spec") ? at : &below,
+                name, "name is neither a standard finalizer name nor is it fully qualified");
         }
     }
 }
@@ -522,23 +695,4 @@ void checked_secret(
         issues_too_long(validation->issues, &at_data, CONFIG_SIZE_MAX);
     }
     check_secret_type(validation, tree_text(value, "type"), data);
-}
-
-/* An event lives in the namespace of what it is about; of the whole cluster's, in default. */
-void checked_event(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    const struct doc *involved = tree_at(value, "involvedObject");
-    struct bytes namespace = tree_text(tree_at(value, "metadata"), "namespace");
-    struct bytes of_object = tree_text(involved, "namespace");
-    struct location above = location_field(at, "involvedObject");
-    struct location below = location_field(&above, "namespace");
-
-    if (involved == NULL || bytes_are_equal(namespace, of_object)) {
-        return;
-    }
-    if (of_object.size > 0 || !tree_is_word(namespace, "default")) {
-        issues_invalid_text(
-            validation->issues, &below, of_object, "does not match event.namespace");
-    }
 }

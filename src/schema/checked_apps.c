@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
 
+#include "schema/builtin.h"
 #include "schema/checked.h"
 #include "schema/label_selector.h"
 #include "schema/tree.h"
@@ -11,6 +12,20 @@
 
 /* -- Pods of a template ------------------------------------------------------------------------ */
 
+static bool is_valid_selector(const struct validation *validation, const struct doc *selector)
+{
+    struct issues issues;
+    struct validation alone = {.issues = &issues, .tree = validation->tree};
+    struct location at = location_field(NULL, "selector");
+
+    if (validation->kind == NULL || validation->kind->builtin == KIND_REPLICATION_CONTROLLER) {
+        return true;
+    }
+    issues_init(&issues, validation->issues->arena);
+    checked_label_selector(&alone, selector, &at);
+    return issues.count == 0;
+}
+
 void checked_selector_matches(struct validation *validation, const struct doc *selector_doc)
 {
     const struct doc *labels = tree_at(validation->object, "spec.template.metadata.labels");
@@ -20,6 +35,12 @@ void checked_selector_matches(struct validation *validation, const struct doc *s
 
     if (err != ERR_OK && err != ERR_INVALID) {
         validation->issues->err = err;
+    } else if (selector_doc != NULL && !is_valid_selector(validation, selector_doc)) {
+        struct location at = location_field(NULL, "spec.selector");
+
+        if (validation->kind->builtin != KIND_DAEMON_SET && validation->kind->builtin != KIND_JOB) {
+            issues_invalid(validation->issues, &at, selector_doc, "invalid label selector");
+        }
     } else if (err == ERR_OK && !label_selector_matches(&selector, labels)) {
         issues_invalid(
             validation->issues, &shown, labels, "`selector` does not match template `labels`");
@@ -54,10 +75,14 @@ void checked_template(
     struct location spec = location_field(at, "spec");
     struct location below = location_field(&spec, "restartPolicy");
 
-    if (policy != NULL && !tree_is_word(doc_bytes(policy), "Always") &&
-        (tree_is_word(doc_bytes(policy), "OnFailure") ||
-            tree_is_word(doc_bytes(policy), "Never"))) {
+    if (policy != NULL && !tree_is_word(doc_bytes(policy), "Always")) {
         issues_unsupported(validation->issues, &below, doc_bytes(policy), policies);
+    }
+    if (tree_at(value, "spec.activeDeadlineSeconds") != NULL) {
+        struct location deadline = location_field(&spec, "activeDeadlineSeconds");
+
+        issues_forbidden(
+            validation->issues, &deadline, "activeDeadlineSeconds in ReplicaSet is not Supported");
     }
 }
 
@@ -267,4 +292,24 @@ void checked_binding(
     tree_set(&tree, &shown, "Kind", doc_string(tree_text(role, "kind")));
     tree_set(&tree, &shown, "Name", doc_string(tree_text(role, "name")));
     issues_invalid(validation->issues, &below, &shown, "cannot change roleRef");
+}
+
+void checked_aggregation_rule(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *selectors = tree_at(value, "clusterRoleSelectors");
+    struct location list = location_field(at, "clusterRoleSelectors");
+
+    if (selectors == NULL) {
+        issues_required(validation->issues, &list,
+            "at least one clusterRoleSelector required if aggregationRule is non-nil");
+    }
+    for (uint32_t i = 0; i < tree_count(selectors); i++) {
+        const struct doc *selector = &selectors->elements[i];
+        struct location element = location_index(&list, i);
+
+        if (!is_valid_selector(validation, selector)) {
+            issues_invalid(validation->issues, &element, selector, "invalid label selector");
+        }
+    }
 }

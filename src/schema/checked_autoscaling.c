@@ -45,18 +45,25 @@ static void check_positive(struct validation *validation, const struct doc *obje
 
 /* -- What is scaled ---------------------------------------------------------------------------- */
 
-static void check_reference(
-    struct validation *validation, const struct doc *reference, const struct location *at)
+/* Only a ReplicationController can be scaled without an API group. */
+static void check_reference(struct validation *validation, const struct doc *reference,
+    const struct location *at, bool is_scaled)
 {
+    struct bytes api_version = tree_text(reference, "apiVersion");
+    struct bytes version = checked_version_of(api_version);
     struct location below = location_field(at, "apiVersion");
-    struct bytes version = tree_text(reference, "apiVersion");
 
     require_text(validation, reference, "kind", at, "");
+    checked_member(validation, reference, at, "kind", SCHEMA_FORMAT_path_segment);
     require_text(validation, reference, "name", at, "");
-    if ((version.size == 0 || memchr(version.base, '/', version.size) == NULL) &&
-        !text_is(version, "v1")) {
+    checked_member(validation, reference, at, "name", SCHEMA_FORMAT_path_segment);
+    if (version.base == NULL && api_version.size > 0) {
         issues_invalid_text(
-            validation->issues, &below, version, "apiVersion must specify API group");
+            validation->issues, &below, api_version, "unexpected GroupVersion string");
+    } else if (is_scaled && api_version.size <= version.size + 1 &&
+               !text_is(tree_text(reference, "kind"), "ReplicationController")) {
+        issues_invalid_text(
+            validation->issues, &below, api_version, "apiVersion must specify API group");
     }
 }
 
@@ -72,8 +79,9 @@ static void check_target(
 
     if (type.size == 0) {
         issues_required(validation->issues, &at_type, "must specify a metric target type");
-    } else if (!text_is(type, "Utilization") && !text_is(type, "Value") &&
-               !text_is(type, "AverageValue")) {
+    }
+    if (!text_is(type, "Utilization") && !text_is(type, "Value") &&
+        !text_is(type, "AverageValue")) {
         issues_invalid_text(validation->issues, &at_type, type,
             "must be either Utilization, Value, or AverageValue");
     }
@@ -103,6 +111,28 @@ static void check_average(
     }
 }
 
+static void check_value(struct validation *validation, const char *field, const struct doc *source,
+    const struct location *at)
+{
+    bool has_value = tree_at(source, "target.value") != NULL;
+    bool has_average = tree_at(source, "target.averageValue") != NULL;
+
+    if (strcmp(field, "pods") == 0 && !has_average) {
+        checked_require(
+            validation, at, "target.averageValue", "must specify a positive target averageValue");
+    } else if (!has_value && !has_average) {
+        checked_require(validation, at, "target.averageValue",
+            strcmp(field, "object") == 0
+                ? "must set either a target value or averageValue"
+                : "must set either a target value for metric or a per-pod target");
+    } else if (strcmp(field, "external") == 0 && has_value && has_average) {
+        struct location below = location_field(at, "target.value");
+
+        issues_forbidden(validation->issues, &below,
+            "may not set both a target value for metric and a per-pod target");
+    }
+}
+
 static void check_source(struct validation *validation, const char *field, const struct doc *source,
     const struct location *at)
 {
@@ -115,17 +145,42 @@ static void check_source(struct validation *validation, const char *field, const
     } else {
         require_text(validation, tree_at(source, "metric"), "name", &at_metric,
             "must specify a metric name");
+        checked_member(
+            validation, tree_at(source, "metric"), &at_metric, "name", SCHEMA_FORMAT_path_segment);
     }
     if (strcmp(field, "containerResource") == 0) {
         require_text(validation, source, "container", at, "must specify a container");
+        if (tree_text(source, "container").size > 0) {
+            checked_member(validation, source, at, "container", SCHEMA_FORMAT_dns_label);
+        }
+        if (tree_text(source, "name").size > 0) {
+            struct location at_name = location_field(at, "name");
+
+            checked_resource_name(validation, tree_text(source, "name"), &at_name, false);
+        }
     }
     if (strcmp(field, "object") == 0) {
-        check_reference(validation, tree_at(source, "describedObject"), &at_object);
+        check_reference(validation, tree_at(source, "describedObject"), &at_object, false);
     }
     check_target(validation, source, at);
     if (is_resource) {
         check_average(validation, source, at);
+    } else {
+        check_value(validation, field, source, at);
     }
+}
+
+/* Of several sources only the first is validated. */
+static bool is_first(const struct doc *metric, const char *field)
+{
+    static const char *const order[] = {
+        "object", "external", "pods", "resource", "containerResource"};
+    size_t i = 0;
+
+    while (tree_at(metric, order[i]) == NULL) {
+        i++;
+    }
+    return strcmp(order[i], field) == 0;
 }
 
 static void check_metric(
@@ -141,7 +196,8 @@ static void check_metric(
 
     if (type.size == 0) {
         issues_required(validation->issues, &at_type, "must specify a metric source type");
-    } else if (!is_known) { /* Kubernetes says so twice. */
+    }
+    if (!is_known) { /* Kubernetes says so twice. */
         issues_unsupported(validation->issues, &at_type, type, types);
         issues_unsupported(validation->issues, &at_type, type, types);
     }
@@ -152,7 +208,7 @@ static void check_metric(
         if (source == NULL && text_is(type, types[i])) {
             issues_required(validation->issues, &below,
                 "must populate information for the given metric source");
-        } else if (source != NULL) {
+        } else if (source != NULL && is_first(metric, fields[i])) {
             check_source(validation, fields[i], source, &below);
         }
         if (source != NULL && is_known && !text_is(type, types[i])) {
@@ -261,7 +317,7 @@ void checked_autoscaler(
         issues_invalid(
             validation->issues, &at_most, most, "must be greater than or equal to `minReplicas`");
     }
-    check_reference(validation, tree_at(value, "scaleTargetRef"), &at_target);
+    check_reference(validation, tree_at(value, "scaleTargetRef"), &at_target, true);
     check_metrics(validation, value, at);
     check_rules(validation, tree_at(value, "behavior"), "scaleUp", &at_behavior);
     check_rules(validation, tree_at(value, "behavior"), "scaleDown", &at_behavior);

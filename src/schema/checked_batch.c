@@ -93,7 +93,9 @@ void checked_managed_by(
         return;
     }
     (void)text_next(&path, '/', &domain);
-    if (domain.size == text.size || domain.size == 0 || path.size == 0) {
+    if (text.size == 0) {
+        issues_required(validation->issues, at, "");
+    } else if (domain.size == text.size || domain.size == 0 || path.size == 0) {
         issues_invalid(validation->issues, at, value,
             "must be a domain-prefixed path (such as \"acme.io/foo\")");
     } else {
@@ -300,7 +302,7 @@ void checked_pod_replacement(
 
 /* -- What counts as success -------------------------------------------------------------------- */
 
-/* How many indexes a rule names; -1: it is wrong. */
+/* How many indexes a rule names; -1 if they were not read. */
 static int64_t check_indexes(struct validation *validation, const struct doc *rule,
     const struct location *at, int64_t completions)
 {
@@ -315,8 +317,8 @@ static int64_t check_indexes(struct validation *validation, const struct doc *ru
         issues_too_long(validation->issues, &below, SUCCESS_TEXT_MAX);
         return -1;
     }
-    err = index_set_read(
-        doc_bytes(indexes), (uint32_t)completions, validation->tree.arena, &set, &error);
+    err = index_set_read(doc_bytes(indexes), completions < 0 ? 0 : (uint32_t)completions,
+        validation->tree.arena, &set, &error);
     if (err != ERR_OK && err != ERR_MALFORMED) {
         validation->tree.err = err;
         return -1;
@@ -324,7 +326,7 @@ static int64_t check_indexes(struct validation *validation, const struct doc *ru
     if (err == ERR_MALFORMED) {
         (void)snprintf(detail, sizeof detail, "error parsing succeededIndexes: %s", error.text);
         issues_invalid(validation->issues, &below, indexes, detail);
-        return -1;
+        return 0;
     }
     return (int64_t)set.total;
 }
@@ -398,7 +400,11 @@ void checked_job_template(
     struct location spec = location_field(at, "spec");
     struct location below = location_field(&spec, "restartPolicy");
 
-    if (!tree_is_word(policy, "OnFailure") && !tree_is_word(policy, "Never")) {
+    if (!tree_is_word(policy, "OnFailure") && !tree_is_word(policy, "Never") &&
+        !tree_is_word(policy, "Always")) {
+        return; /* The table reports it. */
+    }
+    if (tree_is_word(policy, "Always")) {
         issues_required(validation->issues, &below, "valid values: \"OnFailure\", \"Never\"");
     } else if (tree_is_word(policy, "OnFailure") &&
                tree_at(job_of(validation), "podFailurePolicy") != NULL) {
@@ -411,6 +417,10 @@ void checked_job_selector(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     if (!is_cron_job(validation)) {
+        if (value == NULL &&
+            (validation->old != NULL || tree_is_true(job_of(validation), "manualSelector"))) {
+            issues_required(validation->issues, at, "");
+        }
         checked_selector_matches(validation, value);
     } else if (value != NULL) {
         issues_invalid(validation->issues, at, value, "`selector` will be auto-generated");
@@ -437,14 +447,18 @@ void checked_job_labels(
         {"batch.kubernetes.io/job-name", "name"}, {"controller-uid", "uid"}, {"job-name", "name"}};
     const struct doc *spec = tree_at(validation->object, "spec");
     const struct doc *labels = tree_at(spec, "template.metadata.labels");
+    const struct doc *before = tree_at(validation->old, "spec.template.metadata.labels");
     const struct doc *selected = tree_at(spec, "selector.matchLabels");
     struct location selector = location_field(NULL, "spec.selector");
     struct location at_labels = location_field(NULL, "spec.template.metadata.labels");
     bool is_made = true;
 
-    (void)at;
-    if (validation->old != NULL || tree_is_true(spec, "manualSelector") ||
-        tree_at(spec, "selector") == NULL) {
+    if (validation->old == NULL && doc_is_equal(tree_at(value, "labels"), labels)) {
+        struct location own = location_field(at, "labels");
+
+        checked_drop_issues(validation, &own); /* They are a copy, and reported there. */
+    }
+    if (tree_is_true(spec, "manualSelector") || tree_at(spec, "selector") == NULL) {
         return;
     }
     for (size_t i = 0; i < sizeof made / sizeof made[0]; i++) {
@@ -452,9 +466,16 @@ void checked_job_labels(
         struct location below = location_key(&at_labels, key);
         char detail[DETAIL_MAX + 16];
 
-        if (!bytes_are_equal(tree_text(labels, made[i].label), wanted)) {
+        /* A Job that is older than the prefixed labels need not get them. */
+        bool is_optional = i < 2 && validation->old != NULL && doc_get(before, key) == NULL;
+
+        if (!is_optional && !bytes_are_equal(tree_text(labels, made[i].label), wanted)) {
             (void)snprintf(detail, sizeof detail, "must be '%.*s'", TEXT_OF(wanted));
-            issues_invalid(validation->issues, &below, labels, detail);
+            if (doc_get(labels, key) == NULL) {
+                issues_required(validation->issues, &below, detail);
+            } else {
+                issues_invalid(validation->issues, &below, labels, detail);
+            }
         }
     }
     for (uint32_t i = 0; i < tree_count(selected); i++) {
@@ -508,10 +529,11 @@ static bool has_condition(const struct doc *job, const char *type)
 /* The template as it was where the Job may be changed: where its pods go, and what they take. */
 static struct doc without_placement(struct tree *tree, const struct doc *template)
 {
-    static const char *const free_parts[] = {
-        "affinity", "nodeSelector", "tolerations", "schedulingGates"};
+    static const char *const free_parts[] = {"nodeSelector", "tolerations", "schedulingGates"};
     struct doc made = tree_shallow(tree, template);
     struct doc spec = tree_shallow(tree, tree_at(template, "spec"));
+    struct doc metadata = tree_shallow(tree, tree_at(template, "metadata"));
+    struct doc affinity = tree_shallow(tree, tree_at(template, "spec.affinity"));
     struct doc containers = doc_array();
     const struct doc *list = tree_at(&spec, "containers");
 
@@ -524,9 +546,13 @@ static struct doc without_placement(struct tree *tree, const struct doc *templat
         (void)doc_object_remove(&container, bytes_of_string("resources"));
         tree_append(tree, &containers, container);
     }
+    (void)doc_object_remove(&affinity, bytes_of_string("nodeAffinity"));
+    tree_set(tree, &spec, "affinity", affinity);
     tree_set(tree, &spec, "containers", containers);
     tree_set(tree, &made, "spec", spec);
-    (void)doc_object_remove(&made, bytes_of_string("metadata"));
+    (void)doc_object_remove(&metadata, bytes_of_string("labels"));
+    (void)doc_object_remove(&metadata, bytes_of_string("annotations"));
+    tree_set(tree, &made, "metadata", metadata);
     return made;
 }
 

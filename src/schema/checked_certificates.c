@@ -20,10 +20,7 @@ void checked_signing_request(
     static const char begin[] = "-----BEGIN CERTIFICATE REQUEST-----";
     AUTO(buffer_deinit) struct buffer text = {.size_max = REQUEST_MAX};
 
-    if (value == NULL || value->count == 0) {
-        return; /* It is required: that was said. */
-    }
-    if (base64_decode(doc_bytes(value), &text) != ERR_OK ||
+    if (value == NULL || base64_decode(doc_bytes(value), &text) != ERR_OK || text.size == 0 ||
         memmem(text.base, text.size, begin, sizeof begin - 1) == NULL) {
         issues_invalid(validation->issues, at, value, "PEM block type must be CERTIFICATE REQUEST");
     }

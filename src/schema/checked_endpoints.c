@@ -4,7 +4,7 @@
 #include "base/ip.h"
 #include "schema/places.h"
 
-enum { ENDPOINTS_MAX = 1000, PORTS_MAX = 20000, ADDRESSES_MAX = 100 };
+enum { ENDPOINTS_MAX = 1000, PORTS_MAX = 20000, ADDRESSES_MAX = 100, HINTS_MAX = 8 };
 
 static const char *const protocols[] = {"SCTP", "TCP", "UDP", NULL};
 
@@ -141,6 +141,18 @@ static void check_slice_address(struct validation *validation, const struct doc 
     checked_address(validation, address, &at);
 }
 
+static void check_hints(struct validation *validation, const struct doc *endpoint,
+    const struct location *at, const char *path)
+{
+    const struct doc *hints = tree_at(endpoint, path);
+    struct location list = location_field(at, path);
+
+    if (tree_count(hints) > HINTS_MAX) {
+        issues_too_many(validation->issues, &list, hints->count, HINTS_MAX);
+    }
+    checked_unique(validation, hints, &list, "name", false);
+}
+
 static void check_endpoint(struct validation *validation, const struct doc *endpoint,
     struct bytes type, const struct location *at)
 {
@@ -160,6 +172,8 @@ static void check_endpoint(struct validation *validation, const struct doc *endp
     if (host != NULL) {
         checked_syntax(validation, SCHEMA_FORMAT_dns_label, doc_bytes(host), &at_host);
     }
+    check_hints(validation, endpoint, at, "hints.forZones");
+    check_hints(validation, endpoint, at, "hints.forNodes");
 }
 
 void checked_endpoint_slice(
@@ -176,6 +190,9 @@ void checked_endpoint_slice(
         !doc_is_equal(tree_at(value, "addressType"), tree_at(validation->old, "addressType"))) {
         issues_invalid(
             validation->issues, &at_type, tree_at(value, "addressType"), "field is immutable");
+        if (type.size == 0) {
+            issues_required(validation->issues, &at_type, "");
+        }
         return; /* What does not fit the new type follows from that. */
     }
     if (type.size == 0) {

@@ -126,6 +126,7 @@ void checked_ip_address(
     check_address_name(validation);
     if (parent == NULL) {
         issues_required(validation->issues, &below, "");
+        checked_unchanged(validation, "spec.parentRef", "field is immutable");
         return;
     }
     if (tree_text(parent, "group").size > 0) {
@@ -442,8 +443,19 @@ void checked_ingress_class(
 void checked_runtime_class(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    (void)value;
-    (void)at;
+    static const char *const identity[] = {"key", "operator", "value", "effect", NULL};
+    const struct doc *tolerations = tree_at(value, "scheduling.tolerations");
+    struct places known = places_of_members(&validation->tree, tolerations, identity);
+    struct location list = location_field(at, "scheduling.tolerations");
+
+    for (uint32_t i = 0; i < tree_count(tolerations); i++) {
+        const struct doc *toleration = &tolerations->elements[i];
+        struct location element = location_index(&list, i);
+
+        if (places_first(&known, places_key_of(&validation->tree, toleration, identity)) < i) {
+            issues_duplicate(validation->issues, &element, toleration);
+        }
+    }
     checked_unchanged(validation, "handler", "field is immutable");
 }
 

@@ -1,232 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdio.h>
-
 #include "base/text.h"
 #include "schema/checked.h"
-#include "schema/quantity.h"
-#include "schema/resource_name.h"
 #include "schema/tree.h"
 
 #define SYSCTL_MAX 253
-
-/* The pod's spec, or that of the template in the whole object. */
-static const struct doc *pod_spec_of(const struct validation *validation)
-{
-    const struct doc *template = tree_at(validation->object, "spec.template.spec");
-    const struct doc *of_job = tree_at(validation->object, "spec.jobTemplate.spec.template.spec");
-
-    if (template == NULL) {
-        template = of_job;
-    }
-    return template != NULL ? template : tree_at(validation->object, "spec");
-}
-
-/* -- Volumes ----------------------------------------------------------------------------------- */
-
-static const char *const sources[] = {"emptyDir", "hostPath", "gitRepo", "gcePersistentDisk",
-    "awsElasticBlockStore", "secret", "nfs", "iscsi", "glusterfs", "flocker",
-    "persistentVolumeClaim", "rbd", "cinder", "cephfs", "quobyte", "downwardAPI", "fc",
-    "flexVolume", "configMap", "azureFile", "vsphereVolume", "azureDisk", "photonPersistentDisk",
-    "portworxVolume", "scaleIO", "storageos", "projected", "csi", "ephemeral", "image", NULL};
-
-static uint32_t count_sources(const struct doc *volume)
-{
-    uint32_t count = 0;
-
-    for (size_t i = 0; sources[i] != NULL; i++) {
-        count += tree_at(volume, sources[i]) != NULL ? 1 : 0;
-    }
-    return count;
-}
-
-static void check_host_path(
-    struct validation *validation, const struct doc *source, const struct location *at)
-{
-    struct location above = location_field(at, "hostPath"), below = location_field(&above, "path");
-
-    checked_no_steps_back(validation, tree_at(source, "path"), &below);
-}
-
-static void check_size_limit(
-    struct validation *validation, const struct doc *source, const struct location *at)
-{
-    struct location above = location_field(at, "emptyDir");
-    struct location below = location_field(&above, "sizeLimit");
-    struct quantity limit;
-
-    if (quantity_parse(tree_text(source, "sizeLimit"), &limit) == ERR_OK && limit.nanos < 0) {
-        issues_forbidden(
-            validation->issues, &below, "SizeLimit field must be a valid resource quantity");
-    }
-}
-
-void checked_volume(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    uint32_t count =
-        checked_one_of(validation, value, at, sources, "may not specify more than 1 volume type");
-
-    if (count == 0) {
-        issues_required(validation->issues, at, "must specify a volume type");
-    } else if (count == 1) {
-        check_host_path(validation, tree_at(value, "hostPath"), at);
-        check_size_limit(validation, tree_at(value, "emptyDir"), at);
-    }
-}
-
-/* A volume that is wrong itself does not count. */
-void checked_volumes(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    struct places names = places_make(&validation->tree, tree_count(value));
-
-    for (uint32_t i = 0; i < tree_count(value); i++) {
-        if (count_sources(&value->elements[i]) == 1) {
-            places_add(&names, tree_text(&value->elements[i], "name"), i);
-        }
-    }
-    for (uint32_t i = 1; i < tree_count(value); i++) {
-        struct location element = location_index(at, i), name = location_field(&element, "name");
-
-        if (places_first(&names, tree_text(&value->elements[i], "name")) < i) {
-            issues_duplicate(
-                validation->issues, &name, doc_get(&value->elements[i], bytes_of_string("name")));
-        }
-    }
-}
-
-/* A StatefulSet's pods get the volumes of its claims, too. */
-static bool has_claim(const struct validation *validation, struct bytes name)
-{
-    const struct doc *templates = tree_at(validation->object, "spec.volumeClaimTemplates");
-
-    for (uint32_t i = 0; i < tree_count(templates); i++) {
-        if (bytes_are_equal(
-                tree_text(tree_at(&templates->elements[i], "metadata"), "name"), name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_volume(struct validation *validation, struct bytes name)
-{
-    if (!validation->has_volumes) {
-        validation->volumes = places_of_member(
-            &validation->tree, tree_at(pod_spec_of(validation), "volumes"), "name");
-        validation->has_volumes = true;
-    }
-    return places_first(&validation->volumes, name) != PLACES_NONE || has_claim(validation, name);
-}
-
-/* A path below the volume's. */
-static void check_path_below(struct validation *validation, const struct doc *mount,
-    const char *name, const struct location *at)
-{
-    const struct doc *path = tree_at(mount, name);
-    struct location below = location_field(at, name);
-
-    if (path != NULL && path->count > 0 && path->text[0] == '/') {
-        issues_invalid(validation->issues, &below, path, "must be a relative path");
-    }
-    checked_no_steps_back(validation, path, &below);
-}
-
-void checked_volume_mounts(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    struct places paths = places_of_member(&validation->tree, value, "mountPath");
-
-    for (uint32_t i = 0; i < tree_count(value); i++) {
-        const struct doc *mount = &value->elements[i];
-        const struct doc *name = doc_get(mount, bytes_of_string("name"));
-        struct location element = location_index(at, i);
-        struct location at_name = location_field(&element, "name");
-        struct location at_path = location_field(&element, "mountPath");
-
-        if (name != NULL && name->count > 0 && !has_volume(validation, doc_bytes(name))) {
-            issues_not_found(validation->issues, &at_name, name);
-        }
-        if (places_first(&paths, tree_text(mount, "mountPath")) < i) {
-            issues_invalid(validation->issues, &at_path,
-                doc_get(mount, bytes_of_string("mountPath")), "must be unique");
-        }
-        check_path_below(validation, mount, "subPath", &element);
-        check_path_below(validation, mount, "subPathExpr", &element);
-    }
-}
-
-/* Whether a volume of that name comes from a claim, or cannot be found at all. */
-static bool may_be_device(const struct validation *validation, struct bytes name)
-{
-    const struct doc *volumes = tree_at(pod_spec_of(validation), "volumes");
-
-    for (uint32_t i = 0; i < tree_count(volumes); i++) {
-        if (bytes_are_equal(tree_text(&volumes->elements[i], "name"), name)) {
-            return tree_at(&volumes->elements[i], "persistentVolumeClaim") != NULL ||
-                   tree_at(&volumes->elements[i], "ephemeral") != NULL;
-        }
-    }
-    return true;
-}
-
-/* One of a container's volumeDevices: the names and paths of all, and those of its mounts. */
-static void check_device(struct validation *validation, const struct doc *device, uint32_t i,
-    struct places used[4], const struct location *at)
-{
-    const struct doc *name = doc_get(device, bytes_of_string("name"));
-    const struct doc *path = doc_get(device, bytes_of_string("devicePath"));
-    struct location at_name = location_field(at, "name");
-    struct location at_path = location_field(at, "devicePath");
-
-    if (name != NULL && name->count > 0) {
-        if (!has_volume(validation, doc_bytes(name))) {
-            issues_not_found(validation->issues, &at_name, name);
-        } else if (!may_be_device(validation, doc_bytes(name))) {
-            issues_invalid(validation->issues, &at_name, name,
-                "can only use volume source type of PersistentVolumeClaim for block mode");
-        }
-        if (places_first(&used[0], doc_bytes(name)) < i) {
-            issues_invalid(validation->issues, &at_name, name, "must be unique");
-        }
-        if (places_first(&used[2], doc_bytes(name)) != PLACES_NONE) {
-            issues_invalid(
-                validation->issues, &at_name, name, "must not already exist in volumeMounts");
-        }
-    }
-    if (path != NULL && path->count > 0) {
-        if (places_first(&used[1], doc_bytes(path)) < i) {
-            issues_invalid(validation->issues, &at_path, path, "must be unique");
-        }
-        if (places_first(&used[3], doc_bytes(path)) != PLACES_NONE) {
-            issues_invalid(validation->issues, &at_path, path,
-                "must not already exist as a path in volumeMounts");
-        }
-        checked_no_steps_back(validation, path, &at_path);
-    }
-}
-
-void checked_volume_devices(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    const struct doc *devices = tree_at(value, "volumeDevices");
-    const struct doc *mounts = tree_at(value, "volumeMounts");
-    struct location list = location_field(at, "volumeDevices");
-    struct places used[4];
-
-    if (tree_count(devices) == 0) {
-        return;
-    }
-    used[0] = places_of_member(&validation->tree, devices, "name");
-    used[1] = places_of_member(&validation->tree, devices, "devicePath");
-    used[2] = places_of_member(&validation->tree, mounts, "name");
-    used[3] = places_of_member(&validation->tree, mounts, "mountPath");
-    for (uint32_t i = 0; i < devices->count; i++) {
-        struct location element = location_index(&list, i);
-
-        check_device(validation, &devices->elements[i], i, used, &element);
-    }
-}
 
 /* -- Containers -------------------------------------------------------------------------------- */
 
@@ -323,7 +100,7 @@ void checked_sysctls(
         const struct doc *shown = doc_get(&value->elements[i], bytes_of_string("name"));
         struct bytes name = tree_text(&value->elements[i], "name");
         struct location element = location_index(at, i), below = location_field(&element, "name");
-        const char *sharing = shares_sysctl(pod_spec_of(validation), name);
+        const char *sharing = shares_sysctl(checked_pod_spec_of(validation), name);
 
         if (!is_sysctl(name)) {
             issues_invalid(validation->issues, &below, shown,
@@ -338,41 +115,67 @@ void checked_sysctls(
     }
 }
 
+/* No two ports of `count` containers from `first` on take the same port of the node. */
+static void check_port_conflicts(struct validation *validation, const struct doc *containers,
+    uint32_t first, uint32_t count, const struct location *at)
+{
+    struct doc taken = doc_object();
+
+    for (uint32_t k = first; k < first + count; k++) {
+        const struct doc *ports = tree_at(&containers->elements[k], "ports");
+        struct location container = location_index(at, k);
+        struct location list = location_field(&container, "ports");
+
+        for (uint32_t i = 0; i < tree_count(ports); i++) {
+            const struct doc *port = &ports->elements[i];
+            struct location element = location_index(&list, i);
+            struct location below = location_field(&element, "hostPort");
+            struct doc key;
+
+            if (tree_int(port, "hostPort") == 0) {
+                continue;
+            }
+            key = tree_format(&validation->tree, "%.*s/%.*s/%lld",
+                TEXT_OF(tree_text(port, "protocol")), TEXT_OF(tree_text(port, "hostIP")),
+                (long long)tree_int(port, "hostPort"));
+            if (key.type == DOC_STRING && doc_get(&taken, doc_bytes(&key)) != NULL) {
+                issues_duplicate(validation->issues, &below, &key);
+            } else if (key.type == DOC_STRING) {
+                tree_set_bytes(&validation->tree, &taken, doc_bytes(&key), doc_null());
+            }
+        }
+    }
+}
+
 void checked_containers(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     check_duplicate_names(validation, value, at, NULL);
-    if (tree_is_true(pod_spec_of(validation), "hostNetwork")) {
+    check_port_conflicts(validation, value, 0, tree_count(value), at);
+    if (tree_is_true(checked_pod_spec_of(validation), "hostNetwork")) {
         check_host_ports(validation, value, at);
-    }
-}
-
-/* What ends by itself is neither probed nor told to stop. */
-static void check_passing(
-    struct validation *validation, const struct doc *container, const struct location *at)
-{
-    static const char *const banned[] = {
-        "lifecycle", "livenessProbe", "readinessProbe", "startupProbe", NULL};
-
-    for (size_t i = 0; banned[i] != NULL; i++) {
-        struct location below = location_field(at, banned[i]);
-
-        if (tree_at(container, banned[i]) != NULL) {
-            issues_forbidden(validation->issues, &below,
-                "may not be set for init containers without restartPolicy=Always");
-        }
     }
 }
 
 void checked_init_containers(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    check_duplicate_names(validation, value, at, tree_at(pod_spec_of(validation), "containers"));
+    static const char *const of_sidecars[] = {
+        "lifecycle", "livenessProbe", "readinessProbe", "startupProbe", NULL};
+
+    if (value == NULL) {
+        return;
+    }
+    check_duplicate_names(
+        validation, value, at, tree_at(checked_pod_spec_of(validation), "containers"));
     for (uint32_t i = 0; i < tree_count(value); i++) {
+        const struct doc *container = &value->elements[i];
         struct location element = location_index(at, i);
 
-        if (!tree_is_word(tree_text(&value->elements[i], "restartPolicy"), "Always")) {
-            check_passing(validation, &value->elements[i], &element);
+        check_port_conflicts(validation, value, i, 1, at);
+        if (!text_is(tree_text(container, "restartPolicy"), "Always")) {
+            checked_forbid_all(validation, container, &element, of_sidecars,
+                "may not be set for init containers without restartPolicy=Always");
         }
     }
 }
@@ -382,7 +185,13 @@ void checked_security_context(
 {
     const struct doc *escalation = tree_at(value, "allowPrivilegeEscalation");
     const struct doc *added = tree_at(value, "capabilities.add");
+    const struct doc *host_users = tree_at(checked_pod_spec_of(validation), "hostUsers");
 
+    if (text_is(tree_text(value, "procMount"), "Unmasked") &&
+        (host_users == NULL || host_users->boolean)) {
+        checked_refuse(
+            validation, value, at, "procMount", "`hostUsers` must be false to use `Unmasked`");
+    }
     if (escalation == NULL || escalation->type != DOC_BOOL || escalation->boolean) {
         return;
     }
@@ -406,99 +215,17 @@ void checked_shared_processes(
     struct location context = location_field(at->above, "securityContext");
     struct location below = location_field(&context, "shareProcessNamespace");
 
-    if (value != NULL && value->boolean && tree_is_true(pod_spec_of(validation), "hostPID")) {
+    if (value != NULL && value->boolean &&
+        tree_is_true(checked_pod_spec_of(validation), "hostPID")) {
         issues_invalid(validation->issues, &below, value,
             "ShareProcessNamespace and HostPID cannot both be enabled");
     }
 }
 
-void checked_ephemeral_container(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    static const char *const banned[] = {"ports", "livenessProbe", "readinessProbe", "startupProbe",
-        "lifecycle", "resizePolicy", NULL};
-
-    for (size_t i = 0; banned[i] != NULL; i++) {
-        struct location below = location_field(at, banned[i]);
-
-        if (tree_at(value, banned[i]) != NULL) {
-            issues_forbidden(
-                validation->issues, &below, "cannot be set for an Ephemeral Container");
-        }
-    }
-    checked_volume_devices(validation, value, at);
-}
-
 void checked_container_ports(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    struct places names = places_of_member(&validation->tree, value, "name");
-
-    for (uint32_t i = 1; i < tree_count(value); i++) {
-        struct bytes name = tree_text(&value->elements[i], "name");
-        struct location element = location_index(at, i), below = location_field(&element, "name");
-
-        if (name.size > 0 && places_first(&names, name) < i) {
-            issues_duplicate(
-                validation->issues, &below, doc_get(&value->elements[i], bytes_of_string("name")));
-        }
-    }
-}
-
-static bool is_field_of_pod(struct bytes path)
-{
-    static const char *const paths[] = {"metadata.name", "metadata.namespace", "metadata.uid",
-        "spec.nodeName", "spec.serviceAccountName", "status.hostIP", "status.hostIPs",
-        "status.podIP", "status.podIPs", NULL};
-    static const char *const maps[] = {"metadata.labels['", "metadata.annotations['", NULL};
-
-    for (size_t i = 0; maps[i] != NULL; i++) {
-        size_t size = strlen(maps[i]);
-
-        if (path.size > size + 2 && memcmp(path.base, maps[i], size) == 0 &&
-            memcmp(path.base + path.size - 2, "']", 2) == 0) {
-            return true;
-        }
-    }
-    return schema_list_has(paths, path);
-}
-
-void checked_env_var(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    static const char *const names[] = {
-        "fieldRef", "resourceFieldRef", "configMapKeyRef", "secretKeyRef", "fileKeyRef", NULL};
-    const struct doc *from = tree_at(value, "valueFrom");
-    const struct doc *path = tree_at(from, "fieldRef.fieldPath");
-    struct location below = location_field(at, "valueFrom");
-    struct location field = location_field(&below, "fieldRef");
-    struct location at_path = location_field(&field, "fieldPath");
-    uint32_t count = 0;
-    char detail[256];
-
-    if (from == NULL) {
-        return;
-    }
-    if (path != NULL && path->count > 0 && !is_field_of_pod(doc_bytes(path))) {
-        (void)snprintf(detail, sizeof detail,
-            "error converting fieldPath: field label not supported: %.*s",
-            path->count < 150 ? (int)path->count : 150, path->text);
-        issues_invalid(validation->issues, &at_path, path, detail);
-    }
-    for (size_t i = 0; names[i] != NULL; i++) {
-        count += tree_at(from, names[i]) != NULL ? 1 : 0;
-    }
-    if (tree_text(value, "value").size > 0 && count > 0) {
-        issues_invalid_text(validation->issues, &below, bytes_of_string(""),
-            "may not be specified when `value` is not empty");
-    } else if (count == 0) {
-        issues_invalid_text(validation->issues, &below, bytes_of_string(""),
-            "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, "
-            "`secretKeyRef` or `fileKeyRef`");
-    } else if (count > 1) {
-        issues_invalid_text(validation->issues, &below, bytes_of_string(""),
-            "may not have more than one field specified at a time");
-    }
+    checked_unique(validation, value, at, "name", false);
 }
 
 static void check_port(struct validation *validation, const struct doc *action,
@@ -513,20 +240,29 @@ static void check_port(struct validation *validation, const struct doc *action,
 static void check_handler(struct validation *validation, const struct doc *value,
     const struct location *at, const char *const *names)
 {
-    uint32_t count =
-        checked_one_of(validation, value, at, names, "may not specify more than 1 handler type");
-    const struct doc *command = tree_at(value, "exec");
+    const struct doc *headers = tree_at(value, "httpGet.httpHeaders");
+    const struct doc *seconds = tree_at(value, "sleep.seconds");
+    int64_t grace = tree_int(checked_pod_spec_of(validation), "terminationGracePeriodSeconds");
+    struct location at_headers = location_field(at, "httpGet.httpHeaders");
+    struct location at_sleep = location_field(at, "sleep");
 
-    if (count == 0) {
+    if (tree_at(value, "exec") != NULL && tree_at(value, "exec.command") == NULL) {
+        checked_require(validation, at, "exec.command", "");
+    }
+    check_port(validation, tree_at(value, "httpGet"), at, "httpGet");
+    for (uint32_t i = 0; i < tree_count(headers); i++) {
+        checked_syntax(validation, SCHEMA_FORMAT_header_name,
+            tree_text(&headers->elements[i], "name"), &at_headers);
+    }
+    check_port(validation, tree_at(value, "tcpSocket"), at, "tcpSocket");
+    if (seconds != NULL && (seconds->integer < 0 || seconds->integer > grace)) {
+        issues_add(validation->issues, ISSUE_INVALID, &at_sleep, seconds,
+            "must be non-negative and less than terminationGracePeriodSeconds (%lld)",
+            (long long)grace);
+    }
+    if (checked_one_of(validation, value, at, names, "may not specify more than 1 handler type") ==
+        0) {
         issues_required(validation->issues, at, "must specify a handler type");
-    } else if (count == 1) {
-        struct location exec = location_field(at, "exec"), below = location_field(&exec, "command");
-
-        if (command != NULL && tree_count(tree_at(command, "command")) == 0) {
-            issues_required(validation->issues, &below, "");
-        }
-        check_port(validation, tree_at(value, "httpGet"), at, "httpGet");
-        check_port(validation, tree_at(value, "tcpSocket"), at, "tcpSocket");
     }
 }
 
@@ -536,17 +272,13 @@ void checked_probe(
     static const char *const names[] = {"exec", "httpGet", "tcpSocket", "grpc", NULL};
 
     check_handler(validation, value, at, names);
-}
-
-/* What fails for good ends the container, so one success is enough. */
-void checked_liveness_probe(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    const struct doc *threshold = tree_at(value, "successThreshold");
-    struct location below = location_field(at, "successThreshold");
-
-    if (threshold != NULL && threshold->integer != 1) {
-        issues_invalid(validation->issues, &below, threshold, "must be 1");
+    if (text_is(at->name, "readinessProbe")) {
+        if (tree_at(value, "terminationGracePeriodSeconds") != NULL) {
+            checked_refuse(validation, value, at, "terminationGracePeriodSeconds",
+                "must not be set for readinessProbes");
+        }
+    } else if (tree_int(value, "successThreshold") != 1) {
+        checked_refuse(validation, value, at, "successThreshold", "must be 1");
     }
 }
 
@@ -560,111 +292,33 @@ void checked_handler(
     }
 }
 
-/* -- Resources --------------------------------------------------------------------------------- */
-
-/* Pages come whole: the name says how large they are. */
-static bool is_whole_pages(struct bytes name, const struct quantity *amount)
-{
-    struct quantity page;
-
-    return quantity_parse(bytes_of(name.base + 10, name.size - 10), &page) == ERR_OK &&
-           page.nanos > 0 && amount->nanos % page.nanos == 0;
-}
-
-static void check_amount(
-    struct validation *validation, const struct doc_member *member, const struct location *at)
-{
-    struct bytes name = doc_key(member);
-    struct quantity amount;
-
-    checked_syntax(validation, SCHEMA_FORMAT_qualified_name, name, at);
-    if (!resource_name_is_qualified(name) &&
-        !resource_name_is_known(name, RESOURCE_OF_CONTAINERS)) {
-        issues_invalid_text(
-            validation->issues, at, name, "must be a standard resource type or fully qualified");
-        issues_invalid_text(
-            validation->issues, at, name, "must be a standard resource for containers");
-    }
-    if (quantity_parse(doc_bytes(&member->value), &amount) != ERR_OK) {
-        return;
-    }
-    if (amount.nanos < 0) {
-        issues_invalid(
-            validation->issues, at, &member->value, "must be greater than or equal to 0");
-    }
-    if (resource_name_is_pages(name) && !is_whole_pages(name, &amount)) {
-        char detail[256];
-
-        (void)snprintf(detail, sizeof detail, "%.*s is not positive integer multiple of %.*s",
-            (int)member->value.count, member->value.text, name.size < 100 ? (int)name.size : 100,
-            name.base);
-        issues_invalid(validation->issues, at, &member->value, detail);
-    }
-    if (resource_name_is_qualified(name) && amount.nanos % 1000000000 != 0) {
-        issues_invalid(validation->issues, at, &member->value, "must be an integer");
-    }
-}
-
-/* A request is at most its limit; what cannot be shared has both. */
-static void check_request(struct validation *validation, const struct doc_member *request,
-    const struct doc *limits, const struct location *at)
-{
-    struct bytes name = doc_key(request);
-    const struct doc *limit = doc_get(limits, name);
-    struct location requests = location_field(at, "requests"),
-                    at_limits = location_field(at, "limits");
-    struct quantity wanted, most;
-    char detail[256];
-
-    if (limit == NULL) {
-        if ((resource_name_is_qualified(name) || resource_name_is_pages(name))) {
-            issues_required(validation->issues, &at_limits,
-                "Limit must be set for non overcommitable resources");
-        }
-        return;
-    }
-    if (quantity_parse(doc_bytes(&request->value), &wanted) == ERR_OK &&
-        quantity_parse(doc_bytes(limit), &most) == ERR_OK && quantity_compare(&wanted, &most) > 0) {
-        (void)snprintf(detail, sizeof detail, "must be less than or equal to %.*s limit of %.*s",
-            name.size < 100 ? (int)name.size : 100, name.base, (int)limit->count, limit->text);
-        issues_invalid(validation->issues, &requests, &request->value, detail);
-    }
-}
-
-void checked_resources(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    const struct doc *limits = tree_at(value, "limits"), *requests = tree_at(value, "requests");
-    struct location at_limits = location_field(at, "limits");
-    struct location at_requests = location_field(at, "requests");
-
-    for (uint32_t i = 0; i < tree_count(limits); i++) {
-        struct location below = location_key(&at_limits, doc_key(&limits->members[i]));
-
-        check_amount(validation, &limits->members[i], &below);
-    }
-    for (uint32_t i = 0; i < tree_count(requests); i++) {
-        struct location below = location_key(&at_requests, doc_key(&requests->members[i]));
-
-        check_amount(validation, &requests->members[i], &below);
-        check_request(validation, &requests->members[i], limits, at);
-    }
-}
-
 /* -- Names ------------------------------------------------------------------------------------- */
 
 void checked_dns_config(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    enum { SERVERS_MAX = 3 }; /* More are not asked (resolv.conf(5)). */
+    enum { SERVERS_MAX = 3, SEARCHES_MAX = 32, SEARCH_LINE_MAX = 2048 }; /* resolv.conf(5). */
+    const struct doc *searches = tree_at(value, "searches");
+    size_t size = 0;
     const struct doc *servers = tree_at(value, "nameservers");
     struct location below = location_field(at, "nameservers");
 
+    for (uint32_t i = 0; i < tree_count(searches); i++) {
+        size += searches->elements[i].count + (i > 0 ? 1 : 0);
+    }
+    if (tree_count(searches) > SEARCHES_MAX) {
+        checked_refuse(
+            validation, value, at, "searches", "must not have more than 32 search paths");
+    }
+    if (size > SEARCH_LINE_MAX) {
+        checked_refuse(validation, value, at, "searches",
+            "must not have more than 2048 characters (including spaces) in the search list");
+    }
     if (tree_count(servers) > SERVERS_MAX) {
         issues_invalid(
             validation->issues, &below, servers, "must not have more than 3 nameservers");
     }
-    if (!tree_is_word(tree_text(pod_spec_of(validation), "dnsPolicy"), "None")) {
+    if (!tree_is_word(tree_text(checked_pod_spec_of(validation), "dnsPolicy"), "None")) {
         return;
     }
     if (value == NULL) {
@@ -683,7 +337,9 @@ static void check_effect(
 {
     static const char *const effects[] = {"NoSchedule", "PreferNoSchedule", "NoExecute", NULL};
 
-    if (!schema_list_has(effects, effect)) {
+    if (effect.size == 0) {
+        issues_required(validation->issues, at, "");
+    } else if (!schema_list_has(effects, effect)) {
         issues_unsupported(validation->issues, at, effect, effects);
     }
 }
@@ -723,36 +379,6 @@ void checked_toleration(
     }
 }
 
-void checked_node_requirement(
-    struct validation *validation, const struct doc *value, const struct location *at)
-{
-    struct bytes operator= tree_text(value, "operator");
-    uint32_t count = tree_count(tree_at(value, "values"));
-    struct location at_key = location_field(at, "key"), at_values = location_field(at, "values");
-    struct location at_operator = location_field(at, "operator");
-
-    if (tree_is_word(operator, "In") || tree_is_word(operator, "NotIn")) {
-        if (count == 0) {
-            issues_required(validation->issues, &at_values,
-                "must be specified when `operator` is 'In' or 'NotIn'");
-        }
-    } else if (tree_is_word(operator, "Exists") || tree_is_word(operator, "DoesNotExist")) {
-        if (count > 0) {
-            issues_forbidden(validation->issues, &at_values,
-                "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
-        }
-    } else if (tree_is_word(operator, "Gt") || tree_is_word(operator, "Lt")) {
-        if (count != 1) {
-            issues_required(validation->issues, &at_values,
-                "must be specified single value when `operator` is 'Lt' or 'Gt'");
-        }
-    } else {
-        issues_invalid_text(
-            validation->issues, &at_operator, operator, "not a valid selector operator");
-    }
-    checked_syntax(validation, SCHEMA_FORMAT_qualified_name, tree_text(value, "key"), &at_key);
-}
-
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
 /* A taint as Kubernetes' errors show it. */
@@ -785,6 +411,7 @@ void checked_taints(
         struct location effect = location_field(&element, "effect");
 
         checked_syntax(validation, SCHEMA_FORMAT_qualified_name, tree_text(taint, "key"), &key);
+        checked_member(validation, taint, &element, "value", SCHEMA_FORMAT_label_value);
         check_effect(validation, tree_text(taint, "effect"), &effect);
         if (places_first(&taints, places_key_of(&validation->tree, taint, identity)) < i) {
             struct doc shown = shown_taint(&validation->tree, taint);

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "schema/checked.h"
+#include "schema/pod/apparmor_annotation.h"
 #include "schema/tree.h"
 
 #define ONLY_ADDITIONS "only additions are allowed (no mutations or deletions)"
@@ -161,7 +162,9 @@ static void check_gates(struct validation *validation, const struct doc *now,
             snprintf(detail, sizeof detail,
                 "only deletion is allowed, but found new scheduling gate '%.*s'", (int)name.size,
                 (const char *)name.base);
-            issues_forbidden(validation->issues, &at, detail);
+            struct location element = location_index(&at, i);
+
+            checked_forbid(validation, &element, "name", detail);
         }
     }
 }
@@ -222,8 +225,18 @@ static void check_node_terms(struct validation *validation, const struct doc *no
 static void check_spec(struct validation *validation, const struct doc *now,
     const struct doc *before, const struct location *at)
 {
+    static const char *const lists[] = {"containers", "initContainers"};
     bool is_gated = tree_count(tree_at(before, "schedulingGates")) > 0;
 
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        struct location below = location_field(at, lists[i]);
+
+        if (tree_count(tree_at(now, lists[i])) != tree_count(tree_at(before, lists[i]))) {
+            issues_forbidden(
+                validation->issues, &below, "pod updates may not add or remove containers");
+            return;
+        }
+    }
     check_deadline(validation, tree_at(now, "activeDeadlineSeconds"),
         tree_at(before, "activeDeadlineSeconds"), at);
     check_tolerations(validation, tree_at(now, "tolerations"), tree_at(before, "tolerations"), at);
@@ -238,13 +251,37 @@ static void check_spec(struct validation *validation, const struct doc *now,
     check_rest(validation, now, before, at, is_gated);
 }
 
+/* Forbid each AppArmor annotation of `pod` that `other` lacks or has with another value. */
+static void check_apparmor_kept(struct validation *validation, const struct doc *pod,
+    const struct doc *other, const struct location *at, const char *detail)
+{
+    const struct doc *annotations = tree_at(pod, "metadata.annotations");
+
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
+        struct bytes key = doc_key(&annotations->members[i]);
+        struct location below = location_key(at, key);
+
+        if (text_begins(key, APPARMOR_ANNOTATION_PREFIX) &&
+            !doc_is_equal(&annotations->members[i].value,
+                doc_get(tree_at(other, "metadata.annotations"), key))) {
+            issues_forbidden(validation->issues, &below, detail);
+        }
+    }
+}
+
 void checked_pod(struct validation *validation, const struct doc *value, const struct location *at)
 {
     struct location spec = location_field(at, "spec");
+    struct location annotations = location_field(at, "metadata.annotations");
 
+    checked_pod_annotations(validation, value, &annotations, &spec);
     if (validation->old == NULL) {
         return;
     }
+    check_apparmor_kept(validation, validation->old, value, &annotations,
+        "may not remove or update AppArmor annotations");
+    check_apparmor_kept(
+        validation, value, validation->old, &annotations, "may not add AppArmor annotations");
     check_spec(validation, tree_at(value, "spec"), tree_at(validation->old, "spec"), &spec);
     if (tree_at(validation->old, "status.qosClass") != NULL) {
         checked_unchanged(validation, "status.qosClass", "field is immutable");

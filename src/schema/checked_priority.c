@@ -55,6 +55,6 @@ void checked_preemption_policy(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     (void)value;
-    (void)at;
+    checked_not_empty(validation, validation->object, at->above, "preemptionPolicy");
     checked_unchanged(validation, "preemptionPolicy", "field is immutable");
 }

@@ -113,8 +113,13 @@ static void check_ratio(const struct bounds_check *check)
         complain(check, BOUND_RATIO, BOUND_RATIO, "ratio %.*s is less than 1",
             TEXT_OF(doc_bytes(text[BOUND_RATIO])));
     }
-    if (text[BOUND_MIN] != NULL && text[BOUND_MAX] != NULL && amount[BOUND_MIN].nanos > 0 &&
-        quantity_compare_ratio(&amount[BOUND_MAX], &amount[BOUND_MIN], &amount[BOUND_RATIO]) < 0) {
+    if (text[BOUND_MIN] != NULL && text[BOUND_MAX] != NULL && amount[BOUND_MIN].nanos < 0 &&
+        amount[BOUND_MAX].nanos >= 0) {
+        complain(check, BOUND_RATIO, BOUND_RATIO, "ratio %.*s is greater than max/min",
+            TEXT_OF(doc_bytes(text[BOUND_RATIO])));
+    } else if (text[BOUND_MIN] != NULL && text[BOUND_MAX] != NULL && amount[BOUND_MIN].nanos > 0 &&
+               quantity_compare_ratio(
+                   &amount[BOUND_MAX], &amount[BOUND_MIN], &amount[BOUND_RATIO]) < 0) {
         quantity_write_ratio(&amount[BOUND_MAX], &amount[BOUND_MIN], reached);
         complain(check, BOUND_RATIO, BOUND_RATIO, "ratio %.*s is greater than max/min = %s",
             TEXT_OF(doc_bytes(text[BOUND_RATIO])), reached);

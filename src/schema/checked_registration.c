@@ -68,8 +68,14 @@ static void check_name(struct validation *validation, struct bytes group, struct
     struct bytes needed = text_format(arena, "%.*s.%.*s", TEXT_OF(version), TEXT_OF(group));
     struct location metadata = location_field(NULL, "metadata");
     struct location at = location_field(&metadata, "name");
+    struct location at_prefix = location_field(&metadata, "generateName");
+    const struct doc *prefix = tree_at(validation->object, "metadata.generateName");
     struct bytes detail;
 
+    if (prefix != NULL && !bytes_are_equal(doc_bytes(prefix), needed)) {
+        issues_add(validation->issues, ISSUE_INVALID, &at_prefix, prefix,
+            "must be `spec.version+\".\"+spec.group`: \"%.*s\"", TEXT_OF(needed));
+    }
     if (name != NULL && !bytes_are_equal(doc_bytes(name), needed)) {
         detail = text_format(
             arena, "must be `spec.version+\".\"+spec.group`: \"%.*s\"", TEXT_OF(needed));
@@ -92,7 +98,7 @@ void checked_registration(
         issues_required(validation->issues, &at_group,
             "only v1 may have an empty group and it better be legacy kube");
     }
-    checked_syntax(validation, SCHEMA_FORMAT_dns_label, version, &at_version);
+    checked_syntax(validation, SCHEMA_FORMAT_letter_label, version, &at_version);
     check_priority(validation, value, "groupPriorityMinimum", GROUP_PRIORITY_MAX,
         "must be positive and less than 20000", at);
     check_priority(validation, value, "versionPriority", VERSION_PRIORITY_MAX,

@@ -32,7 +32,7 @@ static const struct doc *check_word(
     const struct doc *word = tree_at(check->spec, name);
     struct location at = location_field(&check->at, name);
 
-    if (word != NULL && word->count > 0 && !schema_list_has(values, doc_bytes(word))) {
+    if (word != NULL && !schema_list_has(values, doc_bytes(word))) {
         issues_unsupported(check->issues, &at, doc_bytes(word), values);
     }
     return word;
@@ -98,7 +98,8 @@ static void check_kind_of_service(struct service_check *check)
         check_external_name(check);
         return;
     }
-    if (tree_count(tree_at(check->spec, "ports")) == 0 && !check->needs.is_headless) {
+    if (tree_count(tree_at(check->spec, "ports")) == 0 && !check->needs.is_headless &&
+        !tree_is_word(tree_text(check->spec, "clusterIP"), "None")) {
         require(check, "ports", "");
     }
     if (check->needs.is_headless && check->needs.has_node_ports) {

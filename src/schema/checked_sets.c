@@ -87,14 +87,13 @@ static void check_rolling_daemons(
     struct location at_missing = location_field(at, "maxUnavailable");
     struct location at_surge = location_field(at, "maxSurge");
     int64_t missing, more;
-    bool is_right =
-        check_part(validation, tree_at(rolling, "maxUnavailable"), &at_missing, &missing);
 
-    is_right = check_part(validation, surge, &at_surge, &more) && is_right;
-    if (is_right && missing > 0 && more > 0) {
+    (void)check_part(validation, tree_at(rolling, "maxUnavailable"), &at_missing, &missing);
+    (void)check_part(validation, surge, &at_surge, &more);
+    if (missing != 0 && more != 0) {
         issues_invalid(
             validation->issues, &at_surge, surge, "may not be set when maxUnavailable is non-zero");
-    } else if (is_right && missing == 0 && more == 0) {
+    } else if (missing == 0 && more == 0) {
         issues_required(validation->issues, &at_missing, "cannot be 0 when maxSurge is 0");
     }
 }
@@ -172,10 +171,42 @@ void checked_stateful_template(
 void checked_stateful_service(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    const struct doc *before = tree_at(validation->old, "spec.serviceName");
-
-    if (value != NULL && value->count > 0 && (before == NULL || !doc_is_equal(value, before))) {
+    if (value != NULL && value->count > 0 && validation->old == NULL) {
         checked_syntax(validation, SCHEMA_FORMAT_dns_label, doc_bytes(value), at);
+    }
+}
+
+/* The controller sets a pod's host name, and makes a volume of each claim template. */
+static void check_as_controlled(struct validation *validation, const struct location *at)
+{
+    static const char *const unused[] = {"metadata", "status"};
+    struct location hostname = location_field(at, "spec.template.spec.hostname");
+    struct location subdomain = location_field(at, "spec.template.spec.subdomain");
+    struct location list = location_field(at, "spec.volumeClaimTemplates");
+    struct location volumes = location_field(at, "spec.template.spec.volumes");
+    const struct doc *templates = tree_at(validation->object, "spec.volumeClaimTemplates");
+
+    checked_drop_issues(validation, &hostname);
+    checked_drop_issues(validation, &subdomain);
+    if (validation->old != NULL) {
+        checked_drop_issues(validation, &list); /* They are immutable. */
+    }
+    for (uint32_t i = 0; i < tree_count(templates); i++) {
+        struct location element = location_index(&list, i), volume = location_index(&volumes, i);
+        struct location at_name = location_field(&volume, "name");
+        struct bytes name = tree_text(tree_at(&templates->elements[i], "metadata"), "name");
+
+        if (name.size == 0) {
+            checked_require(validation, &volume, "persistentVolumeClaim.claimName", "");
+            issues_required(validation->issues, &at_name, "");
+        } else {
+            checked_syntax(validation, SCHEMA_FORMAT_dns_label, name, &at_name);
+        }
+        for (size_t k = 0; k < sizeof unused / sizeof unused[0]; k++) {
+            struct location below = location_field(&element, unused[k]);
+
+            checked_drop_issues(validation, &below);
+        }
     }
 }
 
@@ -188,7 +219,7 @@ void checked_stateful_set(
     struct tree *tree = &validation->tree;
     struct doc now, before;
 
-    (void)at;
+    check_as_controlled(validation, at);
     if (validation->old == NULL) {
         return;
     }
@@ -213,7 +244,7 @@ void checked_controller_revision(
 {
     struct location data = location_field(at, "data");
 
-    if (tree_at(value, "data") == NULL) {
+    if (tree_at(value, "data") == NULL && validation->old == NULL) {
         issues_required(validation->issues, &data, "data is mandatory");
     }
     checked_unchanged(validation, "data", "field is immutable");
@@ -245,4 +276,14 @@ void checked_budget_unavailable(
     int64_t share;
 
     (void)check_part(validation, value, at, &share);
+}
+
+/* It names revisions, so it never goes back. */
+void checked_collision_count(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    if (value != NULL &&
+        value->integer < tree_int(tree_at(validation->old, "status"), "collisionCount")) {
+        issues_invalid(validation->issues, at, value, "cannot be decremented");
+    }
 }

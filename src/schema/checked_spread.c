@@ -53,7 +53,6 @@ void checked_spread_constraints(
         const struct doc *constraint = &value->elements[i];
         struct location below = location_index(at, i);
         struct location pair = location_field(&below, "{topologyKey, whenUnsatisfiable}");
-        struct location keys = location_field(&below, "matchLabelKeys");
 
         check_domains(validation, constraint, &below);
         if (places_first(&keys_from_end, key_of(validation, constraint)) < count - 1 - i) {
@@ -63,10 +62,6 @@ void checked_spread_constraints(
 
             issues_duplicate(validation->issues, &pair, &text);
         }
-        if (tree_count(tree_at(constraint, "matchLabelKeys")) > 0 &&
-            tree_at(constraint, "labelSelector") == NULL) {
-            issues_forbidden(
-                validation->issues, &keys, "must not be specified when labelSelector is not set");
-        }
+        checked_label_keys(validation, constraint, &below, "matchLabelKeys");
     }
 }

@@ -2,13 +2,21 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/checked.h"
 #include "schema/places.h"
 #include "schema/quantity.h"
+#include "schema/resource_name.h"
+#include "schema/storage/claim_source.h"
 
 #define CLAIM_SPEC "io.k8s.api.core.v1.PersistentVolumeClaimSpec"
 
-enum { PARAMETERS_MAX = 512, PARAMETERS_SIZE_MAX = 256 << 10, TOKEN_SECONDS_MIN = 600 };
+enum {
+    PARAMETERS_MAX = 512,
+    PARAMETERS_SIZE_MAX = 256 << 10,
+    TOKEN_SECONDS_MIN = 600,
+    NODE_ID_MAX = 256
+};
 
 /* -- What claims and volumes have in common ---------------------------------------------------- */
 
@@ -17,7 +25,7 @@ static void check_access_modes(
 {
     static const char *const known[] = {
         "ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod", NULL};
-    bool is_of_one_pod = false;
+    bool is_of_one_pod = false, has_other = false;
 
     for (uint32_t i = 0; i < tree_count(modes); i++) {
         struct bytes mode = doc_bytes(&modes->elements[i]);
@@ -25,9 +33,11 @@ static void check_access_modes(
         is_of_one_pod = is_of_one_pod || text_is(mode, "ReadWriteOncePod");
         if (!schema_list_has(known, mode)) {
             issues_unsupported(validation->issues, at, mode, known);
+        } else if (!text_is(mode, "ReadWriteOncePod")) {
+            has_other = true;
         }
     }
-    if (is_of_one_pod && modes->count > 1) {
+    if (is_of_one_pod && has_other) {
         issues_forbidden(
             validation->issues, at, "may not use ReadWriteOncePod with other access modes");
     }
@@ -101,19 +111,23 @@ static void check_claim_change(
     struct location at = location_field(NULL, "spec");
     struct tree *tree = &validation->tree;
     bool is_bound = text_is(tree_text(tree_at(validation->old, "status"), "phase"), "Bound");
-    struct doc settled = tree_shallow(tree, before);
+    const struct doc *class = claim_source_class(validation->old);
+    /* Earlier releases stored only one of the two source fields. */
+    struct doc settled = claim_source_mirror(tree, before, before);
+    struct doc wanted = claim_source_mirror(tree, now, before);
 
     if (tree_text(before, "volumeName").size == 0) {
         take_over(tree, &settled, now, "volumeName");
     }
-    if (tree_at(before, "storageClassName") == NULL) {
+    if (tree_at(before, "storageClassName") == NULL &&
+        (class == NULL || doc_is_equal(class, tree_at(now, "storageClassName")))) {
         take_over(tree, &settled, now, "storageClassName");
     }
     if (is_bound) {
         take_over(tree, &settled, now, "resources");
         take_over(tree, &settled, now, "volumeAttributesClassName");
     }
-    if (tree->err == ERR_OK && !doc_is_equal(&settled, now)) {
+    if (tree->err == ERR_OK && !doc_is_equal(&settled, &wanted)) {
         checked_refuse_change(validation, CLAIM_SPEC, now, &settled, &at,
             "spec is immutable after creation except resources.requests and "
             "volumeAttributesClassName for bound claims");
@@ -130,12 +144,12 @@ static void check_claim_growth(
     const struct doc *wanted = tree_at(now, "resources.requests.storage");
     const struct doc *was = tree_at(before, "resources.requests.storage");
     const struct doc *has = tree_at(validation->old, "status.capacity.storage");
-    struct quantity a, b, c;
+    struct quantity a = {0}, b, c = {0};
 
-    if (wanted != NULL && was != NULL && quantity_parse(doc_bytes(wanted), &a) == ERR_OK &&
+    if (was != NULL && (wanted == NULL || quantity_parse(doc_bytes(wanted), &a) == ERR_OK) &&
         quantity_parse(doc_bytes(was), &b) == ERR_OK && quantity_compare(&a, &b) < 0 &&
-        (has == NULL || quantity_parse(doc_bytes(has), &c) != ERR_OK ||
-            quantity_compare(&a, &c) < 0)) {
+        (has == NULL || quantity_parse(doc_bytes(has), &c) == ERR_OK) &&
+        quantity_compare(&a, &c) <= 0) {
         issues_forbidden(validation->issues, &at, "field can not be less than status.capacity");
     }
 }
@@ -148,6 +162,84 @@ void checked_claim(
     if (at == NULL && now != NULL && before != NULL && !doc_is_equal(now, before)) {
         check_claim_change(validation, now, before);
         check_claim_growth(validation, now, before);
+        checked_unchanged(validation, "spec.volumeMode", "field is immutable");
+    }
+    if (at == NULL && validation->old != NULL && tree_at(now, "storageClassName") == NULL &&
+        tree_at(before, "storageClassName") == NULL &&
+        !doc_is_equal(claim_source_class(value), claim_source_class(validation->old))) {
+        struct location annotation =
+            location_field(NULL, "metadata.annotations." CLAIM_SOURCE_CLASS_ANNOTATION);
+
+        issues_invalid(
+            validation->issues, &annotation, claim_source_class(value), "field is immutable");
+    }
+}
+
+static void check_data_source(struct validation *validation, const struct doc *spec,
+    const struct location *at, const char *name)
+{
+    const struct doc *source = tree_at(spec, name);
+    struct location below = location_field(at, name);
+
+    if (tree_text(source, "apiGroup").size > 0) {
+        if (validation->old != NULL && validation->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+            return; /* It is immutable. */
+        }
+        checked_member(validation, source, &below, "apiGroup", SCHEMA_FORMAT_dns_subdomain);
+    } else if (source != NULL && !text_is(tree_text(source, "kind"), "PersistentVolumeClaim")) {
+        issues_invalid_text(validation->issues, &below, tree_text(source, "kind"),
+            "must be 'PersistentVolumeClaim' when referencing the default apiGroup");
+    }
+}
+
+void checked_claim_spec(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *source = tree_at(value, "dataSource"),
+                     *reference = tree_at(value, "dataSourceRef");
+    struct location class = location_field(at, "volumeAttributesClassName");
+
+    check_data_source(validation, value, at, "dataSource");
+    check_data_source(validation, value, at, "dataSourceRef");
+    if (source != NULL && reference != NULL && !doc_is_equal(source, reference)) {
+        issues_invalid(validation->issues, at, source, "must match dataSourceRef");
+    }
+    check_class_name(validation, tree_at(value, "volumeAttributesClassName"), &class);
+}
+
+static void check_allocated_names(struct validation *validation, const struct doc *status,
+    const struct location *at, const char *name)
+{
+    static const char *const known[] = {"storage", NULL};
+    const struct doc *map = tree_at(status, name);
+    struct location below = location_field(at, name);
+
+    for (uint32_t i = 0; i < tree_count(map); i++) {
+        struct bytes key = doc_key(&map->members[i]);
+
+        if (!syntax_is_right(SCHEMA_FORMAT_qualified_name, key)) {
+            checked_syntax(validation, SCHEMA_FORMAT_qualified_name, key, &below);
+        } else if (resource_name_is_shared(key) && !text_is(key, "storage")) {
+            issues_unsupported(validation->issues, &below, key, known);
+        }
+    }
+}
+
+void checked_claim_status(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct schema_field *field = schema_field_at(
+        builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM)->object, "status.allocatedResourceStatuses");
+    const struct doc *statuses = tree_at(value, "allocatedResourceStatuses");
+    struct location below = location_field(at, "allocatedResourceStatuses");
+
+    check_allocated_names(validation, value, at, "allocatedResources");
+    check_allocated_names(validation, value, at, "allocatedResourceStatuses");
+    for (uint32_t i = 0; i < tree_count(statuses); i++) {
+        if (!schema_list_has(field->values, doc_bytes(&statuses->members[i].value))) {
+            issues_unsupported(
+                validation->issues, &below, doc_bytes(&statuses->members[i].value), field->values);
+        }
     }
 }
 
@@ -185,6 +277,29 @@ static const char *const sources[] = {"hostPath", "gcePersistentDisk", "awsElast
     "flexVolume", "azureFile", "vsphereVolume", "photonPersistentDisk", "portworxVolume",
     "azureDisk", "scaleIO", "local", "storageos", "csi", NULL};
 
+static void check_attributes_class(
+    struct validation *validation, const struct doc *spec, const struct location *at)
+{
+    const struct doc *name = tree_at(spec, "volumeAttributesClassName");
+    struct location below = location_field(at, "volumeAttributesClassName");
+
+    if (name == NULL) {
+        if (tree_at(validation->old, "spec.volumeAttributesClassName") != NULL) {
+            issues_forbidden(
+                validation->issues, &below, "update from non-nil value to nil is forbidden");
+        }
+        return;
+    }
+    if (name->count == 0) {
+        issues_required(validation->issues, &below, "an empty string is disallowed");
+    }
+    check_class_name(validation, name, &below);
+    if (tree_at(spec, "csi") == NULL) {
+        checked_require(
+            validation, at, "csi", "has to be specified when using volumeAttributesClassName");
+    }
+}
+
 void checked_volume_source(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
@@ -195,15 +310,16 @@ void checked_volume_source(
     struct location affinity = location_field(at, "nodeAffinity"),
                     policy = location_field(at, "persistentVolumeReclaimPolicy"),
                     class = location_field(at, "storageClassName");
+    uint32_t count =
+        checked_one_of(validation, value, at, sources, "may not specify more than 1 volume type");
 
-    if (checked_one_of(validation, value, at, sources, "may not specify more than 1 volume type") ==
-        0) {
+    if (count == 0) {
         issues_required(validation->issues, at, "must specify a volume type");
     }
     if (tree_at(value, "hostPath") != NULL) {
         checked_no_steps_back(validation, tree_at(value, "hostPath.path"), &host_path);
     }
-    if (tree_at(value, "local") != NULL) {
+    if (tree_at(value, "local") != NULL && count == 1) {
         checked_no_steps_back(validation, tree_at(value, "local.path"), &local_path);
         if (tree_at(value, "nodeAffinity") == NULL) {
             issues_required(validation->issues, &affinity, "Local volume requires node affinity");
@@ -215,6 +331,11 @@ void checked_volume_source(
             validation->issues, &policy, "may not be 'recycle' for a hostPath mount of '/'");
     }
     check_class_name(validation, tree_at(value, "storageClassName"), &class);
+    check_attributes_class(validation, value, at);
+    if (tree_at(value, "azureFile.secretNamespace") != NULL &&
+        tree_at(value, "azureFile.secretNamespace")->count == 0) {
+        checked_require(validation, at, "azureFile.secretNamespace", "");
+    }
 }
 
 /* What of a volume is its source. */
@@ -251,20 +372,63 @@ void checked_persistent_volume(
 
 /* -- Classes ----------------------------------------------------------------------------------- */
 
-/* A qualified name, whatever its case. */
 void checked_provisioner(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    struct bytes text = value == NULL ? bytes_of(NULL, 0) : doc_bytes(value);
-    uint8_t *lower = arena_copy(validation->tree.arena, text);
+    if (value != NULL) {
+        checked_any_case(validation, SCHEMA_FORMAT_qualified_name, doc_bytes(value), at);
+    }
+}
 
-    if (text.size == 0 || lower == NULL) {
-        return;
+static void check_unique_texts(
+    struct validation *validation, const struct doc *texts, const struct location *at)
+{
+    struct places known = places_make(&validation->tree, tree_count(texts));
+
+    for (uint32_t i = 0; i < tree_count(texts); i++) {
+        places_add(&known, doc_bytes(&texts->elements[i]), i);
     }
-    for (size_t i = 0; i < text.size; i++) {
-        lower[i] = (uint8_t)(lower[i] >= 'A' && lower[i] <= 'Z' ? lower[i] - 'A' + 'a' : lower[i]);
+    for (uint32_t i = 0; i < tree_count(texts); i++) {
+        const struct doc *text = &texts->elements[i];
+        struct location element = location_index(at, i);
+
+        if (places_first(&known, doc_bytes(text)) < i) {
+            issues_duplicate(validation->issues, text_is(at->name, "values") ? &element : at, text);
+        }
     }
-    checked_syntax(validation, SCHEMA_FORMAT_qualified_name, bytes_of(lower, text.size), at);
+}
+
+static void check_topology_term(
+    struct validation *validation, const struct doc *expressions, const struct location *at)
+{
+    checked_unique(validation, expressions, at, "key", false);
+    for (uint32_t i = 0; i < tree_count(expressions); i++) {
+        const struct doc *expression = &expressions->elements[i];
+        struct location element = location_index(at, i);
+        struct location values = location_field(&element, "values");
+
+        check_unique_texts(validation, tree_at(expression, "values"), &values);
+    }
+}
+
+void checked_topologies(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const identity[] = {"matchLabelExpressions", NULL};
+    struct places known = places_of_members(&validation->tree, value, identity);
+    struct doc nothing = doc_text("");
+
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        const struct doc *term = &value->elements[i];
+        struct location element = location_index(at, i);
+        struct location list = location_field(&element, "matchLabelExpressions");
+
+        check_topology_term(validation, tree_at(term, "matchLabelExpressions"), &list);
+        if (term->count == 0 ||
+            places_first(&known, places_key_of(&validation->tree, term, identity)) < i) {
+            issues_duplicate(validation->issues, &list, &nothing);
+        }
+    }
 }
 
 static void check_parameters(
@@ -329,12 +493,35 @@ void checked_volume_attributes_class(
 
 /* -- Drivers ----------------------------------------------------------------------------------- */
 
+/* It has no capacity, and is always of a CSI driver. */
+static void check_inline_volume(
+    struct validation *validation, const struct doc *source, const struct location *at)
+{
+    static const char *const banned[] = {
+        "claimRef", "capacity", "nodeAffinity", "storageClassName", NULL};
+    const struct doc *spec = tree_at(source, "inlineVolumeSpec");
+    struct location below = location_field(at, "inlineVolumeSpec");
+    struct location capacity = location_field(&below, "capacity");
+
+    if (tree_at(source, "persistentVolumeName") != NULL) {
+        checked_drop_issues(validation, &below);
+    } else if (spec != NULL) {
+        checked_drop_issues(validation, &capacity);
+        checked_forbid_all(validation, spec, &below, banned,
+            "may not be specified in the context of inline volumes");
+        if (tree_at(spec, "csi") == NULL) {
+            checked_require(
+                validation, &below, "csi", "has to be specified in the context of inline volumes");
+        }
+    }
+}
+
 void checked_volume_attachment(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     const struct doc *source = tree_at(value, "spec.source");
     struct location spec = location_field(at, "spec"), below = location_field(&spec, "source");
-    bool has_name = tree_text(source, "persistentVolumeName").size > 0;
+    bool has_name = tree_at(source, "persistentVolumeName") != NULL;
     bool has_inline = tree_at(source, "inlineVolumeSpec") != NULL;
 
     if (!has_name && !has_inline) {
@@ -343,7 +530,11 @@ void checked_volume_attachment(
     } else if (has_name && has_inline) {
         issues_forbidden(validation->issues, &below,
             "must specify exactly one of inlineVolumeSpec and persistentVolumeName");
+    } else if (has_name && tree_text(source, "persistentVolumeName").size == 0) {
+        checked_require(validation, &below, "persistentVolumeName",
+            "must specify non empty persistentVolumeName");
     }
+    check_inline_volume(validation, source, &below);
     checked_unchanged(validation, "spec", "field is immutable");
 }
 
@@ -393,17 +584,25 @@ void checked_csi_node(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     const struct doc *drivers = tree_at(value, "drivers");
-    struct location below = location_field(at, "drivers");
+    struct location list = location_field(at, "drivers");
 
+    checked_unique(validation, drivers, &list, "name", false);
     for (uint32_t i = 0; i < tree_count(drivers); i++) {
-        const struct doc *count = tree_at(&drivers->elements[i], "allocatable.count");
-        struct location element = location_index(&below, i),
-                        allocatable = location_field(&element, "allocatable"),
-                        at_count = location_field(&allocatable, "count");
+        const struct doc *driver = &drivers->elements[i];
+        struct location element = location_index(&list, i);
+        const struct doc *keys = tree_at(driver, "topologyKeys");
 
-        if (count != NULL && count->integer < 0) {
-            issues_invalid(
-                validation->issues, &at_count, count, "must be greater than or equal to 0");
+        if (tree_text(driver, "nodeID").size > NODE_ID_MAX) {
+            checked_refuse(
+                validation, driver, &element, "nodeID", "must be 256 characters or less");
+        }
+        check_unique_texts(validation, keys, &element);
+        for (uint32_t k = 0; k < tree_count(keys); k++) {
+            if (keys->elements[k].count == 0) {
+                issues_required(validation->issues, &element, "");
+            }
+            checked_syntax(
+                validation, SCHEMA_FORMAT_qualified_name, doc_bytes(&keys->elements[k]), &element);
         }
     }
 }
@@ -411,18 +610,8 @@ void checked_csi_node(
 void checked_storage_capacity(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    static const char *const names[] = {"capacity", "maximumVolumeSize"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const struct doc *size = tree_at(value, names[i]);
-        struct location below = location_field(at, names[i]);
-        struct quantity amount;
-
-        if (size != NULL && quantity_parse(doc_bytes(size), &amount) == ERR_OK &&
-            amount.nanos < 0) {
-            issues_invalid(validation->issues, &below, size, "must be greater than or equal to 0");
-        }
-    }
+    (void)value;
+    (void)at;
     checked_unchanged(validation, "nodeTopology", "field is immutable");
     checked_unchanged(validation, "storageClassName", "field is immutable");
 }

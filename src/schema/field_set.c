@@ -239,7 +239,8 @@ struct field_shape field_shape_of(const struct schema_field *field)
         shape.form = field->list == SCHEMA_LIST_KEYED ? FIELD_KEYED
                      : field->list == SCHEMA_LIST_SET ? FIELD_SET
                                                       : FIELD_LEAF;
-    } else if (field->type == SCHEMA_OBJECT && !field->object->is_atomic) {
+    } else if (field->type == SCHEMA_OBJECT &&
+               (!field->object->is_atomic || (field->flags & SCHEMA_GRANULAR) != 0)) {
         shape.form = FIELD_STRUCT;
         shape.object = field->object;
     } else if (field->type == SCHEMA_ANY && (field->flags & SCHEMA_PRESERVED) != 0) {

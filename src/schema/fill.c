@@ -52,7 +52,7 @@ void fill_node(struct tree *tree, struct doc *object)
     struct doc *spec = tree_member(object, "spec"), *status = tree_member(object, "status");
     const struct doc *network = tree_at(spec, "podCIDR"), *networks = tree_at(spec, "podCIDRs");
 
-    if (network != NULL && networks == NULL) {
+    if (network != NULL && !doc_is_equal(network, tree_at(networks, "0"))) {
         struct doc list = doc_array();
 
         tree_append(tree, &list, *network);
@@ -77,6 +77,14 @@ void fill_strategy(struct tree *tree, struct doc *object)
     if ((type.size == 0 || tree_is_word(type, "RollingUpdate")) &&
         tree_at(object, "rollingUpdate") == NULL) {
         tree_set(tree, object, "rollingUpdate", doc_object());
+    }
+}
+
+/* A StatefulSet that names its type gets no partition. */
+void fill_stateful_strategy(struct tree *tree, struct doc *object)
+{
+    if (tree_text(object, "type").size == 0) {
+        fill_strategy(tree, object);
     }
 }
 

@@ -2,23 +2,43 @@
 #include "schema/fill.h"
 
 #include "schema/pod_resources.h"
+#include "schema/resource_name.h"
 
 /* -- Pods, alone and in templates -------------------------------------------------------------- */
 
-/* The tag behind the last colon of the last part; a digest counts as a tag of its own. */
+/* Whether the name, without tag and digest, can be that of a repository. */
+static bool is_repository(struct bytes name)
+{
+    enum { NAME_MAX_SIZE = 255, ID_SIZE = 64 };
+    const uint8_t *slash = name.size == 0 ? NULL : memchr(name.base, '/', name.size);
+    size_t path = slash == NULL ? 0 : (size_t)(slash - name.base), hex = 0;
+    uint8_t previous = '/';
+
+    for (size_t i = 0; i < name.size; previous = name.base[i++]) {
+        uint8_t c = name.base[i];
+        bool is_letter = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
+                         (i < path && c != 0 && strchr("ABCDEFGHIJKLMNOPQRSTUVWXYZ:[]", c) != NULL);
+
+        if (!is_letter && (c == 0 || strchr("._-/", c) == NULL || previous == '/' ||
+                              previous == '.' || i + 1 == name.size)) {
+            return false;
+        }
+        hex += (c >= 'a' && c <= 'f') || (c >= '0' && c <= '9') ? 1 : 0;
+    }
+    return name.size > 0 && name.size <= NAME_MAX_SIZE && !(hex == ID_SIZE && name.size == ID_SIZE);
+}
+
+/* A valid reference with the tag "latest", or with neither tag nor digest. */
 static bool is_latest(struct bytes image)
 {
-    const uint8_t *slash = image.size == 0 ? NULL : memrchr(image.base, '/', image.size);
-    size_t start = slash == NULL ? 0 : (size_t)(slash + 1 - image.base);
-    struct bytes last = start == 0 ? image : bytes_of(image.base + start, image.size - start);
-    const uint8_t *colon;
+    const uint8_t *digest = image.size == 0 ? NULL : memchr(image.base, '@', image.size);
+    struct bytes name =
+        digest == NULL ? image : bytes_of(image.base, (size_t)(digest - image.base));
+    size_t tag = strlen(":latest");
+    bool is_tagged = name.size > tag && memcmp(name.base + name.size - tag, ":latest", tag) == 0;
 
-    if (last.size == 0 || memchr(last.base, '@', last.size) != NULL) {
-        return last.size == 0;
-    }
-    colon = memrchr(last.base, ':', last.size);
-    return colon == NULL ||
-           tree_is_word(bytes_of(colon + 1, last.size - (size_t)(colon + 1 - last.base)), "latest");
+    name.size -= is_tagged ? tag : 0;
+    return (is_tagged || digest == NULL) && is_repository(name);
 }
 
 static void fill_pull_policy(
@@ -73,7 +93,8 @@ static void fill_requests(struct tree *tree, struct doc *container)
     }
 }
 
-/* A pod that is limited as a whole requests what its containers do; fill_requests() adds the rest.
+/* A pod that is limited as a whole requests what its containers do; fill_pod_requests() adds the
+ * rest.
  */
 static void fill_sums(struct tree *tree, struct doc *spec)
 {
@@ -95,6 +116,24 @@ static void fill_sums(struct tree *tree, struct doc *spec)
     }
 }
 
+static bool is_of_pods(const struct doc_member *member, void *context)
+{
+    struct bytes name = doc_key(member);
+
+    (void)context;
+    return tree_is_word(name, "cpu") || tree_is_word(name, "memory") ||
+           resource_name_is_pages(name);
+}
+
+static void fill_pod_requests(struct tree *tree, struct doc *spec)
+{
+    if (tree_at(spec, "resources.limits") != NULL) {
+        struct doc limits = tree_filter(tree, tree_at(spec, "resources.limits"), is_of_pods, NULL);
+
+        tree_fill(tree, tree_member(spec, "resources"), "requests", &limits);
+    }
+}
+
 /* On the node's network a container's port is the node's. */
 static void fill_host_ports(struct tree *tree, struct doc *container)
 {
@@ -103,7 +142,7 @@ static void fill_host_ports(struct tree *tree, struct doc *container)
     for (uint32_t i = 0; ports != NULL && i < tree_count(ports); i++) {
         struct doc *port = &ports->elements[i];
 
-        if (tree_int(port, "hostPort") == 0) {
+        if (tree_int(port, "hostPort") == 0 && tree_int(port, "containerPort") != 0) {
             tree_set(tree, port, "hostPort", doc_int(tree_int(port, "containerPort")));
         }
     }
@@ -135,8 +174,27 @@ void fill_pod(struct tree *tree, struct doc *object)
     fill_containers(tree, spec, "containers", is_on_host_network);
     fill_containers(tree, spec, "initContainers", is_on_host_network);
     fill_sums(tree, spec);
-    fill_requests(tree, spec);
+    fill_pod_requests(tree, spec);
+    if (tree_int(spec, "terminationGracePeriodSeconds") < 0) {
+        tree_set(tree, spec, "terminationGracePeriodSeconds", doc_int(1));
+    }
     if (tree_at(spec, "enableServiceLinks") == NULL) {
         tree_set(tree, spec, "enableServiceLinks", doc_bool(true));
+    }
+}
+
+/* podIP is the first of podIPs. If they disagree, podIP counts. */
+void fill_pod_status(struct tree *tree, struct doc *object)
+{
+    struct bytes address = tree_text(object, "podIP");
+    struct bytes first = tree_text(tree_at(object, "podIPs.0"), "ip");
+    struct doc entry = doc_object(), list = doc_array();
+
+    if (address.size == 0) {
+        tree_set_some(tree, object, "podIP", first);
+    } else if (!bytes_are_equal(address, first)) {
+        tree_set(tree, &entry, "ip", doc_string(address));
+        tree_append(tree, &list, entry);
+        tree_set(tree, object, "podIPs", list);
     }
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/generation.h"
 
+#include "schema/builtin.h"
 #include "schema/tree.h"
 
 int64_t generation_first(const struct schema_kind *kind)
@@ -40,6 +41,9 @@ int64_t generation_next(
     static const char metadata[] = "metadata.";
     int64_t generation = tree_int(doc_get(old, bytes_of_string("metadata")), "generation");
 
+    if (kind->builtin == KIND_CSI_DRIVER && !is_same(old, object, "spec")) {
+        return generation + 1; /* It begins without one. */
+    }
     if (generation > 0 && kind->custom != NULL &&
         (has_changed_member(kind, old, object) || has_changed_member(kind, object, old))) {
         return generation + 1;

@@ -364,7 +364,7 @@ enum err issues_status(const struct issues *issues, const struct schema_kind *ki
     if (kind->group[0] != '\0') {
         tree_set(&tree, &details, "group", doc_text(kind->group));
     }
-    tree_set(&tree, &details, "kind", doc_text(kind->kind));
+    tree_set_some(&tree, &details, "kind", bytes_of_string(kind->kind));
     tree_set(&tree, &details, "causes", causes);
     tree_set(&tree, &status, "kind", doc_text("Status"));
     tree_set(&tree, &status, "apiVersion", doc_text("v1"));

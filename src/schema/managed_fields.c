@@ -484,7 +484,11 @@ enum err managed_fields_apply(struct tree *tree, const struct schema_struct *obj
     field_compare(tree, object, live, &apply->merged, &comparison);
     changed = field_set_union(tree, &comparison.modified, &comparison.added);
     if (!apply->is_forced) {
-        find_conflicts(tree, &managers, self, &changed, apply);
+        /* An applied empty value is not stored, but it changes the field all the same. */
+        struct doc emptied = field_set_intersection(tree, &comparison.removed, &set);
+        struct doc contested = field_set_union(tree, &changed, &emptied);
+
+        find_conflicts(tree, &managers, self, &contested, apply);
         if (apply->conflicts_count > 0) {
             return tree->err == ERR_OK ? ERR_CONFLICT : tree->err;
         }

@@ -101,6 +101,12 @@ static void set_extensions(struct tree *tree, const struct schema_field *field, 
     if (field->merge_key != NULL) {
         tree_set(tree, made, "x-kubernetes-patch-merge-key", doc_text(field->merge_key));
     }
+    if ((field->flags & SCHEMA_GRANULAR) != 0) {
+        tree_set(tree, made, "x-kubernetes-map-type", doc_text("granular"));
+    }
+    if ((field->flags & SCHEMA_REPLACE) != 0) {
+        tree_set(tree, made, "x-kubernetes-patch-strategy", doc_text("replace"));
+    }
     if (is_merged || retains) {
         tree_set(tree, made, "x-kubernetes-patch-strategy",
             doc_text(is_merged && retains ? "merge,retainKeys"
@@ -180,6 +186,9 @@ static struct doc property(struct tree *tree, const struct schema_struct *owner,
     } else {
         if (!is_untyped) {
             set_value(tree, field, references, false, &below);
+        }
+        if (field->values != NULL && field->type == SCHEMA_STRING) {
+            tree_set(tree, &below, "enum", sorted(tree, field->values));
         }
         tree_set(tree, &made, "type", doc_text(field->shape == SCHEMA_LIST ? "array" : "object"));
         tree_set(

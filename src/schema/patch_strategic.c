@@ -368,7 +368,8 @@ static enum err merge_member(struct merger *merger, const struct schema_field *f
     struct doc value = *patch;
     enum err err;
 
-    if (target == NULL || target->type != patch->type || field == NULL) {
+    if (target == NULL || target->type != patch->type || field == NULL ||
+        (field->flags & SCHEMA_REPLACE) != 0) {
         err = target != NULL && field == NULL
                   ? patch_merge(target, patch, merger->tree.arena, &value)
                   : clean_field(merger, field, patch, &value);

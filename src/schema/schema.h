@@ -86,6 +86,11 @@ enum schema_flag {
     SCHEMA_NULLABLE = 1 << 8,      /* null is a value. */
     SCHEMA_PRESERVED = 1 << 9,     /* x-kubernetes-preserve-unknown-fields. */
     SCHEMA_HAS_DEFAULTS = 1 << 10, /* This field or one below it has a default. */
+    /* Only in built-in kinds: */
+    SCHEMA_UNCHECKED = 1 << 11,  /* Nothing in its value is validated, but by its own `check`. */
+    SCHEMA_LAX_VALUES = 1 << 12, /* `values` are for OpenAPI alone. */
+    SCHEMA_REPLACE = 1 << 13,    /* Patch strategy "replace". */
+    SCHEMA_GRANULAR = 1 << 14,   /* Its fields have owners, although its structure is atomic. */
 };
 
 struct schema_struct;
@@ -102,6 +107,8 @@ struct schema_field {
     const char *const *keys;            /* Of SCHEMA_LIST_KEYED, ended by NULL. */
     const char *merge_key;              /* Of a list of objects with SCHEMA_MERGE. */
     const char *needed_detail;          /* What "Required value" adds; "" for nothing. */
+    const char *bounds_detail;          /* The message for a value out of bounds; may be NULL. */
+    const char *const *ceilings;        /* Siblings that it may not exceed; NULL for none. */
     int64_t min, max;                   /* Where their flags are set; both inclusive. */
     uint16_t flags;                     /* Of enum schema_flag. */
     uint8_t check;                      /* enum schema_check, run behind the field's own. */

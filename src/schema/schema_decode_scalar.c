@@ -76,6 +76,16 @@ static enum err decode_bytes(
     return ERR_OK;
 }
 
+static bool has_microseconds(struct bytes text)
+{
+    size_t start = strlen("2006-01-02T15:04:05."), end = start;
+
+    while (end < text.size && text.base[end] >= '0' && text.base[end] <= '9') {
+        end++;
+    }
+    return end == start + strlen("000000") && text.base[start - 1] == '.';
+}
+
 static enum err decode_time(struct tree *tree, bool is_micro, const struct doc *doc,
     struct doc *out_value, struct error *error)
 {
@@ -84,7 +94,7 @@ static enum err decode_time(struct tree *tree, bool is_micro, const struct doc *
     struct moment moment;
     size_t size;
 
-    if (moment_parse(text, &moment) != ERR_OK) {
+    if (moment_parse(text, &moment) != ERR_OK || (is_micro && !has_microseconds(text))) {
         return error_set(error, ERR_MALFORMED,
             "parsing time \"%.*s\" as \"%s\": cannot parse \"%.*s\" as \"2006\"", shown_size(text),
             text.base, is_micro ? "2006-01-02T15:04:05.000000Z07:00" : "2006-01-02T15:04:05Z07:00",

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/schema_validate.h"
 
-#include <stdio.h>
-
 #include "base/check.h"
 #include "schema/checked.h"
+#include "schema/cluster/issue_paths.h"
+#include "schema/quantity.h"
 #include "schema/tree.h"
 
 typedef void (*checked_fn)(
@@ -29,26 +29,58 @@ static void validate(struct validation *validation, const struct schema_struct *
     issues->err = issues->err == ERR_OK ? validation->tree.err : issues->err;
 }
 
+/* Below, within or above the field's bounds: -1, 0 or 1. */
+static int compare_with_bounds(const struct schema_field *field, const struct doc *value)
+{
+    struct quantity amount;
+    int64_t number = value->integer;
+
+    if ((field->flags & (SCHEMA_HAS_MIN | SCHEMA_HAS_MAX)) == 0) {
+        return 0;
+    }
+    if (field->type == SCHEMA_QUANTITY && value->type == DOC_STRING &&
+        quantity_parse(doc_bytes(value), &amount) == ERR_OK) {
+        number = quantity_units(&amount);
+    } else if (value->type != DOC_INT) {
+        return 0;
+    }
+    if ((field->flags & SCHEMA_HAS_MIN) != 0 && number < field->min) {
+        return -1;
+    }
+    return (field->flags & SCHEMA_HAS_MAX) != 0 && number > field->max;
+}
+
 static void check_bounds(struct validation *validation, const struct schema_field *field,
     const struct doc *value, const struct location *at)
 {
-    bool is_low = (field->flags & SCHEMA_HAS_MIN) != 0 && value->integer < field->min;
-    bool is_high = (field->flags & SCHEMA_HAS_MAX) != 0 && value->integer > field->max;
-    char detail[96];
-
-    if (value->type != DOC_INT || (!is_low && !is_high)) {
+    if (compare_with_bounds(field, value) == 0) {
         return;
     }
-    if ((field->flags & SCHEMA_HAS_MAX) == 0 && field->min == 1) {
-        (void)snprintf(detail, sizeof detail, "must be greater than 0");
-    } else if ((field->flags & SCHEMA_HAS_MAX) == 0) {
-        (void)snprintf(
-            detail, sizeof detail, "must be greater than or equal to %lld", (long long)field->min);
+    if (field->bounds_detail != NULL) {
+        issues_invalid(validation->issues, at, value, field->bounds_detail);
+    } else if ((field->flags & SCHEMA_HAS_MAX) != 0) {
+        issues_add(validation->issues, ISSUE_INVALID, at, value,
+            "must be between %lld and %lld, inclusive", (long long)field->min,
+            (long long)field->max);
+    } else if (field->min == 1) {
+        issues_invalid(validation->issues, at, value, "must be greater than 0");
     } else {
-        (void)snprintf(detail, sizeof detail, "must be between %lld and %lld, inclusive",
-            (long long)field->min, (long long)field->max);
+        issues_add(validation->issues, ISSUE_INVALID, at, value,
+            "must be greater than or equal to %lld", (long long)field->min);
     }
-    issues_invalid(validation->issues, at, value, detail);
+}
+
+static void check_ceilings(struct validation *validation, const struct schema_field *field,
+    const struct doc *object, const struct location *at)
+{
+    struct doc number = doc_int(tree_int(object, field->name));
+
+    for (const char *const *name = field->ceilings; *name != NULL; name++) {
+        if (number.integer > tree_int(object, *name)) {
+            issues_add(validation->issues, ISSUE_INVALID, at, &number,
+                "cannot be greater than status.%s", *name);
+        }
+    }
 }
 
 static void check_one(struct validation *validation, const struct schema_field *field,
@@ -62,7 +94,8 @@ static void check_one(struct validation *validation, const struct schema_field *
     if (value->type != DOC_STRING) {
         return;
     }
-    if (field->values != NULL && !schema_list_has(field->values, doc_bytes(value))) {
+    if (field->values != NULL && (field->flags & SCHEMA_LAX_VALUES) == 0 &&
+        !schema_list_has(field->values, doc_bytes(value))) {
         issues_unsupported(validation->issues, at, doc_bytes(value), field->values);
     }
     if (field->format != SCHEMA_FORMAT_NONE) {
@@ -94,6 +127,8 @@ static void check_value(struct validation *validation, const struct schema_field
 static bool is_missing(const struct schema_field *field, const struct doc *value)
 {
     return value == NULL || value->type == DOC_NULL ||
+           (value->type == DOC_INT && value->integer == 0 &&
+               (field->flags & SCHEMA_POINTER) == 0) ||
            (value->count == 0 && (value->type == DOC_STRING || value->type == DOC_ARRAY ||
                                      (value->type == DOC_OBJECT && field->shape == SCHEMA_MAP)));
 }
@@ -105,14 +140,22 @@ static void validate_field(struct validation *validation, const struct schema_fi
 
     if (is_missing(field, value) && (field->flags & SCHEMA_NEEDED) != 0) {
         issues_required(validation->issues, at, field->needed_detail);
+        if (field->format == SCHEMA_FORMAT_csi_driver ||
+            field->format == SCHEMA_FORMAT_absolute_path) {
+            checked_syntax(validation, field->format, bytes_of_string(""), at);
+        }
         value = NULL;
     }
     if (value == NULL || value->type == DOC_NULL) {
         value = NULL;
-    } else if (!(is_missing(field, value) && field->values == NULL)) {
+    } else if ((field->flags & SCHEMA_UNCHECKED) == 0) {
         check_value(validation, field, value, at);
     }
+    if (field->ceilings != NULL) {
+        check_ceilings(validation, field, object, at);
+    }
     if (field->check != SCHEMA_CHECK_NONE) {
+        validation->parent = object;
         checks[field->check](validation, value, at);
     }
 }
@@ -142,7 +185,10 @@ void schema_validate(const struct schema_kind *kind, const struct doc *object,
     struct location at = location_field(NULL, "metadata");
 
     if (kind->custom == NULL) {
+        uint32_t first = issues->count;
+
         validate(&validation, kind->object, object, NULL);
+        issue_paths_rewrite(issues, first);
         return;
     }
     if (metadata != NULL) {

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/ip.h"
+#include "base/text.h"
 
 #define LABEL_RULE                                                                                 \
     "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and "   \
@@ -268,9 +269,137 @@ static void check_ip(struct bytes text, struct complaints *complaints)
 static void check_cidr(struct bytes text, struct complaints *complaints)
 {
     struct ip_network network;
+    struct bytes address;
+    struct ip ip;
 
     if (!ip_network_read(text, &network)) {
         complain(complaints, "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");
+    } else if (text_next(&text, '/', &address) && ip_read(address, &ip) &&
+               ip_compare(&ip, &network.base) != 0) {
+        complain(complaints, "must not have bits set beyond the prefix length");
+    }
+}
+
+/* RFC 1035, section 2.3.1. */
+static void check_letter_label(struct bytes text, struct complaints *complaints)
+{
+    if (text.size > LABEL_MAX) {
+        complain(complaints, "must be no more than 63 characters");
+    }
+    if (!is_label(text) || text.base[0] < 'a') {
+        complain(complaints,
+            "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start "
+            "with an alphabetic character, and end with an alphanumeric character (e.g. 'my-name', "
+            " or 'abc-123', regex used for validation is '[a-z]([-a-z0-9]*[a-z0-9])?')");
+    }
+}
+
+static void check_relative_path(struct bytes text, struct complaints *complaints)
+{
+    struct bytes part;
+
+    if (text_begins(text, "/")) {
+        complain(complaints, "must be a relative path");
+    }
+    while (text_next(&text, '/', &part)) {
+        if (text_is(part, "..")) {
+            complain(complaints, "must not contain '..'");
+            return;
+        }
+    }
+}
+
+/* In a volume, names that begin with ".." are reserved for atomic updates. */
+static void check_file_path(struct bytes text, struct complaints *complaints)
+{
+    check_relative_path(text, complaints);
+    if (text_begins(text, "..") && !text_begins(text, "../")) {
+        complain(complaints, "must not start with '..'");
+    }
+}
+
+static void check_absolute_path(struct bytes text, struct complaints *complaints)
+{
+    if (!text_begins(text, "/")) {
+        complain(complaints, "must be an absolute path");
+    }
+}
+
+/* Whether `text` is a subdomain once its `extra` characters count as letters. */
+static bool is_subdomain_with(struct bytes text, const char *extra)
+{
+    uint8_t copy[SUBDOMAIN_MAX];
+
+    if (text.size > sizeof copy) {
+        return false;
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        copy[i] = text.base[i] != 0 && strchr(extra, text.base[i]) != NULL ? 'a' : text.base[i];
+    }
+    return is_subdomain(bytes_of(copy, text.size));
+}
+
+static void check_csi_driver(struct bytes text, struct complaints *complaints)
+{
+    if (text.size > LABEL_MAX) {
+        complain(complaints, SYNTAX_TOO_LONG);
+    }
+    if (!is_subdomain_with(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) {
+        complain(complaints,
+            text.size > SUBDOMAIN_MAX ? "must be no more than 253 bytes" : SUBDOMAIN_RULE);
+    }
+}
+
+static void check_search_domain(struct bytes text, struct complaints *complaints)
+{
+    if (text_is(text, ".")) {
+        return;
+    }
+    text.size -= text.size > 0 && text.base[text.size - 1] == '.' ? 1 : 0;
+    if (!is_subdomain_with(text, "_")) {
+        check_dns_subdomain(text, complaints);
+    }
+}
+
+static void check_header_name(struct bytes text, struct complaints *complaints)
+{
+    bool is_valid = text.size > 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        is_valid = is_valid && (is_letter_or_digit(text.base[i]) || text.base[i] == '-');
+    }
+    if (!is_valid) {
+        complain(complaints,
+            "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. "
+            "'X-Header-Name', regex used for validation is '[-A-Za-z0-9]+')");
+    }
+}
+
+/* RFC 3720, section 3.2.6.3, and RFC 3980. */
+static void check_iscsi_name(struct bytes text, struct complaints *complaints)
+{
+    static const char date[] = "iqn.0000-00.";
+    size_t size = sizeof date - 1;
+    bool is_valid;
+
+    if (text_begins(text, "iqn")) {
+        is_valid =
+            text.size > size + 2 && memchr(text.base + size + 1, ':', text.size - size - 2) != NULL;
+        for (size_t i = 0; is_valid && i < size; i++) {
+            is_valid = date[i] == '0' ? text.base[i] >= '0' && text.base[i] <= '9'
+                                      : text.base[i] == (uint8_t)date[i];
+        }
+    } else if (text_begins(text, "eui") || text_begins(text, "naa")) {
+        is_valid = text.size == (text.base[0] == 'e' ? 20 : 36);
+        for (size_t i = 4; i < text.size; i++) {
+            is_valid = is_valid && is_letter_or_digit(text.base[i]);
+        }
+    } else {
+        complain(complaints, "must be valid format starting with iqn, eui, or naa");
+        return;
+    }
+    if (!is_valid) {
+        complain(complaints, "must be valid format");
     }
 }
 

@@ -12,6 +12,8 @@
 
 /* The most complaints about one text. */
 #define SYNTAX_COMPLAINTS_MAX 5
+/* The one complaint that has the reason FieldValueTooLong. */
+#define SYNTAX_TOO_LONG "may not be more than 63 bytes"
 
 /* What is wrong with `text`: writes static texts and returns how many, 0 where it is right. */
 size_t syntax_check(enum schema_format format, struct bytes text,

@@ -16,6 +16,28 @@ static void set_managers(struct tree *tree, struct doc *object, struct doc manag
     tree_set(tree, object, "metadata", metadata);
 }
 
+/* A signing request is written once and answered once: only its metadata has managers. */
+static struct doc owned(struct tree *tree, const struct schema_kind *kind, struct doc managers)
+{
+    struct doc kept = doc_array();
+
+    if (kind->builtin != KIND_CERTIFICATE_SIGNING_REQUEST) {
+        return managers;
+    }
+    for (uint32_t i = 0; i < managers.count; i++) {
+        struct doc entry = tree_shallow(tree, &managers.elements[i]), set = doc_object();
+        const struct doc *metadata =
+            doc_get(tree_at(&entry, "fieldsV1"), bytes_of_string("f:metadata"));
+
+        if (metadata != NULL) {
+            tree_set(tree, &set, "f:metadata", *metadata);
+            tree_set(tree, &entry, "fieldsV1", set);
+            tree_append(tree, &kept, entry);
+        }
+    }
+    return kept;
+}
+
 /* What the server itself puts into a status is nobody's, unless the status was written. */
 static struct doc without_status(struct tree *tree, const struct schema_kind *kind,
     const struct field_manager *field_manager, const struct doc *old, const struct doc *object)
@@ -42,11 +64,8 @@ enum err field_manager_note(struct tree *tree, const struct schema_kind *kind,
     struct doc after;
     enum err err = ERR_OK;
 
-    if (kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST) {
-        return ERR_OK; /* Written once and answered once: as in Kubernetes, nobody manages them. */
-    }
     if (field_manager->managers.type == DOC_ARRAY) {
-        set_managers(tree, object, field_manager->managers);
+        set_managers(tree, object, owned(tree, kind, field_manager->managers));
         return tree->err;
     }
     if (field_manager->writer.manager.size == 0) {
@@ -62,7 +81,8 @@ enum err field_manager_note(struct tree *tree, const struct schema_kind *kind,
                 ? field_manager->asked
                 : without_status(tree, kind, field_manager, old == NULL ? &empty : old, object);
     set_managers(tree, object,
-        managed_fields_update(tree, kind->object, old == NULL ? &empty : old, &after, old == NULL,
-            &field_manager->writer));
+        owned(tree, kind,
+            managed_fields_update(tree, kind->object, old == NULL ? &empty : old, &after,
+                old == NULL, &field_manager->writer)));
     return tree->err;
 }

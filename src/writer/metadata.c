@@ -29,7 +29,7 @@ void metadata_set(struct tree *tree, struct doc *object, const struct metadata *
     if (metadata->revision > 0) {
         tree_set(tree, &made, revision_key, revision_text(tree, metadata->revision));
     }
-    if (metadata->generation > 0) {
+    if (metadata->generation != 0) {
         tree_set(tree, &made, "generation", doc_int(metadata->generation));
     }
     tree_set_some(tree, &made, "creationTimestamp", metadata->created);

@@ -4,15 +4,14 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/uuid.h"
-#include "crd/crd_validate.h"
 #include "schema/builtin.h"
 #include "schema/generation.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
-#include "schema/schema_validate.h"
 #include "state/level.h"
 #include "state/object_heartbeat.h"
 #include "state/object_peek.h"
+#include "writer/admission/admission_prepare.h"
 #include "writer/admission/admission_rules.h"
 #include "writer/admission/dynamic/admission_chain.h"
 #include "writer/admission/dynamic/admission_write.h"
@@ -20,6 +19,7 @@
 #include "writer/custom/custom_writing.h"
 #include "writer/metadata.h"
 #include "writer/part.h"
+#include "writer/validation/ratchet.h"
 
 enum { SALT_SIZE = 16 };
 
@@ -194,7 +194,7 @@ static enum err begin_object(struct writing *writing, const struct schema_kind *
     const struct doc *from = doc_get(object, bytes_of_string("metadata"));
     struct metadata metadata = {.name = tree_text(from, "name"),
         .namespace = kind->is_namespaced ? tree_text(from, "namespace") : bytes_of(NULL, 0),
-        .generation = generation_first(kind),
+        .generation = kind->counted != NULL ? generation_first(kind) : tree_int(from, "generation"),
         .created = past->created.size > 0 ? past->created : writing->now};
     struct bytes prefix = tree_text(from, "generateName");
     uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
@@ -228,22 +228,6 @@ static enum err judge(const struct writing *writing)
     const struct issues *issues = &writing->issues;
 
     return issues->err != ERR_OK ? issues->err : issues->count > 0 ? ERR_INVALID : ERR_OK;
-}
-
-static void find_issues(const struct schema_kind *kind, const struct doc *object,
-    const struct doc *old, struct issues *issues)
-{
-    schema_validate(kind, object, old, issues);
-    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
-        crd_validate(object, old, issues);
-    }
-}
-
-static enum err validate(struct writing *writing, const struct schema_kind *kind,
-    const struct doc *object, const struct doc *old)
-{
-    find_issues(kind, object, old, &writing->issues);
-    return judge(writing);
 }
 
 /* The last operation before all from `first` on: an object comes before what belongs to it, so that
@@ -284,10 +268,11 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
         err = admission_write_mutate_new(&chain, &admission, is_named);
     }
     if (err == ERR_OK) {
+        (void)admission_prepare(&writing->tree, kind, NULL, NULL, object);
         err = admission_rules_apply(&admission);
     }
     if (err == ERR_OK) {
-        err = validate(writing, kind, object, NULL);
+        err = ratchet_validate_new(writing, kind, object);
     }
     if (err == ERR_OK) {
         err = admission_rules_judge(&admission);
@@ -377,72 +362,29 @@ static struct doc with_node(struct tree *tree, const struct doc *old, const stru
     return given;
 }
 
-/* A copy with today's defaults. */
-static enum err fill(const struct schema_kind *kind, const struct doc *object, struct arena *arena,
-    struct doc *out_filled)
-{
-    enum err err = doc_copy(object, arena, out_filled);
-
-    return err == ERR_OK ? schema_default(kind->object, out_filled, arena) : err;
-}
-
-/* An object that an older release wrote lacks the defaults that are newer, and may break rules that
- * are. Neither is the fault of a change, and the latter keeps nobody from looking after it: leave
- * the issues that it has not had before. */
-static enum err excuse(struct writing *writing, const struct writing_change *change,
-    const struct doc *object, const struct doc *held)
-{
-    struct arena *arena = writing->source.arena;
-    struct issues before, now;
-    struct doc old, filled;
-    enum err err = fill(change->kind, held, arena, &old);
-
-    if (err == ERR_OK) {
-        err = fill(change->kind, object, arena, &filled);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    issues_init(&before, arena);
-    issues_init(&now, arena);
-    find_issues(change->kind, &filled, &old, &now);
-    if (change->is_whole) {
-        find_issues(change->kind, &old, &old, &before);
-    }
-    writing->issues = now;
-    writing->issues.count = 0;
-    for (uint32_t i = 0; i < now.count; i++) {
-        bool is_old = false;
-        for (uint32_t j = 0; j < before.count && !is_old; j++) {
-            is_old = before.items[j].type == now.items[i].type &&
-                     bytes_are_equal(before.items[j].field, now.items[i].field);
-        }
-        if (!is_old) {
-            now.items[writing->issues.count++] = now.items[i];
-        }
-    }
-    return before.err;
-}
-
 static enum err check_change(struct writing *writing, const struct writing_change *change,
     const struct doc *held, const struct doc *object)
 {
-    bool is_excusable = writing->issues.count == 0; /* What admission has found is not. */
     enum err err;
 
     if (!change->is_whole && part_is_of_spec(change->part)) {
         held = object; /* What a part may not change was not taken. */
     }
-    err = validate(writing, change->kind, object, held);
-    if (err == ERR_INVALID && is_excusable) {
-        err = excuse(writing, change, object, held);
-        err = err == ERR_OK ? judge(writing) : err;
-    }
+    err = ratchet_validate_change(writing, change, held, object);
     if (err == ERR_OK && !change->is_whole) {
         part_check(change->part, change->old, object, &writing->issues);
         err = judge(writing);
     }
     return err;
+}
+
+static void prepare_change(struct writing *writing, const struct writing_change *change,
+    const struct doc *held, struct doc *object)
+{
+    if (!change->is_whole &&
+        admission_prepare(&writing->tree, change->kind, change->part, change->old, object)) {
+        keep_metadata(writing, change, held, object);
+    }
 }
 
 /* Policies and webhooks can change no more than the writer could. */
@@ -458,6 +400,7 @@ static enum err mutate_change(struct admission_chain *chain, const struct admiss
     if (!change->is_whole) {
         part_merge(&writing->tree, change->kind, change->part, change->old, admission->object);
     }
+    prepare_change(writing, change, held, admission->object);
     keep_metadata(writing, change, held, admission->object);
     return writing->tree.err;
 }
@@ -486,6 +429,7 @@ static enum err complete_change(
         err = field_manager_note(&writing->tree, change->kind, &field_manager, change->old, object);
     }
     if (err == ERR_OK) {
+        prepare_change(writing, change, &held, object);
         err = mutate_change(&chain, &admission, change, &held);
     }
     if (err == ERR_OK) {

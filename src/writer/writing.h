@@ -63,6 +63,7 @@ struct writing_source {
 struct writing {
     struct writing_source source;
     struct field_manager field_manager; /* Of all objects; zeroed: nobody's. */
+    const struct object *restored;      /* The earlier version that a rollback writes; else NULL. */
     struct tree tree;
     struct bytes now; /* RFC 3339. */
     struct operation *operations;
@@ -113,7 +114,7 @@ struct writing_change {
 /* Make `object`, decoded, of the one that is there: what the change may not touch stays, the
  * generation counts, and all is checked against what was. It becomes what is stored. Nothing is
  * added where nothing changes, and an object that is being deleted goes once nothing holds it.
- * Who looks after an object does not answer for what was wrong with it before. Errors as above. */
+ * What was wrong with it before is excused (validation/ratchet.h). Errors as above. */
 MUST_USE enum err writing_change(
     struct writing *writing, const struct writing_change *change, struct doc *object);
 

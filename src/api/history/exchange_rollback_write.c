@@ -114,6 +114,7 @@ static enum err write_step(
         return writing_remove(writing, step->kind, step->now, &removal, &exchange->doc, &outcome);
     }
     writing->field_manager.managers = step->managers;
+    writing->restored = step->then;
     return step->now == NULL ? recreate(exchange, writing, step)
                              : writing_change(writing, &change, &exchange->doc);
 }

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
+#include "schema/storage/claim_source.h"
 #include "schema/tree.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -61,7 +62,7 @@ enum err volume_claim_read(const struct view *view, struct bytes namespace, stru
     out_claim->phase = phase_of(&out_claim->doc, out_claim->volume);
     out_claim->size = size_of(tree_at(out_claim->spec, "resources.requests"));
     out_claim->is_going = tree_at(&out_claim->doc, "metadata.deletionTimestamp") != NULL;
-    class = tree_at(out_claim->spec, "storageClassName");
+    class = claim_source_class(&out_claim->doc);
     out_claim->has_class = class != NULL;
     out_claim->class = class == NULL ? bytes_of(NULL, 0) : doc_bytes(class);
     out_claim->of_class = doc_null();
@@ -133,13 +134,14 @@ static bool is_same_text(const struct doc *a, const struct doc *b, const char *n
 
 const char *volume_claim_mismatch(const struct volume_claim *claim, const struct doc *volume)
 {
+    const struct doc *class = claim_source_class(volume);
     const struct doc *spec = tree_at(volume, "spec");
     struct quantity size = size_of(tree_at(spec, "capacity"));
 
     if (quantity_compare(&size, &claim->size) < 0) {
         return "requested PV is too small";
     }
-    if (!bytes_are_equal(tree_text(spec, "storageClassName"), claim->class)) {
+    if (!bytes_are_equal(class == NULL ? bytes_of(NULL, 0) : doc_bytes(class), claim->class)) {
         return "storageClassName does not match";
     }
     if (!is_same_text(spec, claim->spec, "volumeMode")) {
@@ -205,7 +207,10 @@ bool volume_claim_allows(const struct volume_claim *claim, const struct doc *lab
 /* Without making a document of it. */
 static bool is_worth_it(const struct object *object, const struct volume_claim *claim)
 {
-    return bytes_are_equal(object_peek_text(object, "spec", "storageClassName"), claim->class) &&
+    struct bytes class = object_peek_text(object, "spec", "storageClassName");
+
+    return (bytes_are_equal(class, claim->class) ||
+               (class.size == 0 && object_peek_has(object, "metadata", "annotations"))) &&
            !text_is(object_peek_text(object, "status", "phase"), "Bound") &&
            !object_peek_has(object, "metadata", "deletionTimestamp") &&
            (claim->volume.size == 0 || bytes_are_equal(lookup_key(object).name, claim->volume));

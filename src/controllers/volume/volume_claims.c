@@ -48,7 +48,7 @@ static void touch_open(
         struct bytes named = object_peek_text(claim, "spec", "storageClassName");
 
         if (text_is(object_peek_text(claim, "status", "phase"), "Pending") &&
-            (bytes_are_equal(named, class) || (!is_volume && named.size == 0))) {
+            (bytes_are_equal(named, class) || named.size == 0 || (is_volume && class.size == 0))) {
             reactor_touch(touch, object_key_encoded(claim));
         }
     }
@@ -372,4 +372,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_claims_reactor = {
-    .name = "persistent-volume-binder", .version = 1, .on_change = on_change, .react = react};
+    .name = "persistent-volume-binder", .version = 2, .on_change = on_change, .react = react};

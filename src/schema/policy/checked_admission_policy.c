@@ -64,14 +64,11 @@ static void forbid_deletions(
 
     for (uint32_t i = 0; i < tree_count(rules); i++) {
         const struct doc *operations = tree_at(&rules->elements[i], "operations");
-        struct location rule = location_index(&list, i);
-        struct location field = location_field(&rule, "operations");
+        struct location field = location_field(&list, "operations");
 
         for (uint32_t k = 0; k < tree_count(operations); k++) {
-            struct location element = location_index(&field, k);
-
-            if (text_is(doc_bytes(&operations->elements[k]), "DELETE")) {
-                issues_unsupported(issues, &element, bytes_of_string("DELETE"), allowed);
+            if (!schema_list_has(allowed, doc_bytes(&operations->elements[k]))) {
+                issues_unsupported(issues, &field, doc_bytes(&operations->elements[k]), allowed);
             }
         }
     }
@@ -232,6 +229,24 @@ static void check_annotations(
     }
 }
 
+/* A reference is a JSONPath. Only its beginning is checked. */
+static void check_field_references(struct validation *validation)
+{
+    const struct doc *warnings =
+        tree_at(validation->object, "status.typeChecking.expressionWarnings");
+    struct location list = location_field(NULL, "status.typeChecking.expressionWarnings");
+
+    for (uint32_t i = 0; i < tree_count(warnings); i++) {
+        const struct doc *warning = &warnings->elements[i];
+        struct location element = location_index(&list, i);
+        struct bytes path = tree_text(warning, "fieldRef");
+
+        if (path.size > 0 && strchr("!#%&()*,/:;<=>?\\]^`{|~", path.base[0]) != NULL) {
+            checked_refuse(validation, warning, &element, "fieldRef", "invalid JSONPath");
+        }
+    }
+}
+
 void checked_validating_policy(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
@@ -245,6 +260,7 @@ void checked_validating_policy(
         issues_required(validation->issues, &at_annotations, detail);
     }
     check_annotations(validation, annotations, &at_annotations);
+    check_field_references(validation);
 }
 
 void checked_validation_actions(

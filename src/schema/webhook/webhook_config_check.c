@@ -67,9 +67,14 @@ void checked_webhook_name(
     }
 }
 
+/* A missing sideEffects, which precedes it, is reported here: the table cannot tell it from "". */
 void checked_webhook_timeout(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
+    if (tree_at(validation->parent, "sideEffects") == NULL) {
+        checked_require(
+            validation, at->above, "sideEffects", "must specify one of None, NoneOnDryRun");
+    }
     if (value != NULL && (value->integer < 1 || value->integer > TIMEOUT_MAX_S)) {
         issues_invalid(
             validation->issues, at, value, "the timeout value must be between 1 and 30 seconds");

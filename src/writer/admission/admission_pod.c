@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/pod/apparmor_annotation.h"
 #include "schema/pod_resources.h"
 #include "schema/pod_security.h"
 #include "state/object_doc.h"
@@ -226,7 +227,7 @@ static bool is_tolerated(const struct doc *tolerations, const char *key)
 static void tolerate(struct tree *tree, struct doc *spec, const char *key)
 {
     struct doc *there = tree_member(spec, "tolerations");
-    struct doc tolerations = there != NULL ? *there : doc_array();
+    struct doc tolerations = there != NULL ? tree_shallow(tree, there) : doc_array();
     struct doc toleration = doc_object();
 
     if (is_tolerated(&tolerations, key)) {
@@ -419,9 +420,14 @@ enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admis
     if (err != ERR_OK) {
         return err;
     }
+    admission_pod_tolerate(tree, spec);
+    return tree->err;
+}
+
+void admission_pod_tolerate(struct tree *tree, struct doc *spec)
+{
     tolerate(tree, spec, "node.kubernetes.io/not-ready");
     tolerate(tree, spec, "node.kubernetes.io/unreachable");
-    return tree->err;
 }
 
 void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now)
@@ -429,7 +435,13 @@ void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now)
     struct doc *spec = tree_object_in(tree, pod, "spec");
 
     if (spec != NULL) {
+        struct doc *constraints = tree_member(spec, "topologySpreadConstraints");
+
+        for (uint32_t i = 0; constraints != NULL && i < tree_count(constraints); i++) {
+            fill_term(tree, &constraints->elements[i], tree_at(pod, "metadata.labels"));
+        }
         fill_affinity(tree, pod, spec);
+        apparmor_annotation_copy(tree, pod);
         fill_status(tree, pod, now);
     }
 }

@@ -32,6 +32,9 @@ struct admission_pod {
 MUST_USE enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admission,
     struct doc *pod, struct failure *out_failure);
 
+/* Add the default tolerations that `spec` lacks. */
+void admission_pod_tolerate(struct tree *tree, struct doc *spec);
+
 /* After all mutation: merge matchLabelKeys into the selectors, and set the first status. */
 void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now);
 

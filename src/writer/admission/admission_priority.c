@@ -112,7 +112,7 @@ enum err admission_priority_fill(
             (long long)tree_int(spec, "priority"), (long long)grant.priority);
         return ERR_FORBIDDEN;
     }
-    if (policy.size > 0 && !bytes_are_equal(policy, grant.policy)) {
+    if (tree_at(spec, "preemptionPolicy") != NULL && !bytes_are_equal(policy, grant.policy)) {
         *out_why = text_format(tree->arena,
             "the string value of PreemptionPolicy (%.*s) must not be provided in pod spec; "
             "priority admission controller computed %.*s from the given PriorityClass name",

@@ -141,20 +141,11 @@ static enum err check_webhooks(const struct admission *admission)
     return ERR_OK;
 }
 
-/* What Kubernetes gives to every new namespace. */
 static enum err admit_namespace(const struct admission *admission)
 {
     struct tree *tree = &admission->writing->tree;
-    struct doc *spec = tree_object_in(tree, admission->object, "spec");
-    struct doc finalizers = doc_array();
-    struct doc *status;
+    struct doc *status = tree_object_in(tree, admission->object, "status");
 
-    if (spec == NULL) {
-        return tree->err;
-    }
-    tree_append(tree, &finalizers, doc_text("kubernetes"));
-    tree_set(tree, spec, "finalizers", finalizers);
-    status = tree_object_in(tree, admission->object, "status");
     if (status != NULL) {
         tree_set(tree, status, "phase", doc_text("Active"));
     }

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/quantity.h"
+#include "schema/storage/claim_source.h"
 #include "writer/admission/class/admission_class.h"
 
 /* Add a finalizer, once. */
@@ -39,7 +40,7 @@ enum err admission_volume_claim(const struct admission *admission)
     enum err err = ERR_OK;
 
     keep(tree, admission->object, ADMISSION_VOLUME_CLAIM_KEEPER);
-    if (spec != NULL && tree_at(spec, "storageClassName") == NULL) {
+    if (spec != NULL && claim_source_class(admission->object) == NULL) {
         err = admission_volume_default_class(writing->source.view, tree->arena, &class);
         if (err == ERR_OK && class.size > 0) {
             tree_set(tree, spec, "storageClassName", doc_string(class));
@@ -75,7 +76,8 @@ enum err admission_volume_judge_growth(const struct view *view, const struct doc
         *out_refusal = "Only bound persistent volume claims can be expanded";
         return ERR_OK;
     }
-    key.name = tree_text(tree_at(claim, "spec"), "storageClassName");
+    key.name = claim_source_class(claim) == NULL ? bytes_of(NULL, 0)
+                                                 : doc_bytes(claim_source_class(claim));
     class = key.name.size == 0 ? NULL : view_get(view, &key);
     if (class != NULL) {
         err = pick_read(object_body(class), wanted, arena, &doc);
@@ -112,6 +114,10 @@ enum err admission_volume_change(const struct admission *admission)
 
     if (!bytes_are_equal(now, tree_text(tree_at(admission->old, "status"), "phase"))) {
         note_phase(admission);
+    } else if (tree_at(admission->object, "status.lastPhaseTransitionTime") == NULL &&
+               tree_at(admission->old, "status.lastPhaseTransitionTime") != NULL) {
+        tree_set(&admission->writing->tree, tree_member(admission->object, "status"),
+            "lastPhaseTransitionTime", *tree_at(admission->old, "status.lastPhaseTransitionTime"));
     }
     return admission->writing->tree.err;
 }

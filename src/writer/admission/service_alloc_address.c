@@ -315,8 +315,9 @@ static bool is_sound(const struct allocation *allocation)
     struct bytes policy = policy_of(allocation);
     bool is_right =
         tree_count(addresses) <= 2 && tree_count(given) <= 2 &&
-        (policy.size == 0 || tree_is_word(policy, "SingleStack") ||
-            tree_is_word(policy, "PreferDualStack") || tree_is_word(policy, "RequireDualStack"));
+        (tree_at(allocation->spec, "ipFamilyPolicy") == NULL ||
+            tree_is_word(policy, "SingleStack") || tree_is_word(policy, "PreferDualStack") ||
+            tree_is_word(policy, "RequireDualStack"));
     struct ip ip;
 
     for (uint32_t i = 0; is_right && !allocation->needs.is_headless && i < tree_count(addresses);
@@ -338,7 +339,7 @@ static void set_policy(struct allocation *allocation)
     bool is_free =
         allocation->needs.is_headless && tree_count(tree_at(allocation->spec, "selector")) == 0;
 
-    if (policy_of(allocation).size == 0) {
+    if (tree_at(allocation->spec, "ipFamilyPolicy") == NULL) {
         tree_set(allocation->tree, allocation->spec, "ipFamilyPolicy",
             before != NULL ? *before : doc_text(is_free ? "RequireDualStack" : "SingleStack"));
     }

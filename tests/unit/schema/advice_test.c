@@ -22,7 +22,7 @@ static void assert_advice(
     doc = wire_vector_json(object, &arena);
     texts = advice_of(&tree,
         schema_kind_find(bytes_of_string(group), bytes_of_string("v1"), bytes_of_string(kind)),
-        &doc);
+        &doc, NULL);
     wanted = wire_vector_json(expected, &arena);
     assert_int_equal(tree.err, ERR_OK);
     wire_vector_assert_equal(&texts, &wanted);

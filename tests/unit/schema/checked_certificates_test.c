@@ -73,7 +73,8 @@ static void a_request_is_a_pem_block_of_its_type(void **cmocka_state)
     assert_request(pem("CERTIFICATE"), NAME, USAGES, "null", complaint);
     assert_request("AA==", NAME, USAGES, "null",
         "spec.request: Invalid value: \"AA==\": PEM block type must be CERTIFICATE REQUEST");
-    assert_request("", NAME, USAGES, "null", "spec.request: Required value");
+    assert_request("", NAME, USAGES, "null",
+        "spec.request: Invalid value: null: PEM block type must be CERTIFICATE REQUEST");
 }
 
 static void a_signer_is_a_domain_and_a_path(void **cmocka_state)

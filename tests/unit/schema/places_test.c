@@ -183,7 +183,7 @@ static uint64_t work_of(const struct schema_kind *kind, const struct way *way, u
     schema_validate(kind, &object, NULL, &issues);
     issues_init(&issues, &arena);
     schema_validate(kind, &object, &old, &issues);
-    (void)advice_of(&tree, kind, &object);
+    (void)advice_of(&tree, kind, &object, NULL);
     (void)managed_fields_update(&tree, kind->object, &empty, &object, true, &writer);
     (void)!managed_fields_apply(&tree, kind->object, &object, &other, &writer, &apply, NULL);
     (void)!patch_strategic(kind->object, &object, &other, &arena, &made, NULL);

@@ -345,23 +345,6 @@ static void who_looks_after_an_object_ends_it_with_a_change(void **cmocka_state)
     }
 }
 
-/* Rules come with releases, and objects stay. */
-static void who_looks_after_an_object_does_not_answer_for_its_past(void **cmocka_state)
-{
-    struct writing_change change;
-
-    (void)cmocka_state;
-    crew_rig_put(&rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: m}, data: {'/': x}}");
-    for (int is_whole = 0; is_whole < 2; is_whole++) {
-        change = change_of(KIND_CONFIG_MAP, "m");
-        change.is_whole = is_whole != 0;
-        set("data", "k", doc_text("v"));
-        assert_int_equal(write_change(&change), change.is_whole ? ERR_OK : ERR_INVALID);
-    }
-    set("data", "?", doc_text("v"));
-    assert_int_equal(write_change(&change), ERR_INVALID);
-}
-
 static void a_pod_gets_its_node_from_who_looks_after_it(void **cmocka_state)
 {
     struct writing_change change;
@@ -499,7 +482,6 @@ int main(void)
         TEST(what_changes_nothing_is_not_written_but_for_a_fence),
         TEST(what_nothing_holds_any_more_goes),
         TEST(who_looks_after_an_object_ends_it_with_a_change),
-        TEST(who_looks_after_an_object_does_not_answer_for_its_past),
         TEST(a_pod_gets_its_node_from_who_looks_after_it),
         TEST(what_a_service_needs_comes_and_goes_with_its_change),
         TEST(a_sign_of_life_is_known_as_one),

@@ -63,7 +63,7 @@ static void a_mutation_has_the_patch_of_its_type_and_an_object(void **state)
         NULL,
         (const char *const[]){"spec.mutations[0].jsonPatch: Required value: must be specified when "
                               "patchType is JSONPatch",
-            "spec.matchConstraints.resourceRules[0].operations[0]: Unsupported value: \"DELETE\": "
+            "spec.matchConstraints.resourceRules.operations: Unsupported value: \"DELETE\": "
             "supported values: \"*\", \"CONNECT\", \"CREATE\", \"UPDATE\"",
             NULL});
 }

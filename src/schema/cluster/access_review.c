@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "schema/cluster/access_review.h"
+
+#include "base/text.h"
+#include "schema/checked.h"
+
+/* An unknown operator is allowed: it may be of a later version. */
+static void check_requirement(struct validation *validation, const struct doc *requirement,
+    const struct location *at, bool is_of_labels)
+{
+    struct bytes operation = tree_text(requirement, "operator");
+    const struct doc *values = tree_at(requirement, "values");
+    struct location list = location_field(at, "values");
+
+    if (is_of_labels) {
+        checked_member(validation, requirement, at, "key", SCHEMA_FORMAT_qualified_name);
+        for (uint32_t i = 0; i < tree_count(values); i++) {
+            const struct doc *value = &values->elements[i];
+            struct location element = location_index(&list, i);
+
+            checked_syntax(validation, SCHEMA_FORMAT_label_value, doc_bytes(value), &element);
+        }
+    } else if (tree_text(requirement, "key").size == 0) {
+        checked_require(validation, at, "key", "must be specified");
+    }
+    if (values == NULL && (text_is(operation, "In") || text_is(operation, "NotIn"))) {
+        issues_required(
+            validation->issues, &list, "must be specified when `operator` is 'In' or 'NotIn'");
+    } else if (values != NULL &&
+               (text_is(operation, "Exists") || text_is(operation, "DoesNotExist"))) {
+        issues_forbidden(validation->issues, &list,
+            "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
+    }
+}
+
+static void check_selector(struct validation *validation, const char *path, bool is_of_labels)
+{
+    const struct doc *selector = tree_at(validation->object, path),
+                     *requirements = tree_at(selector, "requirements");
+    struct location at = location_field(NULL, path);
+    struct location list = location_field(&at, "requirements");
+
+    if (selector != NULL && selector->count == 0) {
+        issues_add(validation->issues, ISSUE_REQUIRED, &list, NULL,
+            "when %s is specified, requirements or rawSelector is required", path);
+    } else if (requirements != NULL && tree_at(selector, "rawSelector") != NULL) {
+        checked_refuse(validation, selector, &at, "rawSelector",
+            "may not specified at the same time as requirements");
+    }
+    for (uint32_t i = 0; i < tree_count(requirements); i++) {
+        const struct doc *requirement = &requirements->elements[i];
+        struct location element = location_index(&list, i);
+
+        check_requirement(validation, requirement, &element, is_of_labels);
+    }
+}
+
+static void check_metadata(struct validation *validation, bool is_local)
+{
+    const struct doc *metadata = tree_at(validation->object, "metadata");
+
+    for (uint32_t i = 0; i < tree_count(metadata); i++) {
+        struct bytes key = doc_key(&metadata->members[i]);
+
+        if (!text_is(key, "managedFields") && !text_is(key, "namespace")) {
+            checked_refuse(validation, validation->object, NULL, "metadata",
+                is_local ? "must be empty except for namespace" : "must be empty");
+            return;
+        }
+    }
+}
+
+void access_review_check(
+    const struct doc *review, bool is_self, struct bytes namespace, struct issues *issues)
+{
+    struct validation checking = {.issues = issues, .object = review};
+    const struct doc *spec = tree_at(review, "spec"),
+                     *resource = tree_at(spec, "resourceAttributes");
+    bool has_path = tree_at(spec, "nonResourceAttributes") != NULL;
+    struct location at = location_field(NULL, "spec");
+    struct location user = location_field(&at, "user");
+    struct location at_namespace = location_field(&at, "resourceAttributes.namespace");
+
+    if (resource != NULL && has_path) {
+        checked_refuse(&checking, spec, &at, "nonResourceAttributes",
+            "cannot be specified in combination with resourceAttributes");
+    } else if (resource == NULL && !has_path) {
+        checked_refuse(&checking, spec, &at, "resourceAttributes",
+            "exactly one of nonResourceAttributes or resourceAttributes must be specified");
+    }
+    if (!is_self && tree_at(spec, "user") == NULL && tree_at(spec, "groups") == NULL) {
+        issues_invalid_text(
+            issues, &user, bytes_of_string(""), "at least one of user or group must be specified");
+    }
+    check_selector(&checking, "spec.resourceAttributes.fieldSelector", false);
+    check_selector(&checking, "spec.resourceAttributes.labelSelector", true);
+    check_metadata(&checking, namespace.size > 0);
+    if (namespace.size > 0 && resource != NULL &&
+        !bytes_are_equal(tree_text(resource, "namespace"), namespace)) {
+        issues_invalid_text(issues, &at_namespace, tree_text(resource, "namespace"),
+            "must match metadata.namespace");
+    }
+    if (namespace.size > 0 && has_path) {
+        checked_refuse(
+            &checking, spec, &at, "nonResourceAttributes", "disallowed on this kind of request");
+    }
+}

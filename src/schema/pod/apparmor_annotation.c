@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "schema/pod/apparmor_annotation.h"
+
+#include "base/text.h"
+
+struct doc apparmor_annotation_profile(struct tree *tree, struct bytes value)
+{
+    size_t prefix = strlen("localhost/");
+    struct doc profile = doc_object();
+
+    if (text_is(value, "unconfined")) {
+        tree_set(tree, &profile, "type", doc_text("Unconfined"));
+    } else if (text_is(value, "runtime/default")) {
+        tree_set(tree, &profile, "type", doc_text("RuntimeDefault"));
+    } else if (text_begins(value, "localhost/")) {
+        tree_set(tree, &profile, "type", doc_text("Localhost"));
+        tree_set(tree, &profile, "localhostProfile",
+            doc_string(bytes_of(value.base + prefix, value.size - prefix)));
+    }
+    return profile.count == 0 ? doc_null() : profile;
+}
+
+const struct doc *apparmor_annotation_of(
+    struct tree *tree, const struct doc *pod, const struct doc *container)
+{
+    const struct doc *annotations = tree_at(pod, "metadata.annotations");
+
+    return annotations == NULL
+               ? NULL
+               : doc_get(annotations, text_format(tree->arena, APPARMOR_ANNOTATION_PREFIX "%.*s",
+                                          TEXT_OF(tree_text(container, "name"))));
+}
+
+static void copy_to(struct tree *tree, const struct doc *pod, struct doc *container)
+{
+    const struct doc *value = apparmor_annotation_of(tree, pod, container);
+    struct doc profile, context;
+
+    if (value == NULL || tree_at(container, "securityContext.appArmorProfile") != NULL) {
+        return;
+    }
+    profile = apparmor_annotation_profile(tree, doc_bytes(value));
+    if (profile.type != DOC_NULL &&
+        !doc_is_equal(&profile, tree_at(pod, "spec.securityContext.appArmorProfile"))) {
+        context = tree_shallow(tree, tree_at(container, "securityContext"));
+        tree_set(tree, &context, "appArmorProfile", profile);
+        tree_set(tree, container, "securityContext", context);
+    }
+}
+
+void apparmor_annotation_copy(struct tree *tree, struct doc *pod)
+{
+    static const char *const lists[] = {"initContainers", "containers"};
+
+    if (text_is(tree_text(tree_at(pod, "spec.os"), "name"), "windows")) {
+        return;
+    }
+    for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
+        struct doc *containers = tree_member(tree_member(pod, "spec"), lists[k]);
+
+        for (uint32_t i = 0; containers != NULL && i < tree_count(containers); i++) {
+            copy_to(tree, pod, &containers->elements[i]);
+        }
+    }
+}

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Validation of a container's environment, restart rules and resize policy. */
+#include "base/text.h"
+#include "schema/checked.h"
+
+enum { RESTART_RULES_MAX = 20, EXIT_CODES_MAX = 255 };
+
+/* Whether `path` is `map` followed by ['key']. */
+static bool read_subscript(struct bytes path, const char *map, struct bytes *out_key)
+{
+    size_t size = strlen(map);
+
+    if (!text_begins(path, map) || path.size < size + 4 || memcmp(path.base + size, "['", 2) != 0 ||
+        memcmp(path.base + path.size - 2, "']", 2) != 0) {
+        return false;
+    }
+    *out_key = bytes_of(path.base + size + 2, path.size - size - 4);
+    return true;
+}
+
+static void check_field_reference(struct validation *validation, const struct doc *reference,
+    const struct location *at, bool is_file)
+{
+    static const char *const of_variables[] = {"metadata.name", "metadata.namespace",
+        "metadata.uid", "spec.nodeName", "spec.serviceAccountName", "status.hostIP",
+        "status.hostIPs", "status.podIP", "status.podIPs", NULL};
+    static const char *const of_files[] = {"metadata.annotations", "metadata.labels",
+        "metadata.name", "metadata.namespace", "metadata.uid", NULL};
+    static const char *const others[] = {
+        "spec.restartPolicy", "spec.schedulerName", "status.phase", NULL};
+    const char *const *allowed = is_file ? of_files : of_variables;
+    struct bytes path = tree_text(reference, "fieldPath"), key;
+    struct bytes version = tree_text(reference, "apiVersion");
+    struct location below = location_field(at, "fieldPath");
+    struct doc shown = doc_string(path);
+
+    if (path.size == 0) {
+        return;
+    }
+    path = text_is(path, "spec.host") ? bytes_of_string("spec.nodeName") : path;
+    if (!text_is(version, "v1")) {
+        issues_add(validation->issues, ISSUE_INVALID, &below, &shown,
+            "error converting fieldPath: unsupported pod version: %.*s", TEXT_OF(version));
+    } else if (read_subscript(path, "metadata.labels", &key)) {
+        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, key, at);
+    } else if (read_subscript(path, "metadata.annotations", &key)) {
+        checked_any_case(validation, SCHEMA_FORMAT_qualified_name, key, at);
+    } else if (!schema_list_has(of_variables, path) && !schema_list_has(of_files, path) &&
+               !schema_list_has(others, path)) {
+        issues_add(validation->issues, ISSUE_INVALID, &below, &shown,
+            "error converting fieldPath: field label not supported: %.*s", TEXT_OF(path));
+    } else if (!schema_list_has(allowed, path)) {
+        issues_unsupported(validation->issues, &below, path, allowed);
+    }
+}
+
+static void check_resource_reference(struct validation *validation, const struct doc *reference,
+    const struct location *at, bool is_file)
+{
+    static const char *const resources[] = {"limits.cpu", "limits.ephemeral-storage",
+        "limits.memory", "requests.cpu", "requests.ephemeral-storage", "requests.memory", NULL};
+    static const char *const of_cpu[] = {"0", "1m", "1", NULL};
+    static const char *const of_bytes[] = {"0", "1", "1k", "1M", "1G", "1T", "1P", "1E", "1Ki",
+        "1Mi", "1Gi", "1Ti", "1Pi", "1Ei", NULL};
+    struct bytes name = tree_text(reference, "resource");
+    bool is_cpu = text_is(name, "limits.cpu") || text_is(name, "requests.cpu");
+    bool is_known = schema_list_has(resources, name) || text_begins(name, "limits.hugepages-") ||
+                    text_begins(name, "requests.hugepages-");
+    struct location below = location_field(at, "resource");
+
+    if (is_file && tree_at(reference, "containerName") == NULL) {
+        checked_require(validation, at, "containerName", "");
+    } else if (name.size == 0) {
+        issues_required(validation->issues, &below, "");
+    } else if (!is_known) {
+        issues_unsupported(validation->issues, &below, name, resources);
+    }
+    if (is_known && !schema_list_has(is_cpu ? of_cpu : of_bytes, tree_text(reference, "divisor"))) {
+        checked_refuse(validation, reference, at, "divisor",
+            is_cpu ? "only divisor's values 1m and 1 are supported with the cpu resource"
+                   : "only divisor's values 1, 1k, 1M, 1G, 1T, 1P, 1E, 1Ki, 1Mi, 1Gi, 1Ti, 1Pi, "
+                     "1Ei are supported with this resource");
+    }
+}
+
+void checked_downward_source(struct validation *validation, const struct doc *source,
+    const struct location *at, bool is_file)
+{
+    const struct doc *field = tree_at(source, "fieldRef"),
+                     *resource = tree_at(source, "resourceFieldRef");
+    struct location at_field = location_field(at, "fieldRef");
+    struct location at_resource = location_field(at, "resourceFieldRef");
+
+    if (field != NULL) {
+        check_field_reference(validation, field, &at_field, is_file);
+    }
+    if (resource != NULL && (field == NULL || !is_file)) {
+        check_resource_reference(validation, resource, &at_resource, is_file);
+    }
+}
+
+static void check_file_key(
+    struct validation *validation, const struct doc *reference, const struct location *at)
+{
+    const struct doc *name = tree_at(reference, "volumeName");
+    const struct doc *volumes = tree_at(checked_pod_spec_of(validation), "volumes"),
+                     *volume = checked_volume_named(validation, tree_text(reference, "volumeName"));
+    struct location at_path = location_field(at, "path");
+    struct location at_name = location_field(at, "volumeName");
+
+    checked_no_steps_back(validation, tree_at(reference, "path"), &at_path);
+    /* Here an invalid volume counts too. */
+    for (uint32_t i = 0;
+         volume == NULL && i < tree_count(volumes) && validation->issues->count < ISSUES_MAX; i++) {
+        volume = doc_is_equal(tree_at(&volumes->elements[i], "name"), name) ? &volumes->elements[i]
+                                                                            : NULL;
+    }
+    if (volume == NULL) {
+        issues_not_found(validation->issues, &at_name, name);
+    } else if (tree_at(volume, "emptyDir") == NULL) {
+        issues_invalid(
+            validation->issues, &at_name, name, "referenced volume must be of type emptyDir");
+    }
+}
+
+void checked_env_var(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const names[] = {"configMapKeyRef", "secretKeyRef"};
+    const struct doc *from = tree_at(value, "valueFrom");
+    struct location below = location_field(at, "valueFrom");
+    struct location at_file = location_field(&below, "fileKeyRef");
+    const char *detail = NULL;
+
+    if (from == NULL) {
+        return;
+    }
+    checked_downward_source(validation, from, &below, false);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct location reference = location_field(&below, names[i]);
+        struct location at_name = location_field(&reference, "name");
+
+        if (tree_at(from, names[i]) != NULL) {
+            checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain,
+                tree_text(tree_at(from, names[i]), "name"), &at_name);
+        }
+    }
+    if (tree_at(from, "fileKeyRef") != NULL) {
+        check_file_key(validation, tree_at(from, "fileKeyRef"), &at_file);
+    }
+    if (from->count == 0) {
+        detail = "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, "
+                 "`secretKeyRef` or `fileKeyRef`";
+    } else if (tree_text(value, "value").size > 0) {
+        detail = "may not be specified when `value` is not empty";
+    } else if (from->count > 1) {
+        detail = "may not have more than one field specified at a time";
+    }
+    if (detail != NULL) {
+        issues_invalid_text(validation->issues, &below, bytes_of_string(""), detail);
+    }
+}
+
+void checked_env_sources(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        bool has_map = tree_at(&value->elements[i], "configMapRef") != NULL;
+
+        if (has_map == (tree_at(&value->elements[i], "secretRef") != NULL)) {
+            issues_invalid_text(validation->issues, at, bytes_of_string(""),
+                has_map ? "may not have more than one field specified at a time"
+                        : "must specify one of: `configMapRef` or `secretRef`");
+        }
+    }
+}
+
+static void check_choice(struct validation *validation, struct bytes word,
+    const struct location *at, const char *const *words)
+{
+    if (word.size == 0) {
+        issues_required(validation->issues, at, "");
+    } else if (!schema_list_has(words, word)) {
+        issues_unsupported(validation->issues, at, word, words);
+    }
+}
+
+static void check_resize_policy(
+    struct validation *validation, const struct doc *policies, const struct location *at)
+{
+    static const char *const resources[] = {"cpu", "memory", NULL};
+    static const char *const restarts[] = {"NotRequired", "RestartContainer", NULL};
+
+    checked_unique(validation, policies, at, "resourceName", true);
+    for (uint32_t i = 0; i < tree_count(policies); i++) {
+        struct bytes restart = tree_text(&policies->elements[i], "restartPolicy");
+
+        check_choice(validation, tree_text(&policies->elements[i], "resourceName"), at, resources);
+        check_choice(validation, restart, at, restarts);
+        if (!text_is(restart, "NotRequired") &&
+            text_is(tree_text(checked_pod_spec_of(validation), "restartPolicy"), "Never")) {
+            issues_invalid_text(validation->issues, at, restart,
+                "must be 'NotRequired' when `restartPolicy` is 'Never'");
+        }
+    }
+}
+
+static void check_restart_rules(
+    struct validation *validation, const struct doc *container, const struct location *at)
+{
+    const struct doc *rules = tree_at(container, "restartPolicyRules");
+    struct location list = location_field(at, "restartPolicyRules");
+
+    if (rules != NULL && tree_at(container, "restartPolicy") == NULL) {
+        checked_require(validation, at, "restartPolicy",
+            "must specify restartPolicy when restart rules are used");
+    }
+    if (tree_count(rules) > RESTART_RULES_MAX) {
+        issues_too_long(validation->issues, &list, RESTART_RULES_MAX);
+    }
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        const struct doc *rule = &rules->elements[i];
+        struct location element = location_index(&list, i);
+        struct location codes = location_field(&element, "exitCodes.values");
+
+        if (tree_count(tree_at(rule, "exitCodes.values")) > EXIT_CODES_MAX) {
+            issues_too_long(validation->issues, &codes, EXIT_CODES_MAX);
+        }
+    }
+}
+
+void checked_container(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct bytes image = tree_text(value, "image");
+    struct location at_policy = location_field(at, "resizePolicy");
+
+    check_resize_policy(validation, tree_at(value, "resizePolicy"), &at_policy);
+    if (!text_is(at->above->name, "ephemeralContainers")) {
+        check_restart_rules(validation, value, at);
+    }
+    if (checked_is_pod(validation) && image.size > 0 &&
+        (image.base[0] <= ' ' || image.base[image.size - 1] <= ' ')) {
+        checked_refuse(
+            validation, value, at, "image", "must not have leading or trailing whitespace");
+    }
+}

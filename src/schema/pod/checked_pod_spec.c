@@ -1,0 +1,477 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Validation of a pod's spec across its fields, of its affinities, and of its status. */
+#include "base/ip.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/checked.h"
+
+enum { HOSTNAME_MAX = 64 };
+
+bool checked_is_pod(const struct validation *validation)
+{
+    return validation->kind != NULL && validation->kind->builtin == KIND_POD;
+}
+
+const struct doc *checked_pod_spec_of(struct validation *validation)
+{
+    static const char *const paths[] = {
+        "spec.template.spec", "spec.jobTemplate.spec.template.spec", "template.spec", "spec"};
+
+    for (size_t i = 0; validation->pod_spec == NULL && i < sizeof paths / sizeof paths[0]; i++) {
+        validation->pod_spec = tree_at(validation->object, paths[i]);
+    }
+    return validation->pod_spec;
+}
+
+/* -- Affinity ---------------------------------------------------------------------------------- */
+
+static void check_values(struct validation *validation, const struct doc *values,
+    const struct location *at, enum schema_format format)
+{
+    for (uint32_t i = 0; i < tree_count(values); i++) {
+        const struct doc *value = &values->elements[i];
+        struct location element = location_index(at, i);
+
+        checked_syntax(validation, format, doc_bytes(value), &element);
+    }
+}
+
+static bool is_membership(struct bytes operation)
+{
+    return text_is(operation, "In") || text_is(operation, "NotIn");
+}
+
+void checked_node_expressions(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    bool is_preferred = text_is(at->above->name, "preference");
+
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        const struct doc *requirement = &value->elements[i];
+        struct location element = location_index(at, i);
+        const struct doc *values = tree_at(requirement, "values");
+        struct bytes operation = tree_text(requirement, "operator");
+        struct location at_values = location_field(&element, "values");
+
+        if (is_membership(operation)) {
+            if (values == NULL) {
+                issues_required(validation->issues, &at_values,
+                    "must be specified when `operator` is 'In' or 'NotIn'");
+            }
+        } else if (text_is(operation, "Exists") || text_is(operation, "DoesNotExist")) {
+            if (values != NULL) {
+                issues_forbidden(validation->issues, &at_values,
+                    "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
+            }
+        } else if (!text_is(operation, "Gt") && !text_is(operation, "Lt")) {
+            checked_refuse(
+                validation, requirement, &element, "operator", "not a valid selector operator");
+        } else if (tree_count(values) != 1) {
+            issues_required(validation->issues, &at_values,
+                "must be specified single value when `operator` is 'Lt' or 'Gt'");
+        }
+        checked_member(validation, requirement, &element, "key", SCHEMA_FORMAT_qualified_name);
+        check_values(
+            validation, is_preferred ? NULL : values, &at_values, SCHEMA_FORMAT_label_value);
+    }
+}
+
+void checked_node_fields(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        const struct doc *requirement = &value->elements[i];
+        struct location element = location_index(at, i);
+        const struct doc *values = tree_at(requirement, "values");
+        struct location at_values = location_field(&element, "values");
+
+        if (!is_membership(tree_text(requirement, "operator"))) {
+            checked_refuse(
+                validation, requirement, &element, "operator", "not a valid selector operator");
+        } else if (tree_count(values) != 1) {
+            issues_required(validation->issues, &at_values,
+                "must be only one value when `operator` is 'In' or 'NotIn' for node field "
+                "selector");
+        }
+        if (text_is(tree_text(requirement, "key"), "metadata.name")) {
+            check_values(validation, values, &at_values, SCHEMA_FORMAT_dns_subdomain);
+        } else {
+            checked_refuse(
+                validation, requirement, &element, "key", "not a valid field selector key");
+        }
+    }
+}
+
+/* A new pod's selector gets one requirement for each of its matchLabelKeys, and may have no other
+ * for that key. */
+static void check_repeated_keys(
+    struct validation *validation, const struct doc *term, const struct location *at)
+{
+    const struct doc *keys = tree_at(term, "matchLabelKeys");
+    const struct doc *requirements = tree_at(term, "labelSelector.matchExpressions");
+    struct places first = places_of_member(&validation->tree, requirements, "key");
+    struct places from_end = places_make(&validation->tree, keys->count);
+
+    for (uint32_t i = 0; i < keys->count; i++) {
+        places_add(&from_end, doc_bytes(&keys->elements[i]), keys->count - 1 - i);
+    }
+    for (uint32_t i = 0; i < tree_count(requirements); i++) {
+        struct bytes key = tree_text(&requirements->elements[i], "key");
+        uint32_t place = places_first(&from_end, key);
+
+        if (place != PLACES_NONE &&
+            (places_first(&first, key) < i ||
+                doc_get(tree_at(term, "labelSelector.matchLabels"), key) != NULL)) {
+            struct location element = location_index(at, keys->count - 1 - place);
+
+            issues_invalid_text(validation->issues, &element, key,
+                "exists in both matchLabelKeys and labelSelector");
+        }
+    }
+}
+
+void checked_label_keys(struct validation *validation, const struct doc *term,
+    const struct location *at, const char *name)
+{
+    const struct doc *keys = tree_at(term, name);
+    struct location list = location_field(at, name);
+
+    if (keys != NULL && tree_at(term, "labelSelector") == NULL) {
+        issues_forbidden(
+            validation->issues, &list, "must not be specified when labelSelector is not set");
+    } else {
+        check_values(validation, keys, &list, SCHEMA_FORMAT_qualified_name);
+    }
+    if (keys != NULL && strcmp(name, "matchLabelKeys") == 0) {
+        check_repeated_keys(validation, term, at);
+    }
+}
+
+void checked_affinity_term(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *namespaces = tree_at(value, "namespaces");
+    const struct doc *keys = tree_at(value, "matchLabelKeys"),
+                     *others = tree_at(value, "mismatchLabelKeys");
+    struct places mismatched = places_make(&validation->tree, tree_count(others));
+    struct location at_namespace = location_field(at, "namespace");
+    struct location at_keys = location_field(at, "matchLabelKeys");
+
+    for (uint32_t i = 0; i < tree_count(namespaces); i++) {
+        checked_syntax(validation, SCHEMA_FORMAT_dns_label, doc_bytes(&namespaces->elements[i]),
+            &at_namespace);
+    }
+    checked_label_keys(validation, value, at, "matchLabelKeys");
+    checked_label_keys(validation, value, at, "mismatchLabelKeys");
+    for (uint32_t i = 0; i < tree_count(others); i++) {
+        places_add(&mismatched, doc_bytes(&others->elements[i]), i);
+    }
+    for (uint32_t i = 0; i < tree_count(keys); i++) {
+        const struct doc *key = &keys->elements[i];
+        struct location element = location_index(&at_keys, i);
+
+        if (places_first(&mismatched, doc_bytes(key)) != PLACES_NONE) {
+            issues_invalid(validation->issues, &element, key,
+                "exists in both matchLabelKeys and mismatchLabelKeys");
+        }
+    }
+    if (tree_text(value, "topologyKey").size == 0) {
+        checked_member(validation, value, at, "topologyKey", SCHEMA_FORMAT_qualified_name);
+    }
+}
+
+/* -- The spec ---------------------------------------------------------------------------------- */
+
+static void check_resource_claims(
+    struct validation *validation, const struct doc *claims, const struct location *at)
+{
+    checked_unique(validation, claims, at, "name", false);
+    for (uint32_t i = 0; i < tree_count(claims); i++) {
+        const struct doc *claim = &claims->elements[i];
+        struct location element = location_index(at, i);
+        bool has_name = tree_at(claim, "resourceClaimName") != NULL;
+
+        if (has_name == (tree_at(claim, "resourceClaimTemplateName") != NULL)) {
+            issues_invalid(validation->issues, &element, claim,
+                has_name ? "at most one of `resourceClaimName` or `resourceClaimTemplateName` may "
+                           "be specified"
+                         : "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`");
+        }
+    }
+}
+
+static void check_hostname_override(
+    struct validation *validation, const struct doc *spec, const struct location *at)
+{
+    const struct doc *name = tree_at(spec, "hostnameOverride");
+    struct location below = location_field(at, "hostnameOverride");
+
+    if (name == NULL) {
+        return;
+    }
+    if (tree_is_true(spec, "setHostnameAsFQDN")) {
+        issues_forbidden(
+            validation->issues, &below, "may not be specified when setHostnameAsFQDN is true");
+    }
+    if (tree_is_true(spec, "hostNetwork")) {
+        issues_forbidden(
+            validation->issues, &below, "may not be specified when hostNetwork is true");
+    }
+    if (name->count > HOSTNAME_MAX) {
+        issues_too_long(validation->issues, &below, HOSTNAME_MAX);
+    }
+}
+
+static void forbid_sub_paths(
+    struct validation *validation, const struct doc *container, const struct location *at)
+{
+    static const char *const paths[] = {"subPath", "subPathExpr", NULL};
+    const struct doc *mounts = tree_at(container, "volumeMounts");
+    struct location list = location_field(at, "volumeMounts");
+
+    for (uint32_t i = 0; i < tree_count(mounts); i++) {
+        const struct doc *mount = &mounts->elements[i];
+        struct location element = location_index(&list, i);
+
+        checked_forbid_all(
+            validation, mount, &element, paths, "cannot be set for an Ephemeral Container");
+    }
+}
+
+static void check_ephemeral_containers(
+    struct validation *validation, const struct doc *spec, const struct location *at)
+{
+    static const char *const banned[] = {"ports", "livenessProbe", "readinessProbe", "startupProbe",
+        "lifecycle", "resizePolicy", "restartPolicy", "restartPolicyRules", NULL};
+    const struct doc *containers = tree_at(spec, "ephemeralContainers");
+    struct places regular =
+        places_of_member(&validation->tree, tree_at(spec, "containers"), "name");
+    struct places initial =
+        places_of_member(&validation->tree, tree_at(spec, "initContainers"), "name");
+    struct location list = location_field(at, "ephemeralContainers");
+
+    checked_unique(validation, containers, &list, "name", false);
+    for (uint32_t i = 0; i < tree_count(containers); i++) {
+        const struct doc *container = &containers->elements[i];
+        struct location element = location_index(&list, i);
+        struct bytes name = tree_text(container, "name"),
+                     target = tree_text(container, "targetContainerName");
+        struct location at_name = location_field(&element, "name");
+        struct location at_target = location_field(&element, "targetContainerName");
+        struct location at_resources = location_field(&element, "resources");
+
+        if (places_first(&regular, name) != PLACES_NONE ||
+            places_first(&initial, name) != PLACES_NONE) {
+            issues_duplicate(validation->issues, &at_name, tree_at(container, "name"));
+        }
+        if (target.size > 0 && places_first(&regular, target) == PLACES_NONE &&
+            places_first(&initial, target) == PLACES_NONE) {
+            issues_not_found(
+                validation->issues, &at_target, tree_at(container, "targetContainerName"));
+        }
+        for (size_t k = 0; banned[k] != NULL; k++) {
+            struct location below = location_field(&element, banned[k]);
+
+            if (tree_at(container, banned[k]) == NULL) {
+                continue;
+            }
+            if (!text_is(below.name, "ports") && !text_is(below.name, "resizePolicy")) {
+                checked_drop_issues(validation, &below);
+            }
+            issues_forbidden(
+                validation->issues, &below, "cannot be set for an Ephemeral Container");
+        }
+        if (tree_count(tree_at(container, "resources")) > 0) {
+            issues_forbidden(
+                validation->issues, &at_resources, "cannot be set for an Ephemeral Container");
+        }
+        forbid_sub_paths(validation, container, &element);
+    }
+}
+
+void checked_pod_spec(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *gates = tree_at(value, "schedulingGates");
+    bool is_new_pod = checked_is_pod(validation) && validation->old == NULL;
+    struct location at_gates = location_field(at, "schedulingGates");
+    struct location at_claims = location_field(at, "resourceClaims");
+    struct location at_ephemeral = location_field(at, "ephemeralContainers");
+    struct location at_node = location_field(at, "nodeName");
+
+    checked_unique(validation, gates, &at_gates, "name", true);
+    for (uint32_t i = 0; i < tree_count(gates); i++) {
+        const struct doc *gate = &gates->elements[i];
+        struct location element = location_index(&at_gates, i);
+
+        checked_syntax(validation, SCHEMA_FORMAT_qualified_name, tree_text(gate, "name"), &element);
+    }
+    check_resource_claims(validation, tree_at(value, "resourceClaims"), &at_claims);
+    check_hostname_override(validation, value, at);
+    checked_not_empty(validation, value, at, "preemptionPolicy");
+    checked_privileges(validation, value, at);
+    if (tree_at(value, "ephemeralContainers") != NULL) {
+        check_ephemeral_containers(validation, value, at);
+        if (is_new_pod || !checked_is_pod(validation)) {
+            issues_forbidden(validation->issues, &at_ephemeral,
+                is_new_pod ? "cannot be set on create; use the ephemeralcontainers updates instead"
+                           : "ephemeral containers not allowed in pod template");
+        }
+    }
+    if (is_new_pod && gates != NULL && tree_at(value, "nodeName") != NULL) {
+        issues_forbidden(validation->issues, &at_node,
+            "cannot be set until all schedulingGates have been cleared");
+    }
+}
+
+/* Of a template's metadata only labels and annotations count. */
+void checked_pod_template(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct location labels = location_field(at->above, "labels");
+    struct location annotations = location_field(at->above, "annotations");
+    struct location spec = location_field(at->above, "spec");
+    struct doc pod = doc_object();
+
+    checked_labels(validation, tree_at(value, "labels"), &labels);
+    checked_annotations(validation, tree_at(value, "annotations"), &annotations);
+    if (tree_at(value, "annotations") != NULL && checked_pod_spec_of(validation) != NULL) {
+        tree_set(&validation->tree, &pod, "metadata", *value);
+        tree_set(&validation->tree, &pod, "spec", *checked_pod_spec_of(validation));
+        checked_pod_annotations(validation, &pod, &annotations, &spec);
+    }
+}
+
+/* -- The status -------------------------------------------------------------------------------- */
+
+/* At most one address of each family. */
+static void check_addresses(struct validation *validation, const struct doc *status,
+    const struct location *at, const char *name)
+{
+    const struct doc *addresses = tree_at(status, name);
+    struct location list = location_field(at, name);
+    struct ip first, second;
+
+    for (uint32_t i = 0; i < tree_count(addresses); i++) {
+        const struct doc *address = &addresses->elements[i];
+        struct location element = location_index(&list, i);
+
+        checked_syntax(validation, SCHEMA_FORMAT_ip, tree_text(address, "ip"), &element);
+    }
+    if (tree_count(addresses) > 2 ||
+        (tree_count(addresses) == 2 &&
+            !(ip_read(tree_text(&addresses->elements[0], "ip"), &first) &&
+                ip_read(tree_text(&addresses->elements[1], "ip"), &second) &&
+                first.size != second.size))) {
+        issues_invalid(validation->issues, &list, addresses,
+            "may specify no more than one IP for each IP family");
+    }
+}
+
+static void check_claim_statuses(
+    struct validation *validation, const struct doc *statuses, const struct location *at)
+{
+    struct places known = places_of_member(
+        &validation->tree, tree_at(validation->object, "spec.resourceClaims"), "name");
+
+    checked_unique(validation, statuses, at, "name", false);
+    for (uint32_t i = 0; i < tree_count(statuses); i++) {
+        const struct doc *status = &statuses->elements[i];
+        struct location element = location_index(at, i);
+        struct location at_name = location_field(&element, "name");
+
+        if (places_first(&known, tree_text(status, "name")) == PLACES_NONE) {
+            checked_refuse(validation, status, &element, "name",
+                "must match the name of an entry in `spec.resourceClaims`");
+        }
+        if (tree_at(status, "resourceClaimName") != NULL) {
+            checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain,
+                tree_text(status, "resourceClaimName"), &at_name);
+        }
+    }
+}
+
+static void check_device_health(
+    struct validation *validation, const struct doc *resources, const struct location *at)
+{
+    static const char *const healths[] = {"Healthy", "Unhealthy", "Unknown", NULL};
+
+    checked_unique(validation, resources, at, "resourceID", false);
+    for (uint32_t i = 0; i < tree_count(resources); i++) {
+        const struct doc *resource = &resources->elements[i];
+        struct location element = location_index(at, i);
+        struct location below = location_field(&element, "health");
+
+        if (!schema_list_has(healths, tree_text(resource, "health"))) {
+            issues_unsupported(validation->issues, &below, tree_text(resource, "health"), healths);
+        }
+    }
+}
+
+/* `container` may be NULL. */
+static void check_allocated(struct validation *validation, const struct doc *container,
+    const struct doc *statuses, const struct location *at)
+{
+    for (uint32_t i = 0; i < tree_count(statuses); i++) {
+        const struct doc *status = &statuses->elements[i];
+        struct location element = location_index(at, i);
+        struct bytes name = tree_text(status, "name");
+        struct location below = location_field(&element, "resources");
+
+        if (container != NULL && !text_begins(name, "claim:") &&
+            doc_get(tree_at(container, "resources.requests"), name) == NULL) {
+            checked_refuse(validation, status, &element, "name",
+                "must match one of the container's resource requests");
+        }
+        check_device_health(validation, tree_at(status, "resources"), &below);
+    }
+}
+
+static void check_container_statuses(struct validation *validation, const struct doc *pod_status,
+    const struct location *at, const char *name, const char *containers_path)
+{
+    const struct doc *statuses = tree_at(pod_status, name),
+                     *containers = tree_at(validation->object, containers_path);
+    struct places names =
+        places_of_member(&validation->tree, statuses == NULL ? NULL : containers, "name");
+    struct location list = location_field(at, name);
+
+    for (uint32_t i = 0; i < tree_count(statuses); i++) {
+        const struct doc *status = &statuses->elements[i];
+        struct location element = location_index(&list, i);
+        uint32_t place = places_first(&names, tree_text(status, "name"));
+        struct location below = location_field(&element, "allocatedResourcesStatus");
+
+        check_allocated(validation, place == PLACES_NONE ? NULL : &containers->elements[place],
+            tree_at(status, "allocatedResourcesStatus"), &below);
+    }
+}
+
+void checked_pod_status(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *host = tree_at(value, "hostIPs.0.ip"),
+                     *conditions = tree_at(value, "conditions");
+    struct location at_conditions = location_field(at, "conditions");
+    struct location at_host = location_field(at, "hostIPs[0].ip");
+    struct location at_claims = location_field(at, "resourceClaimStatuses");
+
+    for (uint32_t i = 0; i < tree_count(conditions); i++) {
+        const struct doc *condition = &conditions->elements[i];
+        struct location element = location_index(&at_conditions, i);
+        struct location type = location_field(&element, "Type");
+
+        checked_syntax(
+            validation, SCHEMA_FORMAT_qualified_name, tree_text(condition, "type"), &type);
+    }
+    check_container_statuses(validation, value, at, "containerStatuses", "spec.containers");
+    check_container_statuses(validation, value, at, "initContainerStatuses", "spec.initContainers");
+    check_addresses(validation, value, at, "podIPs");
+    check_addresses(validation, value, at, "hostIPs");
+    if (host != NULL && !bytes_are_equal(doc_bytes(host), tree_text(value, "hostIP"))) {
+        issues_invalid(validation->issues, &at_host, host, "must be equal to `hostIP`");
+    }
+    if (tree_at(value, "resourceClaimStatuses") != NULL) {
+        check_claim_statuses(validation, tree_at(value, "resourceClaimStatuses"), &at_claims);
+    }
+}

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Validation of a pod's security profiles, host namespaces and operating system. */
+#include "base/text.h"
+#include "schema/checked.h"
+#include "schema/pod/apparmor_annotation.h"
+
+enum { APPARMOR_NAME_MAX = 4095, CREDENTIAL_SPEC_MAX = 64 << 10, DOMAIN_MAX = 255, USER_MAX = 104 };
+
+static const char *const container_lists[] = {
+    "initContainers", "containers", "ephemeralContainers"};
+
+enum { CONTAINER_LISTS = sizeof container_lists / sizeof container_lists[0] };
+
+/* Only the type Localhost has a profile name. Returns that name, or NULL. */
+static const struct doc *check_profile(struct validation *validation, const struct doc *profile,
+    const struct location *at, const char *system)
+{
+    const struct doc *name = tree_at(profile, "localhostProfile");
+    bool is_local = text_is(tree_text(profile, "type"), "Localhost");
+    struct location below = location_field(at, "localhostProfile");
+
+    if (is_local && name == NULL) {
+        issues_add(validation->issues, ISSUE_REQUIRED, &below, NULL,
+            "must be set when %s type is Localhost", system);
+    } else if (!is_local && name != NULL) {
+        issues_add(validation->issues, ISSUE_INVALID, &below, name,
+            "can only be set when %s type is Localhost", system);
+    }
+    return is_local ? name : NULL;
+}
+
+void checked_seccomp_profile(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    if (check_profile(validation, value, at, "seccomp") != NULL) {
+        checked_member(validation, value, at, "localhostProfile", SCHEMA_FORMAT_relative_path);
+    }
+}
+
+void checked_apparmor_profile(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *name = checked_has_issues(validation, at)
+                                 ? NULL
+                                 : check_profile(validation, value, at, "AppArmor");
+    struct location below = location_field(at, "localhostProfile");
+
+    if (name == NULL) {
+        return;
+    }
+    if (text_trim(doc_bytes(name)).size != name->count) {
+        issues_invalid(validation->issues, &below, name, "must not be padded with whitespace");
+    } else if (name->count == 0) {
+        issues_required(validation->issues, &below, "must be set when AppArmor type is Localhost");
+    } else if (name->count > APPARMOR_NAME_MAX) {
+        issues_too_long(validation->issues, &below, APPARMOR_NAME_MAX);
+    }
+}
+
+/* USER or DOMAIN\USER. */
+static bool is_windows_user(struct bytes name)
+{
+    const uint8_t *separator = name.size == 0 ? NULL : memchr(name.base, '\\', name.size);
+    size_t start = separator == NULL ? 0 : (size_t)(separator + 1 - name.base);
+    bool has_letter = false;
+
+    for (size_t i = start; i < name.size; i++) {
+        if (name.base[i] < ' ' || strchr("\"/\\:;|=,+*?<>@[]", name.base[i]) != NULL) {
+            return false;
+        }
+        has_letter = has_letter || (name.base[i] != '.' && name.base[i] != ' ');
+    }
+    return has_letter && start <= DOMAIN_MAX + 1 && name.size - start <= USER_MAX;
+}
+
+void checked_windows_options(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *spec = tree_at(value, "gmsaCredentialSpec");
+
+    if (spec != NULL && (spec->count == 0 || spec->count > CREDENTIAL_SPEC_MAX)) {
+        checked_refuse(
+            validation, value, at, "gmsaCredentialSpec", "must have between 1 byte and 64 KiB");
+    }
+    if (tree_at(value, "runAsUserName") != NULL &&
+        !is_windows_user(tree_text(value, "runAsUserName"))) {
+        checked_refuse(validation, value, at, "runAsUserName", "must be a Windows user name");
+    }
+}
+
+/* What the checks of a pod's containers share. */
+struct pod_privileges {
+    bool is_linux, is_windows, has_own_users;
+    const struct doc *host_process; /* The pod's setting; may be NULL. */
+    uint32_t containers, host_processes;
+};
+
+static void forbid_set(struct validation *validation, const struct doc *object,
+    const struct location *at, const char *const *names, const char *detail)
+{
+    for (; *names != NULL; names++) {
+        struct location below = location_field(at, *names);
+
+        if (tree_at(object, *names) != NULL) {
+            issues_forbidden(validation->issues, &below, detail);
+        }
+    }
+}
+
+/* `owner` is a pod's spec or a container. */
+static void check_system(struct validation *validation, const struct pod_privileges *pod,
+    const struct doc *owner, const struct location *at)
+{
+    static const char *const of_windows[] = {"windowsOptions", NULL};
+    static const char *const of_linux[] = {"appArmorProfile", "seLinuxOptions", "seccompProfile",
+        "fsGroup", "fsGroupChangePolicy", "sysctls", "capabilities", "readOnlyRootFilesystem",
+        "privileged", "allowPrivilegeEscalation", "procMount", "runAsUser", "runAsGroup",
+        "supplementalGroups", "supplementalGroupsPolicy", "seLinuxChangePolicy", NULL};
+    struct location below = location_field(at, "securityContext");
+
+    if (pod->is_linux) {
+        forbid_set(validation, tree_at(owner, "securityContext"), &below, of_windows,
+            "windows options cannot be set for a linux pod");
+    } else if (pod->is_windows) {
+        forbid_set(validation, tree_at(owner, "securityContext"), &below, of_linux,
+            "cannot be set for a windows pod");
+    }
+}
+
+static void check_container(struct validation *validation, struct pod_privileges *pod,
+    const struct doc *container, const struct location *at)
+{
+    static const char path[] = "securityContext.windowsOptions.hostProcess";
+    static const char *const devices[] = {"volumeDevices", NULL};
+    const struct doc *own = tree_at(container, path);
+    const struct doc *effective = own != NULL ? own : pod->host_process;
+
+    check_system(validation, pod, container, at);
+    if (pod->has_own_users) {
+        forbid_set(validation, container, at, devices, "when `hostUsers` is false");
+    }
+    if (own != NULL && pod->host_process != NULL && own->boolean != pod->host_process->boolean) {
+        checked_refuse(validation, container, at, path,
+            "pod hostProcess value must be identical if both are specified");
+    }
+    pod->containers++;
+    pod->host_processes += effective != NULL && effective->boolean ? 1 : 0;
+}
+
+void checked_privileges(
+    struct validation *validation, const struct doc *spec, const struct location *at)
+{
+    static const char *const of_host[][2] = {
+        {"hostNetwork", "hostNetwork"}, {"hostPID", "HostPID"}, {"hostIPC", "HostIPC"}};
+    static const char *const of_linux[] = {
+        "hostUsers", "hostPID", "hostIPC", "shareProcessNamespace", "resources", NULL};
+    const struct doc *users = tree_at(spec, "hostUsers");
+    struct bytes system = tree_text(tree_at(spec, "os"), "name");
+    struct pod_privileges pod = {.is_linux = text_is(system, "linux"),
+        .is_windows = text_is(system, "windows"),
+        .has_own_users = users != NULL && !users->boolean,
+        .host_process = tree_at(spec, "securityContext.windowsOptions.hostProcess")};
+
+    check_system(validation, &pod, spec, at);
+    if (pod.is_windows) {
+        forbid_set(validation, spec, at, of_linux, "cannot be set for a windows pod");
+    }
+    if (pod.has_own_users) {
+        for (size_t i = 0; i < sizeof of_host / sizeof of_host[0]; i++) {
+            struct location below = location_field(at, of_host[i][1]);
+
+            if (tree_is_true(spec, of_host[i][0])) {
+                issues_forbidden(validation->issues, &below, "when `hostUsers` is false");
+            }
+        }
+    }
+    for (size_t k = 0; k < CONTAINER_LISTS; k++) {
+        const struct doc *containers = tree_at(spec, container_lists[k]);
+        struct location list = location_field(at, container_lists[k]);
+
+        for (uint32_t i = 0; i < tree_count(containers); i++) {
+            const struct doc *container = &containers->elements[i];
+            struct location element = location_index(&list, i);
+
+            check_container(validation, &pod, container, &element);
+        }
+    }
+    if (pod.host_processes > 0 && pod.host_processes != pod.containers) {
+        issues_invalid_text(validation->issues, at, bytes_of_string(""),
+            "If pod contains any hostProcess containers then all containers must be HostProcess "
+            "containers");
+    }
+    if (pod.host_processes > 0 && !tree_is_true(spec, "hostNetwork")) {
+        checked_refuse(validation, spec, at, "hostNetwork",
+            "hostNetwork must be true if pod contains any hostProcess containers");
+    }
+}
+
+/* A container's field agrees with the annotation that preceded the field. Returns whether the
+ * container exists. */
+static bool check_apparmor_field(struct validation *validation, const struct doc *spec,
+    struct bytes name, struct bytes annotation, const struct location *at)
+{
+    struct doc wanted = apparmor_annotation_profile(&validation->tree, annotation);
+
+    for (size_t k = 0; k < CONTAINER_LISTS; k++) {
+        const struct doc *containers = tree_at(spec, container_lists[k]);
+        struct location list = location_field(at, container_lists[k]);
+
+        for (uint32_t i = 0; i < tree_count(containers); i++) {
+            const struct doc *container = &containers->elements[i];
+            struct location element = location_index(&list, i);
+            const struct doc *own = tree_at(container, "securityContext.appArmorProfile");
+            const struct doc *profile =
+                own != NULL ? own : tree_at(spec, "securityContext.appArmorProfile");
+            bool is_same_type = doc_is_equal(tree_at(profile, "type"), tree_at(&wanted, "type"));
+            struct location below = location_field(
+                &element, is_same_type ? "securityContext.appArmorProfile.localhostProfile"
+                                       : "securityContext.appArmorProfile.type");
+
+            if (!bytes_are_equal(tree_text(container, "name"), name)) {
+                continue;
+            }
+            if (profile != NULL && (validation->old == NULL || !checked_is_pod(validation)) &&
+                !doc_is_equal(profile, &wanted) && (own != NULL || checked_is_pod(validation))) {
+                issues_forbidden(validation->issues, &below,
+                    "apparmor profile in annotation and field must match");
+            }
+            return true;
+        }
+    }
+    return false;
+}
+
+void checked_pod_annotations(struct validation *validation, const struct doc *pod,
+    const struct location *at, const struct location *at_spec)
+{
+    const struct doc *annotations = tree_at(pod, "metadata.annotations");
+    size_t prefix = strlen(APPARMOR_ANNOTATION_PREFIX);
+
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
+        struct bytes key = doc_key(&annotations->members[i]);
+        const struct doc *value = &annotations->members[i].value;
+        struct location below = location_key(at, key);
+        struct bytes name;
+
+        if (!text_begins(key, APPARMOR_ANNOTATION_PREFIX)) {
+            continue;
+        }
+        name = bytes_of(key.base + prefix, key.size - prefix);
+        if (!check_apparmor_field(
+                validation, tree_at(pod, "spec"), name, doc_bytes(value), at_spec)) {
+            issues_invalid_text(validation->issues, &below, name, "container not found");
+        }
+        if (value->count > 0 &&
+            apparmor_annotation_profile(&validation->tree, doc_bytes(value)).type == DOC_NULL) {
+            issues_invalid(validation->issues, &below, value, "invalid AppArmor profile name");
+        }
+    }
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Validation of the volume sources that pods and PersistentVolumes share. */
+#include "base/text.h"
+#include "schema/checked.h"
+
+enum { TENANT_MAX = 64, INTERFACE_MAX = 64 };
+
+/* The volume's name and the portal become the name of an interface. */
+static void check_portal_length(
+    struct validation *validation, const struct doc *source, const struct location *at)
+{
+    bool is_of_pod = at->above->kind == LOCATION_INDEX;
+    const struct doc *owner =
+        is_of_pod ? &tree_at(checked_pod_spec_of(validation), "volumes")->elements[at->above->index]
+                  : tree_at(validation->object, "metadata");
+    struct location metadata = location_field(NULL, "metadata");
+
+    if (tree_text(owner, "name").size + 1 + tree_text(source, "targetPortal").size >
+        INTERFACE_MAX) {
+        checked_refuse(validation, owner, is_of_pod ? at->above : &metadata, "name",
+            "Total length of <volume name>:<iscsi.targetPortal> must be under 64 characters if "
+            "iscsi.initiatorName is specified.");
+    }
+}
+
+void checked_iscsi(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    const struct doc *initiator = tree_at(value, "initiatorName"),
+                     *secret = tree_at(value, "secretRef");
+    struct location at_initiator = location_field(at, "initiatorname");
+
+    if (secret == NULL &&
+        (tree_is_true(value, "chapAuthDiscovery") || tree_is_true(value, "chapAuthSession"))) {
+        checked_require(validation, at, "secretRef", "");
+    }
+    if (secret != NULL && tree_at(secret, "name") == NULL && at->above->kind == LOCATION_FIELD) {
+        checked_require(validation, at, "secretRef.name", "");
+    }
+    if (initiator != NULL) {
+        check_portal_length(validation, value, at);
+        checked_syntax(validation, SCHEMA_FORMAT_iscsi_name, doc_bytes(initiator), &at_initiator);
+    }
+}
+
+void checked_fibre_channel(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    bool has_targets = tree_at(value, "targetWWNs") != NULL,
+         has_ids = tree_at(value, "wwids") != NULL;
+
+    if (!has_targets && !has_ids) {
+        checked_require(
+            validation, at, "targetWWNs", "must specify either targetWWNs or wwids, but not both");
+    } else if (has_targets && has_ids) {
+        checked_refuse(validation, value, at, "targetWWNs",
+            "targetWWNs and wwids can not be specified simultaneously");
+    }
+    if (has_targets && tree_at(value, "lun") == NULL) {
+        checked_require(validation, at, "lun", "lun is required if targetWWNs is specified");
+    }
+}
+
+void checked_flocker(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    struct bytes name = tree_text(value, "datasetName");
+
+    if (value->count == 0) {
+        issues_required(validation->issues, at, "one of datasetName and datasetUUID is required");
+    } else if (value->count > 1) {
+        issues_invalid_text(validation->issues, at, bytes_of_string("resource"),
+            "datasetName and datasetUUID can not be specified simultaneously");
+    }
+    if (name.size > 0 && memchr(name.base, '/', name.size) != NULL) {
+        checked_refuse(validation, value, at, "datasetName", "must not contain '/'");
+    }
+}
+
+static bool is_in_domain(struct bytes name, const char *domain)
+{
+    size_t size = strlen(domain);
+
+    return name.size >= size &&
+           text_is_alike(bytes_of(name.base + name.size - size, size), domain) &&
+           (name.size == size || name.base[name.size - size - 1] == '.');
+}
+
+void checked_flex_options(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    for (uint32_t i = 0; i < tree_count(value); i++) {
+        struct bytes key = doc_key(&value->members[i]), rest = key, domain;
+        struct location below = location_key(at, key);
+
+        if (text_next(&rest, '/', &domain) &&
+            (is_in_domain(domain, "kubernetes.io") || is_in_domain(domain, "k8s.io"))) {
+            issues_invalid_text(validation->issues, &below, key,
+                "kubernetes.io and k8s.io namespaces are reserved");
+        }
+    }
+}
+
+void checked_azure_disk(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    static const char *const of_managed[] = {"/subscriptions/{sub-id}/resourcegroups/{group-name}/"
+                                             "providers/microsoft.compute/disks/{disk-id}",
+        NULL};
+    static const char *const of_blobs[] = {
+        "https://{account-name}.blob.core.windows.net/{container-name}/{disk-name}.vhd", NULL};
+    bool is_managed = text_is(tree_text(value, "kind"), "Managed");
+    struct bytes uri = tree_text(value, "diskURI");
+    struct location below = location_field(at, "diskURI");
+
+    if (!text_begins(uri, is_managed ? "/subscriptions/" : "https://")) {
+        issues_unsupported(validation->issues, &below, uri, is_managed ? of_managed : of_blobs);
+    }
+}
+
+/* host:port, separated by commas. */
+static bool is_registry(struct bytes text)
+{
+    struct bytes address;
+
+    while (text_next(&text, ',', &address)) {
+        if (address.size == 0 || memchr(address.base, ':', address.size) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void checked_quobyte(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    if (tree_text(value, "registry").size > 0 && tree_text(value, "tenant").size > TENANT_MAX) {
+        checked_require(validation, at, "tenant",
+            "must be a UUID and may not exceed a length of 64 characters");
+    } else if (!is_registry(tree_text(value, "registry"))) {
+        checked_refuse(validation, value, at, "registry",
+            "must be a host:port pair or multiple pairs separated by commas");
+    }
+}
+
+/* A PersistentVolume also names the Secret's namespace. */
+void checked_secret_reference(
+    struct validation *validation, const struct doc *value, const struct location *at)
+{
+    bool is_of_csi = text_is(at->above->name, "csi");
+    bool is_of_pod = at->above->above->kind == LOCATION_INDEX;
+
+    if (value == NULL) {
+        return;
+    }
+    if (tree_at(value, "name") == NULL) {
+        checked_require(validation, at, "name", "");
+    } else if (is_of_csi) {
+        checked_member(validation, value, at, "name", SCHEMA_FORMAT_dns_subdomain);
+    }
+    if (!is_of_pod && tree_at(value, "namespace") == NULL) {
+        checked_require(validation, at, "namespace", "");
+    } else if (is_of_csi) {
+        checked_member(validation, value, at, "namespace", SCHEMA_FORMAT_dns_label);
+    }
+}

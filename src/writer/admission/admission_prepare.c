@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/admission/admission_prepare.h"
+
+#include "schema/builtin.h"
+#include "schema/storage/claim_source.h"
+#include "writer/admission/admission_pod.h"
+
+static void keep_if_unset(
+    struct tree *tree, struct doc *object, const struct doc *old, const char *name)
+{
+    if (tree_at(object, name) == NULL && tree_at(old, name) != NULL) {
+        tree_set(tree, object, name, *tree_at(old, name));
+    }
+}
+
+/* An update may leave out what admission gave to the new pod. */
+static void prepare_pod(struct tree *tree, const char *part, const struct doc *old, struct doc *pod)
+{
+    const char *name = part == NULL ? "spec" : "status";
+    struct doc half = tree_shallow(tree, tree_at(pod, name));
+
+    if (part == NULL) {
+        keep_if_unset(tree, &half, tree_at(old, name), "priority");
+        keep_if_unset(tree, &half, tree_at(old, name), "preemptionPolicy");
+        admission_pod_tolerate(tree, &half);
+    } else {
+        keep_if_unset(tree, &half, tree_at(old, name), "qosClass");
+    }
+    tree_set(tree, pod, name, half);
+}
+
+/* Only the finalize subresource changes a namespace's finalizers. */
+static void prepare_namespace(struct tree *tree, const struct doc *old, struct doc *namespace)
+{
+    struct doc spec = tree_shallow(tree, tree_at(old != NULL ? old : namespace, "spec"));
+    const struct doc *given = tree_at(&spec, "finalizers");
+    struct doc finalizers = given == NULL ? doc_array() : tree_shallow(tree, given);
+    struct doc own = doc_text("kubernetes");
+
+    if (old == NULL && !tree_has(given, &own)) {
+        tree_append(tree, &finalizers, own);
+        tree_set(tree, &spec, "finalizers", finalizers);
+    }
+    tree_set(tree, namespace, "spec", spec);
+}
+
+/* deprecatedTopology cannot be written in this version of the API. */
+static void prepare_slice(struct tree *tree, struct doc *slice)
+{
+    const struct doc *given = tree_at(slice, "endpoints");
+    struct doc endpoints = doc_array();
+    bool is_any = false;
+
+    for (uint32_t i = 0; i < tree_count(given) && !is_any; i++) {
+        is_any = tree_at(&given->elements[i], "deprecatedTopology") != NULL;
+    }
+    for (uint32_t i = 0; is_any && i < given->count; i++) {
+        struct doc endpoint = tree_shallow(tree, &given->elements[i]);
+
+        (void)doc_object_remove(&endpoint, bytes_of_string("deprecatedTopology"));
+        tree_append(tree, &endpoints, endpoint);
+    }
+    if (is_any) {
+        tree_set(tree, slice, "endpoints", endpoints);
+    }
+}
+
+/* Of the references to Secrets only the names are kept. */
+static void prepare_service_account(struct tree *tree, struct doc *object)
+{
+    const struct doc *given = tree_at(object, "secrets");
+    struct doc secrets = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(given); i++) {
+        struct doc secret = doc_object();
+
+        tree_set_some(tree, &secret, "name", tree_text(&given->elements[i], "name"));
+        tree_append(tree, &secrets, secret);
+    }
+    if (secrets.count > 0) {
+        tree_set(tree, object, "secrets", secrets);
+    }
+}
+
+/* Dynamic kubelet configuration no longer exists. */
+static void prepare_node(struct tree *tree, struct doc *node)
+{
+    static const char *const dropped[][2] = {{"spec", "configSource"}, {"status", "config"}};
+
+    for (size_t i = 0; i < sizeof dropped / sizeof dropped[0]; i++) {
+        if (tree_at(tree_at(node, dropped[i][0]), dropped[i][1]) != NULL) {
+            struct doc half = tree_shallow(tree, tree_at(node, dropped[i][0]));
+
+            (void)doc_object_remove(&half, bytes_of_string(dropped[i][1]));
+            tree_set(tree, node, dropped[i][0], half);
+        }
+    }
+}
+
+bool admission_prepare(struct tree *tree, const struct schema_kind *kind, const char *part,
+    const struct doc *old, struct doc *object)
+{
+    if (kind->builtin == KIND_POD && old != NULL) {
+        prepare_pod(tree, part, old, object);
+    } else if (kind->builtin == KIND_NAMESPACE && part == NULL) {
+        prepare_namespace(tree, old, object);
+    } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && part == NULL) {
+        tree_set(tree, object, "spec",
+            claim_source_mirror(tree, tree_at(object, "spec"), tree_at(old, "spec")));
+    } else if (kind->builtin == KIND_ENDPOINT_SLICE) {
+        prepare_slice(tree, object);
+        return false;
+    } else if (kind->builtin == KIND_JOB && old != NULL && part == NULL &&
+               tree_at(object, "metadata.labels") == NULL) {
+        tree_fill(tree, tree_member(object, "metadata"), "labels",
+            tree_at(object, "spec.template.metadata.labels"));
+    } else if (kind->builtin == KIND_SERVICE_ACCOUNT) {
+        prepare_service_account(tree, object);
+    } else if (kind->builtin == KIND_LIMIT_RANGE && tree_at(object, "metadata.name") == NULL) {
+        tree_set(tree, tree_member(object, "metadata"), "name", *tree_at(object, "metadata.uid"));
+    } else if (kind->builtin == KIND_NODE) {
+        prepare_node(tree, object);
+    } else {
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the server adds to, drops from or keeps in an object that a client has sent. It happens
+ * after field ownership is recorded and before the generation is counted.
+ *
+ * Owner    results belong to the tree's arena.
+ * Thread   any: pure functions.
+ */
+#ifndef WRITER_ADMISSION_ADMISSION_PREPARE_H
+#define WRITER_ADMISSION_ADMISSION_PREPARE_H
+
+#include "schema/schema.h"
+#include "schema/tree.h"
+
+/* Change `object`, which replaces `old` (NULL: it is new) through the subresource `part` (NULL:
+ * none). Returns whether the generation must be counted again. */
+bool admission_prepare(struct tree *tree, const struct schema_kind *kind, const char *part,
+    const struct doc *old, struct doc *object);
+
+#endif

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/validation/ratchet.h"
+
+#include "base/text.h"
+#include "crd/crd_validate.h"
+#include "schema/builtin.h"
+#include "schema/cluster/transition.h"
+#include "schema/schema_default.h"
+#include "schema/schema_validate.h"
+#include "state/object_doc.h"
+
+/* How an issue is recognized as a known one. */
+enum likeness {
+    SAME_FIELD,   /* Whatever the value is: controllers may write what they find. */
+    SAME_MESSAGE, /* Which includes the value, in a field of the same name; lists may have moved. */
+};
+
+static enum err outcome(const struct issues *issues)
+{
+    if (issues->err != ERR_OK) {
+        return issues->err;
+    }
+    return issues->count > 0 ? ERR_INVALID : ERR_OK;
+}
+
+static void find_issues(const struct schema_kind *kind, const struct doc *object,
+    const struct doc *old, bool is_of_client, struct issues *issues)
+{
+    schema_validate(kind, object, old, issues);
+    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        crd_validate(object, old, issues);
+    }
+    if (is_of_client) {
+        transition_check(kind, object, old, issues);
+    }
+}
+
+/* "name" of "spec.volumes[1].name", and "volumes" of "spec.volumes[1]". */
+static struct bytes last_name(struct bytes field)
+{
+    const uint8_t *dot = field.size == 0 ? NULL : memrchr(field.base, '.', field.size);
+    struct bytes rest =
+        dot == NULL ? field : bytes_of(dot + 1, field.size - (size_t)(dot + 1 - field.base));
+    struct bytes name = rest;
+
+    (void)text_next(&rest, '[', &name);
+    return name;
+}
+
+static bool is_alike(const struct issue *a, const struct issue *b, enum likeness likeness)
+{
+    return likeness == SAME_FIELD ? a->type == b->type && bytes_are_equal(a->field, b->field)
+                                  : bytes_are_equal(a->message, b->message) &&
+                                        bytes_are_equal(last_name(a->field), last_name(b->field));
+}
+
+/* Each known issue excuses one of `issues`. */
+static void excuse(struct issues *issues, const struct issues *known, enum likeness likeness)
+{
+    for (uint32_t k = 0; k < known->count; k++) {
+        uint32_t i = 0;
+
+        while (i < issues->count && !is_alike(&issues->items[i], &known->items[k], likeness)) {
+            i++;
+        }
+        if (i < issues->count) {
+            issues->count--;
+            memmove(&issues->items[i], &issues->items[i + 1],
+                (issues->count - i) * sizeof *issues->items);
+        }
+    }
+    issues->err = issues->err == ERR_OK ? known->err : issues->err;
+}
+
+/* A copy with today's defaults. */
+static enum err fill(const struct schema_kind *kind, const struct doc *object, struct arena *arena,
+    struct doc *out_filled)
+{
+    enum err err = doc_copy(object, arena, out_filled);
+
+    return err == ERR_OK ? schema_default(kind->object, out_filled, arena) : err;
+}
+
+/* Custom resources ratchet by the rules of their schema. A full list may hide further issues. */
+static bool is_excusable(const struct schema_kind *kind, const struct issues *issues)
+{
+    return kind->custom == NULL && issues->count > 0 && issues->count < ISSUES_MAX;
+}
+
+/* Excuse what is wrong with `stored`, which may be NULL, as a new object. */
+static enum err excuse_stored(
+    struct writing *writing, const struct schema_kind *kind, const struct object *stored)
+{
+    struct arena *arena = writing->source.arena;
+    struct issues known;
+    struct doc doc, filled;
+    enum err err;
+
+    if (stored == NULL || !is_excusable(kind, &writing->issues)) {
+        return ERR_OK;
+    }
+    err = object_doc_of(stored, kind, 0, arena, &doc);
+    if (err == ERR_OK) {
+        err = fill(kind, &doc, arena, &filled);
+    }
+    if (err == ERR_OK) {
+        issues_init(&known, arena);
+        find_issues(kind, &filled, NULL, false, &known);
+        excuse(&writing->issues, &known, SAME_MESSAGE);
+    }
+    return err;
+}
+
+static enum err excuse_owners(struct writing *writing, const struct doc *object)
+{
+    const struct doc *owners = tree_at(object, "metadata.ownerReferences");
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(owners); i++) {
+        const struct doc *owner = &owners->elements[i];
+        const struct schema_kind *kind =
+            schema_kind_typed(tree_text(owner, "apiVersion"), tree_text(owner, "kind"));
+
+        if (kind != NULL && kind->is_namespaced && tree_is_true(owner, "controller")) {
+            struct object_key key = {.group = bytes_of_string(kind->stored_group),
+                .resource = bytes_of_string(kind->plural),
+                .namespace = tree_text(tree_at(object, "metadata"), "namespace"),
+                .name = tree_text(owner, "name")};
+
+            err = excuse_stored(writing, kind, view_get(writing->source.view, &key));
+        }
+    }
+    return err;
+}
+
+enum err ratchet_validate_new(
+    struct writing *writing, const struct schema_kind *kind, const struct doc *object)
+{
+    enum err err;
+
+    find_issues(kind, object, NULL, false, &writing->issues);
+    err = excuse_stored(writing, kind, writing->restored);
+    if (err == ERR_OK && writing->issues.count > 0 && writing->source.caller.is_controller) {
+        err = excuse_owners(writing, object);
+    }
+    return err == ERR_OK ? outcome(&writing->issues) : err;
+}
+
+/* An agent corrects its CSINode in place when a driver registers again. */
+static bool is_client(const struct writing *writing, const struct writing_change *change)
+{
+    return !change->is_whole && writing->restored == NULL &&
+           !(change->kind->builtin == KIND_CSI_NODE &&
+               text_begins(writing->source.caller.user, "system:node:"));
+}
+
+enum err ratchet_validate_change(struct writing *writing, const struct writing_change *change,
+    const struct doc *held, const struct doc *object)
+{
+    const struct schema_kind *kind = change->kind;
+    struct arena *arena = writing->source.arena;
+    bool is_of_client = is_client(writing, change);
+    uint32_t of_admission = writing->issues.count;
+    struct issues known;
+    struct doc old, filled, stored;
+    enum err err;
+
+    find_issues(kind, object, held, is_of_client, &writing->issues);
+    if (outcome(&writing->issues) != ERR_INVALID || of_admission > 0) {
+        return outcome(&writing->issues);
+    }
+    /* A stored object lacks the defaults that are newer than it is. */
+    err = fill(kind, held, arena, &old);
+    err = err == ERR_OK ? fill(kind, object, arena, &filled) : err;
+    err = err == ERR_OK ? fill(kind, change->old, arena, &stored) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    issues_init(&writing->issues, arena);
+    find_issues(kind, &filled, &old, is_of_client, &writing->issues);
+    if (change->is_whole || is_excusable(kind, &writing->issues)) {
+        issues_init(&known, arena);
+        find_issues(kind, &stored, &stored, is_of_client, &known);
+        excuse(&writing->issues, &known, change->is_whole ? SAME_FIELD : SAME_MESSAGE);
+    }
+    err = excuse_stored(writing, kind, writing->restored);
+    return err == ERR_OK ? outcome(&writing->issues) : err;
+}

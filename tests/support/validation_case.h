@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Table-driven tests of validation: an object in YAML, and the fields that are reported.
+ */
+#ifndef SUPPORT_VALIDATION_CASE_H
+#define SUPPORT_VALIDATION_CASE_H
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/schema_decode.h"
+#include "schema/schema_default.h"
+#include "schema/schema_validate.h"
+#include "schema/tree.h"
+
+enum { VALIDATION_CASE_MEMORY = 4 << 20 };
+
+static inline struct doc validation_case_yaml(struct arena *arena, const char *yaml)
+{
+    struct doc doc;
+
+    assert_int_equal(doc_yaml_decode(bytes_of_string(yaml), arena, &doc, NULL), ERR_OK);
+    return doc;
+}
+
+/* Decoded, with its defaults. */
+static inline struct doc validation_case_object(
+    struct arena *arena, const struct schema_kind *kind, const char *yaml)
+{
+    struct doc raw = validation_case_yaml(arena, yaml), object;
+
+    assert_int_equal(schema_decode(kind->object, &raw, arena, &object, NULL, NULL), ERR_OK);
+    assert_int_equal(schema_default(kind->object, &object, arena), ERR_OK);
+    return object;
+}
+
+/* `fields` are the paths of the issues in their order, each followed by a space. */
+static inline void validation_case_expect(const struct issues *issues, const char *fields)
+{
+    struct bytes found = text_format(issues->arena, "%s", "");
+
+    for (uint32_t i = 0; i < issues->count; i++) {
+        found = text_format(
+            issues->arena, "%.*s%.*s ", TEXT_OF(found), TEXT_OF(issues->items[i].field));
+    }
+    assert_string_equal(found.size == 0 ? "" : (const char *)found.base, fields);
+}
+
+/* Validate a new object named "a" in the namespace "b"; `members` are its others. */
+static inline void validation_case(enum builtin builtin, const char *members, const char *fields)
+{
+    AUTO(arena_deinit) struct arena arena;
+    struct issues issues;
+    struct doc object;
+
+    arena_init(&arena, VALIDATION_CASE_MEMORY);
+    object = validation_case_object(&arena, builtin_kind(builtin),
+        (const char *)text_format(&arena, "{metadata: {name: a, namespace: b}, %s}", members).base);
+    issues_init(&issues, &arena);
+    schema_validate(builtin_kind(builtin), &object, NULL, &issues);
+    validation_case_expect(&issues, fields);
+}
+
+#endif

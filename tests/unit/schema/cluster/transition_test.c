@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "schema/cluster/transition.h"
+
+#include "support/validation_case.h"
+
+static void check(enum builtin builtin, const char *before, const char *after, const char *fields)
+{
+    AUTO(arena_deinit) struct arena arena;
+    struct issues issues;
+    struct doc old, object;
+
+    arena_init(&arena, VALIDATION_CASE_MEMORY);
+    old = validation_case_object(&arena, builtin_kind(builtin), before);
+    object = validation_case_object(&arena, builtin_kind(builtin), after);
+    issues_init(&issues, &arena);
+    transition_check(builtin_kind(builtin), &object, &old, &issues);
+    validation_case_expect(&issues, fields);
+}
+
+static void a_node_gets_its_network_once(void **cmocka_state)
+{
+    (void)cmocka_state;
+    check(KIND_NODE, "{}", "{spec: {podCIDR: 10.0.0.0/24}}", "");
+    check(KIND_NODE, "{spec: {podCIDR: 10.0.1.0/24}}", "{spec: {podCIDR: 10.0.0.0/24}}",
+        "spec.podCIDRs ");
+}
+
+static void a_job_does_not_go_back(void **cmocka_state)
+{
+    (void)cmocka_state;
+    check(KIND_JOB, "{status: {failed: 2}}", "{status: {failed: 1}}", "status.failed ");
+    check(KIND_JOB, "{status: {conditions: [{type: FailureTarget, status: 'True'}]}}", "{}",
+        "status.conditions ");
+}
+
+static void an_issued_certificate_stays(void **cmocka_state)
+{
+    (void)cmocka_state;
+    check(KIND_CERTIFICATE_SIGNING_REQUEST, "{status: {certificate: YQ==}}", "{}",
+        "status.certificate ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_gets_its_network_once),
+        cmocka_unit_test(a_job_does_not_go_back),
+        cmocka_unit_test(an_issued_certificate_stays),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
