@@ -136,7 +136,7 @@ foreach(source ${fuzz_sources})
 endforeach()
 
 # Each further kind of test brings its own list.
-foreach(part tidy lint raft sim power nemesis e2e history docs programs)
+foreach(part tidy lint raft sim power nemesis e2e history docs twin programs)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

@@ -129,7 +129,7 @@ class Kubernetes:
                    "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
                    "--initial-advertise-peer-urls=" + peer, "--initial-cluster=default=" + peer)
 
-    def start_api(self):
+    def start_api(self, *flags):
         self.spawn(
             "kube-apiserver", "--etcd-servers=http://127.0.0.1:%d" % self.ports["etcd"],
             "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
@@ -139,7 +139,7 @@ class Kubernetes:
             "--service-account-key-file=%s" % self.cert,
             "--service-account-signing-key-file=%s" % self.key, "--authorization-mode=Node,RBAC",
             "--service-cluster-ip-range=10.96.0.0/16", "--endpoint-reconciler-type=none",
-            "--enable-priority-and-fairness=false", "--allow-privileged")
+            "--enable-priority-and-fairness=false", "--allow-privileged", *flags)
 
     def begin(self, _count):
         self.start_etcd()

@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sends the cases of one seed object to one server. All but the object's creation are dry runs."""
+
+import contextlib
+import http.client
+import json
+import urllib.parse
+
+import compare
+
+NAMESPACE = "twin"
+APPLY = "application/apply-patch+yaml"
+MERGE = "application/merge-patch+json"
+MANAGERS = {"apply": "twin-a", "apply-second": "twin-b", "apply-forced": "twin-b&force=true"}
+# Kinds that the peer serves only in an older version, with the same fields.
+OLDER = {"MutatingAdmissionPolicy": "v1beta1", "MutatingAdmissionPolicyBinding": "v1beta1"}
+
+
+def root_of(api_version):
+    return ("/apis/" if "/" in api_version else "/api/") + api_version
+
+
+class Server:
+    def __init__(self, port, tls, is_peer):
+        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls, timeout=180)
+        self.is_peer = is_peer
+        self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
+        self.ask("POST", "/api/v1/namespaces/%s/serviceaccounts" % NAMESPACE,
+                 {"metadata": {"name": "default"}})
+
+    def ask(self, method, path, body=None, media="application/json"):
+        """The status code, the warnings and the decoded body."""
+        data = None if body is None else json.dumps(body, separators=(",", ":")).encode()
+        try:
+            self.connection.request(method, path, data, {
+                "Accept": "application/json", "Content-Type": media, "User-Agent": "twin"})
+            response = self.connection.getresponse()
+            text = response.read().decode(errors="replace")
+        except (OSError, http.client.HTTPException) as error:
+            self.connection.close()
+            if not self.is_peer:
+                raise
+            return 599, [], {"message": "kube-apiserver closed the connection: %r" % error}
+        return (response.status, response.headers.get_all("Warning") or [],
+                json.loads(text) if text.startswith("{") else {"message": text})
+
+    def resources(self, api_version):
+        return self.ask("GET", root_of(api_version))[2].get("resources", [])
+
+
+class Subject:
+    """A seed object on one server."""
+
+    def __init__(self, server, seed):
+        self.server = server
+        self.document = {key: value for key, value in seed.items() if key != "status"}
+        self.status = seed.get("status", {})
+        self.ephemeral = seed.get("spec", {}).get("ephemeralContainers")
+        if self.ephemeral:  # Only their subresource can add them.
+            self.document["spec"] = dict(seed["spec"])
+            del self.document["spec"]["ephemeralContainers"]
+        self.version = seed["apiVersion"]
+        if server.is_peer and seed["kind"] in OLDER:
+            self.document["apiVersion"] = self.version.replace("v1", OLDER[seed["kind"]])
+        self.root = root_of(self.document["apiVersion"])
+        resources = [one for one in server.resources(self.document["apiVersion"])
+                     if one["kind"] == seed["kind"]]
+        self.resource = next((one for one in resources if "/" not in one["name"]), None)
+        self.has_status = any(one["name"].endswith("/status") for one in resources)
+        self.stored = None
+
+    @property
+    def collection(self):
+        scope = "/namespaces/" + NAMESPACE if self.resource["namespaced"] else ""
+        return "%s%s/%s" % (self.root, scope, self.resource["name"])
+
+    @property
+    def path(self):
+        return "%s/%s" % (self.collection, urllib.parse.quote(self.document["metadata"]["name"]))
+
+    def read(self):
+        self.stored = self.server.ask("GET", self.path)[2]
+        self.stored["metadata"].pop("managedFields", None)
+        return self.stored
+
+    def delete(self):
+        self.server.ask("DELETE", self.path + "?gracePeriodSeconds=0&propagationPolicy=Background")
+        self.server.ask("PATCH", self.path, {"metadata": {"finalizers": None}}, MERGE)
+
+    def update(self, change, subresource):
+        """Change the stored object, and again if a controller has written it in between."""
+        while True:
+            base = self.stored or self.read()
+            if subresource == "/status":
+                base = {**base, "status": self.status}
+            elif subresource:
+                base = {**base, "spec": {**base["spec"], "ephemeralContainers": self.ephemeral}}
+            with contextlib.suppress(LookupError, TypeError, AttributeError):
+                base = change.applied(base)  # What this server lacks shows in the comparison.
+            answer = self.server.ask("PUT", self.path + subresource + "?dryRun=All", base)
+            if "has been modified" not in str(answer[2].get("message")):
+                return answer
+            self.stored = None
+
+    def request(self, verb, change):
+        ask, document = self.server.ask, self.document
+        if verb == "create":
+            return ask("POST", self.collection + "?dryRun=All", change.applied(document))
+        if verb == "apply-new":
+            return ask("PATCH", self.path + "?fieldManager=twin-a", document, APPLY)
+        if verb in ("update", "status", "ephemeralcontainers"):
+            return self.update(change, "" if verb == "update" else "/" + verb)
+        path = self.path + "?dryRun=All&fieldManager=" + MANAGERS.get(verb, "twin-b")
+        if verb in MANAGERS:
+            return ask("PATCH", path, change.applied(document), APPLY)
+        if verb == "json":
+            return ask("PATCH", path, change.as_json_patch(), "application/json-patch+json")
+        return ask("PATCH", path, change.as_merge_patch(document),
+                   MERGE if verb == "merge" else "application/strategic-merge-patch+json")
+
+    def send(self, verb, change):
+        code, warnings, body = self.request(verb, change)
+        if self.document["apiVersion"] != self.version:
+            warnings = [one for one in warnings if self.document["apiVersion"] not in one]
+            body = json.loads(json.dumps(body).replace(self.document["apiVersion"], self.version))
+        return compare.summarize(code, warnings, body, verb)

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+# The intended differences between reckon and the kube-apiserver of the differential test.
+#
+# `case`, `reckon` and `reason` are a row of the table in docs/compatibility.md; after a change, run
+# tests/twin/docs_test.py --write. An entry with `version` is a difference between the peer's version
+# and the one that reckon implements, and has no row. `match` has regular expressions for the lines
+# that twin_test.py prints: "VERDICT KIND/NAME VERB PATH=VALUE => DIFFERENCE".
+- case: A field that Kubernetes writes as `null`
+  reckon: May leave it out
+  reason: Clients decode both alike, and stored objects and template hashes stay as they are
+  match:
+  - '=> \S+: "<unset>", not null$'
+  - '^owners .*f:(series|scaleIO|azureFile)'
+- case: An empty list, map or string where the field could be left out, or another spelling of the same quantity
+  reckon: Treats both forms alike, also for defaults, `generation`, `managedFields` and conflicts
+  reason: Objects are stored and compared in one canonical form
+  match:
+  - '^owners \S+ \S+ \S+=(\[\]|\{\}|"1024Mi") '
+  - '^stores \S+ \S+ \S+=(\[\]|\{\}|"1024Mi") => .metadata.generation'
+  - '^(accepts|causes) \S+ apply\S* \S+=(\[\]|\{\}|"1024Mi"|"") => (409|422, not 409|lacks .*Conflict)'
+  - '^owners \S+ apply\S* \S+="" '
+  - '^(accepts|causes) CustomResourceDefinition/\S+ \S+ \S+openAPIV3Schema\.\S+=(\[\]|\{\}) '
+  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}) '
+  - '^stores Pod/\S+ create spec.resources=\{\} => .status.qosClass'
+- case: Fields behind feature gates that are off by default, such as `stopSignal`, `clusterTrustBundle`, a StatefulSet's `maxUnavailable` or a Lease's `strategy`
+  reckon: Keeps and validates them; Kubernetes drops them
+  reason: reckon implements some of them, and dropping a field from a stored template would restart its pods
+  match:
+  - '^\w+ \S+ \S+ .*(stopSignal|clusterTrustBundle|podCertificate|extendedResourceClaimStatus).* => '
+  - '^stores Pod/claims status .* => .status.extendedResourceClaimStatus'
+  - '^\w+ StatefulSet/\S+ \S+ spec.updateStrategy\S*(maxUnavailable=|=.*maxUnavailable)'
+  - '^\w+ Lease/\S+ \S+ spec.(preferredHolder|strategy)='
+  - '^\w+ \S+ \S+ \S*dataSourceRef(.namespace=|=.*"namespace")'
+- case: A name of more than 253 bytes for an Event, role, binding, budget or signing request
+  reckon: Rejects it
+  reason: It is the [limit](reference/limits.md) for all names
+  match: ['^refuses \S+ create metadata.name="a{300}"']
+- case: A DaemonSet's annotation `deprecated.daemonset.template.generation`
+  reckon: Does not set or read it
+  reason: It serves API versions that no longer exist
+  match:
+  - '^\w+ DaemonSet/.*deprecated.daemonset.template.generation'
+  - '^\w+ DaemonSet/\S+ update metadata(.annotations)?='
+- case: A CRD's `status.acceptedNames` and its conditions `NamesAccepted` and `Established`
+  reckon: Computes them in every write
+  reason: A CRD is served as soon as it is created
+  match:
+  - '^stores CustomResourceDefinition/.* => .status.(acceptedNames|conditions)'
+  - '^accepts CustomResourceDefinition/\S+ status status.acceptedNames'
+  - '^causes CustomResourceDefinition/.* status.acceptedNames'
+- case: A CRD's `status.storedVersions` that omits the storage version or names an unknown one
+  reckon: Rejects it
+  reason: The list decides whether a version may be removed
+  match: ['^refuses CustomResourceDefinition/\S+ status status.storedVersions']
+- case: An invalid `nodePort` in a dry run
+  reckon: Rejects it
+  reason: A dry run predicts the real request, which Kubernetes rejects too
+  match: ['^(refuses|causes) Service/.* => .*(nodePort|NodePort).*(valid range|FieldValueInvalid)']
+- case: Input that makes kube-apiserver fail with an internal error, such as a wrong type in a server-side apply
+  reckon: Answers 400, 403 or 422
+  reason: The error is the client's
+  match: ['^causes .* => 4(00|03|22), not 5\d\d']
+- case: An apply or update with a list element that lacks its key, or with duplicates inside an atomic list
+  reckon: Accepts it and keeps `managedFields`; Kubernetes fails the apply, and drops `managedFields` in an update
+  reason: The same object is valid in a create
+  match:
+  - '^accepts .* => 500 failed to create typed patch object .*(omits all key fields|duplicate entries)'
+  - '^owners \S+ \S+ \S*(secrets|imagePullSecrets)(=|\.\d=|\.\d\.name=)'
+- case: An apply with both a wrong name and a conflict
+  reckon: Reports the name; Kubernetes reports the conflict
+  reason: Forcing the conflict could not succeed
+  match: ['^causes .* => 400, not 409: the name of the object']
+- case: An IP address or range in a list that cannot be parsed
+  reckon: Reports it as invalid; Kubernetes adds an internal error
+  reason: The error is the client's
+  match: ['^causes .* => lacks \S+ InternalError$']
+- case: An invalid volume in a StatefulSet that has claim templates
+  reckon: Reports its place in the manifest; Kubernetes counts the claim templates first
+  reason: The path would name another volume
+  match: ['^causes StatefulSet/\S+ \S+ spec.template.spec.volumes.* => \w+ spec.template.spec.volumes\[']
+- case: A webhook's Service without a name or without a namespace
+  reckon: Names the missing field; Kubernetes names the other one
+  reason: The message would mislead
+  match: ['^causes .* => \w+ \S+[cC]lientConfig.service.(name|namespace) FieldValueRequired$']
+- case: A PersistentVolume with `flexVolume` and a second source
+  reckon: Rejects it
+  reason: A volume has one source; Kubernetes overlooks this combination
+  match: ['^(refuses|causes) PersistentVolume/.* => .*spec.flexVolume']
+- case: An autoscaler with `minReplicas` 0 and an `Object` or `External` metric
+  reckon: Accepts it
+  reason: reckon [scales to zero](workloads/controllers.md#autoscaling-horizontalpodautoscaler)
+  match: ['^(accepts|causes) HorizontalPodAutoscaler/\S+ \S+ spec.minReplicas=0 ']
+- case: A RuntimeClass with an overhead that is finer than `1m`
+  reckon: Rounds it up
+  reason: All resource amounts are whole thousandths, as in the pods that get this overhead
+  match: ['^\w+ RuntimeClass/\S+ \S+ overhead\S+="0.0001" ']
+- case: A selector in a SubjectAccessReview that cannot be parsed
+  reckon: Reports no `evaluationError`
+  reason: RBAC ignores selectors
+  match: ['^stores \S*SubjectAccessReview/.* => .status.evaluationError']
+- case: An integer in a custom resource whose schema has a fractional `multipleOf`
+  reckon: Accepts it
+  reason: It is a multiple; Kubernetes truncates the factor to 0 and fails
+  match: ['^(accepts|causes) Widget/\S+ \S+ spec.ratio=-?\d+ ']
+- case: A claim or volume with both `storageClassName` and the annotation `volume.beta.kubernetes.io/storage-class`
+  reckon: Uses the field; Kubernetes uses the annotation
+  reason: Earlier releases gave such claims the default class, and they must stay bound
+- case: A pod whose `default` service account does not exist yet
+  reckon: Accepts it; the agent waits for the token
+  reason: A namespace and its pods can be applied together
+- version: Length limits are stated in bytes, not in characters
+  match: ['^warns .*must be no more than \d+ (characters|bytes)']
+- version: A changed StorageClass is invalid, not forbidden
+  match: ['^causes StorageClass/\S+ (?!create).* => (lacks \w+ FieldValueForbidden|adds \w+ FieldValueInvalid)$']

@@ -1,0 +1,225 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Sends the same requests to kube-apiserver and to reckon, and compares the responses.
+
+Each object in seeds/ is sent unchanged and with one field changed, as a create, an update, a status
+update, a patch or an apply. Kubernetes' OpenAPI document supplies the fields. The test fails on any
+difference that intended.yaml does not list, except in messages for people.
+"""
+
+import argparse
+import collections
+import contextlib
+import gzip
+import hashlib
+import json
+import pathlib
+import sys
+import tempfile
+
+import yaml
+
+import cases
+import client
+import compare
+
+sys.path.insert(0, str(compare.HERE.parent / "programs"))
+
+import harness  # noqa: E402
+import server_group  # noqa: E402
+from server_group import expect, wait_for  # noqa: E402
+
+# Features that are off in the peer's version and on in the version that reckon implements.
+GATES = ["ContainerRestartRules", "DeploymentReplicaSetTerminatingReplicas", "EnvFiles",
+         "HPAConfigurableTolerance", "HostnameOverride", "ImageVolume",
+         "MutableCSINodeAllocatableCount", "MutatingAdmissionPolicy",
+         "RelaxedServiceNameValidation", "ResourceHealthStatus", "StrictIPCIDRValidation"]
+PEER_FLAGS = ["--feature-gates=" + ",".join(gate + "=true" for gate in GATES),
+              "--runtime-config=admissionregistration.k8s.io/v1beta1=true"]
+# Types that no seed can have: the peer drops them, or allows them only in a built-in object.
+UNREACHABLE = {"ExemptPriorityLevelConfiguration",
+               "CapacityRequestPolicy", "CapacityRequestPolicyRange", "CapacityRequirements",
+               "ClusterTrustBundleProjection", "Counter", "CounterSet", "DeviceCounterConsumption",
+               "DeviceTaint", "DeviceToleration", "PodCertificateProjection"}
+# reckon has this class from the start.
+DEFAULT_CLASS = {"provisioner": "reckon.dev/local", "metadata": {"name": "local", "annotations": {
+    "storageclass.kubernetes.io/is-default-class": "true"}}}
+UNCHANGED = cases.Change([])
+
+
+def load(path):
+    text = path.read_text(encoding="utf-8")
+    return json.loads(json.dumps(list(yaml.safe_load_all(text))))  # Expands the aliases.
+
+
+def prepare(server):
+    """Create the objects that seeds refer to."""
+    for fixture in load(compare.HERE / "fixtures.yaml"):
+        subject = client.Subject(server, fixture)
+        if subject.resource is None:
+            continue
+        expect(subject.send("apply-new", UNCHANGED)["code"] == 201, "a fixture is created")
+        if fixture["kind"] == "CustomResourceDefinition":
+            path = "/openapi/v3/apis/%s/v1" % fixture["spec"]["group"]
+            wait_for(path + " is served", lambda path=path: server.ask("GET", path)[0] == 200)
+    return server
+
+
+class Peer(contextlib.ExitStack):
+    """kube-apiserver without controllers. It starts when a recording is missing."""
+
+    def __init__(self, options):
+        super().__init__()
+        self.options, self.server, self.schemas = options, None, {}
+
+    def start(self):
+        peer = self.enter_context(
+            harness.Kubernetes(self.enter_context(tempfile.TemporaryDirectory(prefix="twin-"))))
+        peer.start_etcd()
+        peer.start_api(*PEER_FLAGS)
+        peer.wait_for_path("/readyz")
+        peer.ask(1, "POST", "/apis/storage.k8s.io/v1/storageclasses", DEFAULT_CLASS)
+        self.server = prepare(client.Server(peer.ports["api"], peer.tls, is_peer=True))
+
+    def record(self, seed, is_first):
+        """The cases of a seed with Kubernetes' responses, and the fields that have no change."""
+        if self.server is None:
+            self.start()
+        subject = client.Subject(self.server, seed)
+        if subject.root not in self.schemas:
+            document = self.server.ask("GET", "/openapi/v3" + subject.root)[2]
+            self.schemas[subject.root] = cases.Schema(document)
+        schema, rows, changed = self.schemas[subject.root], [], set()
+        kind = schema.of_kind(seed["kind"])
+
+        def send(verb, document, changes):
+            changed.update(one.field for one in changes)
+            chosen = cases.choose(changes, verb, document, self.options, is_first)
+            for change in [UNCHANGED][:verb != "json"] + list(chosen):
+                rows.append([verb, vars(change), subject.send(verb, change)])
+
+        def below(*path):
+            return [one for one in of_seed if tuple(one.path[:-1][:len(path)]) == path]
+
+        of_seed = list(schema.changes(kind, seed))
+        plain = [one for one in of_seed
+                 if one.path[0] != "status" and "ephemeralContainers" not in one.path[:-1]]
+        send("create", subject.document, plain)
+        creates = len(rows)
+        if "patch" in subject.resource["verbs"]:
+            rows.append(["apply-new", vars(UNCHANGED), subject.send("apply-new", UNCHANGED)])
+            if rows[-1][2]["code"] != 201:
+                print("Kubernetes refuses a seed: %s" % rows[-1][2])
+                return {"rows": rows, "changed": [], "fields": ["refused " + seed["kind"]]}
+            stored = {key: value for key, value in subject.read().items() if key != "status"}
+            send("update", stored, [one for one in schema.changes(kind, stored) if
+                                    one.path[0] != "status" and "extra" not in one.path[:-1] and
+                                    not compare.CHOSEN.search(str(one))])
+            if subject.has_status:
+                send("status", seed, below("status"))
+            if subject.ephemeral:
+                send("ephemeralcontainers", seed, below("spec", "ephemeralContainers"))
+            for verb in ("merge", "strategic", "json", *client.MANAGERS):
+                send(verb, subject.document, plain)
+            subject.delete()
+        fields = schema.fields(kind, set()) if len(rows) > creates else ()
+        return {"rows": rows, "changed": sorted(changed), "fields": sorted(fields)}
+
+    def recording(self, seed, is_first):
+        if self.options.keep is None:
+            return self.record(seed, is_first)
+        key = json.dumps([seed, is_first, self.options.seed, self.options.sample, PEER_FLAGS])
+        path = self.options.keep / (hashlib.sha256(key.encode()).hexdigest()[:20] + ".json.gz")
+        if not path.exists():
+            path.write_bytes(gzip.compress(json.dumps(self.record(seed, is_first)).encode(), 1))
+        return json.loads(gzip.decompress(path.read_bytes()))
+
+
+def replay(server, seed, rows, wanted):
+    """Yield the name of each case, and the responses of Kubernetes and reckon."""
+    subject = client.Subject(server, seed)
+    if subject.resource is None:
+        print("%s is not served" % seed["kind"])
+        return
+    for verb, fields, theirs in rows:
+        change = cases.Change(**fields)
+        name = "%s/%s %s %s" % (seed["kind"], seed["metadata"].get("name"), verb, change)
+        if verb == "apply-new" or wanted is None or name in wanted:
+            ours = subject.send(verb, change)
+            yield name, theirs, ours
+            if verb == "apply-new" and ours["code"] != 201:
+                return
+    if "patch" in subject.resource["verbs"]:
+        subject.delete()
+
+
+def kinds_without_seed(server, seeds):
+    """Kinds that can be created and that are not reckon's own."""
+    versions = ["v1"] + [version["groupVersion"] for group in server.ask("GET", "/apis")[2]["groups"]
+                         for version in group["versions"] if group["name"] != "reckon.dev"]
+    served = {(version, one["kind"]) for version in versions for one in server.resources(version)
+              if "create" in one["verbs"] and "/" not in one["name"]}
+    return sorted(served - {(seed["apiVersion"], seed["kind"]) for seed in seeds})
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("reckon", help="the binary")
+    parser.add_argument("--seed", type=int, default=1, help="chooses the sample of cases")
+    parser.add_argument("--sample", type=float, default=0.2, help="scales the number of cases")
+    parser.add_argument("--kinds", nargs="+", help="test only these kinds")
+    parser.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="keep Kubernetes' "
+                        "responses here and reuse them; differences go to DIR/differences.jsonl")
+    parser.add_argument("--failed", action="store_true",
+                        help="send only the cases that failed in the last run with --keep")
+    return parser.parse_args()
+
+
+def main():
+    options = parse_options()
+    harness.enter("kubernetes")
+    seeds = [seed for path in sorted(compare.HERE.glob("seeds/*.yaml")) for seed in load(path)]
+    wanted, judge, report = None, compare.Judge(), []
+    if options.keep:
+        options.keep.mkdir(parents=True, exist_ok=True)
+    if options.failed:
+        wanted = {one["case"] for one in harness.json_lines(options.keep / "differences.jsonl")
+                  if one["verdict"] not in compare.ALLOWED}
+    counts, fields, changed, kinds = collections.Counter(), set(), set(), set()
+    with tempfile.TemporaryDirectory(prefix="twin-") as folder, Peer(options) as peer, \
+            server_group.Group(options.reckon, folder) as group:
+        group.begin(1)
+        server = prepare(client.Server(6443, group.tls, is_peer=False))
+        missing = kinds_without_seed(server, seeds)
+        for seed in (one for one in seeds if one["kind"] in (options.kinds or [one["kind"]])):
+            recording = peer.recording(seed, seed["kind"] not in kinds)
+            kinds.add(seed["kind"])
+            fields.update(recording["fields"])
+            changed.update(recording["changed"])
+            for case, theirs, ours in replay(server, seed, recording["rows"], wanted):
+                verdict, lines = judge.verdict(case, theirs, ours)
+                counts[verdict] += 1
+                if lines:
+                    report.append({"verdict": verdict, "case": case, "lines": lines,
+                                   "kubernetes": theirs.get("message"),
+                                   "reckon": ours.get("message")})
+    if options.keep:
+        (options.keep / "differences.jsonl").write_text(
+            "".join(json.dumps(one) + "\n" for one in report), encoding="utf-8")
+    failures = [one for one in report if one["verdict"] not in compare.ALLOWED]
+    for failure in failures[:40]:
+        print("\n".join(line[:1000] for line in failure["lines"]))
+    total = sum(counts.values())
+    print("%d cases with --seed %d --sample %g" % (total, options.seed, options.sample))
+    for verdict, meaning in compare.VERDICTS.items():
+        print("%7d %6.2f%%  %-9s %s" % (counts[verdict], 100 * counts[verdict] / total, verdict,
+                                        meaning))
+    expect(not missing, "every kind has a seed: %s" % missing)
+    unreached = sorted(one for one in fields - changed
+                       if one.split(".")[0] not in UNREACHABLE and not one.endswith(".status"))
+    expect(options.kinds or not unreached, "the seeds reach the fields %s" % unreached)
+    expect(not failures, "no unintended differences")
+
+
+if __name__ == "__main__":
+    main()
