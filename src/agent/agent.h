@@ -75,6 +75,9 @@ void agent_destroy(struct agent **agent);
  * once. ERR_UNAVAILABLE: the agent has not taken over the pods yet; ERR_NO_MEMORY. */
 MUST_USE enum err agent_shut_down(struct agent *agent, void (*on_done)(void *data), void *data);
 
+/* Record a Warning event about the node. */
+void agent_warn(const struct agent *agent, const char *reason, const char *message);
+
 /* As cluster_dns_configure(). */
 bool agent_configure_dns(struct agent *agent, const struct doc *config_map);
 

@@ -8,7 +8,7 @@
 #include "base/trace.h"
 #include "schema/tree.h"
 
-static void warn_of_node(const struct agent *agent, const char *reason, const char *message)
+void agent_warn(const struct agent *agent, const char *reason, const char *message)
 {
     struct bytes name = bytes_of_string(agent->options.name);
     const struct event_about about = {.kind = "Node", .name = name, .uid = name};
@@ -24,7 +24,7 @@ static void on_routed(void *data, const struct error *error)
     if (error != NULL && error->code != ERR_OK) {
         /* The network tries again by itself. */
         trace(TRACE_WARNING, "agent", "cannot set up routes to other nodes: %s", error->text);
-        warn_of_node(agent, "FailedToCreateRoute", error->text);
+        agent_warn(agent, "FailedToCreateRoute", error->text);
     }
     if (agent->are_routes_due) {
         agent_routes_update(agent);
@@ -51,14 +51,14 @@ static void on_reachability_changed(void *data, const char *nodes, bool is_isola
         nodes, NETWORK_TUNNEL_PORT);
     if (nodes[0] != '\0') {
         trace(TRACE_WARNING, "agent", "%s", text);
-        warn_of_node(agent, "PodNetworkUnreachable", text);
+        agent_warn(agent, "PodNetworkUnreachable", text);
     }
     node_set_isolated(agent->node, is_isolated ? text : "");
 }
 
 static void on_repair_failed(void *data, const char *text)
 {
-    warn_of_node(data, "FailedToRepairNetwork", text);
+    agent_warn(data, "FailedToRepairNetwork", text);
 }
 
 /* NULL for an empty text. */

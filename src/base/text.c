@@ -155,6 +155,58 @@ bool text_read_bool(struct bytes text, bool *out_value)
     return false;
 }
 
+/* Take a number and its unit off `rest`, and add their product to `total_ns`. */
+static bool add_duration(struct bytes *rest, __int128 *total_ns)
+{
+    static const struct {
+        const char *name;
+        int64_t ns;
+    } units[] = {{"ns", 1}, {"us", 1000}, {"\xc2\xb5s", 1000}, {"ms", 1000000}, {"s", 1000000000},
+        {"m", 60000000000}, {"h", 3600000000000}};
+    enum { DIGITS_MAX = 24 };
+    __int128 number = 0, scale = 1;
+    bool has_point = false;
+    size_t size = 0;
+
+    for (; size < rest->size && size < DIGITS_MAX; size++) {
+        uint8_t digit = rest->base[size];
+
+        if (digit >= '0' && digit <= '9') {
+            number = number * 10 + (digit - '0');
+            scale *= has_point ? 10 : 1;
+        } else if (digit == '.' && !has_point) {
+            has_point = true;
+        } else {
+            break;
+        }
+    }
+    for (size_t i = 0; size > has_point && i < sizeof units / sizeof units[0]; i++) {
+        size_t end = size + strlen(units[i].name);
+
+        if (text_begins(bytes_of(rest->base + size, rest->size - size), units[i].name)) {
+            *total_ns += number * units[i].ns / scale;
+            *rest = bytes_of(rest->base + end, rest->size - end);
+            return *total_ns <= INT64_MAX;
+        }
+    }
+    return false;
+}
+
+bool text_read_duration(struct bytes text, uint64_t *out_ms)
+{
+    __int128 total_ns = 0;
+
+    if (!text_is(text, "0")) {
+        do {
+            if (!add_duration(&text, &total_ns)) {
+                return false;
+            }
+        } while (text.size > 0);
+    }
+    *out_ms = (uint64_t)(total_ns / 1000000);
+    return true;
+}
+
 void text_write_duration(uint64_t duration_ms, char out_text[TEXT_DURATION_SIZE])
 {
     unsigned long long hours = duration_ms / 3600000;

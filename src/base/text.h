@@ -45,6 +45,10 @@ void text_write_hex(struct bytes bytes, char *out_text);
 /* As Go's strconv.ParseBool: 1, t, T, true, True, TRUE and their opposites; false for others. */
 bool text_read_bool(struct bytes text, bool *out_value);
 
+/* A duration in Go's form, such as "1h30m" or "1.5s", in whole milliseconds; false for anything
+ * else, negative ones and those of centuries. */
+bool text_read_duration(struct bytes text, uint64_t *out_ms);
+
 /* How long something took, in the form of Go's time.Duration: "293ms", "1m2.5s", "0s". */
 #define TEXT_DURATION_SIZE 40
 void text_write_duration(uint64_t duration_ms, char out_text[TEXT_DURATION_SIZE]);

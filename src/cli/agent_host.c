@@ -9,6 +9,7 @@
 #include "agent/dns/dns_holder_linux.h"
 #include "agent/dns/dns_link_linux.h"
 #include "agent/host/host_linux.h"
+#include "agent/images/sources/image_archives_linux.h"
 #include "agent/network/arrivals_linux.h"
 #include "agent/network/bridge_linux.h"
 #include "agent/network/packet_filter_linux.h"
@@ -54,6 +55,7 @@ struct agent_host {
     struct host_list given_servers; /* Of --server. */
     struct api_servers *servers;    /* NULL with --server. */
     struct host_list registries;    /* Without TLS. */
+    struct image_sources *sources;
     struct host_facts facts;
     struct buffer hosts;
     struct tls_context *tls;        /* Towards the API. */
@@ -329,6 +331,7 @@ static enum err make_parts(struct agent_host *host, struct error *error)
     struct engine_options runtime = {.dir = from->dir,
         .cgroup_parent = from->cgroup_parent != NULL ? from->cgroup_parent : CGROUP_PARENT_DEFAULT,
         .plain_http = host->registries.items,
+        .sources = host->sources,
         .handlers = from->runtime_handlers,
         .log_links = from->log_links};
     char ranges[CLUSTER_CONFIG_CIDR_SIZE];
@@ -563,6 +566,24 @@ static enum err make_agent(struct agent_host *host, struct error *error)
     return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
 }
 
+static void on_import_failed(void *data, const struct error *error)
+{
+    trace(TRACE_WARNING, "images", "%s", error->text);
+    agent_warn(((struct agent_host *)data)->agent, "FailedToImportImage", error->text);
+}
+
+/* It blocks the loop, so no pod starts before its images are there. */
+static enum err import_archives(struct agent_host *host, struct error *error)
+{
+    const struct image_archives_options options = {.dir = host->options.image_archives,
+        .data_dir = host->options.dir,
+        .wall_ms = env_wall_ms(host->env),
+        .on_failed = on_import_failed,
+        .data = host};
+
+    return options.dir == NULL ? ERR_OK : image_archives_import(&options, error);
+}
+
 static enum err serve(struct agent_host *host, struct error *error)
 {
     enum err err = make_tls(host, error);
@@ -588,6 +609,9 @@ static enum err serve(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK) {
         err = make_agent(host, error);
+    }
+    if (err == ERR_OK) {
+        err = import_archives(host, error);
     }
     if (err == ERR_OK && host->servers != NULL) {
         api_servers_follow(host->servers, host->client, agent_feed(host->agent));
@@ -633,7 +657,10 @@ enum err agent_host_create(struct env *env, const struct agent_host_options *opt
     host->options = *options;
     buffer_init(&host->hosts, DATA_FILE_SIZE_MAX);
     buffer_init(&host->trusted, DATA_FILE_SIZE_MAX);
-    err = data_dir_make(env, options->dir, error);
+    err = image_sources_create(&options->images, &host->sources, error);
+    if (err == ERR_OK) {
+        err = data_dir_make(env, options->dir, error);
+    }
     if (err == ERR_OK) {
         host_linux_read(options->dir, &host->facts);
         err = env_timer_create(env, on_timer_expired, host, &host->timer);
@@ -684,6 +711,7 @@ void agent_host_destroy(struct agent_host **pointer)
     tls_context_destroy(&host->tls);
     tls_context_destroy(&host->server_tls);
     env_timer_destroy(&host->timer);
+    image_sources_destroy(&host->sources);
     buffer_deinit(&host->hosts);
     buffer_deinit(&host->trusted);
     free(host);

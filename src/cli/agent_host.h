@@ -11,6 +11,7 @@
 #ifndef CLI_AGENT_HOST_H
 #define CLI_AGENT_HOST_H
 
+#include "agent/images/sources/image_sources_linux.h"
 #include "base/env.h"
 
 #define AGENT_HOST_CLUSTER_CIDR "10.244.0.0/16"
@@ -32,10 +33,12 @@ struct agent_host_options {
     const char *cni_conf_dir, *cni_bin_dirs;
     bool leaves_services, leaves_policies; /* As in agent_options. */
     const char *insecure_registries;       /* "host:port,..." */
-    const char *resolv_conf;               /* The node's own. */
-    const char *unsafe_sysctls;            /* As of pod_admission. */
-    const char *runtime_handlers;          /* As of engine_options. */
-    const char *log_links;                 /* The same. */
+    struct image_sources_options images;
+    const char *image_archives;   /* A directory. */
+    const char *resolv_conf;      /* The node's own. */
+    const char *unsafe_sysctls;   /* As of pod_admission. */
+    const char *runtime_handlers; /* As of engine_options. */
+    const char *log_links;        /* The same. */
     /* It cannot go on. */
     void (*on_failed)(void *data, const struct error *error);
     /* The cluster has other settings: destroy the host, and create another one. */

@@ -119,7 +119,9 @@ enum exit_code run_image_pull(const struct arguments *arguments)
     struct host_list registries = {0};
     struct runtime_image_request request = {
         .reference = arguments->operands[0], .pull = RUNTIME_PULL_ALWAYS};
-    const struct registry_options options = {.plain_http = registries.items};
+    AUTO(image_sources_destroy) struct image_sources *sources = NULL;
+    const struct image_sources_options files = {.registries = arguments->private_registry};
+    struct registry_options options = {.plain_http = registries.items};
     struct pull_outcome outcome;
     enum err err = work_open(&work, arguments);
 
@@ -133,6 +135,10 @@ enum exit_code run_image_pull(const struct arguments *arguments)
         err = read_keyring(&work, arguments->docker_config, &keyring);
     }
     if (err == ERR_OK) {
+        err = image_sources_create(&files, &sources, &work.error);
+    }
+    if (err == ERR_OK) {
+        options.sources = sources;
         request.credentials = keyring.credentials;
         request.credentials_count = keyring.count;
         err = pull_image(
@@ -185,6 +191,9 @@ static enum err show_json(const struct image_record *record, struct arena *arena
         err = set(&doc, arena, "bytes", doc_uint(record->size));
     }
     if (err == ERR_OK) {
+        err = set(&doc, arena, "pinned", doc_bool(image_index_is_pinned(record)));
+    }
+    if (err == ERR_OK) {
         err = doc_json_encode(&doc, DOC_JSON_COMPACT, &text);
     }
     if (err == ERR_OK) {
@@ -199,8 +208,8 @@ static void show_text(const struct image_record *record)
     const char *const *names = record->names[0] != NULL ? record->names : record->digests;
 
     for (size_t i = 0; names[i] != NULL; i++) {
-        printf("%-60s  %.*s  %8.1f MiB\n", names[i], ID_SHOWN, record->id + 7,
-            (double)record->size / (1 << 20));
+        printf("%-60s  %.*s  %8.1f MiB%s\n", names[i], ID_SHOWN, record->id + 7,
+            (double)record->size / (1 << 20), image_index_is_pinned(record) ? "  pinned" : "");
     }
 }
 

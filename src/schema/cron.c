@@ -140,52 +140,10 @@ static enum err read_field(const struct field *field, struct bytes text, uint64_
     return err;
 }
 
-/* Go's duration: numbers with units, such as "1h30m" or "1.5h", in whole seconds. */
-static bool read_duration(struct bytes text, int64_t *out_seconds)
-{
-    static const struct {
-        const char *unit;
-        int64_t us;
-    } units[] = {
-        {"ms", 1000}, {"us", 1}, {"h", INT64_C(3600000000)}, {"m", 60000000}, {"s", 1000000}};
-    int64_t total = 0;
-    size_t at = 0;
-
-    while (at < text.size) {
-        int64_t number = 0, scale = 1, us = 0;
-        bool has_point = false;
-        size_t from = at;
-
-        for (; at < text.size &&
-               (text.base[at] == '.' || (text.base[at] >= '0' && text.base[at] <= '9'));
-             at++) {
-            if (text.base[at] == '.' ? has_point : number > NUMBER_MAX || scale > NUMBER_MAX) {
-                return false;
-            }
-            has_point = has_point || text.base[at] == '.';
-            if (text.base[at] != '.') {
-                number = number * 10 + (text.base[at] - '0');
-                scale *= has_point ? 10 : 1;
-            }
-        }
-        for (size_t i = 0; us == 0 && at > from && i < sizeof units / sizeof units[0]; i++) {
-            if (text_begins(bytes_of(text.base + at, text.size - at), units[i].unit)) {
-                us = units[i].us;
-                at += strlen(units[i].unit);
-            }
-        }
-        if (us == 0 || number > INT64_MAX / us / 2 || total > INT64_MAX / 2) {
-            return false;
-        }
-        total += number * us / scale;
-    }
-    *out_seconds = total / 1000000 > 0 ? total / 1000000 : 1;
-    return text.size > 0;
-}
-
 static enum err read_word(struct bytes text, struct cron *out_cron, struct error *error)
 {
     static const char every[] = "@every ";
+    uint64_t every_ms;
 
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         if (text_is(text, words[i].word)) {
@@ -197,11 +155,12 @@ static enum err read_word(struct bytes text, struct cron *out_cron, struct error
     }
     *out_cron = (struct cron){0};
     text = bytes_of(text.base + sizeof every - 1, text.size - (sizeof every - 1));
-    if (!read_duration(text, &out_cron->every_s)) {
+    if (!text_read_duration(text, &every_ms)) {
         return error_set(error, ERR_MALFORMED,
             "failed to parse duration @every %.*s: time: invalid duration \"%.*s\"", TEXT_OF(text),
             TEXT_OF(text));
     }
+    out_cron->every_s = every_ms < 1000 ? 1 : (int64_t)(every_ms / 1000);
     return ERR_OK;
 }
 

@@ -4,6 +4,7 @@
 #include "agent/images/manifest.h"
 #include "agent/images/plain_text.h"
 #include "base/doc_json.h"
+#include "schema/tree.h"
 
 static const char *const NOTHING[] = {NULL};
 
@@ -60,6 +61,7 @@ static enum err read_record(
     if (err == ERR_OK) {
         err = read_count(doc, "size", &out->size, error);
     }
+    out->is_imported = tree_is_true(doc, "imported");
     return err == ERR_OK ? read_count(doc, "usedMs", &out->used_ms, error) : err;
 }
 
@@ -138,6 +140,9 @@ static enum err write_record(
     }
     if (err == ERR_OK && record->secrets[0] != NULL) {
         err = set_list(&doc, arena, "secrets", record->secrets);
+    }
+    if (err == ERR_OK && record->is_imported) {
+        err = set(&doc, arena, "imported", doc_bool(true));
     }
     if (err == ERR_OK) {
         err = set(&doc, arena, "size", doc_int((int64_t)record->size));
@@ -359,6 +364,7 @@ enum err image_index_add(struct image_index *index, struct arena *arena,
     }
     found->size = record->size;
     found->used_ms = record->used_ms;
+    found->is_imported = found->is_imported || record->is_imported;
     if (name != NULL || digest != NULL) {
         err = note_secrets(
             found, arena, record->secrets, repository_of(name != NULL ? name : digest));
@@ -388,6 +394,12 @@ static bool take_out(const char *const *list, const char *text)
         own[place] = own[place + 1];
     }
     return true;
+}
+
+/* Before version 0.4.0 imports were not marked, but only they can lack a manifest's digest. */
+bool image_index_is_pinned(const struct image_record *record)
+{
+    return record->names[0] != NULL && (record->is_imported || record->digests[0] == NULL);
 }
 
 bool image_index_untag(struct image_index *index, const char *name)

@@ -27,6 +27,7 @@ struct image_record {
     const char *const *layers;  /* Digests of its unpacked layers, the lowest first. */
     uint64_t size;              /* Bytes to transfer: configuration and packed layers. */
     uint64_t used_ms;           /* Wall clock of the last time it was asked for or stored. */
+    bool is_imported;           /* No registry may have it. */
     /* "domain/path NAMESPACE/NAME", NULL-ended: the Secrets with whose credentials the image came
      * from that repository. One that is not in the list is open to all. */
     const char *const *secrets;
@@ -63,6 +64,9 @@ MUST_USE enum err image_index_add(struct image_index *index, struct arena *arena
  * repository "domain/path" without asking the registry. */
 bool image_index_is_open(
     const struct image_record *record, const char *repository, const char *secret);
+
+/* Whether garbage collection must keep it: it was imported, and still has a name. */
+bool image_index_is_pinned(const struct image_record *record);
 
 /* Take a name or digest away from the image that has it; false where none has it. */
 bool image_index_untag(struct image_index *index, const char *name);

@@ -631,6 +631,7 @@ static const char *find_oldest(
         const struct image_record *record = &index->records[i];
 
         if (record->used_ms + IMAGE_STORE_IDLE_MS <= now_ms && !is_used(used, record->id) &&
+            !image_index_is_pinned(record) &&
             (oldest == NULL || record->used_ms < oldest->used_ms)) {
             oldest = record;
         }

@@ -159,7 +159,8 @@ static enum err enter(struct import *import, const struct import_image *image, c
     struct image_record record = {.id = image->id,
         .layers = image->config.diff_ids,
         .size = image->size,
-        .used_ms = import->wall_ms};
+        .used_ms = import->wall_ms,
+        .is_imported = true};
     char text[REFERENCE_TEXT_MAX + 1];
     char digest_text[REFERENCE_TEXT_MAX + 1];
     struct reference reference;

@@ -131,7 +131,7 @@ static enum err add_all(
     if (entries == NULL || entries->type != DOC_OBJECT) {
         return error_set(error, ERR_MALFORMED, "the registry credentials are not a JSON object");
     }
-    if (entries->count > KEYRING_COUNT_MAX - count) {
+    if (entries->count + count > KEYRING_COUNT_MAX) {
         return error_set(error, ERR_TOO_MANY, "more than %d registries", KEYRING_COUNT_MAX);
     }
     longer = make_longer(keyring, entries->count);
@@ -175,6 +175,27 @@ enum err keyring_decode(
     enum err err = read_json(text, keyring->arena, &doc, error);
 
     return err == ERR_OK ? add_all(keyring, tree_at(&doc, "auths"), secret, error) : err;
+}
+
+enum err keyring_add_entries(
+    struct keyring *keyring, const struct doc *entries, struct error *error)
+{
+    return add_all(keyring, entries, NULL, error);
+}
+
+enum err keyring_append(
+    struct keyring *keyring, const struct runtime_credential *credentials, size_t count)
+{
+    struct runtime_credential *longer = make_longer(keyring, count);
+
+    if (longer == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (size_t i = 0; i < count; i++) {
+        longer[keyring->count++] = credentials[i];
+    }
+    keyring->credentials = longer;
+    return ERR_OK;
 }
 
 enum err keyring_add_secret(

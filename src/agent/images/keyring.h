@@ -33,7 +33,16 @@ struct keyring {
 MUST_USE enum err keyring_decode(
     struct keyring *keyring, struct bytes text, const char *secret, struct error *error);
 
-/* The same from a Secret of type kubernetes.io/dockerconfigjson or kubernetes.io/dockercfg. */
+/* The same from the object that is its "auths", without a Secret. */
+MUST_USE enum err keyring_add_entries(
+    struct keyring *keyring, const struct doc *entries, struct error *error);
+
+/* Add credentials whose texts outlive the keyring. ERR_NO_MEMORY. */
+MUST_USE enum err keyring_append(
+    struct keyring *keyring, const struct runtime_credential *credentials, size_t count);
+
+/* As keyring_decode(), from a Secret of type kubernetes.io/dockerconfigjson or
+ * kubernetes.io/dockercfg. */
 MUST_USE enum err keyring_add_secret(
     struct keyring *keyring, const struct doc *doc, const char *secret, struct error *error);
 

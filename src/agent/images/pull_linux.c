@@ -14,6 +14,7 @@
 #include "base/platform.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/trace.h"
 
 enum {
     ARENA_MAX = 64 << 20,
@@ -421,22 +422,24 @@ static enum err check_present(
 
 /* With one credential after the other until the registry accepts one; without any where there is
  * none for the image. */
-static enum err pull_in_turn(struct pull *pull, const struct runtime_image_request *image_request,
-    uint64_t wall_ms, struct pull_outcome *out)
+static enum err pull_in_turn(struct pull *pull, const struct registry_endpoint *endpoint,
+    const struct keyring *keyring, uint64_t wall_ms, struct pull_outcome *out)
 {
     const struct pull_outcome present = *out;
-    const struct runtime_credential *all = image_request->credentials;
-    size_t count = image_request->credentials_count;
-    const struct runtime_credential *next = keyring_next(all, count, &pull->reference, NULL);
+    const struct runtime_credential *all = keyring->credentials;
+    const struct reference *remote = &endpoint->reference;
+    size_t count = keyring->count;
+    const struct runtime_credential *next = keyring_next(all, count, remote, NULL);
     struct registry_options own = *pull->options;
     bool is_present = false;
     bool is_refused;
     enum err err;
 
+    own.endpoint = endpoint;
     do {
         own.credential = next;
         *pull->error = (struct error){0};
-        err = registry_create(&pull->reference, &own, &pull->registry, pull->error);
+        err = registry_create(remote, &own, &pull->registry, pull->error);
         if (err == ERR_OK) {
             err = check_present(pull, &present, &is_present);
         }
@@ -445,7 +448,7 @@ static enum err pull_in_turn(struct pull *pull, const struct runtime_image_reque
         }
         registry_destroy(&pull->registry);
         is_refused = err == ERR_UNAUTHORIZED || err == ERR_FORBIDDEN;
-        next = next == NULL ? NULL : keyring_next(all, count, &pull->reference, next);
+        next = next == NULL ? NULL : keyring_next(all, count, remote, next);
         /* Some registries do not know an image that they do not give. */
     } while (next != NULL && (is_refused || err == ERR_NOT_FOUND));
     if (is_refused && own.credential == NULL) {
@@ -453,6 +456,63 @@ static enum err pull_in_turn(struct pull *pull, const struct runtime_image_reque
     }
     out->was_pulled = err == ERR_OK;
     return err;
+}
+
+/* Credentials go only to the host that they name, so a mirror never sees those of its registry. */
+static enum err pull_from(struct pull *pull, const struct runtime_image_request *image_request,
+    const struct registry_endpoint *endpoint, uint64_t wall_ms, struct pull_outcome *out)
+{
+    struct keyring keyring = {.arena = &pull->arena};
+    struct error plugin = {0};
+    enum err err =
+        keyring_append(&keyring, image_request->credentials, image_request->credentials_count);
+
+    if (err != ERR_OK) {
+        return error_set(pull->error, err, "out of memory");
+    }
+    if (image_sources_credentials(
+            pull->options->sources, &endpoint->reference, &keyring, &plugin) != ERR_OK) {
+        trace(TRACE_WARNING, "images", "%s", plugin.text);
+    }
+    err = pull_in_turn(pull, endpoint, &keyring, wall_ms, out);
+    if (err != ERR_OK && plugin.code != ERR_OK) {
+        error_prefix(pull->error, "%s", plugin.text);
+    }
+    return err;
+}
+
+/* From the mirrors, then from the registry itself. The error has the first and the last failure. */
+static enum err pull_from_any(struct pull *pull, const struct runtime_image_request *image_request,
+    uint64_t wall_ms, struct pull_outcome *out)
+{
+    const struct registry_config *config = image_sources_registries(pull->options->sources);
+    const struct pull_outcome present = *out;
+    struct registry_endpoint endpoint;
+    struct error first = {0};
+    size_t place = 0;
+
+    for (;; place++) {
+        enum err err = registry_config_endpoint(
+            config, &pull->reference, place, &pull->arena, &endpoint, pull->error);
+
+        if (err == ERR_NOT_FOUND) {
+            break;
+        }
+        *out = present;
+        err = err == ERR_OK ? pull_from(pull, image_request, &endpoint, wall_ms, out) : err;
+        if (err == ERR_OK && place > 0) {
+            trace(TRACE_WARNING, "images", "%s came from %s, because a mirror failed: %s",
+                image_request->reference, endpoint.reference.domain, first.text);
+        }
+        if (err == ERR_OK || err == ERR_CANCELED || err == ERR_NO_SPACE) {
+            return err;
+        }
+        first = place == 0 ? *pull->error : first;
+    }
+    if (place > 1) {
+        error_prefix(pull->error, "%s; at last", first.text);
+    }
+    return pull->error->code;
 }
 
 /* Whether the pod need not ask the registry for the image that is here. */
@@ -530,7 +590,7 @@ enum err pull_image(struct image_store *store, const struct runtime_image_reques
     }
     if (err == ERR_OK ? image_request->pull == RUNTIME_PULL_ALWAYS
                       : err == ERR_NOT_FOUND && image_request->pull != RUNTIME_PULL_NEVER) {
-        err = pull_in_turn(&pull, image_request, wall_ms, &outcome);
+        err = pull_from_any(&pull, image_request, wall_ms, &outcome);
         if (err == ERR_NOT_FOUND) {
             error->code = err = ERR_UNAVAILABLE;
         }

@@ -22,9 +22,10 @@ struct pull_outcome {
 };
 
 /* Have the image in the store, pulled or not as the request says. `options` has the plain
- * registries and the question whether to give up; credentials come from the request. ERR_INVALID:
- * the reference; ERR_NOT_FOUND: not there and not to be pulled; others as of registry.h and
- * image_store_linux.h, where a registry that does not have the image is ERR_UNAVAILABLE. */
+ * registries and the question whether to give up; credentials come from the request and from the
+ * node's sources. ERR_INVALID: the reference; ERR_NOT_FOUND: not there and not to be pulled; others
+ * as of registry.h and image_store_linux.h, where a registry that does not have the image is
+ * ERR_UNAVAILABLE. */
 MUST_USE enum err pull_image(struct image_store *store,
     const struct runtime_image_request *image_request, const struct registry_options *options,
     uint64_t wall_ms, struct pull_outcome *out_outcome, struct error *error);

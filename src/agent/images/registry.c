@@ -27,9 +27,11 @@ struct registry {
     struct reference reference;
     const struct registry_options *options;
     CURL *curl;
-    bool is_plain;         /* HTTP without TLS. */
-    struct buffer header;  /* "Authorization: ...", with a NUL; empty at first. */
-    char scheme_host[300]; /* "https://registry-1.docker.io" */
+    bool is_plain;                      /* HTTP without TLS. */
+    struct buffer header;               /* "Authorization: ...", with a NUL; empty at first. */
+    char scheme_host[300];              /* "https://registry-1.docker.io" */
+    char root[URL_MAX / 2];             /* With the path of the API: "/v2". */
+    char query[REFERENCE_NAME_MAX + 8]; /* Tells a mirror which registry is meant. */
 };
 
 /* One exchange. */
@@ -57,11 +59,19 @@ static bool is_plain(const struct registry_options *options, const char *domain)
     return reference_is_loopback(domain);
 }
 
+static bool has_tls(const struct registry_options *options)
+{
+    const struct registry_endpoint *endpoint = options->endpoint;
+
+    return endpoint != NULL && (endpoint->tls.ca_file != NULL || endpoint->tls.cert_file != NULL);
+}
+
 enum err registry_create(const struct reference *reference, const struct registry_options *options,
     struct registry **out_registry, struct error *error)
 {
     struct registry *registry = calloc(1, sizeof *registry);
     bool is_docker = strcmp(reference->domain, "docker.io") == 0;
+    const char *url = options->endpoint != NULL ? options->endpoint->url : NULL;
     enum err err;
 
     if (registry == NULL) {
@@ -74,10 +84,17 @@ enum err registry_create(const struct reference *reference, const struct registr
     }
     registry->reference = *reference;
     registry->options = options;
-    registry->is_plain = is_plain(options, reference->domain);
+    registry->is_plain = url != NULL ? text_begins(bytes_of_string(url), "http://")
+                                     : !has_tls(options) && is_plain(options, reference->domain);
     buffer_init(&registry->header, TOKEN_MAX);
     (void)snprintf(registry->scheme_host, sizeof registry->scheme_host, "http%s://%s",
         registry->is_plain ? "" : "s", is_docker ? "registry-1.docker.io" : reference->domain);
+    (void)snprintf(registry->root, sizeof registry->root, "%s%s",
+        url != NULL ? url : registry->scheme_host, url != NULL ? "" : "/v2");
+    if (url != NULL) {
+        (void)snprintf(
+            registry->query, sizeof registry->query, "?ns=%s", options->endpoint->upstream);
+    }
     registry->curl = registry->lib.curl_easy_init();
     if (registry->curl == NULL) {
         registry_destroy(&registry);
@@ -180,6 +197,24 @@ static int on_progress(void *data, curl_off_t a, curl_off_t b, curl_off_t c, cur
 
 /* -- One request ------------------------------------------------------------------------------- */
 
+/* libcurl still reads the system's directory of CAs, which a redirection may need. */
+static void use_tls(struct registry *registry, const struct registry_tls *tls)
+{
+    typeof(curl_easy_setopt) *set = registry->lib.curl_easy_setopt;
+
+    if (tls->ca_file != NULL) {
+        (void)set(registry->curl, CURLOPT_CAINFO, tls->ca_file);
+    }
+    if (tls->cert_file != NULL) {
+        (void)set(registry->curl, CURLOPT_SSLCERT, tls->cert_file);
+        (void)set(registry->curl, CURLOPT_SSLKEY, tls->key_file);
+    }
+    if (tls->skips_verification) {
+        (void)set(registry->curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        (void)set(registry->curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+}
+
 static void prepare(struct registry *registry, const char *url, struct exchange *exchange)
 {
     typeof(curl_easy_setopt) *set = registry->lib.curl_easy_setopt;
@@ -206,6 +241,9 @@ static void prepare(struct registry *registry, const char *url, struct exchange 
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
     if (reference_is_loopback(registry->reference.domain)) {
         (void)set(curl, CURLOPT_PROXY, "");
+    }
+    if (registry->options->endpoint != NULL) {
+        use_tls(registry, &registry->options->endpoint->tls);
     }
 }
 
@@ -235,6 +273,7 @@ static enum err code_of_curl(CURLcode code)
     case CURLE_SSL_CONNECT_ERROR:
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
+    case CURLE_SSL_CERTPROBLEM:
         return ERR_TLS;
     default:
         return ERR_CONNECTION;
@@ -507,8 +546,8 @@ static enum err ask_for_manifest(struct registry *registry, const char *tag_or_d
     char url[URL_MAX];
     enum err err = ERR_OK;
 
-    (void)snprintf(url, sizeof url, "%s/v2/%s/manifests/%s", registry->scheme_host,
-        registry->reference.path, tag_or_digest);
+    (void)snprintf(url, sizeof url, "%s/%s/manifests/%s%s", registry->root,
+        registry->reference.path, tag_or_digest, registry->query);
     buffer_init(&exchange->refusal, ANSWER_MAX);
     for (int i = 0; i < ATTEMPTS_MAX; i++) {
         exchange->answer->size = size;
@@ -561,8 +600,8 @@ enum err registry_get_blob(struct registry *registry, const char *digest, uint64
     char url[URL_MAX];
     enum err err;
 
-    (void)snprintf(url, sizeof url, "%s/v2/%s/blobs/%s", registry->scheme_host,
-        registry->reference.path, digest);
+    (void)snprintf(url, sizeof url, "%s/%s/blobs/%s%s", registry->root, registry->reference.path,
+        digest, registry->query);
     buffer_init(&exchange.refusal, ANSWER_MAX);
     err = request(registry, url, "Accept: */*", &exchange, error);
     if (err == ERR_OK && !exchange.has_begun) {

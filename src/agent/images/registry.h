@@ -16,6 +16,7 @@
 #define AGENT_IMAGES_REGISTRY_H
 
 #include "agent/images/manifest.h"
+#include "agent/images/sources/image_sources_linux.h"
 #include "agent/runtime/runtime.h"
 #include "base/buffer.h"
 
@@ -26,6 +27,8 @@ struct registry;
 struct registry_options {
     const struct runtime_credential *credential; /* For this registry; NULL: none. */
     const char *const *plain_http; /* Registries beside loopback; NULL-ended; NULL: none. */
+    const struct registry_endpoint *endpoint; /* Of the reference; NULL: no mirror, usual TLS. */
+    struct image_sources *sources;            /* For pull_image(); NULL: none. */
     /* Whether to give up, asked several times a second; NULL: never. */
     bool (*is_canceled)(void *data);
     void *data;

@@ -8,6 +8,7 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -18,7 +19,7 @@
 
 static const char PATH[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-enum { ENV_MAX = 16, EXTRA_FD = 3 };
+enum { ENV_MAX = 256, EXTRA_FD = 3 };
 
 uint64_t command_now_ms(void)
 {
@@ -95,15 +96,17 @@ enum err command_start(const struct command *command, int *out_pid, struct error
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     const char *env[ENV_MAX + 2] = {PATH};
+    size_t count = 0;
     char *const *args;
     char *const *own_env;
     const char *const *list = env;
     pid_t pid = 0;
     int code;
 
-    for (size_t i = 0; i < ENV_MAX && command->env != NULL && command->env[i] != NULL; i++) {
-        env[i + 1] = command->env[i];
+    for (; count < ENV_MAX && command->env != NULL && command->env[count] != NULL; count++) {
+        env[count] = command->env[count];
     }
+    env[count] = PATH;
     /* posix_spawn's declaration lacks the const that its use keeps. */
     memcpy(&args, &command->args, sizeof args);
     memcpy(&own_env, &list, sizeof own_env);
@@ -186,11 +189,13 @@ static struct bytes last_line(struct bytes text)
     return last;
 }
 
-enum err command_run(const char *const *args, int timeout_ms, struct error *error)
+/* Run it to its end. What it writes to standard error, and without a descriptor for it also to
+ * standard output, is for the error. */
+static enum err run(struct command command, int timeout_ms, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer output = {0};
+    AUTO(buffer_deinit) struct buffer output = {.size_max = COMMAND_OUTPUT_MAX};
     AUTO(folder_close) int in = -1;
-    struct command command = {.args = args, .stdio = {-1, -1, -1}, .extra = -1};
+    const char *const *args = command.args;
     struct bytes said;
     int ends[2];
     int code;
@@ -201,23 +206,47 @@ enum err command_run(const char *const *args, int timeout_ms, struct error *erro
         return folder_fail(error, "pipe for", args[0]);
     }
     in = ends[0];
-    command.stdio[1] = command.stdio[2] = ends[1];
+    command.stdio[1] = command.stdio[1] < 0 ? ends[1] : command.stdio[1];
+    command.stdio[2] = ends[1];
+    command.extra = -1;
     err = command_start(&command, &pid, error);
     folder_close(&ends[1]);
     if (err != ERR_OK) {
         return err;
     }
-    buffer_init(&output, COMMAND_OUTPUT_MAX);
     err = read_output(in, timeout_ms, &output);
     if (err != ERR_OK) {
         (void)kill(pid, SIGKILL); /* Our child, not waited for yet. */
     }
     code = command_wait(pid);
     if (err != ERR_OK) {
-        return error_set(error, err, "%s %s: timed out after %d ms", args[0], args[1], timeout_ms);
+        return error_set(error, err, "%s %s: timed out after %d ms", args[0],
+            args[1] != NULL ? args[1] : "", timeout_ms);
     }
     said = last_line(buffer_bytes(&output));
     return code == 0 ? ERR_OK
                      : error_set(error, ERR_IO, "%s exited with %d: %.*s", args[0], code,
                            (int)(said.size > 400 ? 400 : said.size), (const char *)said.base);
+}
+
+enum err command_run(const char *const *args, int timeout_ms, struct error *error)
+{
+    return run((struct command){.args = args, .stdio = {-1, -1, -1}}, timeout_ms, error);
+}
+
+enum err command_ask(const struct command *command, struct bytes input, int timeout_ms,
+    struct buffer *out_output, struct error *error)
+{
+    AUTO(folder_close) int in = memfd_create("input", MFD_CLOEXEC);
+    AUTO(folder_close) int out = memfd_create("output", MFD_CLOEXEC);
+    struct command own = {.args = command->args, .env = command->env, .stdio = {in, out, -1}};
+    char path[FOLDER_PATH_MAX];
+    enum err err;
+
+    if (in < 0 || out < 0 || folder_write_all(in, input) != ERR_OK || lseek(in, 0, SEEK_SET) != 0) {
+        return folder_fail(error, "prepare", command->args[0]);
+    }
+    err = run(own, timeout_ms, error);
+    err = err == ERR_OK ? folder_path(path, error, "/proc/self/fd/%d", out) : err;
+    return err == ERR_OK ? folder_read(path, out_output, error) : err;
 }

@@ -30,6 +30,11 @@ MUST_USE enum err command_start(const struct command *command, int *out_pid, str
  * exit code is not 0: ERR_IO, and the error has the last line that it said. */
 MUST_USE enum err command_run(const char *const *args, int timeout_ms, struct error *error);
 
+/* The same for the arguments and environment of `command`, with `input` as its standard input. Its
+ * standard output is appended to `out_output`, whose bound it must keep. */
+MUST_USE enum err command_ask(const struct command *command, struct bytes input, int timeout_ms,
+    struct buffer *out_output, struct error *error);
+
 /* Wait until the child has ended; its exit code, 128 and the signal where one killed it. */
 int command_wait(int pid);
 

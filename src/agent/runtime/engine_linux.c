@@ -232,6 +232,7 @@ enum err engine_create(struct env *env, const struct engine_options *options,
     }
     engine->env = env;
     engine->plain_http = options->plain_http;
+    engine->sources = options->sources;
     engine->handlers = options->handlers;
     engine->has_deep_read_only = host_linux_has_deep_read_only();
     engine->cancel = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -392,8 +393,10 @@ static bool is_canceled(void *data)
 enum err engine_image(struct engine *engine, const struct runtime_image_request *request,
     struct pull_outcome *out_outcome, struct error *error)
 {
-    const struct registry_options options = {
-        .plain_http = engine->plain_http, .is_canceled = is_canceled, .data = engine};
+    const struct registry_options options = {.plain_http = engine->plain_http,
+        .sources = engine->sources,
+        .is_canceled = is_canceled,
+        .data = engine};
 
     return pull_image(
         engine->store, request, &options, env_wall_ms(engine->env), out_outcome, error);

@@ -28,7 +28,8 @@ struct engine_options {
     const char *dir;           /* DATA */
     const char *cgroup_parent; /* "reckon" */
     const char *const
-        *plain_http;       /* Registries without TLS beside loopback; NULL-ended; or NULL. */
+        *plain_http; /* Registries without TLS beside loopback; NULL-ended; or NULL. */
+    struct image_sources *sources; /* Outlives the engine; NULL: none. */
     const char *handlers;  /* OCI runtimes beside the usual one: "NAME=PROGRAM,..."; or NULL. */
     const char *log_links; /* DIR of log_link_linux.h; NULL: no shipper looks for output. */
 };

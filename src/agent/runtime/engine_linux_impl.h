@@ -22,6 +22,7 @@ struct engine {
     struct cgroup *cgroup;
     struct apparmor apparmor;
     const char *const *plain_http;
+    struct image_sources *sources;
     const char *handlers;    /* As of engine_options. */
     const char *log_links;   /* The same. */
     uint64_t capabilities;   /* Those that we can give. */
