@@ -272,8 +272,16 @@ static void begin(struct agent *agent)
         return;
     }
     agent->has_begun = true;
+    /* Pods that are here already come first: new ones must not take their host ports. */
     while (reflector_next(agent->pods, &cursor, &key, &pod)) {
-        add_worker(agent, pod, orphans_has(agent->found_orphans, uid_of(pod)));
+        if (orphans_has(agent->found_orphans, uid_of(pod))) {
+            add_worker(agent, pod, true);
+        }
+    }
+    for (cursor = 0; reflector_next(agent->pods, &cursor, &key, &pod);) {
+        if (map_get(&agent->workers, uid_of(pod)) == NULL) {
+            add_worker(agent, pod, false);
+        }
     }
     orphans_clean(agent->found_orphans, is_known, agent);
     agent_routes_update(agent);
@@ -499,6 +507,10 @@ static enum err create_parts(struct agent *agent)
         err = env_timer_create(options->env, on_timer_expired, agent, &agent->timer);
     }
     if (err == ERR_OK) {
+        err = agent_devices_create(agent);
+    }
+    if (err == ERR_OK) {
+        node.devices = device_manager_counts(agent->devices);
         err = node_create(&node, &agent->node);
     }
     if (err == ERR_OK) {
@@ -554,6 +566,8 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .orphans = &agent->orphans,
         .commands = &agent->commands,
         .tls = agent->tls,
+        .devices = agent->devices,
+        .next_worker = next_worker,
         .on_gone = on_gone,
         .data = agent};
     options->network->hooks = agent_routes_hooks(agent);
@@ -597,6 +611,7 @@ void agent_destroy(struct agent **pointer)
         pod_worker_destroy(&worker);
     }
     map_deinit(&agent->workers);
+    device_manager_destroy(&agent->devices);
     pod_worker_drop_orphans(&agent->orphans);
     handler_commands_free(&agent->commands);
     reflector_destroy(&agent->pods);

@@ -39,14 +39,15 @@ struct agent_options {
     bool has_cni;
     const struct cluster_config *cluster; /* NULL: the defaults. */
     const char *data_dir;
-    const char *name;        /* Of the node. */
-    const char *address;     /* InternalIP. */
-    const char *address6;    /* Of IPv6, for a cluster that has it; NULL or "": none. */
-    const char *pod_cidr;    /* To ask for, as of node_doc.h; NULL: the cluster gives one. */
-    int port;                /* Of the server for logs and commands; 0: none. */
-    const char *drivers_dir; /* Where CSI drivers register; NULL: none does. */
-    struct bytes hosts;      /* The node's own file. */
-    const char *resolv_conf; /* Path of the node's own; NULL: NODE_RESOLVER_FILE. */
+    const char *name;               /* Of the node. */
+    const char *address;            /* InternalIP. */
+    const char *address6;           /* Of IPv6, for a cluster that has it; NULL or "": none. */
+    const char *pod_cidr;           /* To ask for, as of node_doc.h; NULL: the cluster gives one. */
+    int port;                       /* Of the server for logs and commands; 0: none. */
+    const char *drivers_dir;        /* Where CSI drivers register; NULL: none does. */
+    const char *device_plugins_dir; /* With `drivers_dir`; NULL: the node has no devices. */
+    struct bytes hosts;             /* The node's own file. */
+    const char *resolv_conf;        /* Path of the node's own; NULL: NODE_RESOLVER_FILE. */
     /* Give the node the address of the cluster's DNS; NULL: the node serves no names. */
     enum err (*on_address_needed)(const char *address, struct error *error);
     /* Prepare the DNS server's sockets, as dns_holder_linux_open(); NULL: the server binds them. */
@@ -95,6 +96,10 @@ void agent_outputs(const struct agent *agent,
 /* Append what was measured (stats_export.h). ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err agent_expose(
     struct agent *agent, enum stats_export_form form, struct buffer *out);
+
+/* Append the JSON of the kubelet's /pods, and of its /configz. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err agent_write_pods(const struct agent *agent, struct buffer *out);
+MUST_USE enum err agent_write_config(const struct agent *agent, struct buffer *out);
 
 /* How many pods are being looked after. */
 uint32_t agent_pods_count(const struct agent *agent);

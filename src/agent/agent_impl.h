@@ -11,6 +11,7 @@
 #include "agent/agent.h"
 #include "agent/attachments.h"
 #include "agent/csi_node.h"
+#include "agent/devices/device_manager.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/eviction/eviction_manager.h"
 #include "agent/network/host_port_conflict.h"
@@ -40,8 +41,9 @@ struct agent {
     struct object_source *source;
     struct reclaim *reclaim;
     struct node *node;
-    struct csi_node *csi_node;     /* NULL: no drivers register. */
-    struct volumes_source objects; /* Of `source`. */
+    struct csi_node *csi_node;      /* NULL: no drivers register. */
+    struct device_manager *devices; /* NULL: the node has none. */
+    struct volumes_source objects;  /* Of `source`. */
     struct attachments *attachments;
     struct tls_context *tls; /* As of pod_worker_shared. */
     struct reflector *pods;
@@ -69,6 +71,9 @@ struct agent {
     char pod_cidrs[64];                 /* As network.h has them. */
     char address6[NETWORK_ADDRESS_MAX]; /* The node's, once its pods have IPv6. */
 };
+
+/* Create `devices`, if the options ask for it. */
+MUST_USE enum err agent_devices_create(struct agent *agent);
 
 /* Tell the network where the other nodes' pods are, now or once it is ready. */
 void agent_routes_update(struct agent *agent);

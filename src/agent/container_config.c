@@ -2,7 +2,6 @@
 #include "agent/container_config.h"
 
 #include "agent/expansion.h"
-#include "agent/refused_field.h"
 #include "base/text.h"
 #include "schema/pod_resources.h"
 #include "schema/tree.h"
@@ -198,16 +197,29 @@ static enum err read_apparmor(const struct pod_spec *spec, const struct doc *con
                                               : error_set(error, ERR_NO_MEMORY, "out of memory");
 }
 
-/* Who asks for more safety than we can give does not get less without a word. */
-static enum err refuse_profiles(
-    const struct pod_spec *spec, const struct doc *container, struct error *error)
+static enum err read_local_seccomp(const struct doc *own, const struct doc *pod,
+    struct arena *arena, struct runtime_security *security)
 {
-    const struct doc *pod = tree_at(spec->pod, "spec.securityContext");
-    const struct doc *own = tree_at(container, "securityContext");
+    const struct doc *profile =
+        tree_at(tree_at(own, "seccompProfile") != NULL ? own : pod, "seccompProfile");
 
-    if (tree_is_word(read_profile(own, pod, "seccompProfile"), "Localhost")) {
-        return error_set(
-            error, ERR_UNSUPPORTED, "this node has no seccomp profiles of type Localhost");
+    if (!tree_is_word(tree_text(profile, "type"), "Localhost")) {
+        return ERR_OK;
+    }
+    security->seccomp_profile =
+        container_config_text(arena, tree_text(profile, "localhostProfile"));
+    return security->seccomp_profile == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+/* The API refuses such paths too, but earlier releases stored them. */
+static enum err check_local_seccomp(const char *profile, struct error *error)
+{
+    struct bytes rest = bytes_of_string(profile == NULL ? "" : profile), part;
+
+    while (text_next(&rest, '/', &part)) {
+        if (text_is(part, "..")) {
+            return error_set(error, ERR_INVALID, "localhostProfile must not contain '..'");
+        }
     }
     return ERR_OK;
 }
@@ -234,6 +246,9 @@ static enum err read_security(const struct pod_spec *spec, const struct doc *con
         .has_seccomp = tree_is_word(read_profile(own, pod, "seccompProfile"), "RuntimeDefault")};
     err = read_groups(pod, arena, security);
     if (err == ERR_OK) {
+        err = read_local_seccomp(own, pod, arena, security);
+    }
+    if (err == ERR_OK) {
         err = container_config_list(
             tree_at(own, "capabilities.add"), NULL, 0, arena, &security->add_capabilities);
     }
@@ -252,17 +267,10 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     struct bytes dir = tree_text(container, "workingDir");
     struct bytes message = tree_text(container, "terminationMessagePath");
     struct bytes signal = tree_text(tree_at(container, "lifecycle"), "stopSignal");
-    struct figures figures = read_figures(container);
+    struct runtime_limits limits = container_config_limits(container);
     struct runtime_container *out = out_container;
     enum err err;
 
-    err = refused_field_find(spec, i, error);
-    if (err == ERR_OK) {
-        err = refuse_profiles(spec, container, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
     *out = (struct runtime_container){.pod_uid = container_config_text(arena, spec->uid),
         .name = container_config_text(arena, spec->containers[i].name),
         .env = env,
@@ -270,9 +278,9 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
         .message_path = message.size == 0 ? NULL : container_config_text(arena, message),
         .tells_output =
             tree_is_word(tree_text(container, "terminationMessagePolicy"), "FallbackToLogsOnError"),
-        .cpu_shares = shares_of(figures.cpu_request),
-        .cpu_quota_us = quota_of(figures.cpu_limit),
-        .memory_max = figures.memory_limit,
+        .cpu_shares = limits.cpu_shares,
+        .cpu_quota_us = limits.cpu_quota_us,
+        .memory_max = limits.memory_max,
         .stop_signal = signal.size == 0 ? NULL : container_config_text(arena, signal),
         .has_stdin = tree_is_true(container, "stdin"),
         .is_stdin_once = tree_is_true(container, "stdinOnce"),
@@ -287,8 +295,20 @@ enum err container_config_fill(const struct pod_spec *spec, uint32_t i, const ch
     if (err == ERR_OK) {
         err = read_security(spec, container, arena, &out->security);
     }
-    return err == ERR_OK ? read_apparmor(spec, container, arena, &out->security, error)
-                         : error_set(error, err, "%s", err_text(err));
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    err = check_local_seccomp(out->security.seccomp_profile, error);
+    return err == ERR_OK ? read_apparmor(spec, container, arena, &out->security, error) : err;
+}
+
+struct runtime_limits container_config_limits(const struct doc *container)
+{
+    struct figures figures = read_figures(container);
+
+    return (struct runtime_limits){.cpu_shares = shares_of(figures.cpu_request),
+        .cpu_quota_us = quota_of(figures.cpu_limit),
+        .memory_max = figures.memory_limit};
 }
 
 /* Whether the pod sets that sysctl itself; its name may have slashes, too. */
@@ -316,8 +336,9 @@ static bool has_sysctl(const struct doc *array, struct bytes setting)
 static enum err read_sysctls(
     const struct pod_spec *spec, struct arena *arena, const char *const **out_list)
 {
-    static const char *const usual[] = {
-        "net.ipv4.ip_unprivileged_port_start=0", "net.ipv4.ping_group_range=0 2147483647"};
+    const char *const usual[] = {"net.ipv4.ip_unprivileged_port_start=0",
+        spec->has_user_namespace ? "net.ipv4.ping_group_range=0 65535"
+                                 : "net.ipv4.ping_group_range=0 2147483647"};
     const size_t usual_count = spec->is_host_network ? 0 : sizeof usual / sizeof *usual;
     const struct doc *array = tree_at(spec->pod, "spec.securityContext.sysctls");
     uint32_t count = tree_count(array);
@@ -347,17 +368,17 @@ static enum err read_sysctls(
 }
 
 /* The pod's cgroup holds what its containers may use together. */
-static void set_limits(const struct doc *spec, struct runtime_sandbox *sandbox)
+struct runtime_limits container_config_pod_limits(const struct doc *spec)
 {
     struct pod_resources requests = pod_resources_of_pod(spec, "requests", "cpu");
     struct pod_resources cpu = pod_resources_of_pod(spec, "limits", "cpu");
     struct pod_resources memory = pod_resources_of_pod(spec, "limits", "memory");
 
     /* Who names no request asks for the limit. */
-    sandbox->cpu_shares =
-        shares_of(quantity_millis(requests.is_any ? &requests.amount : &cpu.amount));
-    sandbox->cpu_quota_us = cpu.is_whole ? quota_of(quantity_millis(&cpu.amount)) : 0;
-    sandbox->memory_max = memory.is_whole ? quantity_units(&memory.amount) : 0;
+    return (struct runtime_limits){
+        .cpu_shares = shares_of(quantity_millis(requests.is_any ? &requests.amount : &cpu.amount)),
+        .cpu_quota_us = cpu.is_whole ? quota_of(quantity_millis(&cpu.amount)) : 0,
+        .memory_max = memory.is_whole ? quantity_units(&memory.amount) : 0};
 }
 
 /* The name of the UTS namespace; NULL and ERR_OK on the host's network. */
@@ -391,6 +412,7 @@ enum err container_config_fill_sandbox(const struct pod_spec *spec, struct arena
     struct runtime_sandbox *out_sandbox, struct error *error)
 {
     const struct doc *doc = tree_at(spec->pod, "spec");
+    struct runtime_limits limits = container_config_pod_limits(doc);
     const char *hostname;
     enum err err = name_host(spec, arena, &hostname, error);
 
@@ -403,8 +425,11 @@ enum err container_config_fill_sandbox(const struct pod_spec *spec, struct arena
         .hostname = hostname,
         .is_host_ipc = tree_is_true(doc, "hostIPC"),
         .is_host_pid = tree_is_true(doc, "hostPID"),
-        .shares_pid = tree_is_true(doc, "shareProcessNamespace")};
-    set_limits(doc, out_sandbox);
+        .shares_pid = tree_is_true(doc, "shareProcessNamespace"),
+        .has_user_namespace = spec->has_user_namespace,
+        .cpu_shares = limits.cpu_shares,
+        .cpu_quota_us = limits.cpu_quota_us,
+        .memory_max = limits.memory_max};
     err =
         out_sandbox->pod_uid == NULL || out_sandbox->namespace == NULL || out_sandbox->name == NULL
             ? ERR_NO_MEMORY

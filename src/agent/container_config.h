@@ -23,6 +23,11 @@ MUST_USE enum err container_config_fill(const struct pod_spec *spec, uint32_t i,
 MUST_USE enum err container_config_fill_sandbox(const struct pod_spec *spec, struct arena *arena,
     struct runtime_sandbox *out_sandbox, struct error *error);
 
+/* The cgroup limits of a container in a pod's spec, without id and name, and those of a pod's spec.
+ */
+struct runtime_limits container_config_limits(const struct doc *container);
+struct runtime_limits container_config_pod_limits(const struct doc *spec);
+
 /* A NUL-ended copy. NULL without memory. */
 const char *container_config_text(struct arena *arena, struct bytes text);
 

@@ -30,6 +30,8 @@ struct csi_node {
     bool is_looking;                             /* The job runs. */
     struct csi_driver drivers[CSI_REGISTRY_MAX]; /* In the order of their names. */
     size_t count;
+    struct csi_driver dra_drivers[CSI_REGISTRY_MAX];
+    size_t dra_count;
     struct arena node_arena;
     struct doc node; /* Its metadata, inside; null: there is none. */
 };
@@ -249,6 +251,7 @@ static void on_looked(struct env_job *job)
     if (self->has_changed || !self->has_looked) {
         self->count = csi_registry_list(self->registry, self->drivers);
         qsort(self->drivers, self->count, sizeof self->drivers[0], compare_names);
+        self->dra_count = csi_registry_list_dra(self->registry, self->dra_drivers);
         self->has_looked = true;
         self->is_told = false;
     }
@@ -276,6 +279,11 @@ const char *csi_node_find(void *csi_node, struct bytes driver)
         }
     }
     return NULL;
+}
+
+const struct csi_driver *csi_node_dra_driver(const struct csi_node *self, size_t place)
+{
+    return self != NULL && place < self->dra_count ? &self->dra_drivers[place] : NULL;
 }
 
 void csi_node_tell_growth(void *csi_node, const struct doc *claim, const struct doc *patch)

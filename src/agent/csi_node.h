@@ -13,6 +13,7 @@
 
 #include "agent/event_recorder.h"
 
+struct csi_driver;
 struct csi_node;
 
 /* Texts outlive it. */
@@ -36,6 +37,10 @@ void csi_node_look(struct csi_node *csi_node, const struct doc *node);
 
 /* The socket of the driver (volumes_source.find_driver); NULL: it has not registered. */
 const char *csi_node_find(void *csi_node, struct bytes driver);
+
+/* The DRA drivers, which register in the same folder, by their place; NULL after the last. Accepts
+ * NULL. */
+const struct csi_driver *csi_node_dra_driver(const struct csi_node *csi_node, size_t place);
 
 /* volumes_source.on_grown: say so in the claim's status and in an event. */
 void csi_node_tell_growth(void *csi_node, const struct doc *claim, const struct doc *patch);

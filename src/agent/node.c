@@ -41,6 +41,7 @@ static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
         .host = node->options.host,
         .is_ready = node->is_ready,
         .pressure = node->options.pressure,
+        .devices = node->options.devices,
         .unready_text = node->unready_text,
         .isolation = node->isolation,
         .wall_ms = env_wall_ms(node->options.env)};

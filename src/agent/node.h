@@ -34,6 +34,7 @@ struct node_options {
     int port;
     const struct host_facts *host;
     const struct pressure *pressure; /* As it is now. */
+    const struct doc *devices;       /* The same, as of node_doc.h. */
     /* Have its status say which volumes are in use; whether the API does not know it. NULL: none
      * are. */
     bool (*on_volumes_told)(void *volumes_data, struct tree *tree, struct doc *out_status);

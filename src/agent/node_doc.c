@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 
+#include "agent/huge_pages/huge_pages.h"
 #include "base/text.h"
 #include "schema/moment.h"
 #include "schema/quantity.h"
+#include "schema/resource_name.h"
 
 static struct doc time_text(struct tree *tree, uint64_t wall_ms, bool is_micro)
 {
@@ -49,12 +51,22 @@ struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)
 
 /* -- Status ------------------------------------------------------------------------------------ */
 
-static struct doc resources(struct tree *tree, const struct host_facts *host)
+static struct doc quantity_of(struct tree *tree, int64_t units, enum quantity_form form)
 {
-    struct quantity memory = {
-        .nanos = (__int128)host->memory * 1000000000, .form = QUANTITY_BINARY};
-    struct doc doc = doc_object();
+    struct quantity quantity = {.nanos = (__int128)units * 1000000000, .form = form};
     char text[QUANTITY_TEXT_MAX];
+
+    return tree_copy_text(tree, bytes_of(text, quantity_write(&quantity, text)));
+}
+
+/* `part` is "capacity" or "allocatable". */
+static struct doc resources(struct tree *tree, const struct node_doc_facts *facts, const char *part)
+{
+    const struct host_facts *host = facts->host;
+    int64_t memory =
+        strcmp(part, "capacity") == 0 ? host->memory : host_facts_allocatable_memory(host);
+    struct doc doc = doc_object();
+    char name[HUGE_PAGES_NAME_MAX];
 
     tree_set(tree, &doc, "cpu",
         host->cpu_millis % 1000 == 0
@@ -62,9 +74,41 @@ static struct doc resources(struct tree *tree, const struct host_facts *host)
             : tree_format(tree, "%lldm", (long long)host->cpu_millis));
     tree_set(tree, &doc, "ephemeral-storage",
         tree_format(tree, "%lldKi", (long long)(host->disk / 1024)));
-    tree_set(
-        tree, &doc, "memory", tree_copy_text(tree, bytes_of(text, quantity_write(&memory, text))));
+    tree_set(tree, &doc, "memory", quantity_of(tree, memory, QUANTITY_BINARY));
     tree_set(tree, &doc, "pods", tree_format(tree, "%lld", (long long)host->pods));
+    for (size_t i = 0; i < HOST_PAGE_SIZES_MAX && host->huge_pages[i].page_size > 0; i++) {
+        huge_pages_name(host->huge_pages[i].page_size, name);
+        tree_set_bytes(tree, &doc, text_format(tree->arena, "%s", name),
+            quantity_of(tree, host->huge_pages[i].size, QUANTITY_BINARY));
+    }
+    for (uint32_t i = 0; i < tree_count(facts->devices); i++) {
+        const struct doc_member *resource = &facts->devices->members[i];
+
+        tree_set_bytes(tree, &doc, doc_key(resource),
+            quantity_of(tree, tree_int(&resource->value, part), QUANTITY_DECIMAL));
+    }
+    return doc;
+}
+
+/* An extended resource that somebody else keeps in the capacity is allocatable while it is there.
+ * null removes one from the status. */
+static struct doc allocatable(
+    struct tree *tree, const struct node_doc_facts *facts, const struct doc *before)
+{
+    const struct doc *capacity = tree_at(before, "capacity");
+    const struct doc *const lists[] = {capacity, tree_at(before, "allocatable")};
+    struct doc doc = resources(tree, facts, "allocatable");
+
+    for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
+        for (uint32_t i = 0; i < tree_count(lists[k]); i++) {
+            struct bytes name = doc_key(&lists[k]->members[i]);
+
+            if (resource_name_is_extended(name) && doc_get(&doc, name) == NULL) {
+                tree_set_bytes(tree, &doc, name,
+                    lists[k] == capacity ? capacity->members[i].value : doc_null());
+            }
+        }
+    }
     return doc;
 }
 
@@ -191,8 +235,8 @@ struct doc node_doc_status(
     add_address(tree, &addresses, "InternalIP", facts->address6);
     add_address(tree, &addresses, "Hostname", facts->name);
     tree_set(tree, &status, "addresses", addresses);
-    tree_set(tree, &status, "allocatable", resources(tree, facts->host));
-    tree_set(tree, &status, "capacity", resources(tree, facts->host));
+    tree_set(tree, &status, "allocatable", allocatable(tree, facts, before));
+    tree_set(tree, &status, "capacity", resources(tree, facts, "capacity"));
     tree_set(tree, &status, "conditions", conditions(tree, facts, before));
     if (facts->port != 0) {
         tree_set(tree, &endpoint, "Port", doc_int(facts->port));
@@ -214,12 +258,26 @@ void node_doc_replace_addresses(struct tree *tree, struct doc *status)
     tree_set(tree, status, "addresses", addresses);
 }
 
+/* Resources that the agent does not report stay in the status. */
+static bool resources_differ(const struct doc *now, const struct doc *before)
+{
+    for (uint32_t i = 0; i < tree_count(now); i++) {
+        if (!doc_is_equal(&now->members[i].value, doc_get(before, doc_key(&now->members[i])))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool node_doc_differs(const struct doc *status, const struct doc *before)
 {
-    static const char *const plain[] = {
-        "addresses", "allocatable", "capacity", "daemonEndpoints", "nodeInfo"};
+    static const char *const plain[] = {"addresses", "daemonEndpoints", "nodeInfo"};
     const struct doc *list = tree_at(status, "conditions");
 
+    if (resources_differ(tree_at(status, "capacity"), tree_at(before, "capacity")) ||
+        resources_differ(tree_at(status, "allocatable"), tree_at(before, "allocatable"))) {
+        return true;
+    }
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
         const struct doc *now = tree_at(status, plain[i]);
         const struct doc *was = tree_at(before, plain[i]);

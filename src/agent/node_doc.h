@@ -24,6 +24,7 @@ struct node_doc_facts {
         *pod_cidr; /* One, or one of each family with a comma between; NULL: the cluster's. */
     const struct host_facts *host;
     const struct pressure *pressure;
+    const struct doc *devices; /* As device_plugins_counts(); NULL: none. */
     bool is_ready;
     const char *unready_text; /* Why not. */
     const char *isolation;    /* Why its pods reach no other node's; NULL or "": they do. */

@@ -148,3 +148,57 @@ const char *pod_admission_check(const struct pod_admission *gate, const struct p
     }
     return NULL;
 }
+
+/* -- Host ports -------------------------------------------------------------------------------- */
+
+enum { HOST_PORTS_MAX = 1024 };
+
+/* Those of containers that run for the pod's whole life, as the scheduler counts them. */
+static uint32_t list_host_ports(const struct pod_spec *spec, const struct doc **out_ports)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < spec->count; i++) {
+        const struct pod_spec_container *container = &spec->containers[i];
+        const struct doc *ports =
+            container->is_init && !container->is_sidecar ? NULL : tree_at(container->doc, "ports");
+
+        for (uint32_t k = 0; k < tree_count(ports) && count < HOST_PORTS_MAX; k++) {
+            if (tree_int(&ports->elements[k], "hostPort") != 0) {
+                out_ports[count++] = &ports->elements[k];
+            }
+        }
+    }
+    return count;
+}
+
+static bool is_any_address(struct bytes address)
+{
+    return address.size == 0 || text_is(address, "0.0.0.0");
+}
+
+static bool overlap(const struct doc *a, const struct doc *b)
+{
+    struct bytes address = tree_text(a, "hostIP"), other = tree_text(b, "hostIP");
+
+    return bytes_are_equal(tree_text(a, "protocol"), tree_text(b, "protocol")) &&
+           (is_any_address(address) || is_any_address(other) || bytes_are_equal(address, other));
+}
+
+bool pod_admission_ports_conflict(const struct pod_spec *a, const struct pod_spec *b)
+{
+    const struct doc *of_a[HOST_PORTS_MAX], *of_b[HOST_PORTS_MAX];
+    uint32_t count = list_host_ports(a, of_a);
+    uint32_t other_count = count == 0 ? 0 : list_host_ports(b, of_b);
+
+    for (uint32_t i = 0; i < count; i++) {
+        int64_t port = tree_int(of_a[i], "hostPort");
+
+        for (uint32_t k = 0; k < other_count; k++) {
+            if (port == tree_int(of_b[k], "hostPort") && overlap(of_a[i], of_b[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

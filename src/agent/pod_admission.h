@@ -22,4 +22,7 @@ struct pod_admission {
 const char *pod_admission_check(const struct pod_admission *gate, const struct pod_spec *spec,
     char out_message[POD_MESSAGE_MAX]);
 
+/* Whether two pods ask for the same host port. Only the first 1,024 of each are compared. */
+bool pod_admission_ports_conflict(const struct pod_spec *a, const struct pod_spec *b);
+
 #endif

@@ -298,6 +298,12 @@ static void take_in(struct step *step)
     case POD_INPUT_SHUTDOWN:
         on_shutdown(step);
         break;
+    case POD_INPUT_RESIZED:
+        pod_life_on_resized(step);
+        break;
+    case POD_INPUT_REPORTED:
+        pod_life_on_reported(step);
+        break;
     case POD_INPUT_CLEANED:
         on_cleaned(step);
         break;

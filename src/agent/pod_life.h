@@ -31,6 +31,7 @@
 #include "agent/back_off.h"
 #include "agent/pod_spec.h"
 #include "base/arena.h"
+#include "schema/resize/pod_size.h"
 
 #define POD_ORDERS_MAX (5 * POD_SPEC_CONTAINERS_MAX)
 #define POD_ID_MAX 64
@@ -85,7 +86,7 @@ struct pod_life_container {
     bool is_ready;
     bool is_hooked;             /* A hook runs. */
     bool is_failing;            /* A probe has condemned it. */
-    bool is_outdated;           /* It ends because the spec names another image now. */
+    bool is_outdated;           /* It ends to get another image or size. */
     bool was_killed;            /* SIGKILL was sent. */
     bool has_exited;            /* Before we knew that it had started. */
     bool was_answered;          /* All containers have begun again since, as its rule wants it. */
@@ -98,6 +99,8 @@ struct pod_life_container {
     uint64_t not_before_ms;  /* Loop clock, as the next ones. */
     uint64_t kill_at_ms;
     uint64_t pull_began_ms;
+    uint64_t held_until_ms; /* It stays EXITED until then, so that its status shows the exit. */
+    struct pod_size size;   /* In effect while it is alive; the worker sets it. */
     uint32_t pulling; /* The volume whose image is being pulled (pod_spec_image()); 0: its own. */
 };
 
@@ -187,6 +190,8 @@ enum pod_input_kind {
     POD_INPUT_PROBED,
     POD_INPUT_EVICTED,  /* text: which limit of the pod's was exceeded, or what the node lacks. */
     POD_INPUT_SHUTDOWN, /* The node shuts down; grace_ms. */
+    POD_INPUT_RESIZED,  /* The container must restart to get its new size. */
+    POD_INPUT_REPORTED, /* The status is on its way to the API. */
     POD_INPUT_CLEANED,
     POD_INPUT_FORGOTTEN,
     POD_INPUTS
@@ -216,6 +221,7 @@ struct pod_input {
     enum pod_spec_probe probe; /* PROBED. */
     bool is_success;           /* PROBED. */
     bool is_decided;           /* PROBED: the threshold was reached. */
+    uint64_t hold_ms;          /* EXITED: how long a restart may wait for REPORTED. */
     uint64_t grace_ms;         /* SHUTDOWN. */
     bool is_for_others;        /* EVICTED: the pod did nothing wrong. */
 };

@@ -123,12 +123,26 @@ void pod_life_on_exited(struct step *step)
 {
     struct pod_life_container *container = container_of(step);
 
+    container->held_until_ms = step->input->now_ms + step->input->hold_ms;
     if (container->stage == CONTAINER_STARTING) {
         set_end(step, container, NULL);
         container->has_exited = true;
     } else if (container->stage >= CONTAINER_RUNNING && container->stage < CONTAINER_EXITED) {
         set_end(step, container, NULL);
         move(container, CONTAINER_EXITED);
+    }
+}
+
+/* One that has to back off anyway stays for the whole time, for clients that poll. */
+void pod_life_on_reported(struct step *step)
+{
+    for (uint32_t i = 0; i < step->spec->count; i++) {
+        struct pod_life_container *container = &step->life->containers[i];
+
+        if (container->stage == CONTAINER_EXITED &&
+            back_off_delay(&container->crash_back_off, step->input->now_ms) == 0) {
+            container->held_until_ms = 0;
+        }
     }
 }
 
@@ -663,6 +677,22 @@ static void renew(struct step *step, uint32_t i)
     }
 }
 
+void pod_life_on_resized(struct step *step)
+{
+    struct pod_life_container *container = container_of(step);
+    uint32_t i = step->input->container;
+
+    if (step->life->stage != POD_RUNNING || container->stage != CONTAINER_RUNNING) {
+        return;
+    }
+    pod_life_tell(step, false, i, "Killing", "Container %.*s resize requires restart",
+        TEXT_OF(step->spec->containers[i].name));
+    container->is_failing = true;
+    container->is_outdated = true;
+    container->crash_back_off = (struct back_off){0};
+    pod_life_end_container(step, i, step->input->now_ms + (uint64_t)step->spec->grace_s * 1000);
+}
+
 void pod_life_begin_anew(struct pod_life_container *container)
 {
     if (container->stage == CONTAINER_EXITED) {
@@ -691,6 +721,10 @@ void pod_life_drive(struct step *step, uint32_t i)
         return;
     }
     if (container->stage == CONTAINER_EXITED && pod_life_restarts(step, i)) {
+        if (step->input->now_ms < container->held_until_ms) {
+            pod_life_wake(step, container->held_until_ms);
+            return;
+        }
         begin_again(step, i);
     }
     if (container->stage != CONTAINER_WAITING) {

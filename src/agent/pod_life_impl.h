@@ -35,6 +35,10 @@ void pod_life_on_hooked(struct step *step);
 void pod_life_on_exited(struct step *step);
 void pod_life_on_probed(struct step *step);
 void pod_life_on_found(struct step *step);
+void pod_life_on_resized(struct step *step);
+
+/* Release the containers that were held only until their exit is reported. */
+void pod_life_on_reported(struct step *step);
 
 /* Bring the container of that number to life, as far as that is possible now. */
 void pod_life_drive(struct step *step, uint32_t i);

@@ -74,6 +74,7 @@ enum err pod_spec_read(const struct doc *pod, struct pod_spec *out_spec)
                                                            : grace->integer,
         .active_deadline_s = tree_int(doc, "activeDeadlineSeconds"),
         .is_host_network = tree_is_true(doc, "hostNetwork"),
+        .has_user_namespace = tree_at(doc, "hostUsers") != NULL && !tree_is_true(doc, "hostUsers"),
         .is_finished = tree_is_word(phase, "Succeeded") || tree_is_word(phase, "Failed"),
         .is_deleted = tree_at(metadata, "deletionTimestamp") != NULL,
         .delete_grace_s = tree_int(metadata, "deletionGracePeriodSeconds")};

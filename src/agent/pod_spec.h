@@ -46,10 +46,11 @@ struct pod_spec {
     int64_t grace_s;           /* terminationGracePeriodSeconds. */
     int64_t active_deadline_s; /* 0: none. */
     bool is_host_network;
-    bool is_finished;       /* Its status says that it has Succeeded or Failed. */
-    bool is_deleted;        /* It has a deletionTimestamp ... */
-    int64_t delete_grace_s; /* ... and this grace. */
-    bool is_cut;            /* It has more init and regular containers than are read. */
+    bool has_user_namespace; /* hostUsers is false. */
+    bool is_finished;        /* Its status says that it has Succeeded or Failed. */
+    bool is_deleted;         /* It has a deletionTimestamp ... */
+    int64_t delete_grace_s;  /* ... and this grace. */
+    bool is_cut;             /* It has more init and regular containers than are read. */
     uint32_t count;
     struct pod_spec_container containers[POD_SPEC_CONTAINERS_MAX];
 };

@@ -15,6 +15,7 @@ struct writer {
     const struct pod_spec *spec;
     const struct doc *before;
     const struct doc *sent;
+    const struct pod_resize *resize;
     uint64_t wall_ms;
     bool has_deep_read_only;
 };
@@ -181,6 +182,20 @@ static struct doc mounts_of(struct writer *writer, uint32_t i, const struct doc 
     return said != NULL ? *said : list;
 }
 
+/* The spec has the allocated size. */
+static void set_size(struct writer *writer, struct doc *status, uint32_t i)
+{
+    const struct pod_life_container *container = &writer->life->containers[i];
+    const struct doc *resources = tree_at(writer->spec->containers[i].doc, "resources");
+    const struct doc *requests = tree_at(resources, "requests");
+    struct pod_size size = is_running(container) ? container->size : pod_size_read(resources);
+
+    if (tree_count(requests) > 0) {
+        tree_set(writer->tree, status, "allocatedResources", *requests);
+    }
+    tree_set(writer->tree, status, "resources", pod_size_write(writer->tree, resources, &size));
+}
+
 static struct doc container_status(struct writer *writer, uint32_t i)
 {
     const struct pod_life_container *container = &writer->life->containers[i];
@@ -211,6 +226,9 @@ static struct doc container_status(struct writer *writer, uint32_t i)
     }
     tree_set(tree, &doc, "started",
         doc_bool(spec->is_init && !spec->is_sidecar ? false : container->is_started));
+    if (writer->resize != NULL && !spec->is_ephemeral) {
+        set_size(writer, &doc, i);
+    }
     return doc;
 }
 
@@ -373,7 +391,8 @@ static bool are_gates_open(const struct writer *writer)
 static bool is_ours(struct bytes type)
 {
     static const char *const types[] = {"PodReadyToStartContainers", "Initialized", "Ready",
-        "ContainersReady", "PodScheduled", "AllContainersRestarting", NULL};
+        "ContainersReady", "PodScheduled", "AllContainersRestarting", "PodResizePending",
+        "PodResizeInProgress", NULL};
 
     for (size_t i = 0; types[i] != NULL; i++) {
         if (tree_is_word(type, types[i])) {
@@ -381,6 +400,25 @@ static bool is_ours(struct bytes type)
         }
     }
     return false;
+}
+
+static void add_resize_conditions(struct writer *writer, struct doc *list)
+{
+    const struct pod_resize *resize = writer->resize;
+
+    if (resize == NULL || writer->life->stage > POD_RUNNING) {
+        return;
+    }
+    if (resize->pending != NULL) {
+        add_condition(writer, list, "PodResizePending", true, resize->pending,
+            message_of(resize->pending_message));
+    }
+    if (resize->error[0] != '\0') {
+        add_condition(
+            writer, list, "PodResizeInProgress", true, "Error", message_of(resize->error));
+    } else if (resize->is_in_progress) {
+        add_condition(writer, list, "PodResizeInProgress", true, NULL, doc_null());
+    }
 }
 
 static struct doc conditions(struct writer *writer, const char *phase)
@@ -399,10 +437,13 @@ static struct doc conditions(struct writer *writer, const char *phase)
 
     add_condition(
         writer, &list, "PodReadyToStartContainers", writer->life->has_sandbox, NULL, doc_null());
-    add_condition(writer, &list, "Initialized", is_initialized || is_over,
-        is_initialized || is_over ? strcmp(phase, "Succeeded") == 0 ? "PodCompleted" : NULL
-                                  : "ContainersNotInitialized",
-        is_initialized || is_over ? doc_null() : name_unready(writer, true));
+    if (strcmp(phase, "Succeeded") == 0) {
+        add_condition(writer, &list, "Initialized", true, "PodCompleted", doc_null());
+    } else {
+        add_condition(writer, &list, "Initialized", is_initialized,
+            is_initialized ? NULL : "ContainersNotInitialized",
+            is_initialized ? doc_null() : name_unready(writer, true));
+    }
     add_condition(writer, &list, "Ready", is_ready && is_open,
         !is_ready  ? over
         : !is_open ? "ReadinessGatesNotReady"
@@ -411,6 +452,7 @@ static struct doc conditions(struct writer *writer, const char *phase)
                              : unready);
     add_condition(writer, &list, "ContainersReady", is_ready, is_ready ? NULL : over, unready);
     add_condition(writer, &list, "PodScheduled", true, NULL, doc_null());
+    add_resize_conditions(writer, &list);
     if (pod_spec_may_restart_all(writer->spec)) {
         bool is_restarting = writer->life->is_restarting;
 
@@ -467,6 +509,7 @@ struct doc pod_status_make(struct tree *tree, const struct pod_life *life,
         .spec = spec,
         .before = known->before,
         .sent = known->sent,
+        .resize = known->resize,
         .wall_ms = known->wall_ms,
         .has_deep_read_only = known->has_deep_read_only};
     const struct doc *generation = tree_at(spec->pod, "metadata.generation");

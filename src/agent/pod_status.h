@@ -10,15 +10,17 @@
 #define AGENT_POD_STATUS_H
 
 #include "agent/pod_life.h"
+#include "agent/resize/pod_resize.h"
 #include "schema/tree.h"
 
 struct pod_status_known {
-    const struct doc *before;  /* The status that the API has; NULL: none. */
-    const struct doc *sent;    /* The one that was made last; NULL: none. */
-    const char *host_address;  /* The node's. */
-    const char *host_address6; /* Of IPv6; NULL or "": none. */
-    uint64_t wall_ms;          /* Now. */
-    bool has_deep_read_only;   /* As of host_facts. */
+    const struct doc *before;        /* The status that the API has; NULL: none. */
+    const struct doc *sent;          /* The one that was made last; NULL: none. */
+    const char *host_address;        /* The node's. */
+    const char *host_address6;       /* Of IPv6; NULL or "": none. */
+    const struct pod_resize *resize; /* NULL: sizes are not reported. */
+    uint64_t wall_ms;                /* Now. */
+    bool has_deep_read_only;         /* As of host_facts. */
 };
 
 /* The status. From what was sent, else from what the API has, come the times of conditions that

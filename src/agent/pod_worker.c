@@ -13,7 +13,7 @@
 #include "base/trace.h"
 #include "schema/tree.h"
 
-enum { STEP_MEMORY_MAX = 4 << 20, CALL_MEMORY_MAX = 64 << 20 };
+enum { STEP_MEMORY_MAX = 4 << 20, CALL_MEMORY_MAX = 64 << 20, EXIT_SHOWN_MS = 2000 };
 
 /* -- Copies of the Pod ------------------------------------------------------------------------- */
 
@@ -25,8 +25,26 @@ static void unref_copy(struct pod_copy *copy)
     }
 }
 
-static enum err make_copy(
-    const struct pod_worker *worker, const struct doc *pod, struct pod_copy **out_copy)
+/* Give the copy the sizes of the spec `allocated`, or if that is NULL those of its status. */
+static enum err set_allocated(struct pod_copy *copy, const struct doc *allocated)
+{
+    const struct doc *desired = tree_at(&copy->doc, "spec");
+    struct tree tree = {.arena = &copy->arena};
+    struct doc spec;
+
+    if (desired == NULL) {
+        return ERR_INVALID;
+    }
+    copy->desired = *desired;
+    spec = allocated != NULL ? pod_size_copy(&tree, desired, allocated)
+                             : pod_size_allocated_spec(&tree, &copy->doc);
+    copy->is_resized = !pod_size_specs_are_equal(&spec, desired);
+    tree_set(&tree, &copy->doc, "spec", spec);
+    return tree.err;
+}
+
+static enum err make_copy(const struct pod_worker *worker, const struct doc *pod,
+    const struct doc *allocated, struct pod_copy **out_copy)
 {
     struct pod_copy *copy = calloc(1, sizeof *copy);
     enum err err;
@@ -37,6 +55,9 @@ static enum err make_copy(
     copy->refs = 1;
     arena_init(&copy->arena, POD_WORKER_DOC_MAX);
     err = doc_copy(pod, &copy->arena, &copy->doc);
+    if (err == ERR_OK) {
+        err = set_allocated(copy, allocated);
+    }
     if (err == ERR_OK) {
         err = pod_spec_read(&copy->doc, &copy->spec);
     }
@@ -122,7 +143,7 @@ void pod_worker_fail_later(struct pod_worker *worker, enum pod_input_kind kind, 
 
 /* -- Steps ------------------------------------------------------------------------------------- */
 
-static void tell(struct pod_worker *worker, const struct pod_order *order)
+static void tell(const struct pod_worker *worker, const struct pod_order *order)
 {
     const struct pod_spec *spec = &worker->copy->spec;
     const struct pod_spec_container *container = &spec->containers[order->container];
@@ -137,6 +158,15 @@ static void tell(struct pod_worker *worker, const struct pod_order *order)
     }
     event_recorder_tell(
         worker->shared.recorder, &about, order->is_warning, order->reason, order->text);
+}
+
+void pod_worker_tell(
+    const struct pod_worker *worker, bool is_warning, const char *reason, const char *message)
+{
+    tell(worker, &(struct pod_order){.is_warning = is_warning,
+                     .is_of_pod = true,
+                     .reason = reason,
+                     .text = bytes_of_string(message)});
 }
 
 static void carry_out(struct pod_worker *worker, const struct pod_order *order)
@@ -219,6 +249,11 @@ static void on_alarm(void *data)
 static void on_clock(void *data)
 {
     pod_worker_refresh(data);
+}
+
+static void on_resize_due(void *data)
+{
+    pod_worker_wake(data);
 }
 
 static void on_meter(void *data)
@@ -341,6 +376,7 @@ static void on_due(void *data)
         pod_worker_step(worker, &late->input);
         free(late);
     }
+    pod_worker_resize(worker);
     sync_probers(worker);
     pod_worker_report(worker);
     if (worker->life.stage == POD_GONE) {
@@ -410,7 +446,7 @@ enum err pod_worker_create(
     list_init(&worker->calls);
     list_init(&worker->late);
     arena_init(&worker->sent_arena, POD_WORKER_DOC_MAX);
-    err = make_copy(worker, pod, &worker->copy);
+    err = make_copy(worker, pod, NULL, &worker->copy);
     if (err == ERR_OK) {
         snprintf(worker->uid, sizeof worker->uid, "%.*s", TEXT_OF(worker->copy->spec.uid));
         err = make_room(worker, 0, worker->copy->spec.count);
@@ -429,6 +465,9 @@ enum err pod_worker_create(
     }
     if (err == ERR_OK) {
         err = env_timer_create(shared->env, on_meter, worker, &worker->stats_collector);
+    }
+    if (err == ERR_OK) {
+        err = env_timer_create(shared->env, on_resize_due, worker, &worker->resize_timer);
     }
     if (err != ERR_OK) {
         pod_worker_destroy(&worker);
@@ -468,6 +507,7 @@ void pod_worker_destroy(struct pod_worker **pointer)
     env_timer_destroy(&worker->due);
     env_timer_destroy(&worker->alarm);
     env_timer_destroy(&worker->clock);
+    env_timer_destroy(&worker->resize_timer);
     env_timer_destroy(&worker->stats_collector);
     free(worker->probers);
     free(worker->prober_links);
@@ -546,6 +586,35 @@ void pod_worker_found(struct pod_worker *worker, const struct runtime_status *st
     }
 }
 
+/* A pod that the scheduler no longer counts does not count here either. */
+const struct pod_spec *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor)
+{
+    const struct pod_worker_shared *shared = &worker->shared;
+    const struct pod_worker *other;
+
+    while (shared->next_worker != NULL &&
+           (other = shared->next_worker(shared->data, cursor)) != NULL) {
+        if (other != worker && other->life.stage <= POD_STOPPING && !other->life.is_over &&
+            !other->life.is_vanished && !other->copy->spec.is_finished) {
+            return &other->copy->spec;
+        }
+    }
+    return NULL;
+}
+
+static bool has_port_conflict(const struct pod_worker *worker)
+{
+    const struct pod_spec *other;
+    uint32_t cursor = 0;
+
+    while ((other = pod_worker_next_active(worker, &cursor)) != NULL) {
+        if (pod_admission_ports_conflict(&worker->copy->spec, other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void pod_worker_start(struct pod_worker *worker, bool is_adopted)
 {
     char message[POD_MESSAGE_MAX];
@@ -554,6 +623,12 @@ void pod_worker_start(struct pod_worker *worker, bool is_adopted)
     worker->is_started = true;
     worker->is_adopted = is_adopted;
     input.reason = pod_admission_check(worker->shared.gate, &worker->copy->spec, message);
+    if (input.reason == NULL && has_port_conflict(worker)) {
+        input.reason = "NodePorts";
+        input.text = "Predicate NodePorts failed: node(s) didn't have free ports for the requested "
+                     "pod ports";
+    }
+    pod_worker_recover_sizes(worker);
     if (input.reason != NULL) {
         input.kind = POD_INPUT_REJECTED;
     }
@@ -575,25 +650,74 @@ static void renew_probers(struct pod_worker *worker)
     }
 }
 
-void pod_worker_update(struct pod_worker *worker, const struct doc *pod)
+/* Whether the files of a downwardAPI volume or projection differ between two copies. */
+static bool shows_change(const struct doc *source, const struct doc *pod, const struct doc *before)
+{
+    const struct doc *items = tree_at(source, "downwardAPI.items");
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        struct bytes path = tree_text(tree_at(&items->elements[i], "fieldRef"), "fieldPath");
+        const char *part = text_begins(path, "metadata.labels")        ? "metadata.labels"
+                           : text_begins(path, "metadata.annotations") ? "metadata.annotations"
+                                                                       : NULL;
+
+        if (part != NULL ? !doc_is_equal(tree_at(pod, part), tree_at(before, part))
+                         : path.size == 0 && !pod_size_specs_are_equal(
+                                                 tree_at(pod, "spec"), tree_at(before, "spec"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool volumes_show_change(const struct doc *pod, const struct doc *before)
+{
+    const struct doc *volumes = tree_at(pod, "spec.volumes");
+    bool is_shown = false;
+
+    for (uint32_t i = 0; i < tree_count(volumes) && !is_shown; i++) {
+        const struct doc *sources = tree_at(&volumes->elements[i], "projected.sources");
+
+        is_shown = shows_change(&volumes->elements[i], pod, before);
+        for (uint32_t k = 0; k < tree_count(sources) && !is_shown; k++) {
+            is_shown = shows_change(&sources->elements[k], pod, before);
+        }
+    }
+    return is_shown;
+}
+
+bool pod_worker_replace_copy(
+    struct pod_worker *worker, const struct doc *pod, const struct doc *allocated)
 {
     struct pod_copy *copy;
+    bool is_refresh_needed;
     uint32_t before;
 
-    if (make_copy(worker, pod, &copy) != ERR_OK) {
-        return; /* What is known goes on to be true. */
+    if (make_copy(worker, pod, allocated, &copy) != ERR_OK) {
+        return false;
     }
     before = worker->copy->spec.count;
     pod_spec_keep_numbers(&copy->spec, &worker->copy->spec);
     if (copy->spec.count < before ||
         (copy->spec.count > before && make_room(worker, before, copy->spec.count) != ERR_OK)) {
         unref_copy(copy);
-        return;
+        return false;
     }
+    is_refresh_needed = volumes_show_change(&copy->doc, &worker->copy->doc);
     unref_copy(worker->copy);
     worker->copy = copy;
     renew_probers(worker);
-    if (worker->is_started) {
+    if (is_refresh_needed) {
+        pod_worker_refresh(worker);
+    }
+    return true;
+}
+
+void pod_worker_update(struct pod_worker *worker, const struct doc *pod)
+{
+    /* After a failure, what is known goes on to be true. */
+    if (pod_worker_replace_copy(worker, pod, tree_at(&worker->copy->doc, "spec")) &&
+        worker->is_started) {
         pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_TICK});
     }
 }
@@ -612,6 +736,7 @@ void pod_worker_exited(struct pod_worker *worker, const struct runtime_status *s
 {
     struct pod_input input = input_of(worker, status, POD_INPUT_EXITED);
 
+    input.hold_ms = EXIT_SHOWN_MS;
     if (input.kind == POD_INPUT_EXITED && worker->is_started &&
         strcmp(worker->life.containers[input.container].id, status->id) == 0) {
         pod_worker_step(worker, &input);

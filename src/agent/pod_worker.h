@@ -22,6 +22,7 @@
 #include "agent/volumes/volumes.h"
 #include "api/client/api_client.h"
 
+struct device_manager;
 struct pod_worker;
 
 /* What all workers of an agent share; outlives them. */
@@ -44,6 +45,9 @@ struct pod_worker_shared {
     struct list *orphans;    /* Calls of workers that are gone: for pod_worker_drop_orphans(). */
     struct list *commands;   /* Of handlers: for handler_commands_free(). */
     struct tls_context *tls; /* Of handlers, as of handler_options. */
+    struct device_manager *devices; /* NULL: the node has no devices. */
+    /* The workers of the node, one by one; `cursor` is 0 at first. NULL: there are no others. */
+    struct pod_worker *(*next_worker)(void *data, uint32_t *cursor);
     void (*on_gone)(void *data, struct pod_worker *worker);
     void *data;
 };
@@ -106,7 +110,7 @@ const struct pod_life *pod_worker_life(const struct pod_worker *worker);
 /* Path of its network namespace; "" while it has none of its own. */
 const char *pod_worker_netns(const struct pod_worker *worker);
 
-/* The Pod as it is known, valid until the next update. */
+/* The Pod as it is known, with its allocated size; valid until the next update. */
 const struct pod_spec *pod_worker_spec(const struct pod_worker *worker);
 
 #endif

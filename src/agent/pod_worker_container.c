@@ -5,8 +5,11 @@
 #include <stdlib.h>
 
 #include "agent/container_config.h"
+#include "agent/devices/device_manager.h"
+#include "agent/huge_pages/huge_pages.h"
 #include "agent/oom_score.h"
 #include "agent/pod_output.h"
+#include "agent/refused_field.h"
 #include "agent/service_feed.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -110,6 +113,28 @@ static enum err add_images(struct pod_call *call, struct runtime_container *cont
     return ERR_OK;
 }
 
+/* What the spec says of the container, with the devices and huge pages that it has on this node. */
+static enum err fill_container(
+    struct pod_call *call, struct runtime_container *container, struct error *error)
+{
+    const struct pod_worker_shared *shared = &call->worker->shared;
+    const struct pod_spec *spec = &call->copy->spec;
+    const struct doc *doc = spec->containers[call->container].doc;
+    enum err err = refused_field_find(
+        spec, call->container, shared->host != NULL && shared->host->has_selinux, error);
+
+    if (err == ERR_OK) {
+        err = container_config_fill(
+            spec, call->container, call->env, call->env_count, &call->arena, container, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    container->huge_pages = huge_pages_limits(shared->host, tree_at(spec->pod, "spec"), doc);
+    return device_manager_edits(
+        shared->devices, call->worker->uid, doc, &call->arena, &container->device_edits, error);
+}
+
 static void on_mounts(
     void *data, const struct error *error, const struct runtime_mount *mounts, size_t mounts_count)
 {
@@ -125,8 +150,7 @@ static void on_mounts(
         fail_create(call, error, "CreateContainerConfigError");
         return;
     }
-    err = container_config_fill(
-        spec, call->container, call->env, call->env_count, &call->arena, &container, &failure);
+    err = fill_container(call, &container, &failure);
     if (err == ERR_OK) {
         err = find_target(call, &container.target_id, &failure);
     }
@@ -310,6 +334,17 @@ static void add_ref(void *data, const struct container_env_ref *ref)
     call->refs[call->refs_count++] = *ref;
 }
 
+static void on_devices_ready(void *data, const struct error *error)
+{
+    struct pod_call *call = data;
+
+    if (call->worker == NULL || error->code != ERR_OK) {
+        fail_create(call, error, "CreateContainerConfigError");
+    } else {
+        fetch_next(call);
+    }
+}
+
 void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
 {
     const struct doc *doc = worker->copy->spec.containers[container].doc;
@@ -317,6 +352,7 @@ void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
     struct error error = {.code = ERR_NO_MEMORY, .text = "out of memory"};
     uint32_t count = 0;
 
+    worker->life.containers[container].size = pod_size_read(tree_at(doc, "resources"));
     container_env_refs(doc, count_ref, &count);
     if (call != NULL) {
         call->refs = arena_alloc_array(&call->arena, (size_t)count + 1, sizeof *call->refs);
@@ -329,7 +365,13 @@ void pod_worker_create_container(struct pod_worker *worker, uint32_t container)
     }
     memset(call->found, 0, ((size_t)count + 1) * sizeof *call->found);
     container_env_refs(doc, add_ref, call);
-    fetch_next(call);
+    if (!device_manager_has(worker->shared.devices, worker->uid)) {
+        fetch_next(call);
+    } else if (device_manager_pre_start(
+                   worker->shared.devices, worker->uid, doc, on_devices_ready, call) != ERR_OK) {
+        pod_worker_end_call(call);
+        pod_worker_fail_later(worker, POD_INPUT_CREATED, container, &error, "CreateContainerError");
+    }
 }
 
 /* -- Starting and ending ----------------------------------------------------------------------- */

@@ -10,6 +10,7 @@
 #include "agent/pod_files.h"
 #include "agent/pod_worker.h"
 #include "agent/probes/prober.h"
+#include "agent/resize/pod_resize.h"
 #include "agent/storage_limits.h"
 
 #define POD_WORKER_DOC_MAX (128u << 20)
@@ -18,8 +19,10 @@
 struct pod_copy {
     unsigned refs;
     struct arena arena;
-    struct doc doc;
+    struct doc doc; /* With the allocated size. */
     struct pod_spec spec;
+    struct doc desired; /* The spec that the API has. */
+    bool is_resized;    /* Its size is not the allocated one. */
 };
 
 /* Something under way with a callback that is still to come. */
@@ -39,9 +42,10 @@ struct pod_call {
     struct error error;     /* Of one of them. */
     const char *const *env;
     size_t env_count;
-    struct handler *handler; /* Hooks. */
-    struct pod_use *use;     /* Of a measurement. */
-    bool is_weighing;        /* It is for evictions. */
+    struct handler *handler;       /* Hooks. */
+    struct pod_use *use;           /* Of a measurement. */
+    struct runtime_resize *resize; /* Of a resize. */
+    bool is_weighing;              /* It is for evictions. */
     bool with_disk;
     /* CREATE: what waits for the volumes' contents, and the call that renews them; each other's. */
     struct pod_call *partner;
@@ -66,6 +70,7 @@ struct pod_worker {
     struct env_timer *alarm;           /* The life's. */
     struct env_timer *clock;           /* For the volumes' contents. */
     struct env_timer *stats_collector; /* For what the pod has written. */
+    struct env_timer *resize_timer;    /* For a resize that is deferred or has failed. */
     struct list calls;
     struct list late;
     struct prober **probers; /* POD_PROBES for each container. */
@@ -77,6 +82,11 @@ struct pod_worker {
     } * prober_links;
     char netns[NETWORK_PATH_MAX];
     struct pod_use weight; /* As of pod_worker_weigh(). */
+    struct pod_resize resize;
+    uint64_t resize_retry_ms; /* Loop clock; 0: no attempt has failed. */
+    bool is_resize_due;       /* The cgroups may not have the allocated size. */
+    bool is_resizing;         /* The runtime is changing them. */
+    bool has_grown;           /* The pod's cgroup has room for the allocated size. */
     bool is_weighed;
     bool is_started;
     bool is_adopted;
@@ -104,6 +114,18 @@ void pod_worker_wake(struct pod_worker *worker);
 /* Feed the life in the next turn: an order could not even be begun. */
 void pod_worker_fail_later(struct pod_worker *worker, enum pod_input_kind kind, uint32_t container,
     const struct error *error, const char *reason);
+
+/* Replace the copy with one of `pod` that has the sizes of the spec `allocated`. False, with no
+ * change, if that is not possible. */
+bool pod_worker_replace_copy(
+    struct pod_worker *worker, const struct doc *pod, const struct doc *allocated);
+
+/* The next other pod that counts against the node's resources and ports; NULL after the last. */
+const struct pod_spec *pod_worker_next_active(const struct pod_worker *worker, uint32_t *cursor);
+
+/* Record an event about the pod. */
+void pod_worker_tell(
+    const struct pod_worker *worker, bool is_warning, const char *reason, const char *message);
 
 /* A call that holds the present copy; NULL without memory. */
 struct pod_call *pod_worker_begin_call(
@@ -134,6 +156,15 @@ void pod_worker_refresh(struct pod_worker *worker);
 /* Renew the volumes' contents for a container that is to be created, then `go_on` in a later turn;
  * after a second also without. `call` may have lost its worker by then. */
 void pod_worker_renew_for(struct pod_call *call, void (*go_on)(struct pod_call *call));
+
+/* -- In-place resize (pod_worker_resize.c) ----------------------------------------------------- */
+
+/* Allocate the desired size if it fits, and take the next step to put the allocated one in effect.
+ */
+void pod_worker_resize(struct pod_worker *worker);
+
+/* Before the start: take the sizes in effect from the status that an earlier agent has written. */
+void pod_worker_recover_sizes(struct pod_worker *worker);
 
 /* -- What the pod has written (pod_worker_storage.c) ------------------------------------------- */
 

@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "agent/container_config.h"
+#include "agent/devices/device_manager.h"
+#include "agent/huge_pages/huge_pages.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -108,7 +110,7 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
     struct pod_call *call = data;
     const struct pod_spec *spec = &call->copy->spec;
     struct network_port ports[NETWORK_PORTS_MAX];
-    struct network_pod pod = {.ports = ports};
+    struct network_pod pod = {.ports = ports, .has_user_namespace = spec->has_user_namespace};
     struct network *network;
 
     if (call->worker == NULL) {
@@ -133,6 +135,22 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
     network->ops->pod_start(network, &pod, on_network_started, call);
 }
 
+static void on_devices_prepared(void *data, const struct error *error)
+{
+    struct pod_call *call = data;
+
+    if (call->worker == NULL || error->code != ERR_OK) {
+        pod_worker_answer(call, POD_INPUT_PREPARED, error,
+            tree_at(&call->copy->doc, "spec.resourceClaims") != NULL
+                ? "FailedPrepareDynamicResources"
+                : "FailedAllocateDevices");
+    } else {
+        struct volumes *volumes = call->worker->shared.volumes;
+
+        volumes->ops->prepare(volumes, &call->copy->doc, on_volumes_ready, call);
+    }
+}
+
 void pod_worker_prepare(struct pod_worker *worker)
 {
     struct pod_call *call = pod_worker_begin_call(worker, POD_ORDER_PREPARE, 0);
@@ -142,8 +160,13 @@ void pod_worker_prepare(struct pod_worker *worker)
         pod_worker_fail_later(worker, POD_INPUT_PREPARED, 0, &error, "FailedMount");
         return;
     }
-    worker->shared.volumes->ops->prepare(
-        worker->shared.volumes, &call->copy->doc, on_volumes_ready, call);
+    if (!device_manager_is_needed(worker->shared.devices, &call->copy->doc)) {
+        on_devices_prepared(call, &(struct error){0});
+    } else if (device_manager_prepare(
+                   worker->shared.devices, &call->copy->doc, on_devices_prepared, call) != ERR_OK) {
+        pod_worker_end_call(call);
+        pod_worker_fail_later(worker, POD_INPUT_PREPARED, 0, &error, "FailedAllocateDevices");
+    }
 }
 
 static void on_refreshed(void *data, const struct error *error, uint64_t refresh_at_ms)
@@ -301,6 +324,7 @@ static void start_sandbox_with(struct pod_call *call, const char *handler)
     }
     sandbox.attempt = worker->life.sandbox_attempt;
     sandbox.handler = handler;
+    sandbox.huge_pages = huge_pages_limits(worker->shared.host, tree_at(spec->pod, "spec"), NULL);
     if (!spec->is_host_network) {
         sandbox.netns = worker->netns;
     }
@@ -370,9 +394,23 @@ void pod_worker_begin_sandbox(struct pod_worker *worker)
 
 /* -- Cleaning ---------------------------------------------------------------------------------- */
 
-static void on_volumes_removed(void *data, const struct error *error)
+static void on_devices_released(void *data, const struct error *error)
 {
     pod_worker_answer(data, POD_INPUT_CLEANED, error, "FailedKillPod");
+}
+
+static void on_volumes_removed(void *data, const struct error *error)
+{
+    struct pod_call *call = data;
+    const struct pod_worker *worker = call->worker;
+
+    if (worker == NULL || (error != NULL && error->code != ERR_OK) ||
+        !device_manager_has(worker->shared.devices, worker->uid)) {
+        on_devices_released(call, error);
+    } else if (device_manager_release(
+                   worker->shared.devices, worker->uid, on_devices_released, call) != ERR_OK) {
+        on_devices_released(call, &(struct error){.code = ERR_NO_MEMORY, .text = "out of memory"});
+    }
 }
 
 static void on_network_stopped(void *data, const struct error *error)

@@ -128,6 +128,18 @@ static const struct doc *find_sent(const struct pod_worker *worker)
                : &worker->sent;
 }
 
+static bool holds_an_exit(const struct pod_worker *worker)
+{
+    uint64_t now_ms = env_now_ms(worker->shared.env);
+
+    for (uint32_t i = 0; i < worker->copy->spec.count; i++) {
+        if (worker->life.containers[i].held_until_ms > now_ms) {
+            return worker->life.stage == POD_RUNNING;
+        }
+    }
+    return false;
+}
+
 /* Send what differs from what was sent before, or from what the API has. */
 static void send_status(struct pod_worker *worker)
 {
@@ -135,6 +147,7 @@ static void send_status(struct pod_worker *worker)
     const struct doc *sent = find_sent(worker);
     struct pod_status_known known = {.before = before,
         .sent = sent,
+        .resize = &worker->resize,
         .host_address = worker->shared.host_address,
         .host_address6 = worker->shared.host_address6,
         .wall_ms = env_wall_ms(worker->shared.env),
@@ -173,6 +186,9 @@ static void send_status(struct pod_worker *worker)
     }
     keep_sent(worker, &status);
     pod_worker_hurry_probers(worker);
+    if (holds_an_exit(worker)) {
+        pod_worker_step(worker, &(struct pod_input){.kind = POD_INPUT_REPORTED});
+    }
 }
 
 void pod_worker_report(struct pod_worker *worker)

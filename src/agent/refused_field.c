@@ -68,27 +68,27 @@ static enum err refuse(const struct location *at, const char *reason, struct err
 }
 
 static enum err look_at(const struct schema_struct *object, const struct doc *doc,
-    const struct location *at, struct error *error);
+    const struct location *at, bool has_selinux, struct error *error);
 
 static enum err look_at_value(const struct schema_field *field, const struct doc *value,
-    const struct location *at, struct error *error)
+    const struct location *at, bool has_selinux, struct error *error)
 {
     enum err err = ERR_OK;
 
     if (field->shape == SCHEMA_ONE) {
-        return look_at(field->object, value, at, error);
+        return look_at(field->object, value, at, has_selinux, error);
     }
     for (uint32_t i = 0; field->shape == SCHEMA_LIST && i < tree_count(value) && err == ERR_OK;
          i++) {
         struct location element = location_index(at, i);
 
-        err = look_at(field->object, &value->elements[i], &element, error);
+        err = look_at(field->object, &value->elements[i], &element, has_selinux, error);
     }
     return err;
 }
 
 static enum err look_at(const struct schema_struct *object, const struct doc *doc,
-    const struct location *at, struct error *error)
+    const struct location *at, bool has_selinux, struct error *error)
 {
     static const char *const containers[] = {
         "containers", "ephemeralContainers", "initContainers", NULL};
@@ -100,25 +100,27 @@ static enum err look_at(const struct schema_struct *object, const struct doc *do
         const struct refused_field *row = find(object, field->name);
         struct location below = location_field(at, field->name);
 
-        if (value == NULL) {
+        if (value == NULL || (!has_selinux && strcmp(field->name, "seLinuxOptions") == 0)) {
             continue;
         }
         if (row != NULL) {
             err = is_asking(value, row->harmless) ? refuse(&below, row->reason, error) : ERR_OK;
         } else if (field->object != NULL &&
                    !schema_list_has(containers, bytes_of_string(field->name))) {
-            err = look_at_value(field, value, &below, error);
+            err = look_at_value(field, value, &below, has_selinux, error);
         }
     }
     return err;
 }
 
-enum err refused_field_find(const struct pod_spec *spec, uint32_t i, struct error *error)
+enum err refused_field_find(
+    const struct pod_spec *spec, uint32_t i, bool has_selinux, struct error *error)
 {
     const struct schema_struct *object = schema_struct_find("io.k8s.api.core.v1.PodSpec");
     const struct schema_field *list =
         schema_field_find(object, bytes_of_string(pod_spec_list(&spec->containers[i])));
-    enum err err = look_at(object, tree_at(spec->pod, "spec"), NULL, error);
+    enum err err = look_at(object, tree_at(spec->pod, "spec"), NULL, has_selinux, error);
 
-    return err == ERR_OK ? look_at(list->object, spec->containers[i].doc, NULL, error) : err;
+    return err == ERR_OK ? look_at(list->object, spec->containers[i].doc, NULL, has_selinux, error)
+                         : err;
 }

@@ -20,6 +20,7 @@ const char *refused_field_reason(const struct schema_struct *object, const char 
 
 /* ERR_UNSUPPORTED, and which field it is, where the pod or its container `i` sets one of them; what
  * its other containers say is theirs. */
-MUST_USE enum err refused_field_find(const struct pod_spec *spec, uint32_t i, struct error *error);
+MUST_USE enum err refused_field_find(
+    const struct pod_spec *spec, uint32_t i, bool has_selinux, struct error *error);
 
 #endif

@@ -19,7 +19,7 @@ static bool read_limit_of_volume(const struct doc *volume, struct quantity *out_
 {
     const struct doc *empty = tree_at(volume, "emptyDir");
 
-    return !tree_is_word(tree_text(empty, "medium"), "Memory") &&
+    return tree_text(empty, "medium").size == 0 &&
            read_limit(tree_text(empty, "sizeLimit"), out_limit);
 }
 

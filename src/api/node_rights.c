@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
+#include "schema/device/device_limits.h"
+#include "schema/device/pod_claims.h"
 #include "schema/tree.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -113,6 +115,20 @@ static bool has_claim(const struct doc *pod, struct bytes claim)
     return false;
 }
 
+static bool has_resource_claim(const struct doc *pod, struct bytes claim)
+{
+    const struct doc *entries = tree_at(pod, "spec.resourceClaims");
+    struct bytes name;
+
+    for (uint32_t i = 0; i < tree_count(entries); i++) {
+        if (pod_claims_name(pod, &entries->elements[i], &name) == POD_CLAIMS_NAMED &&
+            bytes_are_equal(name, claim)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool refers_to(const struct doc *pod, struct bytes resource, struct bytes name)
 {
     static const char *const secret_keys[] = {
@@ -126,6 +142,9 @@ static bool refers_to(const struct doc *pod, struct bytes resource, struct bytes
     }
     if (text_is(resource, "persistentvolumeclaims")) {
         return has_claim(pod, name);
+    }
+    if (text_is(resource, "resourceclaims")) {
+        return has_resource_claim(pod, name);
     }
     for (uint32_t i = 0; text_is(resource, "secrets") && i < tree_count(pulls); i++) {
         if (bytes_are_equal(tree_text(&pulls->elements[i], "name"), name)) {
@@ -497,6 +516,19 @@ static bool allows_storage(
            action->name.size > 0 && is_attached_here(view, node, action);
 }
 
+/* A node reads the claims of its pods, and deletes its slices of drivers that have left. */
+static bool allows_devices(const struct view *view, struct bytes node,
+    const struct rbac_action *action, struct bytes field_selector)
+{
+    if (text_is(action->resource, "resourceclaims")) {
+        return text_is(action->verb, "get") && is_needed(view, node, action);
+    }
+    return text_is(action->resource, "resourceslices") &&
+           (text_is(action->verb, "deletecollection") || text_is(action->verb, "list") ||
+               text_is(action->verb, "watch")) &&
+           selects_node(field_selector, node);
+}
+
 bool node_rights_allow(const struct view *view, struct bytes node, const struct rbac_action *action,
     struct bytes field_selector, struct arena *arena)
 {
@@ -521,6 +553,9 @@ bool node_rights_allow(const struct view *view, struct bytes node, const struct 
     }
     if (text_is(action->group, "node.k8s.io")) {
         return text_is(action->resource, "runtimeclasses") && is_reading(action);
+    }
+    if (text_is(action->group, DEVICE_GROUP)) {
+        return allows_devices(view, node, action, field_selector);
     }
     if (text_is(action->group, "storage.k8s.io")) {
         return allows_storage(view, node, action);

@@ -36,6 +36,7 @@ struct cel_environment {
     /* The type of the initializer `name{...}`, of kind CEL_OBJECT, or NULL if there is none. Its
      * value is a map. May be NULL. */
     const struct cel_type *(*find_type)(struct bytes name);
+    bool has_bindings; /* The macro cel.bind(name, value, body) is available. */
     bool is_unchecked; /* Leave type errors and unknown names to the evaluation. */
 };
 

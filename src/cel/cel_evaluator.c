@@ -56,7 +56,14 @@ static bool find_member(struct cel_context *context, struct cel_value operand, s
     bool is_key = cel_is_number(key) || key.kind == CEL_STRING || key.kind == CEL_BOOL;
 
     if ((operand.kind == CEL_MAP || operand.kind == CEL_OBJECT) && is_key) {
-        return cel_find(context, operand, key, out_value);
+        if (cel_find(context, operand, key, out_value)) {
+            return true;
+        }
+        if (operand.type == NULL || !operand.type->has_all_keys) {
+            return false;
+        }
+        *out_value = (struct cel_value){.kind = CEL_MAP};
+        return true;
     }
     if (operand.kind != CEL_LIST || !cel_is_number(key)) {
         *out_value = mismatch(key);

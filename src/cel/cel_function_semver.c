@@ -106,23 +106,29 @@ static bool read_version(struct reader *reader, bool is_normalizing)
     return reader->at == reader->text.size;
 }
 
-/* The variant is true for isSemver(). */
-static struct cel_value from_string(const struct cel_call *call)
+struct cel_value cel_read_semver(
+    struct cel_context *context, struct bytes text, bool is_normalizing)
 {
-    struct reader reader = {.text = cel_bytes(call->arguments[0])};
-    bool is_valid;
+    struct reader reader = {.text = text};
 
     /* The worst case is a number of 9 bytes for each ".1". */
-    reader.key = cel_alloc(call->context, CORE_SIZE + 1 + 5 * reader.text.size, 1);
+    reader.key = cel_alloc(context, CORE_SIZE + 1 + 5 * text.size, 1);
     if (reader.key == NULL) {
         return cel_aborted();
     }
-    is_valid = read_version(&reader, call->count == 2 && call->arguments[1].boolean);
-    if (call->variant) {
-        return cel_bool(is_valid);
-    }
-    return is_valid ? cel_text(CEL_SEMVER, bytes_of(reader.key, reader.key_size))
-                    : cel_error_about(call->context, "invalid semantic version", reader.text);
+    return read_version(&reader, is_normalizing)
+               ? cel_text(CEL_SEMVER, bytes_of(reader.key, reader.key_size))
+               : cel_error_about(context, "invalid semantic version", text);
+}
+
+/* The variant is true for isSemver(). */
+static struct cel_value from_string(const struct cel_call *call)
+{
+    struct cel_value version = cel_read_semver(call->context, cel_bytes(call->arguments[0]),
+        call->count == 2 && call->arguments[1].boolean);
+
+    return call->variant && call->context->failure == ERR_OK ? cel_bool(version.kind == CEL_SEMVER)
+                                                             : version;
 }
 
 static struct cel_value get_number(const struct cel_call *call)

@@ -197,6 +197,32 @@ static struct cel_node *make_macro(
     return call;
 }
 
+static struct cel_node *make_call(
+    struct parser *parser, const char *name, struct cel_node *receiver)
+{
+    struct cel_node *call = make(parser, CEL_NODE_CALL);
+
+    if (call != NULL) {
+        call->name = bytes_of_string(name);
+        call->is_member = true;
+    }
+    return add(parser, call, receiver);
+}
+
+static struct cel_node *expand_macro(struct parser *parser, struct cel_node *call);
+
+/* cel.bind(name, value, body) is optional.of(value).optMap(name, body).value(). */
+static struct cel_node *expand_binding(struct parser *parser, struct cel_node *call)
+{
+    struct cel_node *node;
+
+    call->children[0]->name = bytes_of_string("optional");
+    node = add(parser, make_call(parser, "of", call->children[0]), call->children[2]);
+    node = add(parser, make_call(parser, "optMap", node), call->children[1]);
+    node = add(parser, node, call->children[3]);
+    return node == NULL ? NULL : make_call(parser, "value", expand_macro(parser, node));
+}
+
 static struct cel_node *expand_macro(struct parser *parser, struct cel_node *call)
 {
     if (!call->is_member && call->count == 1 && text_is(call->name, "has")) {
@@ -207,6 +233,11 @@ static struct cel_node *expand_macro(struct parser *parser, struct cel_node *cal
         }
         field->kind = CEL_NODE_HAS;
         return field;
+    }
+    if (parser->compiler->environment->has_bindings && call->is_member && call->count == 4 &&
+        text_is(call->name, "bind") && call->children[0]->kind == CEL_NODE_NAME &&
+        text_is(call->children[0]->name, "cel")) {
+        return expand_binding(parser, call);
     }
     for (size_t i = 0; i < COUNT(macros) && call->is_member; i++) {
         if (call->count == 1 + macros[i].locals + macros[i].expressions &&

@@ -195,6 +195,12 @@ struct cel_value cel_equal(struct cel_context *context, struct cel_value a, stru
 /* Sort `count` pairs by their first values, keeping the order of equal ones. False at a limit. */
 bool cel_sort_pairs(struct cel_context *context, struct cel_value *pairs, size_t count);
 
+/* -- Versions as text -------------------------------------------------------------------------- */
+
+/* A semantic version, or an error value. Normalizing accepts short forms such as "v1.2". */
+struct cel_value cel_read_semver(
+    struct cel_context *context, struct bytes text, bool is_normalizing);
+
 /* -- Times as text ----------------------------------------------------------------------------- */
 
 /* RFC 3339, and Go's "1h30m"; an error value for other text. */

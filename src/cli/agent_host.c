@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/agent.h"
+#include "agent/devices/device_plugins_linux.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/dns/dns_holder_linux.h"
 #include "agent/dns/dns_link_linux.h"
@@ -18,6 +19,7 @@
 #include "agent/revocations.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "agent/runtime/runtime_oci.h"
+#include "agent/stream/host_log_session_linux.h"
 #include "agent/stream/node_server.h"
 #include "agent/stream/output_keeper.h"
 #include "agent/volumes/csi_linux.h"
@@ -439,6 +441,17 @@ static enum err read_figures(void *data, enum stats_export_form form, struct buf
     return err == ERR_OK && form == STATS_EXPORT_AGENT ? add_host_figures(host, out) : err;
 }
 
+static enum err write_document(void *data, enum node_request_kind kind, struct buffer *out)
+{
+    const struct agent *agent = ((struct agent_host *)data)->agent;
+
+    if (agent == NULL) {
+        return ERR_NOT_FOUND;
+    }
+    return kind == NODE_REQUEST_PODS ? agent_write_pods(agent, out)
+                                     : agent_write_config(agent, out);
+}
+
 static bool is_revoked(void *data, const struct pki_identity *identity)
 {
     return revocations_has(((struct agent_host *)data)->revocations, identity);
@@ -458,6 +471,8 @@ static enum err make_server(struct agent_host *host, struct error *error)
         .runtime = host->runtime,
         .on_target_asked = find_target,
         .on_figures_asked = read_figures,
+        .on_document_asked = write_document,
+        .logs_dir = HOST_LOG_DIR,
         .is_revoked = is_revoked,
         .data = host};
     enum err err;
@@ -528,6 +543,7 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .pod_cidr = host->options.pod_cidr,
         .resolv_conf = host->options.resolv_conf,
         .drivers_dir = CSI_ROOT "/" CSI_REGISTRY_FOLDER,
+        .device_plugins_dir = CSI_ROOT "/" DEVICE_PLUGINS_FOLDER,
         .unsafe_sysctls = host->options.unsafe_sysctls,
         .on_address_needed = serves_dns(host) ? dns_link_linux_set : NULL,
         .on_sockets_needed = dns_holder_linux_open,

@@ -158,8 +158,12 @@ static enum err enter(const struct node_space_options *options, struct error *er
     if (err != ERR_OK) {
         return err;
     }
-    if (unshare(CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWPID) != 0) {
+    if (unshare(CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWUTS) != 0) {
         return fail(error, "cannot create the node's namespaces");
+    }
+    if (options->hostname != NULL &&
+        sethostname(options->hostname, strlen(options->hostname)) != 0) {
+        return fail(error, "cannot set the node's hostname");
     }
     inside = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (inside < 0) {

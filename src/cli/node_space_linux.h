@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A node on this machine: namespaces of its own for network, mounts and processes, with a first
- * process that keeps the agent running.
+ * A node on this machine: namespaces of its own for network, mounts, processes and hostname,
+ * with a first process that keeps the agent running.
  *
  *   caller ── waits, hands on SIGTERM ──▶ first process (reaps, restarts) ──▶ agent ──▶ containers
  *
@@ -20,6 +20,7 @@
 #include "base/error.h"
 
 struct node_space_options {
+    const char *hostname;    /* NULL: the machine's. */
     const char *bridge;      /* Of the machine; the node is joined to it. */
     const char *link;        /* Name of the machine's end of the pair of links. */
     const char *address;     /* "192.0.2.11": the node's, of a network of 24 bits. */

@@ -226,7 +226,8 @@ static enum exit_code run_node(
     char path[PATH_MAX];
     const char *const args[] = {program, "agent", "--data", data, "--name", arguments->operands[0],
         "--token-file", token, "--address", address, "--cgroup-parent", cgroup, NULL};
-    const struct node_space_options options = {.bridge = bridge,
+    const struct node_space_options options = {.hostname = arguments->operands[0],
+        .bridge = bridge,
         .link = link,
         .address = address,
         .gateway = gateway,

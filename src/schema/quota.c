@@ -8,15 +8,19 @@
 #include "base/buffer.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/device/device_limits.h"
 #include "schema/moment.h"
 #include "schema/places.h"
 #include "schema/pod_resources.h"
+#include "schema/resize/pod_size.h"
 #include "schema/resource_name.h"
 
+#define DEVICE_CLASS ".deviceclass.resource.k8s.io/devices"
 #define STORAGE_CLASS ".storageclass.storage.k8s.io/"
 
 enum {
     NAME_SIZE = 320, /* Of a resource with its end. */
+    SPEC_SIZE_MAX = 16 << 20,
     UNSAID_MAX = 64 << 10
 };
 
@@ -77,6 +81,17 @@ static struct bytes of_claims(struct bytes resource, struct bytes *out_class)
                : bytes_of(NULL, 0);
 }
 
+/* The DeviceClass whose devices `resource` counts; empty if it counts something else. */
+static struct bytes of_devices(struct bytes resource)
+{
+    size_t size = strlen(DEVICE_CLASS);
+
+    return resource.size > size &&
+                   text_is(bytes_of(resource.base + resource.size - size, size), DEVICE_CLASS)
+               ? bytes_of(resource.base, resource.size - size)
+               : bytes_of(NULL, 0);
+}
+
 bool quota_is_for(const struct schema_kind *kind, struct bytes resource)
 {
     struct bytes class;
@@ -89,7 +104,7 @@ bool quota_is_for(const struct schema_kind *kind, struct bytes resource)
         return true;
     }
     if (kind->group[0] != '\0') {
-        return false;
+        return kind->builtin == KIND_RESOURCE_CLAIM && of_devices(resource).size > 0;
     }
     return (text_is(resource, kind->plural) && resource_name_is_whole(resource)) ||
            (kind->builtin == KIND_POD && of_containers(resource, &part).size > 0) ||
@@ -128,7 +143,10 @@ static struct quantity take_pod(const struct doc *pod, struct bytes resource, in
 {
     const char *part;
     struct bytes name = of_containers(resource, &part);
+    AUTO(arena_deinit) struct arena arena = {.size_max = SPEC_SIZE_MAX};
+    struct tree tree = {.arena = &arena};
     char text[NAME_SIZE];
+    struct doc spec;
 
     if (is_over(pod, now)) {
         return of_count(0);
@@ -137,7 +155,9 @@ static struct quantity take_pod(const struct doc *pod, struct bytes resource, in
         return of_count(1);
     }
     (void)snprintf(text, sizeof text, "%.*s", TEXT_OF(name));
-    return pod_resources_of_pod(tree_at(pod, "spec"), part, text).amount;
+    spec = pod_size_charged_spec(&tree, pod);
+    return pod_resources_of_pod(tree.err == ERR_OK ? &spec : tree_at(pod, "spec"), part, text)
+        .amount;
 }
 
 static struct quantity take_service(const struct doc *service, struct bytes resource)
@@ -189,6 +209,37 @@ static struct quantity take_claim(const struct doc *claim, struct bytes resource
     return most;
 }
 
+static int64_t count_devices(const struct doc *request, struct bytes class)
+{
+    if (!bytes_are_equal(tree_text(request, "deviceClassName"), class)) {
+        return 0;
+    }
+    return text_is(tree_text(request, "allocationMode"), "All") ? DEVICE_LIST_MAX
+                                                                : tree_int(request, "count");
+}
+
+/* The most that can be allocated: of alternatives the largest counts. */
+static struct quantity take_devices(const struct doc *claim, struct bytes class)
+{
+    const struct doc *requests = tree_at(claim, "spec.devices.requests");
+    struct quantity sum = of_count(0);
+
+    for (uint32_t i = 0; i < tree_count(requests); i++) {
+        const struct doc *alternatives = tree_at(&requests->elements[i], "firstAvailable");
+        int64_t most = count_devices(tree_at(&requests->elements[i], "exactly"), class);
+        struct quantity amount;
+
+        for (uint32_t k = 0; k < tree_count(alternatives); k++) {
+            int64_t count = count_devices(&alternatives->elements[k], class);
+
+            most = count > most ? count : most;
+        }
+        amount = of_count(most);
+        sum = quantity_add(&sum, &amount);
+    }
+    return sum;
+}
+
 struct quantity quota_take(
     const struct schema_kind *kind, const struct doc *object, struct bytes resource, int64_t now)
 {
@@ -202,6 +253,8 @@ struct quantity quota_take(
         return take_service(object, resource);
     case KIND_PERSISTENT_VOLUME_CLAIM:
         return take_claim(object, resource);
+    case KIND_RESOURCE_CLAIM:
+        return take_devices(object, of_devices(resource));
     default:
         return of_count(1);
     }

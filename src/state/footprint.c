@@ -12,7 +12,10 @@ enum { CPU, MEMORY, COMMON };
 
 const struct pick footprint_resources[] = {{"requests", NULL}, {NULL, NULL}};
 const struct pick footprint_container[] = {{"resources", footprint_resources}, {"ports", NULL},
-    {"restartPolicy", NULL}, {"image", NULL}, {NULL, NULL}};
+    {"restartPolicy", NULL}, {"image", NULL}, {"name", NULL}, {NULL, NULL}};
+const struct pick footprint_container_status[] = {
+    {"name", NULL}, {"resources", footprint_resources}, {"allocatedResources", NULL}, {NULL, NULL}};
+const struct pick footprint_condition[] = {{"type", NULL}, {"reason", NULL}, {NULL, NULL}};
 
 /* Amounts by the places of their resources. */
 struct amounts {

@@ -38,6 +38,10 @@ struct footprint_port {
 extern const struct pick footprint_container[];
 extern const struct pick footprint_resources[];
 
+/* The same of a pod's status, for pod_size_charged_spec(). */
+extern const struct pick footprint_container_status[];
+extern const struct pick footprint_condition[];
+
 /* A resource's quantity as footprint_amount has it; 0 for what is none. */
 int64_t footprint_amount_of(struct bytes resource, const struct doc *quantity);
 

@@ -8,6 +8,7 @@
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "schema/resize/pod_size.h"
 #include "schema/tree.h"
 #include "state/footprint.h"
 #include "state/object_peek.h"
@@ -110,6 +111,13 @@ static const struct pick pick_spec[] = {{"nodeName", NULL}, {"containers", footp
     {"initContainers", footprint_container}, {"overhead", NULL}, {"resources", footprint_resources},
     {NULL, NULL}};
 static const struct pick pick_taken[] = {{"spec", pick_spec}, {NULL, NULL}};
+static const struct pick pick_version[] = {
+    {"generation", NULL}, {"deletionTimestamp", NULL}, {NULL, NULL}};
+static const struct pick pick_sizes[] = {{"containerStatuses", footprint_container_status},
+    {"initContainerStatuses", footprint_container_status}, {"conditions", footprint_condition},
+    {NULL, NULL}};
+static const struct pick pick_resized[] = {
+    {"metadata", pick_version}, {"spec", pick_spec}, {"status", pick_sizes}, {NULL, NULL}};
 
 /* A pod that counts, or (`sign`) counts no more. */
 struct stay {
@@ -235,8 +243,8 @@ static void count_seen(const struct stay *stay, struct arena *arena)
 static void count_pod(const struct stay *stay)
 {
     AUTO(arena_deinit) struct arena arena = {0};
-    struct doc taken;
-    const struct doc *spec;
+    struct tree tree = {.arena = &arena};
+    struct doc taken, spec;
     enum err err;
 
     if (stay->pod == NULL || stay->pod->is_finished || stay->pod->node.size == 0 ||
@@ -244,11 +252,15 @@ static void count_pod(const struct stay *stay)
         return;
     }
     arena_init(&arena, ARENA_MAX);
-    err = pick_read(object_body(stay->pod->pod), pick_taken, &arena, &taken);
+    err = pick_read(object_body(stay->pod->pod),
+        stay->pod->resize_status.size > 0 ? pick_resized : pick_taken, &arena, &taken);
+    if (err == ERR_OK) {
+        spec = pod_size_charged_spec(&tree, &taken);
+        err = tree.err;
+    }
     CHECK(err != ERR_NO_MEMORY);
     if (err == ERR_OK) {
-        spec = doc_get(&taken, bytes_of_string("spec"));
-        count_uses(stay, spec);
+        count_uses(stay, &spec);
         count_seen(stay, &arena);
     }
 }

@@ -31,7 +31,7 @@ void occupancy_change(struct object_map *entries, struct bytes namespace,
     const struct pod_glance *before, const struct pod_glance *after);
 
 /* Whether two versions of a pod differ in nothing that is counted, or that says which node it may
- * have: of its status only whether it has finished. */
+ * have: of its status only whether it has finished, unless it may have been resized. */
 bool occupancy_is_same(const struct object *before, const struct object *after);
 
 /* A walk; valid while the index lives and does not change. */

@@ -3,15 +3,16 @@
 
 #include "base/pack.h"
 #include "base/text.h"
+#include "schema/resize/pod_size.h"
 
 enum { METADATA, SPEC, STATUS, PARTS };
-enum { LABELS, OWNERS, DELETED, OF_METADATA };
+enum { LABELS, OWNERS, DELETED, GENERATION, OF_METADATA };
 enum { NODE, PRIORITY, GATES, OF_SPEC };
 enum { PHASE, OF_STATUS };
 
 static const char *const parts[PARTS] = {"metadata", "spec", "status"};
 static const char *const of_metadata[OF_METADATA] = {
-    "labels", "ownerReferences", "deletionTimestamp"};
+    "labels", "ownerReferences", "deletionTimestamp", "generation"};
 static const char *const of_spec[OF_SPEC] = {"nodeName", "priority", "schedulingGates"};
 static const char *const of_status[OF_STATUS] = {"phase"};
 
@@ -80,11 +81,16 @@ void pod_glance_read(const struct object *pod, struct pod_glance *out_glance)
         .has_gates = is_there(spec[GATES]),
         .is_ending = is_there(metadata[DELETED]),
         .is_finished = text_is(phase, "Succeeded") || text_is(phase, "Failed")};
+    if (out_glance->node.size > 0 &&
+        pod_size_may_be_resized(number_of(metadata[GENERATION]), out_glance->is_ending)) {
+        out_glance->resize_status = part[STATUS];
+    }
 }
 
 bool pod_glance_is_same(const struct pod_glance *a, const struct pod_glance *b)
 {
     return a->is_ending == b->is_ending && a->is_finished == b->is_finished &&
            bytes_are_equal(a->spec, b->spec) && bytes_are_equal(a->labels, b->labels) &&
-           bytes_are_equal(a->owners, b->owners);
+           bytes_are_equal(a->owners, b->owners) &&
+           bytes_are_equal(a->resize_status, b->resize_status);
 }

@@ -16,6 +16,7 @@ struct pod_glance {
     const struct object *pod;
     struct bytes labels, owners; /* Of the metadata, packed. */
     struct bytes spec;           /* Packed. */
+    struct bytes resize_status;  /* The packed status of a bound pod that may have been resized. */
     struct bytes node;           /* spec.nodeName; empty without a node. */
     int64_t priority;            /* 0 where none is said. */
     bool has_gates;              /* Something holds it back from the scheduler. */

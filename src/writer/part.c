@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "schema/builtin.h"
-#include "schema/pod_resources.h"
+#include "writer/resize/resize_request.h"
 
 static bool is_part(const char *part, const char *name)
 {
@@ -47,28 +47,6 @@ static const struct doc *container_named(const struct doc *containers, struct by
     return NULL;
 }
 
-/* A pod's containers take nothing but new resources. */
-static void take_resources(
-    struct tree *tree, struct doc *spec, const struct doc *wanted, const char *list)
-{
-    const struct doc *old = tree_at(spec, list);
-    const struct doc *from = tree_at(wanted, list);
-    struct doc containers = doc_array();
-
-    for (uint32_t i = 0; i < tree_count(old); i++) {
-        struct doc container = tree_shallow(tree, &old->elements[i]);
-        const struct doc *other = container_named(from, tree_text(&container, "name"));
-        if (other != NULL) {
-            take_member(tree, &container, other, "resources");
-            take_member(tree, &container, other, "resizePolicy");
-        }
-        tree_append(tree, &containers, container);
-    }
-    if (containers.count > 0) {
-        tree_set(tree, spec, list, containers);
-    }
-}
-
 /* The specification of `old`, with what the subresource takes of `wanted`. */
 static struct doc merge_spec(
     struct tree *tree, const char *part, const struct doc *old, const struct doc *wanted)
@@ -81,8 +59,7 @@ static struct doc merge_spec(
     } else if (is_part(part, "ephemeralcontainers")) {
         take_member(tree, &spec, from, "ephemeralContainers");
     } else {
-        take_resources(tree, &spec, from, "containers");
-        take_resources(tree, &spec, from, "initContainers");
+        resize_request_merge(tree, &spec, from);
     }
     return spec;
 }
@@ -141,39 +118,12 @@ static void check_ephemeral(const struct doc *old, const struct doc *object, str
     }
 }
 
-/* Whether its node says which resources running containers have: one that can change them does. */
-static bool can_be_resized(const struct doc *pod)
-{
-    const struct doc *statuses = tree_at(pod, "status.containerStatuses");
-
-    for (uint32_t i = 0; i < tree_count(statuses); i++) {
-        if (tree_at(&statuses->elements[i], "state.running") != NULL) {
-            return tree_at(&statuses->elements[i], "resources") != NULL;
-        }
-    }
-    return true;
-}
-
-static void check_resize(const struct doc *old, const struct doc *object, struct issues *issues)
-{
-    struct location spec = location_field(NULL, "spec");
-    struct bytes quality = bytes_of_string(pod_resources_class(tree_at(old, "spec")));
-
-    if (!text_is(quality, pod_resources_class(tree_at(object, "spec")))) {
-        issues_invalid_text(
-            issues, &spec, quality, "Pod QOS Class may not change as a result of resizing");
-    }
-    if (!can_be_resized(old)) {
-        issues_forbidden(issues, &spec, "Pod running on node without support for resize");
-    }
-}
-
 void part_check(
     const char *part, const struct doc *old, const struct doc *object, struct issues *issues)
 {
     if (is_part(part, "ephemeralcontainers")) {
         check_ephemeral(old, object, issues);
     } else if (is_part(part, "resize")) {
-        check_resize(old, object, issues);
+        resize_request_check(old, object, issues);
     }
 }

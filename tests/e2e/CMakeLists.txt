@@ -37,6 +37,8 @@ foreach(name past up volumes csi mounts pods streams debug mistakes lost_node cu
         autoscaling)
     e2e_test(${name} ${name})
 endforeach()
+e2e_test(devices devices)
+e2e_test(pod_resources pod_resources)
 # A node that has crun instead of runc.
 e2e_test(crun crun)
 # A cluster to try things in, made of another one.

@@ -29,6 +29,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     } else {
         CHECK(error.text[0] != '\0');
     }
+    if (seccomp_local_decode(bytes_of(base, size), &arena, &profile, &error) == ERR_OK) {
+        CHECK(profile.type == DOC_OBJECT);
+    }
     arena_deinit(&arena);
     return 0;
 }

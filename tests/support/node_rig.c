@@ -59,6 +59,7 @@ void node_rig_init(struct node_rig *rig, bool has_tls, struct runtime_paper *pap
 {
     struct node_server_options options = {.address = "127.0.0.1:0",
         .on_target_asked = find_target,
+        .logs_dir = rig->dir,
         .on_figures_asked = read_figures,
         .is_revoked = is_revoked,
         .data = rig};

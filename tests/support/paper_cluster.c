@@ -16,6 +16,7 @@
 #include "schema/schema_default.h"
 #include "schema/tree.h"
 #include "state/command.h"
+#include "state/level.h"
 #include "state/object_doc.h"
 #include "support/wire_vector.h"
 #include "writer/metadata.h"
@@ -32,8 +33,10 @@ static enum err on_propose(
 
     assert_true(rig->flights_count < CREW_FLYING_MAX);
     assert_true(body.size > SALT_SIZE);
-    *flight = (struct paper_cluster_flight){
-        .proposal = proposal, .reactor = origin->reactor, .size = body.size - SALT_SIZE};
+    *flight = (struct paper_cluster_flight){.proposal = proposal,
+        .reactor = origin->reactor,
+        .size = body.size - SALT_SIZE,
+        .has_origin = origin->has_look};
     flight->body = malloc(flight->size);
     assert_non_null(flight->body);
     memcpy(flight->body, body.base + SALT_SIZE, flight->size);
@@ -83,11 +86,13 @@ static const struct crew_ops paper_ops = {
 
 /* -- The log ----------------------------------------------------------------------------------- */
 
-static enum err apply(struct paper_cluster *rig, struct bytes body)
+static enum err apply(struct paper_cluster *rig, struct bytes body, bool has_origin)
 {
     struct change_list changes = {0};
-    struct state_entry entry = {
-        .index = ++rig->index, .first_revision = state_stat(rig->state).revision + 1, .body = body};
+    struct state_entry entry = {.index = ++rig->index,
+        .first_revision = state_stat(rig->state).revision + 1,
+        .body = body,
+        .has_origin = has_origin};
     uint32_t failed;
     enum err err = command_operation_count(body, &entry.operations);
 
@@ -111,7 +116,7 @@ static void land(struct paper_cluster *rig, bool is_kept)
     rig->flights_count--;
     memmove(&rig->flights[0], &rig->flights[1], rig->flights_count * sizeof flight);
     if (is_kept) {
-        err = apply(rig, bytes_of(flight.body, flight.size));
+        err = apply(rig, bytes_of(flight.body, flight.size), flight.has_origin);
         rig->conflicts += err != ERR_OK;
     }
     free(flight.body);
@@ -224,7 +229,7 @@ static enum err act(struct paper_cluster *rig, enum decision_kind what, const st
     if (err != ERR_OK || body.size == 0) {
         return err;
     }
-    return apply(rig, bytes_of(body.base + SALT_SIZE, body.size - SALT_SIZE));
+    return apply(rig, bytes_of(body.base + SALT_SIZE, body.size - SALT_SIZE), false);
 }
 
 enum err paper_cluster_create_doc(struct paper_cluster *rig, const struct doc *doc)
@@ -240,6 +245,22 @@ enum err paper_cluster_create(struct paper_cluster *rig, const char *json)
     arena_init(&arena, ARENA_MAX);
     doc = wire_vector_json(json, &arena);
     return paper_cluster_create_doc(rig, &doc);
+}
+
+void paper_cluster_raise_level(struct paper_cluster *rig)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
+    const struct level_record record = {.version = bytes_of_string("test"), .level = LEVEL_NEWEST};
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = BODY_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER),
+        .uid = uid};
+
+    assert_int_equal(level_encode(&record, &payload), ERR_OK);
+    operation.payload = buffer_bytes(&payload);
+    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
+    assert_int_equal(apply(rig, buffer_bytes(&body), false), ERR_OK);
 }
 
 enum err paper_cluster_update(struct paper_cluster *rig, const struct doc *doc)

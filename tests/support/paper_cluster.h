@@ -22,6 +22,7 @@ struct paper_cluster_flight {
     const struct reactor *reactor;
     uint8_t *body; /* Operations without the salt. */
     size_t size;
+    bool has_origin;
 };
 
 struct paper_cluster {
@@ -44,6 +45,9 @@ struct paper_cluster {
 void paper_cluster_init(struct paper_cluster *rig, const struct reactor *const *reactors,
     uint32_t count, uint64_t seed);
 void paper_cluster_deinit(struct paper_cluster *rig);
+
+/* Give the cluster the newest level, which commands with guards need. */
+void paper_cluster_raise_level(struct paper_cluster *rig);
 
 /* What a client does, at once; ERR_EXISTS, ERR_CONFLICT, ERR_NOT_FOUND and the like. Objects are
  * typed; created ones get their defaults. */

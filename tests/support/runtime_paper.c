@@ -21,7 +21,7 @@ struct handle {
 };
 
 /* What a call is beside those of enum runtime_paper_call. */
-enum { CALL_LIST = RUNTIME_PAPER_CALLS, CALL_EXITED, CALL_EXEC_ENDED, CALL_GAUGE };
+enum { CALL_LIST = RUNTIME_PAPER_CALLS, CALL_EXITED, CALL_EXEC_ENDED, CALL_GAUGE, CALL_LIMITS };
 
 struct call {
     struct handle *handle;
@@ -559,6 +559,12 @@ static void paper_container_measure(struct runtime *runtime, const char *id, boo
     begin(runtime, RUNTIME_PAPER_CONTAINER_MEASURE, id, data)->on_measured = on_measured;
 }
 
+static void paper_set_limits(
+    struct runtime *runtime, const struct runtime_resize *resize, runtime_done_fn done, void *data)
+{
+    begin(runtime, CALL_LIMITS, resize->pod_uid, data)->on_done = done;
+}
+
 static void paper_gauge(struct runtime *runtime, struct runtime_gauge *gauges, size_t count,
     enum runtime_gauge_depth depth, runtime_done_fn on_done, void *data)
 {
@@ -609,10 +615,8 @@ static void paper_exec_kill(struct runtime *runtime, void *data)
 static void paper_attach(
     struct runtime *runtime, const char *id, runtime_attached_fn on_attached, void *data)
 {
-    struct call *call = begin(runtime, RUNTIME_PAPER_ATTACH, id, data);
-
-    call->on_attached = on_attached;
-    note(call->handle->paper, "attach %s\n", id);
+    begin(runtime, RUNTIME_PAPER_ATTACH, id, data)->on_attached = on_attached;
+    note(LIST_ITEM(runtime, struct handle, runtime)->paper, "attach %s\n", id);
 }
 
 static void paper_terminal_resize(struct runtime *runtime, const char *id, uint16_t columns,
@@ -627,10 +631,8 @@ static void paper_terminal_resize(struct runtime *runtime, const char *id, uint1
 static void paper_output_reopen(
     struct runtime *runtime, const char *id, runtime_done_fn on_done, void *data)
 {
-    struct call *call = begin(runtime, RUNTIME_PAPER_REOPEN, id, data);
-
-    call->on_done = on_done;
-    note(call->handle->paper, "output_reopen %s\n", id);
+    begin(runtime, RUNTIME_PAPER_REOPEN, id, data)->on_done = on_done;
+    note(LIST_ITEM(runtime, struct handle, runtime)->paper, "output_reopen %s\n", id);
 }
 
 static void paper_list(struct runtime *runtime, runtime_listed_fn on_listed, void *data)
@@ -641,10 +643,8 @@ static void paper_list(struct runtime *runtime, runtime_listed_fn on_listed, voi
 static void paper_images_prune(
     struct runtime *runtime, uint64_t bytes, runtime_done_fn on_done, void *data)
 {
-    struct call *call = begin(runtime, RUNTIME_PAPER_PRUNE, "", data);
-
-    call->on_done = on_done;
-    note(call->handle->paper, "images_prune %" PRIu64 "\n", bytes);
+    begin(runtime, RUNTIME_PAPER_PRUNE, "", data)->on_done = on_done;
+    note(LIST_ITEM(runtime, struct handle, runtime)->paper, "images_prune %" PRIu64 "\n", bytes);
 }
 
 static void paper_close(struct runtime *runtime)
@@ -673,6 +673,7 @@ static const struct runtime_ops paper_ops = {
     .container_remove = paper_container_remove,
     .container_measure = paper_container_measure,
     .gauge = paper_gauge,
+    .resize = paper_set_limits,
     .exec = paper_exec,
     .exec_hang_up = paper_exec_hang_up,
     .exec_kill = paper_exec_kill,

@@ -133,6 +133,49 @@ def check_cgroups(guest):
     kubectl("delete", "pod/limited")
 
 
+def check_resize(guest):
+    def size(millis, mebibytes):
+        amounts = {"cpu": "%dm" % millis, "memory": "%dMi" % mebibytes}
+        return {"resources": {"requests": amounts, "limits": amounts}}
+
+    apply(workload.pod("sized", container=size(100, 32)))
+    wait_ready("pod/sized")
+    before = container_ids()
+    for millis, mebibytes in ((300, 64), (200, 48)):
+        kubectl("patch", "pod/sized", "--subresource=resize", "-p", json.dumps(
+            {"spec": {"containers": [{"name": "main", **size(millis, mebibytes)}]}}))
+        guest.until(lambda: field("pod/sized", ".status.containerStatuses[0].resources.limits.cpu")
+                    == "%dm" % millis, "the resize")
+        wanted = [str(millis * 100), "100000", str(mebibytes << 20)]
+        assert inside("sized", "cd /sys/fs/cgroup; cat cpu.max memory.max").split() == wanted
+        assert guest.run("cd %s; cat cpu.max memory.max" % cgroup_of(guest, "sized")
+                         ).split() == wanted
+    assert container_ids() == before
+    kubectl("delete", "pod/sized")
+
+
+def check_huge_pages(guest):
+    def reserve(count):
+        guest.run("echo %d > /proc/sys/vm/nr_hugepages; systemctl restart reckon-agent" % count)
+
+    reserve(4)
+    guest.until(lambda: field("nodes", ".items[0].status.allocatable.hugepages-2Mi") == "8Mi",
+                "huge pages")
+    apply(workload.pod(
+        "huge", volumes=[{"name": "pages", "emptyDir": {"medium": "HugePages"}}],
+        container={"resources": {"limits": {"memory": "32Mi", "hugepages-2Mi": "4Mi"}},
+                   "volumeMounts": [{"name": "pages", "mountPath": "/pages"}]}))
+    wait_ready("pod/huge")
+    assert inside("huge", "cat /sys/fs/cgroup/hugetlb.2MB.max") == str(4 << 20)
+    assert guest.run("cat %s/hugetlb.2MB.max" % cgroup_of(guest, "huge")) == "%d\n" % (4 << 20)
+    assert "hugetlbfs" in inside("huge", "grep /pages /proc/mounts")
+    assert inside("huge", "fallocate -l 4M /pages/a && echo fits; "
+                  "fallocate -l 2M /pages/b || echo refused").split() == ["fits", "refused"]
+    kubectl("delete", "pod/huge")
+    reserve(0)
+    guest.until(lambda: inside("low", "echo here") == "here", "the new agent")
+
+
 def check_apparmor(guest):
     guest.run("apparmor_parser --replace", PROFILE.encode())
     contexts = {
@@ -232,8 +275,9 @@ def main():
         parser.add_argument(name, type=os.path.abspath)
     parser.add_argument("previous", nargs="?", type=os.path.abspath)
     arguments = parser.parse_args()
-    checks = [check_installation, check_workload, check_cgroups, check_apparmor,
-              check_firewall_reload, check_upgrade, check_reboot, check_power_cut, check_removal]
+    checks = [check_installation, check_workload, check_cgroups, check_resize, check_huge_pages,
+              check_apparmor, check_firewall_reload, check_upgrade, check_reboot, check_power_cut,
+              check_removal]
     os.chdir(arguments.work)
     guest = Guest(arguments.image, arguments.work)
     try:

@@ -195,6 +195,29 @@ enum err grpc_client_response(const struct grpc_client *client, struct bytes *ou
     return ERR_OK;
 }
 
+enum err grpc_client_peek(const struct grpc_client *client, struct bytes *out_message)
+{
+    const struct buffer *response = &client->response;
+    size_t size = 0;
+
+    if (response->size < GRPC_CLIENT_PREFIX_SIZE) {
+        return ERR_NOT_FOUND;
+    }
+    for (size_t i = 1; i < GRPC_CLIENT_PREFIX_SIZE; i++) {
+        size = size << 8 | response->base[i];
+    }
+    if (size > response->size - GRPC_CLIENT_PREFIX_SIZE) {
+        return ERR_NOT_FOUND;
+    }
+    *out_message = bytes_of(response->base + GRPC_CLIENT_PREFIX_SIZE, size);
+    return response->base[0] == 0 ? ERR_OK : ERR_PROTOCOL;
+}
+
+void grpc_client_drop(struct grpc_client *client, struct bytes message)
+{
+    buffer_consume(&client->response, GRPC_CLIENT_PREFIX_SIZE + message.size);
+}
+
 const char *grpc_client_status_name(uint64_t status)
 {
     static const char *const names[] = {"OK", "Canceled", "Unknown", "InvalidArgument",

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The client side of one unary gRPC call over HTTP/2, without I/O: the caller moves the bytes. gRPC
+ * The client side of one gRPC call over HTTP/2, without I/O: the caller moves the bytes. gRPC
  * probes drive it from the event loop, CSI calls from a blocking socket.
  *
  * Owner    init/deinit; the caller's storage, which must not move.
@@ -17,6 +17,7 @@
 enum grpc_status {
     GRPC_STATUS_OK = 0,
     GRPC_STATUS_CANCELED = 1,
+    GRPC_STATUS_UNKNOWN = 2,
     GRPC_STATUS_DEADLINE_EXCEEDED = 4,
     GRPC_STATUS_NOT_FOUND = 5,
     GRPC_STATUS_RESOURCE_EXHAUSTED = 8,
@@ -61,6 +62,11 @@ bool grpc_client_is_usable(const struct grpc_client *client);
 
 /* The response message, owned by the client. ERR_PROTOCOL if there is none or it is compressed. */
 MUST_USE enum err grpc_client_response(const struct grpc_client *client, struct bytes *out_message);
+
+/* For a stream of responses: the oldest message, if it is complete. It stays until
+ * grpc_client_drop(). ERR_NOT_FOUND: none is complete; ERR_PROTOCOL: it is compressed. */
+MUST_USE enum err grpc_client_peek(const struct grpc_client *client, struct bytes *out_message);
+void grpc_client_drop(struct grpc_client *client, struct bytes message);
 
 /* The name of a status code as Go prints it: "NotFound". */
 const char *grpc_client_status_name(uint64_t status);

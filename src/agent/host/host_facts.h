@@ -13,6 +13,13 @@
 #include <stdint.h>
 
 #define HOST_TEXT_MAX 128
+#define HOST_PAGE_SIZES_MAX 4
+
+/* The pool of huge pages of one size, in bytes. */
+struct host_huge_pages {
+    int64_t page_size; /* 0: this place is unused, as are the following ones. */
+    int64_t size;
+};
 
 struct host_facts {
     int64_t cpu_millis;
@@ -27,7 +34,20 @@ struct host_facts {
     char os_image[HOST_TEXT_MAX];     /* "Debian GNU/Linux 12 (bookworm)" */
     char architecture[HOST_TEXT_MAX]; /* As Go calls it: "amd64". */
     bool has_deep_read_only;          /* Mounts below a mount can be made read-only with it. */
+    bool has_selinux;
+    struct host_huge_pages huge_pages[HOST_PAGE_SIZES_MAX];
 };
+
+/* The memory that pods can request: all but the huge pages. */
+static inline int64_t host_facts_allocatable_memory(const struct host_facts *host)
+{
+    int64_t memory = host->memory;
+
+    for (int i = 0; i < HOST_PAGE_SIZES_MAX; i++) {
+        memory -= host->huge_pages[i].size;
+    }
+    return memory;
+}
 
 /* How much there is of something, and how much of it is left. */
 struct host_room {

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -91,6 +92,22 @@ bool host_linux_has_deep_read_only(void)
     return syscall(SYS_mount_setattr, -1, "", 0, NULL, 0) == 0 || errno != ENOSYS;
 }
 
+static void read_huge_pages(struct host_huge_pages out_pools[HOST_PAGE_SIZES_MAX])
+{
+    glob_t found = {0};
+    char text[FILE_MAX];
+
+    if (glob("/sys/kernel/mm/hugepages/hugepages-*kB/nr_hugepages", 0, NULL, &found) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < found.gl_pathc && i < HOST_PAGE_SIZES_MAX; i++) {
+        read_file(found.gl_pathv[i], text);
+        out_pools[i].page_size = strtoll(strchr(found.gl_pathv[i], '-') + 1, NULL, 10) * 1024;
+        out_pools[i].size = strtoll(text, NULL, 10) * out_pools[i].page_size;
+    }
+    globfree(&found);
+}
+
 void host_linux_read(const char *data_dir, struct host_facts *out_machine)
 {
     long processors = sysconf(_SC_NPROCESSORS_ONLN);
@@ -101,7 +118,9 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine)
     *machine = (struct host_facts){
         .cpu_millis = processors > 0 ? processors * 1000 : 1000, .pods = PODS_MAX};
     machine->has_deep_read_only = host_linux_has_deep_read_only();
+    machine->has_selinux = access("/sys/fs/selinux/enforce", F_OK) == 0;
     machine->memory = read_memory("MemTotal:");
+    read_huge_pages(machine->huge_pages);
     if (statvfs(data_dir, &disk) == 0) {
         machine->disk = (int64_t)disk.f_blocks * (int64_t)disk.f_frsize;
     }

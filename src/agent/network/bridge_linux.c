@@ -231,6 +231,9 @@ static void pod_start(struct network *network, const struct network_pod *pod,
     (void)snprintf(
         call->names.name, sizeof call->names.name, "%s", pod->name != NULL ? pod->name : "");
     call->error.code = pod_record_create(pod, &call->record, &call->error);
+    if (call->error.code == ERR_OK) {
+        call->record->has_user_namespace = pod->has_user_namespace;
+    }
     call_submit(call);
 }
 

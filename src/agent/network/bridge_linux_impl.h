@@ -77,7 +77,8 @@ struct bridge {
 /* -- Namespaces (bridge_linux_netns.c) --------------------------------------------------------- */
 
 /* Make a namespace and mount it at `path`; nothing happens where one is mounted there. */
-MUST_USE enum err bridge_pin(const struct bridge *bridge, const char *path, struct error *error);
+MUST_USE enum err bridge_pin(
+    const struct bridge *bridge, const char *path, bool has_user_namespace, struct error *error);
 bool bridge_is_pinned(const char *path);
 /* Take the mount and the file away; what is not there is not missed. */
 MUST_USE enum err bridge_unpin(const char *path, struct error *error);

@@ -13,6 +13,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "agent/runtime/user_namespace_linux.h"
 #include "base/check.h"
 
 bool bridge_is_pinned(const char *path)
@@ -22,7 +23,8 @@ bool bridge_is_pinned(const char *path)
     return statfs(path, &about) == 0 && about.f_type == NSFS_MAGIC;
 }
 
-enum err bridge_pin(const struct bridge *bridge, const char *path, struct error *error)
+enum err bridge_pin(
+    const struct bridge *bridge, const char *path, bool has_user_namespace, struct error *error)
 {
     int file;
     int code = 0;
@@ -35,6 +37,14 @@ enum err bridge_pin(const struct bridge *bridge, const char *path, struct error 
         return error_set(error, err_from_errno(errno), "%s: %s", path, strerror(errno));
     }
     close(file);
+    if (has_user_namespace) {
+        enum err err = user_namespace_pin_network(path, error);
+
+        if (err != ERR_OK) {
+            unlink(path);
+        }
+        return err;
+    }
     if (unshare(CLONE_NEWNET) != 0) {
         code = errno;
         unlink(path);

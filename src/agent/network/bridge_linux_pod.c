@@ -324,7 +324,7 @@ enum err bridge_pod_set_up(
     enum err err;
 
     bridge_pod_path(bridge->netns_dir, record->pod_uid, path);
-    err = bridge_pin(bridge, path, error);
+    err = bridge_pin(bridge, path, record->has_user_namespace, error);
     if (err == ERR_OK) {
         err = add_cable(bridge, record, path, error);
     }
@@ -351,7 +351,7 @@ static enum err start_by_plugins(struct bridge *bridge, struct pod_record *recor
     list_push_back(&bridge->pods, &record->link);
     bridge->pods_count++;
     bridge_pod_path(bridge->netns_dir, record->pod_uid, path);
-    err = bridge_pin(bridge, path, error);
+    err = bridge_pin(bridge, path, record->has_user_namespace, error);
     err = err == ERR_OK ? bridge_enter(path, &file, error) : err;
     err = err == ERR_OK ? rtnetlink_open(&inside, error) : err;
     bridge_leave(bridge, &file);

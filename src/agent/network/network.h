@@ -52,6 +52,7 @@ struct network_pod {
     const char *name;
     const struct network_port *ports; /* Those with a hostPort. */
     size_t ports_count;
+    bool has_user_namespace; /* A new one owns the network namespace. */
 };
 
 /* Lives until the callback returns. */

@@ -31,8 +31,9 @@ struct pod_record_port {
 struct pod_record {
     struct list link; /* For its owner. */
     char pod_uid[POD_RECORD_UID_MAX + 1];
-    uint32_t address;   /* Host order. */
-    struct ip address6; /* Only if a CNI plugin chose it; else `size` is 0. */
+    uint32_t address;        /* Host order. */
+    struct ip address6;      /* Only if a CNI plugin chose it; else `size` is 0. */
+    bool has_user_namespace; /* As of network_pod; not stored. */
     size_t ports_count;
     struct pod_record_port ports[]; /* ports_count of them. */
 };

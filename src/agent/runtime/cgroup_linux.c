@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
+#include "agent/runtime/cgroup_linux_impl.h"
 #include "agent/runtime/cgroup_root_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
@@ -237,8 +238,15 @@ static enum err write_value(const struct mount *mount, const char *path, const c
                : folder_fail(error, "write", whole);
 }
 
-/* Have the controllers of version 2 in the groups below `path`. */
-static enum err delegate(const struct mount *mount, const char *path, struct error *error)
+enum err cgroup_write(struct cgroup *cgroup, const char *controller, const char *path,
+    const char *file, long long value, struct error *error)
+{
+    return write_value(find_mount(cgroup, controller), path, file, value, error);
+}
+
+/* Have these controllers of version 2 in the groups below `path`. */
+static enum err delegate(
+    const struct mount *mount, const char *path, const char *controllers, struct error *error)
 {
     char whole[FOLDER_PATH_MAX];
     enum err err = folder_path(whole, error, "%s%s/cgroup.subtree_control", mount->path, path);
@@ -248,7 +256,7 @@ static enum err delegate(const struct mount *mount, const char *path, struct err
         return err;
     }
     fd = open(whole, O_WRONLY | O_CLOEXEC);
-    return fd >= 0 && folder_write_all(fd, bytes_of_string(CGROUP_ROOT_CONTROLLERS)) == ERR_OK
+    return fd >= 0 && folder_write_all(fd, bytes_of_string(controllers)) == ERR_OK
                ? ERR_OK
                : folder_fail(error, "write", whole);
 }
@@ -274,7 +282,7 @@ static enum err make_group(
             return folder_fail(error, "mkdir", whole);
         }
         if (delegates) {
-            err = delegate(mount, part, error);
+            err = delegate(mount, part, CGROUP_ROOT_CONTROLLERS, error);
         }
         if (err != ERR_OK || path[at] == '\0') {
             return err;
@@ -342,17 +350,24 @@ static enum err limit_v1(struct cgroup *cgroup, const char *path,
     return err;
 }
 
+enum err cgroup_set_shares(
+    struct cgroup *cgroup, const char *path, uint64_t shares, struct error *error)
+{
+    const struct mount *mount = find_mount(cgroup, "cpu");
+
+    shares = shares < SHARES_MAX ? shares : SHARES_MAX;
+    return cgroup->is_v2 ? write_value(mount, path, "cpu.weight", weight_of(shares), error)
+                         : write_value(mount, path, "cpu.shares", (long long)shares, error);
+}
+
 /* Set the CPU weight of the parent, or of its child `below` ("/NAME"). */
 static enum err set_shares(
     struct cgroup *cgroup, const char *below, uint64_t shares, struct error *error)
 {
-    const struct mount *mount = find_mount(cgroup, "cpu");
     char path[CGROUP_PATH_MAX];
 
-    shares = shares < SHARES_MAX ? shares : SHARES_MAX;
     (void)snprintf(path, sizeof path, "/%s%s", cgroup->parent, below);
-    return cgroup->is_v2 ? write_value(mount, path, "cpu.weight", weight_of(shares), error)
-                         : write_value(mount, path, "cpu.shares", (long long)shares, error);
+    return cgroup_set_shares(cgroup, path, shares, error);
 }
 
 enum err cgroup_make_pod(
@@ -371,6 +386,9 @@ enum err cgroup_make_pod(
     }
     err = cgroup->is_v2 ? limit_v2(cgroup, path, sandbox, error)
                         : limit_v1(cgroup, path, sandbox, error);
+    if (err == ERR_OK) {
+        err = cgroup_limit_huge_pages(cgroup, path, &sandbox->huge_pages, error);
+    }
     /* As with the kubelet, all BestEffort pods together have the lowest weight, and all pods
      * together that of the node's CPUs. */
     if (err == ERR_OK && is_best_effort) {
@@ -379,6 +397,75 @@ enum err cgroup_make_pod(
     return err == ERR_OK
                ? set_shares(cgroup, "", (uint64_t)(cpus < 1 ? 1 : cpus) * SHARES_PER_CPU, error)
                : err;
+}
+
+/* -- Huge pages -------------------------------------------------------------------------------- */
+
+/* Beside hierarchies of version 1, the controller may also be in the one of version 2. */
+static const struct mount *find_hugetlb(const struct cgroup *cgroup)
+{
+    struct error ignored;
+
+    for (size_t i = 0; i < cgroup->mounts_count; i++) {
+        const struct mount *mount = &cgroup->mounts[i];
+
+        if (mount->is_v2 ? cgroup_root_check(mount->path, "+hugetlb", &ignored) == ERR_OK
+                         : names(mount, "hugetlb")) {
+            return mount;
+        }
+    }
+    return NULL;
+}
+
+static enum err delegate_hugetlb(const struct mount *mount, const char *path, struct error *error)
+{
+    char above[CGROUP_PATH_MAX];
+    enum err err = ERR_OK;
+
+    for (size_t at = 0; path[at] != '\0' && err == ERR_OK; at++) {
+        if (path[at] == '/') {
+            (void)snprintf(above, sizeof above, "%.*s", (int)at, path);
+            err = delegate(mount, above, "+hugetlb", error);
+        }
+    }
+    return err;
+}
+
+/* The limit on reservations makes mmap() fail, where the other one would send SIGBUS. */
+static enum err limit_page_size(const struct mount *mount, const char *path, int64_t page_size,
+    int64_t limit, struct error *error)
+{
+    static const char *const counters[] = {"", "rsvd."};
+    int shift = page_size >= 1 << 30 ? 30 : page_size >= 1 << 20 ? 20 : 10;
+    enum err err = ERR_OK;
+    char file[64];
+
+    for (size_t i = 0; i < sizeof counters / sizeof *counters && err == ERR_OK; i++) {
+        (void)snprintf(file, sizeof file, "hugetlb.%lld%cB.%s%s", (long long)(page_size >> shift),
+            "KMG"[shift / 10 - 1], counters[i], mount -> is_v2 ? "max" : "limit_in_bytes");
+        err = write_value(mount, path, file, limit, error);
+    }
+    return err;
+}
+
+enum err cgroup_limit_huge_pages(struct cgroup *cgroup, const char *path,
+    const struct runtime_huge_pages *pages, struct error *error)
+{
+    const struct mount *mount = pages->page_sizes[0] == 0 ? NULL : find_hugetlb(cgroup);
+    enum err err = mount == NULL ? ERR_OK : make_group(mount, path, false, error);
+
+    if (err == ERR_OK && mount != NULL && mount->is_v2) {
+        err = delegate_hugetlb(mount, path, error);
+    }
+    for (size_t i = 0; i < HOST_PAGE_SIZES_MAX && pages->page_sizes[i] > 0 && err == ERR_OK; i++) {
+        if (mount != NULL) {
+            err = limit_page_size(mount, path, pages->page_sizes[i], pages->limits[i], error);
+        } else if (pages->limits[i] > 0) {
+            err = error_set(error, ERR_UNSUPPORTED,
+                "cgroups: huge pages need the hugetlb controller, which is not available");
+        }
+    }
+    return err;
 }
 
 /* -- A process of our own ---------------------------------------------------------------------- */
@@ -604,6 +691,21 @@ static uint64_t read_number(
         }
     }
     return 0;
+}
+
+uint64_t cgroup_read(
+    struct cgroup *cgroup, const char *controller, const char *path, const char *file)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_MAX};
+    char whole[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    return folder_path(whole, &ignored, "%s%s/%s", cgroup_mount(cgroup, controller), path, file) ==
+                       ERR_OK &&
+                   folder_read(whole, &text, &ignored) == ERR_OK &&
+                   buffer_append(&text, "", 1) == ERR_OK && text.base[0] != '-'
+               ? strtoull((const char *)text.base, NULL, 10)
+               : 0;
 }
 
 void cgroup_measure(

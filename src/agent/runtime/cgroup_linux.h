@@ -46,6 +46,16 @@ void cgroup_path(const struct cgroup *cgroup, const char *pod_uid, const char *c
 MUST_USE enum err cgroup_make_pod(
     struct cgroup *cgroup, const struct runtime_sandbox *sandbox, struct error *error);
 
+/* Make the group `path` in the hierarchy of the hugetlb controller, and set its limits. Does
+ * nothing without page sizes. ERR_UNSUPPORTED if pages are requested and there is no such
+ * controller. */
+MUST_USE enum err cgroup_limit_huge_pages(struct cgroup *cgroup, const char *path,
+    const struct runtime_huge_pages *pages, struct error *error);
+
+/* As of runtime_ops.resize. It can be repeated after a failure. */
+MUST_USE enum err cgroup_resize(
+    struct cgroup *cgroup, const struct runtime_resize *resize, struct error *error);
+
 /* Make the group `path`, in a pod's, and put the process into it. */
 MUST_USE enum err cgroup_put(struct cgroup *cgroup, const char *path, int pid, struct error *error);
 

@@ -124,7 +124,7 @@ static enum err read_oom_score(struct engine *engine, struct error *error)
 static enum err make_folders(struct engine *engine, const char *data, struct error *error)
 {
     static const char *const names[] = {
-        "sandboxes", "containers", "exits", "runc", "execs", "none"};
+        "sandboxes", "containers", "exits", "runc", "execs", "none", "user-ids"};
     char path[FOLDER_PATH_MAX];
     enum err err = ERR_OK;
 

@@ -5,10 +5,11 @@
  *
  *   DATA/images                       image_store_linux.h
  *   DATA/runtime/sandboxes/POD-UID    sandbox.json, hosts, resolv.conf, hostname; mounts: shm,
- *                                     configs and the namespaces uts, ipc, pid
+ *                                     configs and the namespaces uts, ipc, pid, user
  *   DATA/runtime/containers/ID        container.json, config.json, upper, work, rootfs, volumes,
  *                                     and what conmon needs
  *   DATA/runtime/exits/ID             exit codes, by conmon
+ *   DATA/runtime/user-ids             user_namespace_linux.h
  *   DATA/runtime/runc                 the OCI runtime's own state
  *
  * Owner    create/destroy. What runs goes on after destroy.
@@ -76,6 +77,10 @@ MUST_USE enum err engine_container_kill(
     struct engine *engine, const char *id, int signal, struct error *error);
 MUST_USE enum err engine_container_remove(
     struct engine *engine, const char *id, struct error *error);
+
+/* As of runtime_ops.resize. */
+MUST_USE enum err engine_resize(
+    struct engine *engine, const struct runtime_resize *resize, struct error *error);
 
 /* As of runtime_ops.container_measure. ERR_NOT_FOUND. */
 MUST_USE enum err engine_container_measure(struct engine *engine, const char *id, bool with_disk,

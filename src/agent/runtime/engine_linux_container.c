@@ -12,12 +12,14 @@
 #include <unistd.h>
 
 #include "agent/images/pull_linux.h"
+#include "agent/runtime/cdi_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "agent/runtime/devices_linux.h"
 #include "agent/runtime/last_words_linux.h"
 #include "agent/runtime/log_link_linux.h"
 #include "agent/runtime/oci_config.h"
 #include "agent/runtime/seccomp.h"
+#include "agent/runtime/user_namespace_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/number.h"
@@ -121,6 +123,8 @@ struct pod_paths {
     char hostname[FOLDER_PATH_MAX];
     char pid[FOLDER_PATH_MAX]; /* Of the pod, or of another container. */
     char message[FOLDER_PATH_MAX];
+    char user[FOLDER_PATH_MAX];
+    char rootfs[FOLDER_PATH_MAX]; /* In a user namespace. */
 };
 
 /* What the machine says of itself and of what containers may do. */
@@ -133,7 +137,8 @@ struct machine {
 static enum err read_machine(const struct runtime_security *security, struct machine *machine,
     struct oci_config *config, struct error *error)
 {
-    enum err err;
+    char path[FOLDER_PATH_MAX] = SECCOMP_PATH;
+    enum err err = ERR_OK;
 
     if (uname(&machine->names) != 0) {
         return folder_fail(error, "uname", "");
@@ -141,13 +146,19 @@ static enum err read_machine(const struct runtime_security *security, struct mac
     config->node_name = machine->names.nodename;
     config->kernel = machine->names.release;
     config->architecture = pull_architecture();
-    if (!security->has_seccomp || security->is_privileged) {
+    if (!oci_config_has_seccomp(security)) {
         return ERR_OK;
     }
     buffer_init(&machine->seccomp, SECCOMP_SIZE_MAX);
-    err = folder_read(SECCOMP_PATH, &machine->seccomp, error);
+    if (security->seccomp_profile != NULL) {
+        err = folder_path(path, error, SECCOMP_LOCAL_DIR "/%s", security->seccomp_profile);
+    }
+    if (err == ERR_OK) {
+        err = folder_read(path, &machine->seccomp, error);
+    }
     if (err != ERR_OK) {
-        error_prefix(error, "seccompProfile RuntimeDefault");
+        error_prefix(error, "seccompProfile %s",
+            security->seccomp_profile != NULL ? "Localhost" : "RuntimeDefault");
         return err;
     }
     config->seccomp = buffer_bytes(&machine->seccomp);
@@ -167,6 +178,7 @@ static enum err set_pod_paths(struct engine *engine, const struct runtime_sandbo
         {"ipc", paths->ipc, &config->ipc, !sandbox->is_host_ipc},
         {"shm", paths->shm, &config->shm, !sandbox->is_host_ipc},
         {"pid", paths->pid, &config->pid, sandbox->shares_pid},
+        {"user", paths->user, &config->user_namespace, sandbox->has_user_namespace},
         {"hosts", paths->hosts, &config->hosts, sandbox->hosts != NULL},
         {"resolv.conf", paths->resolv_conf, &config->resolv_conf, sandbox->resolv_conf != NULL},
         {"hostname", paths->hostname, &config->hostname, sandbox->hostname != NULL},
@@ -204,9 +216,54 @@ static enum err find_devices(struct arena *arena, struct oci_config *config, str
             ? devices_linux_list("/dev", arena, &config->devices, &config->devices_count, error)
             : ERR_OK;
 
+    if (err == ERR_OK && config->container->device_edits != NULL) {
+        static const char *const directories[] = {CDI_STATIC_DIR, CDI_DYNAMIC_DIR, NULL};
+
+        err = cdi_linux_resolve(bytes_of_string(config->container->device_edits), directories,
+            arena, &config->device_edits, error);
+    }
     return err == ERR_OK ? devices_linux_add(config->container, arena, &config->devices,
                                &config->devices_count, error)
                          : err;
+}
+
+/* The root user of a user namespace cannot reach the data directory. */
+static enum err find_root(struct engine *engine, const char *id, struct pod_paths *paths,
+    struct oci_config *config, struct error *error)
+{
+    char path[FOLDER_PATH_MAX];
+    enum err err = engine_container_path(engine, id, "rootfs", path, error);
+
+    if (err != ERR_OK || config->user_namespace == NULL) {
+        return err;
+    }
+    config->rootfs = paths->rootfs;
+    config->first_id = user_namespace_container_root(id);
+    config->ids_count = USER_NAMESPACE_IDS;
+    return user_namespace_mount(id, path, "rootfs", USER_NAMESPACE_AS_IT_IS, paths->rootfs, error);
+}
+
+/* The files and processes outside of the container that its configuration names. */
+static enum err find_paths(struct engine *engine, const char *id, struct pod_paths *paths,
+    struct oci_config *config, struct error *error)
+{
+    const struct runtime_container *container = config->container;
+    char path[FOLDER_PATH_MAX];
+    enum err err = set_pod_paths(engine, config->sandbox, paths, config, error);
+
+    if (err == ERR_OK) {
+        err = find_root(engine, id, paths, config, error);
+    }
+    if (err == ERR_OK && container->message_path != NULL) {
+        err = engine_container_path(engine, id, NULL, path, error);
+        err = err == ERR_OK ? last_words_make(path, paths->message, error) : err;
+        config->message = paths->message;
+    }
+    if (err == ERR_OK && container->target_id != NULL) {
+        err = find_processes(engine, container->target_id, paths->pid, error);
+        config->pid = paths->pid;
+    }
+    return err;
 }
 
 static enum err write_config(struct engine *engine, const struct runtime_container *container,
@@ -245,7 +302,7 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
         err = engine_read_sandbox(engine, container->pod_uid, &arena, &sandbox, error);
     }
     if (err == ERR_OK) {
-        err = set_pod_paths(engine, &sandbox, paths, &config, error);
+        err = find_paths(engine, id, paths, &config, error);
     }
     if (err == ERR_OK) {
         err = read_machine(&container->security, &machine, &config, error);
@@ -254,16 +311,10 @@ static enum err write_config(struct engine *engine, const struct runtime_contain
         err = apparmor_choose(
             &engine->apparmor, &container->security, &config.apparmor_profile, error);
     }
-    if (err == ERR_OK && container->message_path != NULL) {
-        err = engine_container_path(engine, id, NULL, path, error);
-        err = err == ERR_OK ? last_words_make(path, paths->message, error) : err;
-        config.message = paths->message;
+    if (err == ERR_OK) { /* The OCI runtime takes over the empty group. */
+        err = cgroup_limit_huge_pages(engine->cgroup, group, &container->huge_pages, error);
     }
-    if (err == ERR_OK && container->target_id != NULL) {
-        err = find_processes(engine, container->target_id, paths->pid, error);
-        config.pid = paths->pid;
-    }
-    arena_init(&devices, 4 << 20);
+    arena_init(&devices, ENGINE_ARENA_MAX);
     if (err == ERR_OK) {
         err = find_devices(&devices, &config, error);
     }
@@ -367,6 +418,7 @@ enum err engine_container_create(struct engine *engine, const struct runtime_con
 {
     AUTO(arena_deinit) struct arena arena = {0};
     AUTO(folder_close) int inside = -1;
+    struct runtime_sandbox sandbox = {0};
     struct runtime_container with_volumes = *container;
     struct image_config image;
     const char *const *images = NULL;
@@ -382,6 +434,12 @@ enum err engine_container_create(struct engine *engine, const struct runtime_con
     }
     if (err == ERR_OK) {
         err = make_record(engine, container, id, &image, images, out_status, error);
+    }
+    if (err == ERR_OK) {
+        err = engine_read_sandbox(engine, container->pod_uid, &arena, &sandbox, error);
+    }
+    if (err == ERR_OK && sandbox.has_user_namespace) {
+        err = engine_map_container(engine, id, &arena, &with_volumes, error);
     }
     if (err == ERR_OK) {
         err = engine_mount_image(engine, id, NULL, &image, error);

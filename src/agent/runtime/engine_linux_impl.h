@@ -97,6 +97,23 @@ MUST_USE enum err engine_have_images(struct engine *engine, const char *id, stru
 
 MUST_USE enum err engine_unmount_images(struct engine *engine, const char *id, struct error *error);
 
+/* -- User namespaces (engine_linux_users.c) ---------------------------------------------------- */
+
+/* Give a sandbox with `has_user_namespace` its IDs and namespaces, unless it has them. */
+MUST_USE enum err engine_have_user_namespace(
+    struct engine *engine, const struct runtime_sandbox *sandbox, struct error *error);
+
+MUST_USE enum err engine_release_user_ids(
+    struct engine *engine, const char *pod_uid, struct error *error);
+
+/* Prepare a container for its pod's user namespace, before its images are mounted. Its mounts are
+ * replaced by ID-mapped ones, in `arena`. */
+MUST_USE enum err engine_map_container(struct engine *engine, const char *id, struct arena *arena,
+    struct runtime_container *container, struct error *error);
+
+/* If the container has a user namespace, make its root user the owner of `path`. */
+MUST_USE enum err engine_give_to_container(const char *id, const char *path, struct error *error);
+
 /* -- What it may write ------------------------------------------------------------------------- */
 
 /* Give the container a folder of its own wherever its image declares a VOLUME and the pod mounts

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "agent/runtime/namespaces_linux.h"
+#include "agent/runtime/user_namespace_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
 
@@ -35,10 +36,26 @@ static bool is_hidden(const struct image_config *image, size_t place)
     return false;
 }
 
+/* For a container in a user namespace: replace `path` with that of an ID-mapped mount of it. */
+static enum err map_layer(
+    const char *id, const char *diff_id, char path[FOLDER_PATH_MAX], struct error *error)
+{
+    const char *colon = strchr(diff_id, ':');
+    char source[FOLDER_PATH_MAX];
+
+    if (user_namespace_container_root(id) == 0) {
+        return ERR_OK;
+    }
+    memcpy(source, path, strlen(path) + 1);
+    return user_namespace_mount(
+        id, source, colon == NULL ? diff_id : colon + 1, USER_NAMESPACE_MAPPED, path, error);
+}
+
 /* "lowerdir=TOP:...:BOTTOM". Where the paths are too long for one page of options the layers are
  * opened, and named by their descriptors in /proc/self/fd: these are closed when `out_fds` are. */
-static enum err write_layers(struct engine *engine, const struct image_config *image, bool by_fd,
-    int *out_fds, struct buffer *out, struct error *error)
+static enum err write_layers(struct engine *engine, const char *id,
+    const struct image_config *image, bool by_fd, int *out_fds, struct buffer *out,
+    struct error *error)
 {
     char path[FOLDER_PATH_MAX];
     enum err err = buffer_append(out, "lowerdir=", 9);
@@ -52,6 +69,9 @@ static enum err write_layers(struct engine *engine, const struct image_config *i
             continue;
         }
         err = image_store_layer_path(engine->store, image->diff_ids[i - 1], path, error);
+        if (err == ERR_OK) {
+            err = map_layer(id, image->diff_ids[i - 1], path, error);
+        }
         if (err == ERR_OK && by_fd) {
             out_fds[i - 1] = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
             if (out_fds[i - 1] < 0) {
@@ -88,7 +108,7 @@ static bool mount_by_fds(const char *rootfs, unsigned long flags, const char *op
 }
 
 /* `dir` has rootfs, which becomes the image, and upper, where changes go. */
-static enum err mount_overlay(struct engine *engine, const char *dir,
+static enum err mount_overlay(struct engine *engine, const char *id, const char *dir,
     const struct image_config *image, unsigned long flags, bool by_fd, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer options = {0};
@@ -102,14 +122,14 @@ static enum err mount_overlay(struct engine *engine, const char *dir,
         fds[i] = -1;
     }
     if (err == ERR_OK) {
-        err = write_layers(engine, image, by_fd, fds, &options, error);
+        err = write_layers(engine, id, image, by_fd, fds, &options, error);
     }
     if (err == ERR_OK) {
         (void)snprintf(own, sizeof own, ",upperdir=%s/upper,workdir=%s/work", dir, dir);
         err = buffer_append(&options, own, strlen(own) + 1);
     }
     if (err == ERR_OK && options.size > MOUNT_OPTIONS_MAX && !by_fd) {
-        return mount_overlay(engine, dir, image, flags, true, error);
+        return mount_overlay(engine, id, dir, image, flags, true, error);
     }
     if (err == ERR_OK && !(by_fd ? mount_by_fds(rootfs, flags, (const char *)options.base)
                                  : mount("overlay", rootfs, "overlay", flags, options.base) == 0)) {
@@ -162,6 +182,9 @@ enum err engine_mount_image(struct engine *engine, const char *id, const char *i
         if (err == ERR_OK && i == 1 && chmod(path, UPPER_MODE) != 0) {
             err = folder_fail(error, "set the mode of", path);
         }
+        if (err == ERR_OK && i == 1) {
+            err = engine_give_to_container(id, path, error);
+        }
     }
     if (err == ERR_OK) {
         err = folder_path(path, error, "%s/rootfs", dir);
@@ -169,7 +192,7 @@ enum err engine_mount_image(struct engine *engine, const char *id, const char *i
     if (err != ERR_OK || is_overlay_mounted(path, dir)) {
         return err;
     }
-    return mount_overlay(engine, dir, image, flags, false, error);
+    return mount_overlay(engine, id, dir, image, flags, false, error);
 }
 
 /* The same for an image of which only the id is known; NULL: the container's own. */
@@ -303,6 +326,9 @@ enum err engine_unmount_images(struct engine *engine, const char *id, struct err
     struct removal removal = {.dir = path, .error = error};
     enum err err = engine_container_path(engine, id, "rootfs", path, error);
 
+    if (err == ERR_OK) {
+        err = user_namespace_remove_container(id, error);
+    }
     if (err == ERR_OK) {
         err = namespaces_unmount(path, error);
     }

@@ -146,10 +146,11 @@ enum err engine_write_config(struct engine *engine, const struct runtime_contain
 static enum err have_pid(
     struct engine *engine, const struct runtime_sandbox *sandbox, struct error *error)
 {
-    char paths[4][FOLDER_PATH_MAX];
+    char paths[5][FOLDER_PATH_MAX];
     char group[CGROUP_PATH_MAX];
     struct pause pause = {.group = group,
         .dir = paths[3],
+        .user = sandbox->has_user_namespace ? paths[4] : NULL,
         .namespaces = {sandbox->netns, sandbox->netns != NULL ? paths[1] : NULL,
             sandbox->is_host_ipc ? NULL : paths[2]}};
     int pid = 0;
@@ -167,6 +168,9 @@ static enum err have_pid(
         err = engine_sandbox_path(engine, sandbox->pod_uid, "ipc", paths[2], error);
     }
     if (err == ERR_OK) {
+        err = engine_sandbox_path(engine, sandbox->pod_uid, "user", paths[4], error);
+    }
+    if (err == ERR_OK) {
         err = folder_path(paths[3], error, "%s/none", engine->dir);
     }
     /* One without the other is what a crash has left, or the process was killed. */
@@ -179,7 +183,7 @@ static enum err have_pid(
     if (err == ERR_OK) {
         err = pause_start(engine->cgroup, &pause, &pid, error);
     }
-    return err == ERR_OK ? namespaces_pin_pid(pid, paths[0], error) : err;
+    return err == ERR_OK ? namespaces_pin_of(pid, "pid", paths[0], error) : err;
 }
 
 /* Pods in the host's network have the host's name, too. */
@@ -197,6 +201,9 @@ enum err engine_have_namespaces(
     }
     if (err == ERR_OK && needs_ipc) {
         err = have_tmpfs(engine, sandbox->pod_uid, "shm", SHM_OPTIONS, error);
+    }
+    if (err == ERR_OK && sandbox->has_user_namespace) {
+        err = engine_have_user_namespace(engine, sandbox, error);
     }
     if (err != ERR_OK) {
         return err;
@@ -228,6 +235,12 @@ enum err engine_sandbox_start(
     return err == ERR_OK ? engine_have_namespaces(engine, sandbox, error) : err;
 }
 
+enum err engine_resize(
+    struct engine *engine, const struct runtime_resize *resize, struct error *error)
+{
+    return cgroup_resize(engine->cgroup, resize, error);
+}
+
 /* -- Removal ----------------------------------------------------------------------------------- */
 
 struct removal {
@@ -254,7 +267,7 @@ static void drop_if_of_pod(void *data, const char *id)
 
 static enum err unmount_all(struct engine *engine, const char *pod_uid, struct error *error)
 {
-    static const char *const names[] = {"configs", "shm", "uts", "ipc", "pid"};
+    static const char *const names[] = {"configs", "shm", "uts", "ipc", "pid", "user"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         char path[FOLDER_PATH_MAX];
@@ -293,6 +306,9 @@ enum err engine_sandbox_remove(struct engine *engine, const char *pod_uid, struc
     }
     if (err == ERR_OK) {
         err = unmount_all(engine, pod_uid, error);
+    }
+    if (err == ERR_OK) {
+        err = engine_release_user_ids(engine, pod_uid, error);
     }
     if (err == ERR_OK) {
         err = engine_sandbox_path(engine, pod_uid, NULL, path, error);

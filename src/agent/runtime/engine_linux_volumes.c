@@ -96,6 +96,9 @@ static enum err make_volume(struct engine *engine, const char *id, size_t i, str
     if (err == ERR_OK) {
         err = fill(path, inside, error);
     }
+    if (err == ERR_OK && inside < 0) {
+        err = engine_give_to_container(id, path, error);
+    }
     out_mount->source = (const char *)arena_copy(arena, bytes_of(path, strlen(path) + 1));
     return err == ERR_OK && out_mount->source == NULL ? ERR_NO_MEMORY : err;
 }

@@ -69,11 +69,11 @@ enum err namespaces_pin(const char *uts, const char *hostname, const char *ipc, 
     return err;
 }
 
-enum err namespaces_pin_pid(int pid, const char *path, struct error *error)
+enum err namespaces_pin_of(int pid, const char *type, const char *path, struct error *error)
 {
     char from[64];
 
-    (void)snprintf(from, sizeof from, "/proc/%d/ns/pid", pid);
+    (void)snprintf(from, sizeof from, "/proc/%d/ns/%s", pid, type);
     return pin(from, path, error);
 }
 

@@ -18,9 +18,9 @@
 MUST_USE enum err namespaces_pin(
     const char *uts, const char *hostname, const char *ipc, struct error *error);
 
-/* Pin the PID namespace of the process on the file `path`. It takes new processes as long as its
- * first one lives. */
-MUST_USE enum err namespaces_pin_pid(int pid, const char *path, struct error *error);
+/* Pin the namespace `type` ("pid", "net") that the process lives in. */
+MUST_USE enum err namespaces_pin_of(
+    int pid, const char *type, const char *path, struct error *error);
 
 /* Whether a namespace is pinned there: the file alone is not enough. */
 bool namespaces_is_pinned(const char *path);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "agent/runtime/cdi.h"
 #include "agent/runtime/seccomp.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -366,14 +367,24 @@ static void add_own_mount(
     };
     bool is_deep = mount->is_read_only && mount->read_only_depth != RUNTIME_MOUNT_FLAT &&
                    writer->config->has_deep_read_only;
-    const char *const options[] = {"rbind", propagations[mount->propagation],
+    const char *options[7] = {"rbind", propagations[mount->propagation],
         is_deep               ? "rro"
         : mount->is_read_only ? "ro"
                               : "rw",
         NULL};
     static const char *const of_image[] = {
         "rbind", "rprivate", "ro", "noexec", "nosuid", "nodev", NULL};
+    size_t count = 3;
 
+    if (mount->is_nosuid) {
+        options[count++] = "nosuid";
+    }
+    if (mount->is_nodev) {
+        options[count++] = "nodev";
+    }
+    if (mount->is_noexec) {
+        options[count] = "noexec";
+    }
     add_mount(writer, mounts, mount->target, "bind", mount->source,
         mount->image_id != NULL ? of_image : options);
 }
@@ -422,6 +433,9 @@ static struct doc write_namespaces(struct writer *writer)
     struct doc namespaces = doc_array();
 
     add_namespace(writer, &namespaces, "mount", NULL);
+    if (config->user_namespace != NULL) {
+        add_namespace(writer, &namespaces, "user", config->user_namespace);
+    }
     if (!config->sandbox->is_host_pid) {
         add_namespace(writer, &namespaces, "pid", config->pid);
     }
@@ -552,6 +566,11 @@ static const char *choose_propagation(const struct runtime_container *container)
     return propagation;
 }
 
+bool oci_config_has_seccomp(const struct runtime_security *security)
+{
+    return (security->has_seccomp || security->seccomp_profile != NULL) && !security->is_privileged;
+}
+
 static struct doc write_seccomp(struct writer *writer)
 {
     const struct oci_config *config = writer->config;
@@ -559,14 +578,30 @@ static struct doc write_seccomp(struct writer *writer)
     struct seccomp_subject subject = {.capabilities = &capabilities,
         .architecture = config->architecture,
         .kernel = config->kernel};
+    const char *local = config->container->security.seccomp_profile;
     struct doc profile = doc_null();
 
-    if (writer->err == ERR_OK) {
+    if (writer->err == ERR_OK && local != NULL) {
+        writer->err =
+            seccomp_local_decode(config->seccomp, &writer->arena, &profile, &writer->error);
+        error_prefix(&writer->error, "seccompProfile Localhost: " SECCOMP_LOCAL_DIR "/%s", local);
+    } else if (writer->err == ERR_OK) {
         writer->err =
             seccomp_decode(config->seccomp, &subject, &writer->arena, &profile, &writer->error);
         error_prefix(&writer->error, "seccompProfile RuntimeDefault: %s", SECCOMP_PATH);
     }
     return profile;
+}
+
+static struct doc write_id_mappings(struct writer *writer)
+{
+    struct doc mapping = doc_object(), mappings = doc_array();
+
+    put(writer, &mapping, "containerID", doc_int(0));
+    put(writer, &mapping, "hostID", doc_int(writer->config->first_id));
+    put(writer, &mapping, "size", doc_int(writer->config->ids_count));
+    push(writer, &mappings, mapping);
+    return mappings;
 }
 
 static struct doc write_linux(struct writer *writer)
@@ -583,7 +618,11 @@ static struct doc write_linux(struct writer *writer)
     if (propagation != NULL) {
         put(writer, &doc, "rootfsPropagation", doc_text(propagation));
     }
-    if (security->has_seccomp && !security->is_privileged) {
+    if (config->user_namespace != NULL) {
+        put(writer, &doc, "uidMappings", write_id_mappings(writer));
+        put(writer, &doc, "gidMappings", write_id_mappings(writer));
+    }
+    if (oci_config_has_seccomp(security)) {
         put(writer, &doc, "seccomp", write_seccomp(writer));
     }
     if (config->devices_count > 0) {
@@ -648,6 +687,9 @@ enum err oci_config_write(const struct oci_config *config, struct buffer *out, s
     put(&writer, &doc, "root", root);
     put(&writer, &doc, "mounts", write_mounts(&writer));
     put(&writer, &doc, "linux", write_linux(&writer));
+    if (writer.err == ERR_OK) {
+        writer.err = cdi_apply(&config->device_edits, &writer.arena, &doc, &writer.error);
+    }
     err = writer.err == ERR_OK ? doc_json_encode(&doc, DOC_JSON_COMPACT, out) : writer.err;
     arena_deinit(&writer.arena);
     if (writer.error.code != ERR_OK) {

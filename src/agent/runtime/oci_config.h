@@ -15,6 +15,7 @@
 #include "agent/images/image_user.h"
 #include "agent/runtime/runtime.h"
 #include "base/buffer.h"
+#include "base/doc.h"
 
 #define OCI_CONFIG_SIZE_MAX (16u << 20)
 
@@ -37,6 +38,8 @@ struct oci_config {
     const char *cgroup; /* Path below each hierarchy, with a slash in front. */
     const char *uts;    /* Pinned namespaces; NULL: the host's. */
     const char *ipc;
+    const char *user_namespace; /* With it, the container's IDs from 0 on are these of the host: */
+    uint32_t first_id, ids_count;
     const char *pid;   /* The pod's or another container's; NULL: one of its own. */
     const char *shm;   /* The pod's /dev/shm; NULL: the host's. */
     const char *hosts; /* Files for /etc; NULL: the image's. */
@@ -45,7 +48,7 @@ struct oci_config {
     const char *node_name; /* Of the machine, whose name a pod in its network has; NULL: unknown. */
     const char *architecture;     /* Of the machine: "amd64". */
     const char *kernel;           /* Of the machine: its release. */
-    struct bytes seccomp;         /* The system's list of allowed calls, for who has_seccomp. */
+    struct bytes seccomp;         /* The system's list of allowed calls, or the local profile. */
     const char *message;          /* File for what the container says last; NULL: none. */
     const char *apparmor_profile; /* Loaded in the kernel; NULL: unconfined. */
     bool is_cgroup_v2;
@@ -55,12 +58,16 @@ struct oci_config {
     uint64_t capabilities;   /* Those that this machine has to give, a bit each. */
     const struct oci_config_device *devices; /* Those that the container has. */
     size_t devices_count;
+    struct doc device_edits; /* For cdi_apply(); null: none. */
 };
 
 /* Append the text. ERR_INVALID: there is nothing to run, or an option is none; ERR_TOO_BIG,
  * ERR_NO_MEMORY. */
 MUST_USE enum err oci_config_write(
     const struct oci_config *config, struct buffer *out, struct error *error);
+
+/* Whether a container with this security context runs under a seccomp profile. */
+bool oci_config_has_seccomp(const struct runtime_security *security);
 
 /* Whether the container has a mount of its own there, whatever slashes it is written with. `target`
  * has none at its end. */

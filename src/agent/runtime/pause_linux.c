@@ -142,6 +142,7 @@ static _Noreturn void be_first(int channel)
 static _Noreturn void make_first(const struct pause *pause, int channel)
 {
     struct answer answer = {0};
+    int user = -1;
     char go;
 
     if (syscall(SYS_close_range, 0, channel - 1, 0) != 0 ||
@@ -152,11 +153,17 @@ static _Noreturn void make_first(const struct pause *pause, int channel)
     if (read(channel, &go, 1) != 1) {
         _exit(1);
     }
+    if (pause->user != NULL) {
+        user = open(pause->user, O_RDONLY | O_CLOEXEC);
+    }
     if (!enter_namespaces(pause)) {
         give_up(channel, "entering namespaces");
     }
     if (!change_root(pause->dir)) {
         give_up(channel, "changing the root");
+    }
+    if (pause->user != NULL && setns(user, CLONE_NEWUSER) != 0) {
+        give_up(channel, "entering the user namespace");
     }
     if (unshare(CLONE_NEWPID) != 0) {
         give_up(channel, "new PID namespace");

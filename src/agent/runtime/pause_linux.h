@@ -20,6 +20,7 @@ struct pause {
     const char *group;         /* Its control group, from cgroup_path(). */
     const char *dir;           /* Any folder: the process's own root is mounted there, unseen. */
     const char *namespaces[3]; /* Paths of pinned ones that it lives in; NULL: the host's. */
+    const char *user; /* The same of its user namespace, which then owns the PID namespace. */
 };
 
 /* Start it. A crash leaves it in its group, or nothing. ERR_UNSUPPORTED on machines whose

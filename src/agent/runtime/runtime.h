@@ -18,12 +18,12 @@
 #ifndef AGENT_RUNTIME_RUNTIME_H
 #define AGENT_RUNTIME_RUNTIME_H
 
+#include "agent/runtime/runtime_limits.h"
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/err.h"
 #include "base/error.h"
 
-#define RUNTIME_ID_MAX 64        /* Bytes of a container's id, without the NUL. */
 #define RUNTIME_MESSAGE_MAX 4097 /* Of what a container says last, with the NUL. */
 
 struct runtime;
@@ -76,6 +76,8 @@ struct runtime_sandbox {
     int64_t cpu_quota_us;       /* Per period of 100 ms. */
     int64_t memory_max;
     int64_t pids_max;
+    struct runtime_huge_pages huge_pages;
+    bool has_user_namespace; /* The one that owns `netns` (network_pod). */
 };
 
 struct runtime_mount {
@@ -86,6 +88,8 @@ struct runtime_mount {
     bool is_read_only;
     bool
         is_device; /* `source` is a block device: it is made at `target`, and nothing is mounted. */
+    /* Set by the runtime: options of the source that a user namespace must not drop. */
+    bool is_nosuid, is_nodev, is_noexec;
     /* With all that is mounted below it: not at all, where the kernel can do it, or surely. */
     enum { RUNTIME_MOUNT_FLAT, RUNTIME_MOUNT_DEEP_IF_POSSIBLE, RUNTIME_MOUNT_DEEP } read_only_depth;
     enum { RUNTIME_MOUNT_PRIVATE, RUNTIME_MOUNT_SLAVE, RUNTIME_MOUNT_SHARED } propagation;
@@ -100,6 +104,7 @@ struct runtime_security {
     bool has_own_groups_alone;           /* Not those that the image's files give its user. */
     bool is_proc_unmasked;               /* /proc is as the kernel makes it. */
     bool has_seccomp;                    /* With the runtime's own profile. */
+    const char *seccomp_profile;         /* Or with this file in SECCOMP_LOCAL_DIR; NULL: none. */
     const char *const *add_capabilities; /* "NET_ADMIN", "ALL"; NULL-ended; NULL for none. */
     const char *const *drop_capabilities;
     enum {
@@ -126,8 +131,10 @@ struct runtime_container {
     uint64_t cpu_shares; /* 0: not set, as the next three. */
     int64_t cpu_quota_us;
     int64_t memory_max;
-    int oom_score_adj;       /* How early the kernel ends it when memory is gone. */
-    const char *stop_signal; /* "SIGUSR1"; NULL: the image's. */
+    struct runtime_huge_pages huge_pages;
+    const char *device_edits; /* JSON, as cdi_linux.h takes it; NULL: no devices. */
+    int oom_score_adj;        /* How early the kernel ends it when memory is gone. */
+    const char *stop_signal;  /* "SIGUSR1"; NULL: the image's. */
     bool has_stdin, is_stdin_once, has_tty;
     const char *log_path;     /* File in the CRI format; its folder exists. */
     const char *message_path; /* Where in it the file is that says why it ended; NULL: nowhere. */
@@ -233,6 +240,9 @@ struct runtime_ops {
     void (*container_kill)(struct runtime *, const char *id, int signal, runtime_done_fn, void *);
     /* ERR_BUSY while it runs. */
     void (*container_remove)(struct runtime *, const char *id, runtime_done_fn, void *);
+    /* Change the limits of a pod and of its running containers. ERR_BUSY, with no container
+     * changed, if a new memory limit is below the current usage. */
+    void (*resize)(struct runtime *, const struct runtime_resize *, runtime_done_fn, void *);
     /* Measuring the disk may take a while; without `with_disk` it counts as 0. */
     void (*container_measure)(
         struct runtime *, const char *id, bool with_disk, runtime_measured_fn, void *);

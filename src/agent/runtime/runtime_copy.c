@@ -162,7 +162,8 @@ enum err runtime_copy_container(struct arena *arena, const struct runtime_contai
 {
     struct runtime_container copy = *container;
     const char **texts[] = {&copy.pod_uid, &copy.name, &copy.image_id, &copy.dir, &copy.log_path,
-        &copy.target_id, &copy.message_path, &copy.stop_signal, &copy.security.apparmor_profile};
+        &copy.target_id, &copy.message_path, &copy.stop_signal, &copy.security.apparmor_profile,
+        &copy.security.seccomp_profile, &copy.device_edits};
     const char *const **lists[] = {&copy.command, &copy.args, &copy.env};
     enum err err = copy_each(arena, texts, sizeof texts / sizeof *texts);
 
@@ -176,6 +177,18 @@ enum err runtime_copy_container(struct arena *arena, const struct runtime_contai
         err = copy_security(arena, &copy.security);
     }
     *out_copy = copy;
+    return err;
+}
+
+enum err runtime_copy_resize(
+    struct arena *arena, const struct runtime_resize *resize, struct runtime_resize *out_copy)
+{
+    void *containers = NULL;
+    enum err err = copy_elements(arena, resize->containers, resize->containers_count,
+        sizeof *resize->containers, &containers);
+
+    *out_copy = *resize;
+    out_copy->containers = containers;
     return err;
 }
 

@@ -21,6 +21,8 @@ MUST_USE enum err runtime_copy_sandbox(
     struct arena *arena, const struct runtime_sandbox *sandbox, struct runtime_sandbox *out_copy);
 MUST_USE enum err runtime_copy_container(struct arena *arena,
     const struct runtime_container *container, struct runtime_container *out_copy);
+MUST_USE enum err runtime_copy_resize(
+    struct arena *arena, const struct runtime_resize *resize, struct runtime_resize *out_copy);
 MUST_USE enum err runtime_copy_exec(
     struct arena *arena, const struct runtime_exec *exec, struct runtime_exec *out_copy);
 

@@ -431,6 +431,21 @@ static void oci_container_remove(
     submit_for_container(call);
 }
 
+static void run_resize(struct call *call)
+{
+    (void)!engine_resize(call->oci->engine, &call->resize, &call->error);
+}
+
+static void oci_resize(struct runtime *runtime, const struct runtime_resize *resize,
+    runtime_done_fn on_done, void *data)
+{
+    struct call *call = runtime_oci_call(oci_of(runtime), run_resize, answer_done, data);
+
+    call->on_done = on_done;
+    runtime_oci_refuse(call, runtime_copy_resize(&call->arena, resize, &call->resize));
+    runtime_oci_submit_for_pod(call, resize->pod_uid);
+}
+
 static void run_measure(struct call *call)
 {
     (void)!engine_container_measure(
@@ -558,6 +573,7 @@ static const struct runtime_ops oci_ops = {
     .container_start = oci_container_start,
     .container_kill = oci_container_kill,
     .container_remove = oci_container_remove,
+    .resize = oci_resize,
     .container_measure = oci_container_measure,
     .gauge = oci_gauge,
     .exec = runtime_oci_exec,

@@ -83,6 +83,7 @@ struct call {
         struct runtime_sandbox sandbox;
         struct runtime_container container;
         struct runtime_exec exec;
+        struct runtime_resize resize;
     };
     struct engine_status status;
     struct pull_outcome pulled;

@@ -70,6 +70,9 @@ enum err runtime_record_encode_sandbox(const struct runtime_sandbox *sandbox, st
     put(&writer, "isHostIpc", doc_bool(sandbox->is_host_ipc));
     put(&writer, "isHostPid", doc_bool(sandbox->is_host_pid));
     put(&writer, "sharesPid", doc_bool(sandbox->shares_pid));
+    if (sandbox->has_user_namespace) {
+        put(&writer, "hasUserNamespace", doc_bool(true));
+    }
     put_list(&writer, "sysctls", sandbox->sysctls);
     put(&writer, "hasHosts", doc_bool(sandbox->hosts != NULL));
     put(&writer, "hasResolvConf", doc_bool(sandbox->resolv_conf != NULL));
@@ -196,6 +199,7 @@ enum err runtime_record_decode_sandbox(struct bytes text, struct arena *arena,
     sandbox.is_host_ipc = get_bool(&reader, "isHostIpc");
     sandbox.is_host_pid = get_bool(&reader, "isHostPid");
     sandbox.shares_pid = get_later_bool(&reader, "sharesPid");
+    sandbox.has_user_namespace = get_later_bool(&reader, "hasUserNamespace");
     if (reader.err == ERR_OK) {
         reader.err =
             plain_text_list(&reader.doc, "sysctls", SYSCTLS_MAX, arena, &sandbox.sysctls, error);

@@ -344,3 +344,35 @@ enum err seccomp_decode(struct bytes text, const struct seccomp_subject *subject
     *out_profile = profile;
     return ERR_OK;
 }
+
+enum err seccomp_local_decode(
+    struct bytes text, struct arena *arena, struct doc *out_profile, struct error *error)
+{
+    static const char byte_order_mark[] = "\xef\xbb\xbf";
+    static const struct field fields[] = {{"defaultAction", TEXT, true},
+        {"defaultErrnoRet", NUMBER, false}, {"architectures", TEXTS, false},
+        {"flags", TEXTS, false}, {"syscalls", OBJECTS, false}, {NULL, 0, false}};
+    size_t skipped = text_begins(text, byte_order_mark) ? strlen(byte_order_mark) : 0;
+    const struct doc *rules;
+    struct doc profile;
+    enum err err =
+        doc_json_decode(skipped == 0 ? text : bytes_of(text.base + skipped, text.size - skipped),
+            arena, &profile, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = check(&profile, fields, "", error);
+    rules = tree_at(&profile, "syscalls");
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(rules); i++) {
+        err = check_rule(&rules->elements[i], i, error);
+    }
+    /* runc applies no filter at all if the action is empty. */
+    if (err == ERR_OK && !text_begins(tree_text(&profile, "defaultAction"), "SCMP_ACT_")) {
+        err = error_set(error, ERR_MALFORMED, "defaultAction is not a seccomp action");
+    }
+    if (err == ERR_OK) {
+        *out_profile = profile;
+    }
+    return err;
+}

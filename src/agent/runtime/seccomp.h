@@ -19,6 +19,7 @@
 #include "base/error.h"
 
 #define SECCOMP_PATH "/usr/share/containers/seccomp.json"
+#define SECCOMP_LOCAL_DIR "/var/lib/kubelet/seccomp" /* Of profiles of type Localhost. */
 #define SECCOMP_SIZE_MAX (1u << 20)
 
 /* Whom the rules are chosen for. */
@@ -32,5 +33,10 @@ struct seccomp_subject {
  * doc_json_decode() name the place in the list; ERR_NO_MEMORY. */
 MUST_USE enum err seccomp_decode(struct bytes text, const struct seccomp_subject *subject,
     struct arena *arena, struct doc *out_profile, struct error *error);
+
+/* A profile of type Localhost, which is a linux.seccomp of the OCI runtime specification and is
+ * taken as it is. Errors as above. */
+MUST_USE enum err seccomp_local_decode(
+    struct bytes text, struct arena *arena, struct doc *out_profile, struct error *error);
 
 #endif

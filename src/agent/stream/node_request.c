@@ -192,10 +192,10 @@ static const struct {
     enum node_request_kind kind;
     unsigned segments; /* With the name itself. */
     bool may_post;
-} paths[] = {{"healthz", NODE_REQUEST_HEALTH, 1, false},
-    {"containerLogs", NODE_REQUEST_OUTPUT, 4, false}, {"exec", NODE_REQUEST_EXEC, 4, true},
-    {"attach", NODE_REQUEST_ATTACH, 4, true}, {"portForward", NODE_REQUEST_FORWARD, 3, true},
-    {"tunnel", NODE_REQUEST_TUNNEL, 3, false}};
+} paths[] = {{"healthz", NODE_REQUEST_HEALTH, 1, false}, {"pods", NODE_REQUEST_PODS, 1, false},
+    {"configz", NODE_REQUEST_CONFIG, 1, false}, {"containerLogs", NODE_REQUEST_OUTPUT, 4, false},
+    {"exec", NODE_REQUEST_EXEC, 4, true}, {"attach", NODE_REQUEST_ATTACH, 4, true},
+    {"portForward", NODE_REQUEST_FORWARD, 3, true}, {"tunnel", NODE_REQUEST_TUNNEL, 3, false}};
 
 /* What is measured has names of up to two words; segments behind the last one are empty. */
 static bool is_figures(const struct url *url, enum stats_export_form *out_form)
@@ -230,13 +230,29 @@ static enum err read_path(const struct http_head *head, const struct url *url,
                    ? ERR_OK
                    : error_set(error, ERR_UNSUPPORTED, "method not allowed");
     }
-    if (is_figures(url, &request->form)) {
-        request->kind = NODE_REQUEST_FIGURES;
+    if (text_is(url->segments[0], "logs") || is_figures(url, &request->form)) {
+        request->kind =
+            text_is(url->segments[0], "logs") ? NODE_REQUEST_HOST_LOG : NODE_REQUEST_FIGURES;
         return text_is(head->method, "GET")
                    ? ERR_OK
                    : error_set(error, ERR_UNSUPPORTED, "method not allowed");
     }
     return error_set(error, ERR_NOT_FOUND, "404 page not found");
+}
+
+static enum err read_log_path(
+    const struct url *url, struct arena *arena, struct node_request *request, struct error *error)
+{
+    struct bytes path = text_format(arena, ".");
+
+    if (url->parameters_count > 0) {
+        return error_set(error, ERR_INVALID, "log queries are not supported");
+    }
+    for (unsigned i = 1; i < url->segments_count && path.size > 0; i++) {
+        path = text_format(arena, "%.*s/%.*s", TEXT_OF(path), TEXT_OF(url->segments[i]));
+    }
+    request->path = (const char *)path.base;
+    return path.size > 0 ? ERR_OK : error_set(error, ERR_NO_MEMORY, "out of memory");
 }
 
 const char *node_request_right(const struct http_head *head, const char *out_parts[2])
@@ -245,9 +261,11 @@ const char *node_request_right(const struct http_head *head, const char *out_par
         const char *path, *part, *other;
         bool is_command;
     } rights[] = {{"/metrics", "metrics", NULL, false}, {"/stats", "stats", NULL, false},
-        {"/healthz", "healthz", "proxy", false}, {"/exec/", "proxy", NULL, true},
-        {"/attach/", "proxy", NULL, true}, {"/portForward/", "proxy", NULL, true},
-        {"/tunnel/", "proxy", NULL, true}, {"", "proxy", NULL, false}};
+        {"/healthz", "healthz", "proxy", false}, {"/pods", "pods", "proxy", false},
+        {"/configz", "configz", "proxy", false}, {"/logs", "log", NULL, false},
+        {"/exec/", "proxy", NULL, true}, {"/attach/", "proxy", NULL, true},
+        {"/portForward/", "proxy", NULL, true}, {"/tunnel/", "proxy", NULL, true},
+        {"", "proxy", NULL, false}};
     size_t i = 0;
 
     while (!text_begins(head->target, rights[i].path)) {
@@ -269,6 +287,9 @@ enum err node_request_decode(const struct http_head *head, uint64_t wall_ms, str
         return error_set(error, err, "invalid request target: %s", err_text(err));
     }
     err = read_path(head, &url, &request, error);
+    if (err == ERR_OK && request.kind == NODE_REQUEST_HOST_LOG) {
+        err = read_log_path(&url, arena, &request, error);
+    }
     if (err == ERR_OK && request.kind == NODE_REQUEST_OUTPUT) {
         err = read_output(&url, wall_ms, &request, error);
     }

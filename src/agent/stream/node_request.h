@@ -2,7 +2,7 @@
 /*
  * What is asked of a node's own server. Paths and parameters are those of the kubelet's:
  *
- *   GET       /healthz
+ *   GET       /healthz, /pods, /configz, /logs/PATH
  *   GET       /metrics, /metrics/resource, /metrics/cadvisor, /stats/summary
  *   GET       /containerLogs/NAMESPACE/POD/CONTAINER?follow=&previous=&sinceSeconds=&sinceTime=
  *             &tailLines=&timestamps=&limitBytes=&stream=
@@ -30,6 +30,9 @@
 enum node_request_kind {
     NODE_REQUEST_HEALTH,
     NODE_REQUEST_FIGURES,
+    NODE_REQUEST_PODS,
+    NODE_REQUEST_CONFIG,
+    NODE_REQUEST_HOST_LOG,
     NODE_REQUEST_OUTPUT,
     NODE_REQUEST_EXEC,
     NODE_REQUEST_ATTACH,
@@ -42,6 +45,7 @@ struct node_request {
     struct bytes namespace, pod;
     struct bytes container;      /* Empty where the kind has none. */
     enum stats_export_form form; /* FIGURES */
+    const char *path;            /* HOST_LOG: relative, "." for the directory itself. */
     /* OUTPUT */
     struct output_filter filter;
     bool is_following, is_previous;

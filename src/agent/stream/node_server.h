@@ -43,6 +43,9 @@ struct node_server_options {
     struct runtime *runtime;
     node_server_find_fn on_target_asked;
     node_server_figures_fn on_figures_asked; /* NULL: nothing is measured. */
+    /* Append the JSON of NODE_REQUEST_PODS or NODE_REQUEST_CONFIG; NULL: there is none. */
+    enum err (*on_document_asked)(void *data, enum node_request_kind kind, struct buffer *out);
+    const char *logs_dir; /* Served as /logs; NULL: none is. */
     /* Whether a certificate is not taken any more; NULL: all are. */
     bool (*is_revoked)(void *data, const struct pki_identity *identity);
     void *data;

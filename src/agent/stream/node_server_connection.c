@@ -6,6 +6,7 @@
 #include "agent/stream/command_session.h"
 #include "agent/stream/figures_session.h"
 #include "agent/stream/forward_session.h"
+#include "agent/stream/host_log_session_linux.h"
 #include "agent/stream/output_session.h"
 #include "agent/stream/stream_status.h"
 #include "agent/stream/tunnel_session.h"
@@ -106,6 +107,22 @@ static enum err begin_figures(
                          : error_set(error, err, "cannot export the metrics: %s", err_text(err));
 }
 
+static enum err begin_document(
+    struct node_connection *connection, const struct node_request *request, struct error *error)
+{
+    const struct node_server_options *server = &connection->server->options;
+    const struct session_options options = {.pipe = connection->pipe};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = STATS_EXPORT_SIZE_MAX};
+    enum err err = server->on_document_asked == NULL
+                       ? ERR_NOT_FOUND
+                       : server->on_document_asked(server->data, request->kind, &text);
+
+    if (err == ERR_OK) {
+        err = figures_session_create(&options, "application/json", &text, &connection->session);
+    }
+    return err == ERR_OK ? err : error_set(error, err, "cannot answer: %s", err_text(err));
+}
+
 static enum err begin_session(struct node_connection *connection, const struct http_head *head,
     const struct node_request *request, struct error *error)
 {
@@ -131,8 +148,7 @@ static enum err begin_session(struct node_connection *connection, const struct h
         return forward_session_create(&options, &connection->session, error);
     case NODE_REQUEST_TUNNEL:
         return tunnel_session_create(&options, &connection->session, error);
-    case NODE_REQUEST_HEALTH:
-    case NODE_REQUEST_FIGURES:
+    default:
         break;
     }
     return error_set(error, ERR_UNSUPPORTED, "unsupported session type");
@@ -152,13 +168,23 @@ static enum err serve(
         answer_health(connection);
         return ERR_OK;
     }
-    if (err == ERR_OK) {
-        connection->phase = SERVING;
-        err = request.kind == NODE_REQUEST_FIGURES
-                  ? begin_figures(connection, &request, error)
-                  : begin_session(connection, head, &request, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err;
+    connection->phase = SERVING;
+    switch (request.kind) {
+    case NODE_REQUEST_FIGURES:
+        return begin_figures(connection, &request, error);
+    case NODE_REQUEST_PODS:
+    case NODE_REQUEST_CONFIG:
+        return begin_document(connection, &request, error);
+    case NODE_REQUEST_HOST_LOG:
+        return host_log_session_create(
+            &(struct session_options){.request = &request, .pipe = connection->pipe},
+            connection->server->options.logs_dir, &connection->session, error);
+    default:
+        return begin_session(connection, head, &request, error);
+    }
 }
 
 /* Who asks may: begin to work. What came behind the head is the session's. */

@@ -121,18 +121,40 @@ static bool speaks_ours(struct bytes about)
     return false;
 }
 
+/* The versions have the same messages. NULL if the driver has none of them. */
+static const char *find_dra_service(struct bytes about)
+{
+    const char *service = NULL;
+    struct protobuf_item item;
+
+    while (csi_call_next(&about, &item)) {
+        if (item.number == 4 && text_is(item.bytes, "v1.DRAPlugin")) {
+            return "k8s.io.kubelet.pkg.apis.dra.v1.DRAPlugin";
+        }
+        if (item.number == 4 && text_is(item.bytes, "v1beta1.DRAPlugin")) {
+            service = "k8s.io.kubelet.pkg.apis.dra.v1beta1.DRAPlugin";
+        }
+    }
+    return service;
+}
+
 static enum err read_about(
     struct bytes about, const char *socket, struct csi_driver *driver, struct error *error)
 {
     struct bytes type = csi_call_find(about, 1).bytes, name = csi_call_find(about, 2).bytes;
     struct bytes endpoint = csi_call_find(about, 3).bytes;
 
-    if (!text_is(type, "CSIPlugin")) {
+    if (text_is(type, "DRAPlugin")) {
+        driver->dra_service = find_dra_service(about);
+        if (driver->dra_service == NULL) {
+            return error_set(
+                error, ERR_UNSUPPORTED, "the driver supports neither DRA v1 nor v1beta1");
+        }
+    } else if (!text_is(type, "CSIPlugin")) {
         return error_set(error, ERR_UNSUPPORTED,
             "this node does not support plugins of type \"%.*s\"",
             (int)(type.size < 64 ? type.size : 64), (const char *)type.base);
-    }
-    if (!speaks_ours(about)) {
+    } else if (!speaks_ours(about)) {
         return error_set(error, ERR_UNSUPPORTED, "the driver does not support CSI version 1");
     }
     if (name.size == 0 || !syntax_is_right(SCHEMA_FORMAT_label_value, name) ||
@@ -178,7 +200,7 @@ static enum err register_driver(
         return err;
     }
     err = read_about(buffer_bytes(&call.answer), socket, &slot->driver, error);
-    if (err == ERR_OK) {
+    if (err == ERR_OK && slot->driver.dra_service == NULL) {
         err = read_node(registry, &slot->driver, slot->is_slow, error);
     }
     /* The kubelet waits two minutes. The first try is short, so that other drivers register first;
@@ -194,6 +216,11 @@ static enum err register_driver(
     return tell(&line, error) != ERR_OK && err == ERR_OK
                ? error_set(error, ERR_IO, "cannot send the registration status to the sidecar")
                : err;
+}
+
+static const char *type_of(const struct csi_driver *driver)
+{
+    return driver->dra_service != NULL ? "DRA" : "CSI";
 }
 
 /* -- The folder -------------------------------------------------------------------------------- */
@@ -264,7 +291,8 @@ static bool drop_unseen(struct csi_registry *registry)
 
         if (!slot->is_seen) {
             if (slot->is_registered) {
-                trace(TRACE_INFO, "agent", "CSI driver %s was unregistered", slot->driver.name);
+                trace(TRACE_INFO, "agent", "%s driver %s was unregistered", type_of(&slot->driver),
+                    slot->driver.name);
             }
             has_changed = has_changed || slot->is_registered;
             free(slot);
@@ -282,8 +310,8 @@ static bool try_slot(struct csi_registry *registry, struct slot *slot)
         return false;
     }
     if (register_driver(registry, slot, &error) == ERR_OK) {
-        trace(TRACE_INFO, "agent", "registered CSI driver %s at %s", slot->driver.name,
-            slot->driver.socket);
+        trace(TRACE_INFO, "agent", "registered %s driver %s at %s", type_of(&slot->driver),
+            slot->driver.name, slot->driver.socket);
         slot->is_registered = true;
         slot->order = ++registry->orders;
         return true;
@@ -320,7 +348,8 @@ void csi_registry_set_period(struct csi_registry *registry, struct bytes name, u
     for (size_t i = 0; i < registry->count; i++) {
         struct slot *slot = registry->slots[i];
 
-        if (text_is(name, slot->driver.name) && slot->period_ms != period_ms) {
+        if (text_is(name, slot->driver.name) && slot->driver.dra_service == NULL &&
+            slot->period_ms != period_ms) {
             slot->period_ms = period_ms;
             slot->renew_ms = command_now_ms() + period_ms;
         }
@@ -353,6 +382,7 @@ static bool is_outdone(const struct csi_registry *registry, const struct slot *s
 {
     for (size_t i = 0; i < registry->count; i++) {
         if (registry->slots[i]->order > slot->order && registry->slots[i]->is_registered &&
+            strcmp(type_of(&registry->slots[i]->driver), type_of(&slot->driver)) == 0 &&
             strcmp(registry->slots[i]->driver.name, slot->driver.name) == 0) {
             return true;
         }
@@ -360,17 +390,31 @@ static bool is_outdone(const struct csi_registry *registry, const struct slot *s
     return false;
 }
 
-size_t csi_registry_list(
-    const struct csi_registry *registry, struct csi_driver out_drivers[CSI_REGISTRY_MAX])
+static size_t list_drivers(const struct csi_registry *registry, const char *type,
+    struct csi_driver out_drivers[CSI_REGISTRY_MAX])
 {
     size_t count = 0;
 
     for (size_t i = 0; i < registry->count; i++) {
-        if (registry->slots[i]->is_registered && !is_outdone(registry, registry->slots[i])) {
+        if (registry->slots[i]->is_registered &&
+            strcmp(type_of(&registry->slots[i]->driver), type) == 0 &&
+            !is_outdone(registry, registry->slots[i])) {
             out_drivers[count++] = registry->slots[i]->driver;
         }
     }
     return count;
+}
+
+size_t csi_registry_list(
+    const struct csi_registry *registry, struct csi_driver out_drivers[CSI_REGISTRY_MAX])
+{
+    return list_drivers(registry, "CSI", out_drivers);
+}
+
+size_t csi_registry_list_dra(
+    const struct csi_registry *registry, struct csi_driver out_drivers[CSI_REGISTRY_MAX])
+{
+    return list_drivers(registry, "DRA", out_drivers);
 }
 
 /* -- Life -------------------------------------------------------------------------------------- */

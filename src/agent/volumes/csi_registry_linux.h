@@ -2,7 +2,7 @@
 /*
  * CSI drivers that register: beside each a side-car (node-driver-registrar) listens in the folder
  * of registrations, is asked who the driver is and where it listens, and told what became of it
- * (Kubernetes, pluginregistration.Registration).
+ * (Kubernetes, pluginregistration.Registration). DRA drivers register in the same way.
  *
  * Owner    create/destroy.
  * Thread   one at a time; csi_registry_look() blocks.
@@ -25,8 +25,10 @@ struct csi_segment {
 struct csi_driver {
     char name[64];
     char socket[108];
-    char node_id[257];                             /* What it calls the node. */
-    int64_t volumes_max;                           /* That the node may have; 0: it does not say. */
+    const char
+        *dra_service;    /* The gRPC service of a DRA driver, which has no more; NULL for CSI. */
+    char node_id[257];   /* What it calls the node. */
+    int64_t volumes_max; /* That the node may have; 0: it does not say. */
     struct csi_segment topology[CSI_TOPOLOGY_MAX]; /* From where volumes can be reached. */
     uint32_t topology_count;
 };
@@ -50,6 +52,10 @@ void csi_registry_set_period(struct csi_registry *registry, struct bytes name, u
 
 /* Copy those that are registered now, the newest of a name. Returns how many. */
 size_t csi_registry_list(
+    const struct csi_registry *registry, struct csi_driver out_drivers[CSI_REGISTRY_MAX]);
+
+/* The same of DRA drivers. */
+size_t csi_registry_list_dra(
     const struct csi_registry *registry, struct csi_driver out_drivers[CSI_REGISTRY_MAX]);
 
 #endif

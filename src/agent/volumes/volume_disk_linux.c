@@ -107,6 +107,29 @@ enum err volume_disk_memory(
     return err == ERR_OK ? set_rights(file, mode, group, error) : err;
 }
 
+enum err volume_disk_huge_pages(const char *path, int64_t page_size, uint64_t size_max,
+    uint32_t mode, int64_t group, struct error *error)
+{
+    AUTO(close_file) int file = -1;
+    struct statfs about;
+    char options[96];
+    int size = snprintf(options, sizeof options, "mode=0700,pagesize=%lld", (long long)page_size);
+    enum err err = volume_disk_folder(path, 0700, VOLUME_NO_GROUP, error);
+
+    if (err != ERR_OK || (statfs(path, &about) == 0 && about.f_type == HUGETLBFS_MAGIC)) {
+        return err;
+    }
+    if (size_max > 0) {
+        (void)snprintf(options + size, sizeof options - (size_t)size, ",size=%llu",
+            (unsigned long long)size_max);
+    }
+    if (mount("hugetlbfs", path, "hugetlbfs", MS_NOSUID | MS_NODEV, options) != 0) {
+        return fail_errno(error, "mounting hugetlbfs at %s", path);
+    }
+    err = open_folder(path, &file, error);
+    return err == ERR_OK ? set_rights(file, mode, group, error) : err;
+}
+
 /* -- Paths of the host ------------------------------------------------------------------------- */
 
 static enum err make_host_path(const char *path, bool is_folder, struct error *error)

@@ -28,6 +28,10 @@ MUST_USE enum err volume_disk_folder(
 MUST_USE enum err volume_disk_memory(
     const char *path, uint64_t size_max, uint32_t mode, int64_t group, struct error *error);
 
+/* The same as a file system of huge pages of `page_size` bytes. */
+MUST_USE enum err volume_disk_huge_pages(const char *path, int64_t page_size, uint64_t size_max,
+    uint32_t mode, int64_t group, struct error *error);
+
 /* Have the folder `path`, which exists, show these files and no others. Nothing is touched where
  * it shows them already. */
 MUST_USE enum err volume_disk_files(const char *path, const struct volume_file *files, size_t count,

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/huge_pages/huge_pages.h"
 #include "agent/volumes/volume_downward.h"
 #include "base/base64.h"
 #include "base/text.h"
@@ -148,8 +149,8 @@ static enum err plan_files(const struct doc *pod, const struct doc *volume, stru
     return ERR_NOT_FOUND;
 }
 
-static enum err plan_empty(
-    const struct doc *empty, struct arena *arena, struct volume_plan *plan, struct error *error)
+static enum err plan_empty(const struct doc *pod, const struct doc *empty, struct arena *arena,
+    struct volume_plan *plan, struct error *error)
 {
     const char *medium = text_or_empty(empty, "medium", arena);
     const char *limit = volume_text(empty, "sizeLimit", arena);
@@ -159,6 +160,11 @@ static enum err plan_empty(
     if (limit != NULL && quantity_parse(bytes_of_string(limit), &size) == ERR_OK &&
         size.nanos > 0) {
         plan->size_max = (uint64_t)quantity_units(&size);
+    }
+    if (text_begins(bytes_of_string(medium), "HugePages")) {
+        plan->type = VOLUME_HUGE_PAGES;
+        return huge_pages_of_medium(
+            doc_lookup(pod, "spec"), bytes_of_string(medium), &plan->page_size, error);
     }
     return medium[0] == '\0' || plan->type == VOLUME_MEMORY
                ? ERR_OK
@@ -281,7 +287,7 @@ enum err volume_plan_make(const struct doc *pod, const struct doc *volume, struc
         return error_set(error, ERR_INVALID, "a volume has no valid name");
     }
     if (empty != NULL) {
-        err = plan_empty(empty, arena, &plan, error);
+        err = plan_empty(pod, empty, arena, &plan, error);
     } else if (host != NULL) {
         plan.type = VOLUME_HOST_PATH;
         plan.host_path = text_or_empty(host, "path", arena);

@@ -21,13 +21,14 @@
 #define VOLUME_FILE_PATH_MAX 512
 
 enum volume_type {
-    VOLUME_EMPTY,     /* A folder. */
-    VOLUME_MEMORY,    /* A file system in memory. */
-    VOLUME_HOST_PATH, /* A path of the host. */
-    VOLUME_CLAIM,     /* The volume of a claim; the only part's answer is the PersistentVolume. */
-    VOLUME_SHARE,     /* What the pod itself says is mounted: nfs. */
-    VOLUME_IMAGE,     /* The files of an image: the container runtime has them. */
-    VOLUME_FILES      /* Files from the API, read-only in containers. */
+    VOLUME_EMPTY,      /* A folder. */
+    VOLUME_MEMORY,     /* A file system in memory. */
+    VOLUME_HUGE_PAGES, /* A hugetlbfs. */
+    VOLUME_HOST_PATH,  /* A path of the host. */
+    VOLUME_CLAIM,      /* The volume of a claim; the only part's answer is the PersistentVolume. */
+    VOLUME_SHARE,      /* What the pod itself says is mounted: nfs. */
+    VOLUME_IMAGE,      /* The files of an image: the container runtime has them. */
+    VOLUME_FILES       /* Files from the API, read-only in containers. */
 };
 
 enum volume_part_kind {
@@ -58,7 +59,8 @@ struct volume_plan {
     bool is_secret;    /* VOLUME_FILES: to be kept in memory. */
     bool is_read_only; /* VOLUME_CLAIM: for all containers. */
     uint32_t mode;     /* VOLUME_FILES: of files without one of their own. */
-    uint64_t size_max; /* VOLUME_MEMORY: in bytes; 0: none. */
+    uint64_t size_max; /* VOLUME_MEMORY, VOLUME_HUGE_PAGES: in bytes; 0: none. */
+    int64_t page_size; /* VOLUME_HUGE_PAGES. */
     const char *host_path;
     const char *host_type;    /* "", "Directory", ... */
     const struct doc *source; /* VOLUME_SHARE: the volume. */

@@ -11,7 +11,7 @@
  *   refresh(pod) ──────┘  all minutes, at refresh_at_ms, before a container starts again, and when
  *                         a ConfigMap or Secret in it has changed
  *
- * Kinds: emptyDir (on disk, and medium Memory), hostPath, configMap, secret, downwardAPI, projected
+ * Kinds: emptyDir (on disk, Memory, HugePages), hostPath, configMap, secret, downwardAPI, projected
  * (of these and serviceAccountToken), persistentVolumeClaim and ephemeral (volume_mount_linux.h),
  * image. Others fail with ERR_UNSUPPORTED.
  *

@@ -143,6 +143,9 @@ static enum err make_volume(
         return volume_disk_folder(path, EMPTY_MODE, group, error);
     case VOLUME_MEMORY:
         return volume_disk_memory(path, plan->size_max, EMPTY_MODE, group, error);
+    case VOLUME_HUGE_PAGES:
+        return volume_disk_huge_pages(
+            path, plan->page_size, plan->size_max, EMPTY_MODE, group, error);
     case VOLUME_HOST_PATH:
         return volume_disk_host_path(plan->host_path, plan->host_type, error);
     case VOLUME_IMAGE:

@@ -7,22 +7,28 @@
 #include "base/text.h"
 #include "controllers/scheduler/node_cache.h"
 #include "controllers/volume/volume_needs.h"
+#include "schema/resize/pod_size.h"
 #include "schema/tree.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
 
-static const struct pick pick_metadata[] = {{"labels", NULL}, {NULL, NULL}};
+static const struct pick pick_metadata[] = {
+    {"labels", NULL}, {"generation", NULL}, {"deletionTimestamp", NULL}, {NULL, NULL}};
 /* Which kinds of volumes outlive pods, or are counted: no more, as others have names of their own
  * in every pod. */
 static const struct pick pick_nothing[] = {{NULL, NULL}};
 static const struct pick pick_volume[] = {{"persistentVolumeClaim", pick_nothing},
     {"ephemeral", pick_nothing}, {"csi", pick_nothing}, {NULL, NULL}};
-static const struct pick pick_status[] = {{"nominatedNodeName", NULL}, {NULL, NULL}};
+static const struct pick pick_status[] = {{"nominatedNodeName", NULL},
+    {"containerStatuses", footprint_container_status},
+    {"initContainerStatuses", footprint_container_status}, {"conditions", footprint_condition},
+    {NULL, NULL}};
 static const struct pick pick_pod_spec[] = {{"nodeName", NULL}, {"priority", NULL},
     {"preemptionPolicy", NULL}, {"containers", footprint_container},
     {"initContainers", footprint_container}, {"overhead", NULL}, {"resources", footprint_resources},
     {"nodeSelector", NULL}, {"affinity", NULL}, {"tolerations", NULL},
-    {"topologySpreadConstraints", NULL}, {"volumes", pick_volume}, {NULL, NULL}};
+    {"topologySpreadConstraints", NULL}, {"volumes", pick_volume}, {"resourceClaims", NULL},
+    {NULL, NULL}};
 static const struct pick pick_pod[] = {
     {"metadata", pick_metadata}, {"spec", pick_pod_spec}, {"status", pick_status}, {NULL, NULL}};
 
@@ -47,11 +53,14 @@ uint32_t placement_resource_place(
                                                                    : resources->count++;
 }
 
-static void read_requests(struct placement *placement, struct placement_pod *pod)
+static enum err read_requests(
+    struct placement *placement, struct arena *arena, struct placement_pod *pod)
 {
+    struct tree tree = {.arena = arena};
+    struct doc spec = pod_size_charged_spec(&tree, &pod->doc);
     struct footprint footprint;
 
-    footprint_read(pod->spec, &footprint);
+    footprint_read(&spec, &footprint);
     pod->usual_cpu = footprint.usual_cpu;
     pod->usual_memory = footprint.usual_memory;
     pod->is_asking_more = footprint.is_cut;
@@ -65,6 +74,7 @@ static void read_requests(struct placement *placement, struct placement_pod *pod
             pod->is_asking_more = true;
         }
     }
+    return tree.err;
 }
 
 /* -- Pods -------------------------------------------------------------------------------------- */
@@ -140,13 +150,14 @@ enum err placement_read_pod(struct placement *placement, const struct object *ob
     out_pod->priority = tree_int(out_pod->spec, "priority");
     out_pod->nominated = tree_text(tree_at(&out_pod->doc, "status"), "nominatedNodeName");
     out_pod->has_claims = volume_needs_any(out_pod->spec);
+    out_pod->has_devices = tree_count(tree_at(out_pod->spec, "resourceClaims")) > 0;
     out_pod->has_owner = object_peek_controller(object, &controller);
     if (out_pod->has_owner) {
         memcpy(out_pod->owner, controller.uid, sizeof out_pod->owner);
     }
     out_pod->kin.namespace = key.namespace;
-    read_requests(placement, out_pod);
-    return read_kin(&out_pod->doc, arena, &out_pod->kin);
+    err = read_requests(placement, arena, out_pod);
+    return err == ERR_OK ? read_kin(&out_pod->doc, arena, &out_pod->kin) : err;
 }
 
 /* Whether two pods differ in nothing that a rule looks at. */
@@ -154,7 +165,8 @@ bool placement_is_alike(const struct placement_pod *a, const struct placement_po
 {
     const struct doc *of_a = a->kin.labels, *of_b = b->kin.labels;
 
-    return a->has_owner && !a->has_claims && memcmp(a->owner, b->owner, sizeof a->owner) == 0 &&
+    return a->has_owner && !a->has_claims && !a->has_devices &&
+           memcmp(a->owner, b->owner, sizeof a->owner) == 0 &&
            bytes_are_equal(a->kin.namespace, b->kin.namespace) &&
            (of_a == NULL || of_b == NULL ? of_a == of_b : doc_is_equal(of_a, of_b)) &&
            doc_is_equal(a->spec, b->spec);

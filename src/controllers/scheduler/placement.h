@@ -40,6 +40,7 @@ enum { PLACEMENT_CPU, PLACEMENT_MEMORY, PLACEMENT_STORAGE, PLACEMENT_COMMON };
  * near as well. */
 enum { PLACEMENT_NEAR, PLACEMENT_FAR, PLACEMENT_MUST, PLACEMENT_WISHES };
 
+struct device_inventory;
 struct node_cache;
 
 struct placement_resource {
@@ -109,6 +110,7 @@ struct placement_pod {
     struct placement_place place;   /* Once it has a node. */
     bool has_owner;
     bool has_claims;     /* Of storage that outlives it, or volumes of drivers (volume_needs.h). */
+    bool has_devices;    /* It has ResourceClaims (device_allocator.h). */
     bool is_asking_more; /* For a resource that nobody has room to count. */
 };
 
@@ -175,6 +177,7 @@ struct placement {
     struct placement_owner owners[PLACEMENT_OWNERS_MAX];
     uint32_t owners_next;                 /* Which one is forgotten next. */
     struct placement_resources resources; /* The cache's, then those of pods that wait. */
+    struct device_inventory *devices;     /* The scheduler's; read when a pod needs it. */
 };
 
 /* Have the cache follow the view. ERR_CORRUPT, ERR_TOO_BIG, ERR_NO_MEMORY; then nothing else makes

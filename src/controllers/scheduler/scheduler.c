@@ -8,6 +8,7 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/device/device_allocator.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
 #include "controllers/scheduler/preemption.h"
@@ -92,7 +93,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     if ((kind->builtin == KIND_POD && is_pod_worth_it(change)) ||
         (kind->builtin == KIND_NODE && is_node_worth_it(change)) ||
         (kind->builtin == KIND_NAMESPACE && is_namespace_worth_it(change)) ||
-        volume_needs_depend_on(kind)) {
+        volume_needs_depend_on(kind) || kind->builtin == KIND_RESOURCE_CLAIM ||
+        kind->builtin == KIND_RESOURCE_SLICE || kind->builtin == KIND_DEVICE_CLASS) {
         touch_pass(touch);
     }
 }
@@ -120,6 +122,7 @@ struct pass {
     struct placement placement;
     struct node_search search;
     struct preemption preemption;
+    struct device_inventory devices;
     const struct schema_kind *kind; /* Pod. */
     struct arena reconcile; /* Of the pod that is looked at: most of those that fit nowhere leave
                            nothing behind. */
@@ -414,7 +417,7 @@ static enum err take_place(
     }
     /* Who takes ports may find them free with as many pods as before. */
     pass->is_misfit_wide = !node_search_is_narrow(&pass->search) || pod->kin.ports_count > 0;
-    if (!pod->has_claims) { /* Else it depends on more than nodes. */
+    if (!pod->has_claims && !pod->has_devices) { /* Else it depends on more than nodes. */
         unschedulable_pods_add(
             &pass->memory->unschedulable_pods, object, pass->memory->cache, pass->is_misfit_wide);
     }
@@ -431,12 +434,20 @@ static enum err settle(struct pass *pass, const struct object *object, uint32_t 
     struct placement *placement = &pass->placement;
     struct refusal told = {.pod = object};
     struct placement_pod pod;
-    bool is_waiting = false; /* For a volume that others make. */
+    struct device_allocator *allocator = NULL;
+    bool is_waiting = false; /* For a volume that others make, or a claim that this pass writes. */
     enum err err = placement_read_pod(placement, object, placement->arena, &pod);
 
-    if (err == ERR_OK && pod.has_claims) {
+    if (err == ERR_OK && pod.has_devices) {
+        err = device_allocator_create(&pass->devices, object, pass->input->arena, &allocator);
+        is_waiting = err == ERR_OK && device_allocator_must_wait(allocator);
+    }
+    if (err == ERR_OK && pod.has_claims && !is_waiting) {
         err = volume_needs_settle(
             pass->input, pass->reaction, object, &placement->nodes[node], &is_waiting);
+    }
+    if (err == ERR_OK && pod.has_devices && !is_waiting) {
+        err = device_allocator_settle(allocator, &placement->nodes[node], pass->reaction);
     }
     if (err != ERR_OK || is_waiting) {
         return err;
@@ -629,12 +640,15 @@ static enum err run(struct pass *pass)
     if (err == ERR_OK) {
         err = node_search_init(&pass->search, placement, pass->input->chance);
     }
+    device_inventory_init(&pass->devices, pass->input->view, &pass->placement_arena);
+    placement->devices = &pass->devices;
     preemption_init(&pass->preemption, &pass->search);
     if (err == ERR_OK) {
         err = schedule_all(pass);
     }
     preemption_deinit(&pass->preemption);
     node_search_deinit(&pass->search);
+    device_inventory_deinit(&pass->devices);
     return err;
 }
 
@@ -698,7 +712,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = "default-scheduler",
-    .version = 5,
+    .version = 6,
     .on_change = on_change,
     .react = react,
     .forget = forget,

@@ -20,7 +20,7 @@
 bool rollback_excludes_object(const struct rollback_subject *subject)
 {
     static const enum builtin kinds[] = {KIND_CERTIFICATE_SIGNING_REQUEST, KIND_EVENT,
-        KIND_IP_ADDRESS, KIND_LEASE, KIND_NODE, KIND_PERSISTENT_VOLUME};
+        KIND_IP_ADDRESS, KIND_LEASE, KIND_NODE, KIND_PERSISTENT_VOLUME, KIND_RESOURCE_SLICE};
     static const char *const labels[] = {
         "endpoints.kubernetes.io/managed-by", "endpointslice.kubernetes.io/managed-by"};
     const struct object *object = subject->now != NULL ? subject->now : subject->then;

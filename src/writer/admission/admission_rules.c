@@ -5,6 +5,7 @@
 #include "schema/builtin.h"
 #include "schema/job_identity.h"
 #include "schema/pod_limits.h"
+#include "schema/resize/pod_size.h"
 #include "writer/admission/admission_external_ips.h"
 #include "writer/admission/admission_limits.h"
 #include "writer/admission/admission_pod.h"
@@ -16,6 +17,7 @@
 #include "writer/admission/service_alloc.h"
 #include "writer/custom/crd_status.h"
 #include "writer/custom/custom_writing.h"
+#include "writer/device/device_admission.h"
 #include "writer/metadata.h"
 #include "writer/webhook/webhook.h"
 
@@ -92,11 +94,16 @@ static enum err judge_pod(const struct admission *admission)
     if (err != ERR_OK) {
         return err;
     }
-    return is_same(admission, "spec.containers") && is_same(admission, "spec.initContainers") &&
-                   is_same(admission, "spec.ephemeralContainers")
-               ? ERR_OK
-               : admission_pod_check_security(
-                     &writing->tree, &pod, admission->object, &writing->failure);
+    if (is_same(admission, "spec.containers") && is_same(admission, "spec.initContainers") &&
+        is_same(admission, "spec.ephemeralContainers")) {
+        return ERR_OK;
+    }
+    /* A resize must also satisfy the LimitRanges. */
+    return pod_size_specs_are_equal(
+               tree_at(admission->old, "spec"), tree_at(admission->object, "spec"))
+               ? admission_pod_check_security(
+                     &writing->tree, &pod, admission->object, &writing->failure)
+               : admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure);
 }
 
 /* A claim keeps to the limits of its namespace. */
@@ -252,6 +259,7 @@ static const struct rule {
     {KIND_ADMISSION_SUSPENSION, admission_suspension_check, admission_suspension_check, NULL,
         false},
     {KIND_CUSTOM_RESOURCE_DEFINITION, crd_status_admit, crd_status_admit, NULL, true},
+    {KIND_DEVICE_CLASS, device_admission_check, device_admission_check, NULL, true},
     {KIND_INGRESS, NULL, NULL, NULL, true},
     {KIND_JOB, admit_job, NULL, NULL, false},
     {KIND_MUTATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
@@ -263,6 +271,9 @@ static const struct rule {
     {KIND_PERSISTENT_VOLUME_CLAIM, NULL, NULL, judge_claim_change, true},
     {KIND_POD, admit_pod, NULL, judge_pod, true},
     {KIND_PRIORITY_CLASS, judge_priority_class, NULL, judge_priority_class, true},
+    {KIND_RESOURCE_CLAIM, device_admission_check, NULL, device_admission_allocate, true},
+    {KIND_RESOURCE_CLAIM_TEMPLATE, device_admission_check, NULL, NULL, true},
+    {KIND_RESOURCE_SLICE, device_admission_check, device_admission_check, NULL, true},
     {KIND_SERVICE, admit_service, admit_service, NULL, true},
     {KIND_VALIDATING_ADMISSION_POLICY, admission_policy_check, admission_policy_check, NULL, true},
     {KIND_VALIDATING_ADMISSION_POLICY_BINDING, admission_policy_check_binding,

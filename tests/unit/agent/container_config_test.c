@@ -92,26 +92,18 @@ static enum err fill(const char *more, struct runtime_container *out, struct err
     return err;
 }
 
-static void safety_that_a_node_cannot_give_is_refused(void **cmocka_state)
+static void a_localhost_seccomp_profile_is_passed_on(void **cmocka_state)
 {
-    static const struct {
-        const char *more;
-        const char *text;
-    } cases[] = {
-        {"\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seccompProfile\":{"
-         "\"type\":\"Localhost\",\"localhostProfile\":\"a.json\"}}}]",
-            "this node has no seccomp profiles of type Localhost"},
-        {"\"hostUsers\":false,\"containers\":[{\"name\":\"c\"}]",
-            "hostUsers: user namespaces are not supported by this node"},
-    };
     struct runtime_container container;
     struct error error;
 
     (void)cmocka_state;
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        assert_int_equal(fill(cases[i].more, &container, &error), ERR_UNSUPPORTED);
-        assert_string_equal(error.text, cases[i].text);
-    }
+    assert_int_equal(
+        fill("\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seccompProfile\":{"
+             "\"type\":\"Localhost\",\"localhostProfile\":\"a.json\"}}}]",
+            &container, &error),
+        ERR_OK);
+    assert_non_null(container.security.seccomp_profile);
 }
 
 static void wishes_for_the_runtime_are_handed_on(void **cmocka_state)
@@ -291,7 +283,7 @@ int main(void)
         cmocka_unit_test(apparmor_comes_from_the_container_then_its_annotation_then_the_pod),
         cmocka_unit_test(a_container_gets_what_its_spec_says),
         cmocka_unit_test(a_container_that_says_nothing_is_the_images),
-        cmocka_unit_test(safety_that_a_node_cannot_give_is_refused),
+        cmocka_unit_test(a_localhost_seccomp_profile_is_passed_on),
         cmocka_unit_test(wishes_for_the_runtime_are_handed_on),
         cmocka_unit_test(a_containers_own_profile_wins),
         cmocka_unit_test(a_machine_has_the_name_that_the_pod_asks_for),

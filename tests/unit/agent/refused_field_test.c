@@ -119,7 +119,16 @@ static const struct use {
         "capabilities privileged runAsUser runAsGroup runAsNonRoot readOnlyRootFilesystem "
         "allowPrivilegeEscalation procMount seccompProfile appArmorProfile"},
     {"v1.Capabilities", "agent/container_config.c", "add drop"},
-    {"v1.SeccompProfile", "agent/container_config.c", "type"},
+    {"v1.SeccompProfile", "agent/container_config.c", "type localhostProfile"},
+    {"v1.PodSpec", "agent/pod_spec.c", "hostUsers"},
+    {"v1.PodSpec", "controllers/device/device_allocator.c", "resourceClaims"},
+    {"v1.PodResourceClaim", "controllers/device/resource_claim.c",
+        "name resourceClaimTemplateName"},
+    {"v1.PodResourceClaim", "schema/device/pod_claims.c", "resourceClaimName"},
+    {"v1.ResourceRequirements", "agent/devices/device_state.c", "claims"},
+    {"v1.ResourceClaim", "agent/devices/device_state.c", "name request"},
+    {"v1.Container", "agent/resize/pod_resize.c", "resizePolicy"},
+    {"v1.ContainerResizePolicy", "agent/resize/pod_resize.c", "resourceName restartPolicy"},
     {"v1.AppArmorProfile", "agent/container_config.c", "type localhostProfile"},
     {"v1.EphemeralContainer", "agent/pod_spec.c",
         "name image imagePullPolicy restartPolicy restartPolicyRules lifecycle livenessProbe "
@@ -184,10 +193,8 @@ static const struct moot {
     const char *object, *field, *reason;
 } moots[] = {
     {"v1.PodSpec", "preemptionPolicy", "no pod has to go for another one"},
-    {"v1.Container", "resizePolicy", "limits of a container that runs do not change"},
-    {"v1.EphemeralContainer", "resizePolicy", "the same"},
+    {"v1.EphemeralContainer", "resizePolicy", "it has no resources"},
     {"v1.PodSecurityContext", "seLinuxChangePolicy", "labels are refused"},
-    {"v1.SeccompProfile", "localhostProfile", "profiles of type Localhost are refused"},
     {"v1.ObjectFieldSelector", "apiVersion", "there is one version"},
     {"v1.PodSchedulingGate", "name", "any gate keeps the pod waiting"},
 };
@@ -338,15 +345,9 @@ static void what_is_refused_is_named(void **cmocka_state)
     static const struct {
         const char *spec, *text; /* NULL: it is taken. */
     } cases[] = {
-        {"\"hostUsers\":false,\"containers\":[{\"name\":\"c\"}]",
-            "hostUsers: user namespaces are not supported by this node"},
-        {"\"hostUsers\":true,\"containers\":[{\"name\":\"c\"}]", NULL},
-        {"\"resourceClaims\":[{\"name\":\"card\"}],\"containers\":[{\"name\":\"c\"}]",
-            "resourceClaims: dynamic resource allocation is not supported by this node"},
-        {"\"resourceClaims\":[],\"containers\":[{\"name\":\"c\"}]", NULL},
         {"\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seLinuxOptions\":{"
          "\"type\":\"svirt_lxc_net_t\"}}}]",
-            "securityContext.seLinuxOptions.type: SELinux is not supported by this node"},
+            "securityContext.seLinuxOptions.type: SELinux labels are not supported"},
         {"\"containers\":[{\"name\":\"c\",\"securityContext\":{\"seLinuxOptions\":{"
          "\"type\":\"spc_t\",\"level\":\"s0\"}}}]",
             NULL},
@@ -371,9 +372,12 @@ static void what_is_refused_is_named(void **cmocka_state)
             cases[i].spec);
         pod = wire_vector_json(text, &arena);
         assert_int_equal(pod_spec_read(&pod, &spec), ERR_OK);
-        assert_int_equal(
-            refused_field_find(&spec, 0, &error), cases[i].text == NULL ? ERR_OK : ERR_UNSUPPORTED);
+        assert_int_equal(refused_field_find(&spec, 0, true, &error),
+            cases[i].text == NULL ? ERR_OK : ERR_UNSUPPORTED);
         assert_string_equal(error.text, cases[i].text == NULL ? "" : cases[i].text);
+        if (strstr(error.text, "SELinux") != NULL) {
+            assert_int_equal(refused_field_find(&spec, 0, false, &error), ERR_OK);
+        }
     }
 }
 

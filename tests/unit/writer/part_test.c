@@ -76,9 +76,8 @@ static void each_part_changes_its_own(void **cmocka_state)
         "{spec: {containers: [{name: c}], ephemeralContainers: [{name: e}]}}");
     expect_merged(KIND_POD, "resize",
         "{spec: {containers: [{name: c, image: i}, {name: d, resources: {r: 1}}]}}",
-        "{spec: {containers: [{name: c, image: j, resources: {r: 2}}, {name: e}]}}",
-        "{spec: {containers: [{name: c, image: i, resources: {r: 2}}, {name: d, resources: {r: "
-        "1}}]}}");
+        "{spec: {containers: [{name: c, image: j, resources: {r: 2}}, {name: d}]}}",
+        "{spec: {containers: [{name: c, image: i, resources: {r: 2}}, {name: d}]}}");
 }
 
 static uint32_t issues_of(const char *part, const char *old, const char *object)
@@ -119,7 +118,7 @@ static void a_pod_is_resized_within_its_quality_where_its_node_can(void **cmocka
     assert_int_equal(issues_of("resize", small,
                          "{spec: {containers: [{name: c, resources: {requests: {cpu: '2'}}}]}}"),
         0);
-    assert_int_equal(issues_of("resize", small, "{spec: {containers: [{name: c}]}}"), 1);
+    assert_int_equal(issues_of("resize", small, "{spec: {containers: [{name: c}]}}"), 2);
     assert_int_equal(issues_of("resize", stuck, stuck), 1);
 }
 

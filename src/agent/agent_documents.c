@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kubelet's /pods and /configz. */
+#include "agent/agent_impl.h"
+
+#include "agent/node_doc.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+
+enum { ARENA_MAX = 16 << 20 };
+
+static enum err encode(const struct tree *tree, const struct doc *doc, struct buffer *out)
+{
+    return tree->err == ERR_OK ? doc_json_encode(doc, DOC_JSON_COMPACT, out) : tree->err;
+}
+
+enum err agent_write_pods(const struct agent *agent, struct buffer *out)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc list = doc_object(), items = doc_array();
+    const struct doc *pod;
+    struct bytes key;
+    uint32_t cursor = 0;
+
+    while (reflector_next(agent->pods, &cursor, &key, &pod)) {
+        tree_append(&tree, &items, *pod);
+    }
+    tree_set(&tree, &list, "kind", doc_text("PodList"));
+    tree_set(&tree, &list, "apiVersion", doc_text("v1"));
+    tree_set(&tree, &list, "metadata", doc_object());
+    tree_set(&tree, &list, "items", items);
+    return encode(&tree, &list, out);
+}
+
+static struct doc split(struct tree *tree, const char *text)
+{
+    struct bytes rest = bytes_of_string(text == NULL ? "" : text), part;
+    struct doc list = doc_array();
+
+    while (text_next(&rest, ',', &part)) {
+        tree_append(tree, &list, doc_string(part));
+    }
+    return list;
+}
+
+/* Only the fields of a KubeletConfiguration that have a counterpart in the agent. */
+enum err agent_write_config(const struct agent *agent, struct buffer *out)
+{
+    const struct agent_options *options = &agent->options;
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc config = doc_object(), whole = doc_object();
+
+    tree_set(&tree, &config, "kind", doc_text("KubeletConfiguration"));
+    tree_set(&tree, &config, "apiVersion", doc_text("kubelet.config.k8s.io/v1beta1"));
+    tree_set(&tree, &config, "address", doc_text(options->address));
+    tree_set(&tree, &config, "port", doc_int(options->port));
+    tree_set(&tree, &config, "clusterDomain", doc_text("cluster.local"));
+    tree_set(&tree, &config, "clusterDNS", split(&tree, cluster_dns_facts(agent->names)->server));
+    tree_set(&tree, &config, "podCIDR", doc_text(agent->pod_cidrs));
+    tree_set(&tree, &config, "maxPods", doc_int(options->host->pods));
+    tree_set(&tree, &config, "cgroupDriver", doc_text("cgroupfs"));
+    tree_set(&tree, &config, "allowedUnsafeSysctls", split(&tree, options->unsafe_sysctls));
+    tree_set(&tree, &config, "nodeLeaseDurationSeconds", doc_int(NODE_DOC_LEASE_S));
+    tree_set(&tree, &config, "nodeStatusReportFrequency",
+        tree_format(&tree, "%ds", NODE_STATUS_MS / 1000));
+    tree_set(&tree, &whole, "kubeletconfig", config);
+    return encode(&tree, &whole, out);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The device plugins of the node: they register at kubelet.sock, and report their devices and the
+ * health of these in a stream (ListAndWatch). As the kubelet does, the agent removes all sockets in
+ * the directory when it starts, which makes plugins register again.
+ *
+ * Owner    create/destroy.
+ * Thread   loop thread.
+ * Limit    DEVICE_PLUGINS_MAX resources; 1 MiB for a list of devices.
+ */
+#ifndef AGENT_DEVICES_DEVICE_PLUGINS_LINUX_H
+#define AGENT_DEVICES_DEVICE_PLUGINS_LINUX_H
+
+#include "base/env.h"
+#include "schema/tree.h"
+
+#define DEVICE_PLUGINS_FOLDER "device-plugins" /* In CSI_ROOT. */
+#define DEVICE_PLUGINS_MAX 64
+#define DEVICE_PLUGINS_GRACE_MS                                                                    \
+    300000 /* How long a lost plugin's devices stay in the capacity.                               \
+            */
+
+struct device_plugins;
+
+struct device_plugins_options {
+    struct env *env;
+    const char *directory;   /* Outlives the plugins. */
+    const struct doc *known; /* The names of resources from before a restart; may be NULL. */
+    void (*on_changed)(void *data);
+    void *data;
+};
+
+/* ERR_NO_MEMORY. A socket that cannot be created is only logged: pods without devices run. */
+MUST_USE enum err device_plugins_create(
+    const struct device_plugins_options *options, struct device_plugins **out_plugins);
+
+/* Leaves NULL; accepts NULL inside. */
+void device_plugins_destroy(struct device_plugins **plugins);
+
+/* Call every second: reconnects to lost plugins. */
+void device_plugins_tick(struct device_plugins *plugins);
+
+/* {RESOURCE: {capacity, allocatable}}. The address stays; the contents change before on_changed. */
+const struct doc *device_plugins_counts(const struct device_plugins *plugins);
+
+/* A copy in the form of device_work.plugins. */
+struct doc device_plugins_snapshot(const struct device_plugins *plugins, struct tree *tree);
+
+#endif

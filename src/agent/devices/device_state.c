@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/devices/device_state.h"
+
+#include "base/doc_json.h"
+#include "base/text.h"
+
+enum err device_state_decode(
+    struct bytes text, struct arena *arena, struct doc *out_state, struct error *error)
+{
+    enum err err = doc_json_decode(text, arena, out_state, error);
+    const struct doc *pods;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (tree_int(out_state, "version") != DEVICE_STATE_VERSION) {
+        return error_set(error, ERR_UNSUPPORTED, "unsupported version %lld",
+            (long long)tree_int(out_state, "version"));
+    }
+    pods = tree_at(out_state, "pods");
+    return pods != NULL && pods->type == DOC_OBJECT
+               ? ERR_OK
+               : error_set(error, ERR_MALFORMED, "pods: must be an object");
+}
+
+const struct doc *device_state_pod(const struct doc *state, struct bytes pod_uid)
+{
+    return doc_get(tree_at(state, "pods"), pod_uid);
+}
+
+bool device_state_is_prepared(const struct doc *record, const char *boot_id)
+{
+    return tree_is_true(record, "isPrepared") && text_is(tree_text(record, "bootID"), boot_id);
+}
+
+const struct doc *device_state_item(const struct doc *object, const char *key, uint32_t place)
+{
+    const struct doc *array = tree_at(object, key);
+
+    return array != NULL && array->type == DOC_ARRAY && place < array->count
+               ? &array->elements[place]
+               : NULL;
+}
+
+/* A device without requests belongs to all. A request may be "request/subrequest". */
+static bool is_for_request(const struct doc *device, struct bytes request)
+{
+    const struct doc *name;
+
+    for (uint32_t i = 0; (name = device_state_item(device, "requests", i)) != NULL; i++) {
+        struct bytes rest = name->type == DOC_STRING ? doc_bytes(name) : (struct bytes){0}, first;
+
+        if (text_next(&rest, '/', &first) && bytes_are_equal(first, request)) {
+            return true;
+        }
+    }
+    return request.size == 0 || device_state_item(device, "requests", 0) == NULL;
+}
+
+static void add_claim(
+    struct tree *tree, struct doc *edits, const struct doc *claim, struct bytes request)
+{
+    const struct doc *device;
+
+    for (uint32_t i = 0; (device = device_state_item(claim, "devices", i)) != NULL; i++) {
+        struct doc edit = doc_object();
+
+        if (device_state_item(device, "cdi", 0) != NULL && is_for_request(device, request)) {
+            tree_set(tree, &edit, "cdiDevices", *tree_at(device, "cdi"));
+            tree_append(tree, edits, edit);
+        }
+    }
+}
+
+struct doc device_state_edits(
+    struct tree *tree, const struct doc *record, const struct doc *container)
+{
+    struct doc edits = doc_array();
+    const struct doc *item, *use;
+
+    for (uint32_t i = 0; (item = device_state_item(record, "assignments", i)) != NULL; i++) {
+        if (bytes_are_equal(tree_text(item, "container"), tree_text(container, "name")) &&
+            tree_at(item, "edits") != NULL) {
+            tree_append(tree, &edits, *tree_at(item, "edits"));
+        }
+    }
+    for (uint32_t i = 0; (use = device_state_item(container, "resources.claims", i)) != NULL; i++) {
+        for (uint32_t k = 0; (item = device_state_item(record, "claims", k)) != NULL; k++) {
+            if (bytes_are_equal(tree_text(item, "entry"), tree_text(use, "name"))) {
+                add_claim(tree, &edits, item, tree_text(use, "request"));
+            }
+        }
+    }
+    return edits;
+}

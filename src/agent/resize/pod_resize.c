@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/resize/pod_resize.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "schema/pod_resources.h"
+
+void pod_resize_add(struct pod_resize_requests *requests, const struct doc *spec)
+{
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        struct quantity amount = pod_resources_of_pod(spec, "requests", pod_size_name(i)).amount;
+        int64_t added = i == POD_SIZE_CPU ? quantity_millis(&amount) : quantity_units(&amount);
+
+        if (__builtin_add_overflow(requests->of[i], added, &requests->of[i])) {
+            requests->of[i] = INT64_MAX;
+        }
+    }
+}
+
+const char *pod_resize_check(const struct host_facts *host,
+    const struct pod_resize_requests *others, const struct doc *allocated,
+    const struct doc *desired, char out_message[POD_RESIZE_MESSAGE_MAX])
+{
+    const int64_t capacity[POD_SIZE_RESOURCES] = {
+        host->cpu_millis, host_facts_allocatable_memory(host)};
+    struct pod_resize_requests before = {0}, wanted = {0};
+    const char *reason = NULL;
+
+    pod_resize_add(&before, allocated);
+    pod_resize_add(&wanted, desired);
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        if (wanted.of[i] <= before.of[i]) {
+            continue;
+        }
+        if (wanted.of[i] > capacity[i]) {
+            (void)snprintf(out_message, POD_RESIZE_MESSAGE_MAX,
+                "Node didn't have enough capacity: %s, requested: %lld, capacity: %lld",
+                pod_size_name(i), (long long)wanted.of[i], (long long)capacity[i]);
+            return "Infeasible";
+        }
+        if (reason == NULL && others->of[i] > capacity[i] - wanted.of[i]) {
+            (void)snprintf(out_message, POD_RESIZE_MESSAGE_MAX,
+                "Node didn't have enough resource: %s, requested: %lld, used: %lld, capacity: %lld",
+                pod_size_name(i), (long long)wanted.of[i], (long long)others->of[i],
+                (long long)capacity[i]);
+            reason = "Deferred";
+        }
+    }
+    return reason;
+}
+
+bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size)
+{
+    const struct doc *policies = tree_at(container, "resizePolicy");
+    struct pod_size allocated = pod_size_read(tree_at(container, "resources"));
+
+    for (uint32_t i = 0; i < tree_count(policies); i++) {
+        const struct doc *policy = &policies->elements[i];
+        bool is_cpu = text_is(tree_text(policy, "resourceName"), "cpu");
+
+        if (text_is(tree_text(policy, "restartPolicy"), "RestartContainer") &&
+            pod_size_differs(size, &allocated, is_cpu ? POD_SIZE_CPU : POD_SIZE_MEMORY)) {
+            return true;
+        }
+    }
+    return false;
+}

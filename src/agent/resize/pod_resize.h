@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * In-place resize on the node: whether a new size fits, and the state that the pod's conditions
+ * show. pod_worker_resize.c applies it.
+ *
+ *   desired (spec) ── fits ──▶ allocated ── cgroups or restart ──▶ in effect
+ *          └─▶ Deferred, Infeasible              └─▶ Error, and again
+ *
+ * Owner    the caller's storage.
+ * Thread   any: pure functions.
+ */
+#ifndef AGENT_RESIZE_POD_RESIZE_H
+#define AGENT_RESIZE_POD_RESIZE_H
+
+#include "agent/host/host_facts.h"
+#include "schema/resize/pod_size.h"
+
+#define POD_RESIZE_MESSAGE_MAX 512
+
+struct pod_resize {
+    const char *pending; /* "Deferred" or "Infeasible"; NULL: neither. */
+    char pending_message[POD_RESIZE_MESSAGE_MAX];
+    bool is_in_progress;                /* The allocated size is not yet in effect. */
+    char error[POD_RESIZE_MESSAGE_MAX]; /* Why not; "": no attempt has failed. */
+};
+
+/* Requests of pods: thousandths of CPUs, and bytes of memory. */
+struct pod_resize_requests {
+    int64_t of[POD_SIZE_RESOURCES];
+};
+
+/* Add the requests of the pod with `spec`. */
+void pod_resize_add(struct pod_resize_requests *requests, const struct doc *spec);
+
+/* Why the pod cannot go from the spec `allocated` to `desired` beside the requests of `others`:
+ * "Infeasible" or "Deferred", with a message. NULL if it can. A request that does not grow always
+ * fits. */
+const char *pod_resize_check(const struct host_facts *host,
+    const struct pod_resize_requests *others, const struct doc *allocated,
+    const struct doc *desired, char out_message[POD_RESIZE_MESSAGE_MAX]);
+
+/* Whether the resizePolicy of `container`, in the allocated spec, demands a restart to leave
+ * `size`.
+ */
+bool pod_resize_needs_restart(const struct doc *container, const struct pod_size *size);
+
+#endif

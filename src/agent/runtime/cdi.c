@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/runtime/cdi.h"
+
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "schema/tree.h"
+
+/* -- Spec files -------------------------------------------------------------------------------- */
+
+/* The lists of containerEdits, the type of their elements, and the texts that those must have. */
+static const struct {
+    const char *name;
+    enum doc_type type;
+    const char *needed[2];
+} lists[] = {{"env", DOC_STRING, {NULL}}, {"additionalGids", DOC_INT, {NULL}},
+    {"deviceNodes", DOC_OBJECT, {"path"}}, {"mounts", DOC_OBJECT, {"hostPath", "containerPath"}},
+    {"hooks", DOC_OBJECT, {"hookName", "path"}}};
+
+static bool is_list_of(const struct doc *list, enum doc_type type, const char *const needed[2])
+{
+    if (list != NULL && list->type != DOC_ARRAY) {
+        return false;
+    }
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        const struct doc *element = &list->elements[i];
+
+        if (element->type != type ||
+            (needed[0] != NULL && tree_text(element, needed[0]).size == 0) ||
+            (needed[1] != NULL && tree_text(element, needed[1]).size == 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err check_edits(const struct doc *owner, struct error *error)
+{
+    const struct doc *edits = tree_at(owner, "containerEdits");
+
+    if (edits != NULL && edits->type != DOC_OBJECT) {
+        return error_set(error, ERR_MALFORMED, "containerEdits is not an object");
+    }
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        if (!is_list_of(tree_at(edits, lists[i].name), lists[i].type, lists[i].needed)) {
+            return error_set(error, ERR_MALFORMED, "containerEdits.%s is invalid", lists[i].name);
+        }
+    }
+    return ERR_OK;
+}
+
+enum err cdi_decode(
+    struct bytes text, struct arena *arena, struct doc *out_spec, struct error *error)
+{
+    static const char *const named[2] = {"name"};
+    const struct doc *devices;
+    struct doc spec;
+    enum err err = doc_yaml_decode(text, arena, &spec, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    devices = tree_at(&spec, "devices");
+    if (tree_text(&spec, "cdiVersion").size == 0 || tree_text(&spec, "kind").size == 0) {
+        return error_set(error, ERR_MALFORMED, "cdiVersion or kind is missing");
+    }
+    if (!is_list_of(devices, DOC_OBJECT, named)) {
+        return error_set(error, ERR_MALFORMED, "devices is not a list of objects with a name");
+    }
+    err = check_edits(&spec, error);
+    for (uint32_t i = 0; i < tree_count(devices) && err == ERR_OK; i++) {
+        err = check_edits(&devices->elements[i], error);
+    }
+    if (err == ERR_OK) {
+        *out_spec = spec;
+    }
+    return err;
+}
+
+const struct doc *cdi_find(const struct doc *spec, struct bytes name)
+{
+    const struct doc *devices = tree_at(spec, "devices");
+    struct bytes kind;
+
+    if (!text_next(&name, '=', &kind) || !bytes_are_equal(kind, tree_text(spec, "kind"))) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < tree_count(devices); i++) {
+        if (bytes_are_equal(tree_text(&devices->elements[i], "name"), name)) {
+            return &devices->elements[i];
+        }
+    }
+    return NULL;
+}
+
+/* -- Edits ------------------------------------------------------------------------------------- */
+
+/* What tells the elements of a list apart: the member `key`, or the name of a variable. */
+static struct bytes identity_of(const struct doc *element, const char *key)
+{
+    struct bytes rest = element->type == DOC_STRING ? doc_bytes(element) : bytes_of(NULL, 0);
+    struct bytes name = bytes_of(NULL, 0);
+
+    if (key == NULL) {
+        return name;
+    }
+    return text_next(&rest, '=', &name) ? name : tree_text(element, key);
+}
+
+/* Append to the list `name` of `object`, in place of an element with the same identity. */
+static void add(
+    struct tree *tree, struct doc *object, const char *name, struct doc element, const char *key)
+{
+    struct bytes identity = identity_of(&element, key);
+    struct doc *list;
+
+    if (tree->err == ERR_OK && tree_member(object, name) == NULL) {
+        tree_set(tree, object, name, doc_array());
+    }
+    list = tree->err == ERR_OK ? tree_member(object, name) : NULL;
+    for (uint32_t i = 0; i < tree_count(list) && identity.size > 0; i++) {
+        if (bytes_are_equal(identity_of(&list->elements[i], key), identity)) {
+            list->elements[i] = element;
+            return;
+        }
+    }
+    tree_append(tree, list, element);
+}
+
+static struct doc pick_members(struct tree *tree, const struct doc *from, const char *const *names)
+{
+    struct doc picked = doc_object();
+
+    for (; *names != NULL; names++) {
+        if (tree_at(from, *names) != NULL) {
+            tree_set(tree, &picked, *names, *tree_at(from, *names));
+        }
+    }
+    return picked;
+}
+
+static void add_node(struct tree *tree, struct doc *platform, const struct doc *node)
+{
+    static const char *const of_node[] = {
+        "path", "type", "major", "minor", "fileMode", "uid", "gid", NULL};
+    static const char *const of_rule[] = {"type", "major", "minor", NULL};
+    struct bytes access = tree_text(node, "permissions");
+    struct doc rule = pick_members(tree, node, of_rule);
+
+    add(tree, platform, "devices", pick_members(tree, node, of_node), "path");
+    if (!text_is(tree_text(node, "type"), "p") && !text_is(access, "none")) {
+        tree_set(tree, &rule, "allow", doc_bool(true));
+        tree_set(tree, &rule, "access", access.size > 0 ? doc_string(access) : doc_text("rwm"));
+        add(tree, tree_object_in(tree, platform, "resources"), "devices", rule, NULL);
+    }
+}
+
+static void add_mount(struct tree *tree, struct doc *config, const struct doc *edit)
+{
+    static const char *const names[] = {"type", "options", NULL};
+    struct doc mount = pick_members(tree, edit, names);
+
+    tree_set(tree, &mount, "source", doc_string(tree_text(edit, "hostPath")));
+    tree_set(tree, &mount, "destination", doc_string(tree_text(edit, "containerPath")));
+    add(tree, config, "mounts", mount, "destination");
+}
+
+static enum err add_hook(
+    struct tree *tree, struct doc *config, const struct doc *edit, struct error *error)
+{
+    static const char *const stages[] = {"prestart", "createRuntime", "createContainer",
+        "startContainer", "poststart", "poststop", NULL};
+    static const char *const names[] = {"path", "args", "env", "timeout", NULL};
+    struct bytes stage = tree_text(edit, "hookName");
+
+    for (size_t i = 0; stages[i] != NULL; i++) {
+        if (text_is(stage, stages[i])) {
+            add(tree, tree_object_in(tree, config, "hooks"), stages[i],
+                pick_members(tree, edit, names), NULL);
+            return ERR_OK;
+        }
+    }
+    return error_set(error, ERR_UNSUPPORTED, "CDI: unknown hook \"%.*s\"", TEXT_OF(stage));
+}
+
+static void edit_process(struct tree *tree, struct doc *process, const struct doc *edits)
+{
+    const struct doc *env = tree_at(edits, "env"), *groups = tree_at(edits, "additionalGids");
+
+    for (uint32_t i = 0; i < tree_count(env); i++) {
+        add(tree, process, "env", env->elements[i], "");
+    }
+    for (uint32_t i = 0; i < tree_count(groups) && tree->err == ERR_OK; i++) {
+        if (groups->elements[i].integer != 0) { /* The specification says to ignore 0. */
+            add(tree, tree_object_in(tree, process, "user"), "additionalGids", groups->elements[i],
+                NULL);
+        }
+    }
+}
+
+static enum err apply_one(
+    struct tree *tree, const struct doc *edits, struct doc *config, struct error *error)
+{
+    static const char *const unsupported[] = {"intelRdt", "netDevices"};
+    const struct doc *nodes = tree_at(edits, "deviceNodes"), *mounts = tree_at(edits, "mounts");
+    const struct doc *hooks = tree_at(edits, "hooks");
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++) {
+        if (tree_count(tree_at(edits, unsupported[i])) > 0) {
+            return error_set(error, ERR_UNSUPPORTED, "CDI: %s is not supported", unsupported[i]);
+        }
+    }
+    edit_process(tree, tree_object_in(tree, config, "process"), edits);
+    for (uint32_t i = 0; i < tree_count(nodes); i++) {
+        add_node(tree, tree_object_in(tree, config, "linux"), &nodes->elements[i]);
+    }
+    for (uint32_t i = 0; i < tree_count(mounts); i++) {
+        add_mount(tree, config, &mounts->elements[i]);
+    }
+    for (uint32_t i = 0; i < tree_count(hooks) && err == ERR_OK; i++) {
+        err = add_hook(tree, config, &hooks->elements[i], error);
+    }
+    return err;
+}
+
+enum err cdi_apply(
+    const struct doc *edits, struct arena *arena, struct doc *config, struct error *error)
+{
+    struct tree tree = {.arena = arena};
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < tree_count(edits) && err == ERR_OK && tree.err == ERR_OK; i++) {
+        const struct doc *annotations = tree_at(&edits->elements[i], "annotations");
+
+        err = apply_one(&tree, &edits->elements[i], config, error);
+        if (annotations != NULL && annotations->type == DOC_OBJECT) {
+            tree_fill(&tree, config, "annotations", annotations);
+        }
+    }
+    return err != ERR_OK ? err : tree.err;
+}

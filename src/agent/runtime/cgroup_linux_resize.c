@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * In-place resize. The pod's limits are raised first and lowered last: cgroup v1 refuses a CPU
+ * quota above that of the parent, and a container must never be held to the pod's old memory limit.
+ */
+#include "agent/runtime/cgroup_linux_impl.h"
+
+#include "agent/images/folder_linux.h"
+
+static const char *quota_file(const struct cgroup *cgroup)
+{
+    return cgroup_is_v2(cgroup) ? "cpu.max" : "cpu.cfs_quota_us";
+}
+
+static const char *memory_file(const struct cgroup *cgroup)
+{
+    return cgroup_is_v2(cgroup) ? "memory.max" : "memory.limit_in_bytes";
+}
+
+/* Whether `limit` is above `current`, of which 0 is unlimited. */
+static bool is_raised(int64_t limit, uint64_t current)
+{
+    return current > 0 && (uint64_t)limit > current;
+}
+
+static enum err set_quota(
+    struct cgroup *cgroup, const char *path, int64_t quota_us, struct error *error)
+{
+    return quota_us == 0 ? ERR_OK
+                         : cgroup_write(cgroup, "cpu", path, quota_file(cgroup), quota_us, error);
+}
+
+/* In version 1 a container's limit for memory and swap must never be below that for memory. */
+static enum err set_memory(
+    struct cgroup *cgroup, const char *path, int64_t limit, bool is_container, struct error *error)
+{
+    static const char *const swap = "memory.memsw.limit_in_bytes";
+    bool has_swap = is_container && !cgroup_is_v2(cgroup) && cgroup_has_swap_limit(cgroup);
+    bool is_growing = is_raised(limit, cgroup_read(cgroup, "memory", path, memory_file(cgroup)));
+    enum err err = ERR_OK;
+
+    if (limit == 0) {
+        return ERR_OK;
+    }
+    if (has_swap && is_growing) {
+        err = cgroup_write(cgroup, "memory", path, swap, limit, error);
+    }
+    if (err == ERR_OK) {
+        err = cgroup_write(cgroup, "memory", path, memory_file(cgroup), limit, error);
+    }
+    return err == ERR_OK && has_swap && !is_growing
+               ? cgroup_write(cgroup, "memory", path, swap, limit, error)
+               : err;
+}
+
+/* In version 2 a limit below the usage would make the kernel kill the container. */
+static enum err check_usage(struct cgroup *cgroup, const char *path,
+    const struct runtime_limits *limits, struct error *error)
+{
+    uint64_t current = cgroup_read(cgroup, "memory", path, memory_file(cgroup));
+    uint64_t used, processes;
+
+    if (limits->memory_max == 0 || (current > 0 && (uint64_t)limits->memory_max >= current)) {
+        return ERR_OK;
+    }
+    cgroup_measure(cgroup, path, &used, &processes);
+    if (used < (uint64_t)limits->memory_max) {
+        return ERR_OK;
+    }
+    return error_set(error, ERR_BUSY,
+        "cannot decrease memory limits: the new limit of %s%s (%lld) is below current usage",
+        limits->name[0] == '\0' ? "the pod" : "container ", limits->name,
+        (long long)limits->memory_max);
+}
+
+static enum err set_limits(struct cgroup *cgroup, const char *path,
+    const struct runtime_limits *limits, struct error *error)
+{
+    enum err err = set_memory(cgroup, path, limits->memory_max, limits->id[0] != '\0', error);
+
+    if (err == ERR_OK) {
+        err = set_quota(cgroup, path, limits->cpu_quota_us, error);
+    }
+    return err == ERR_OK && limits->cpu_shares > 0
+               ? cgroup_set_shares(cgroup, path, limits->cpu_shares, error)
+               : err;
+}
+
+static enum err grow_pod(struct cgroup *cgroup, const char *path,
+    const struct runtime_limits *limits, struct error *error)
+{
+    enum err err = ERR_OK;
+
+    if (is_raised(limits->cpu_quota_us, cgroup_read(cgroup, "cpu", path, quota_file(cgroup)))) {
+        err = set_quota(cgroup, path, limits->cpu_quota_us, error);
+    }
+    if (err == ERR_OK &&
+        is_raised(limits->memory_max, cgroup_read(cgroup, "memory", path, memory_file(cgroup)))) {
+        err = set_memory(cgroup, path, limits->memory_max, false, error);
+    }
+    return err;
+}
+
+struct clamp {
+    struct cgroup *cgroup;
+    const char *pod;
+    int64_t quota_us;
+};
+
+/* Containers that have exited keep their groups, whose quotas would block that of the pod. */
+static void clamp_quota(void *data, const char *name)
+{
+    const struct clamp *clamp = data;
+    char path[FOLDER_PATH_MAX];
+    struct error ignored;
+
+    if (folder_path(path, &ignored, "%s/%s", clamp->pod, name) == ERR_OK &&
+        cgroup_read(clamp->cgroup, "cpu", path, quota_file(clamp->cgroup)) >
+            (uint64_t)clamp->quota_us) {
+        (void)!set_quota(
+            clamp->cgroup, path, clamp->quota_us, &ignored); /* The pod's fails then. */
+    }
+}
+
+static enum err finish_pod(struct cgroup *cgroup, const char *path,
+    const struct runtime_limits *limits, struct error *error)
+{
+    struct clamp clamp = {cgroup, path, limits->cpu_quota_us};
+    char folder[FOLDER_PATH_MAX];
+    enum err err = folder_path(folder, error, "%s%s", cgroup_mount(cgroup, "cpu"), path);
+
+    if (err == ERR_OK && !cgroup_is_v2(cgroup) && limits->cpu_quota_us > 0) {
+        err = folder_list(folder, clamp_quota, &clamp, error);
+    }
+    return err == ERR_OK ? set_limits(cgroup, path, limits, error) : err;
+}
+
+enum err cgroup_resize(
+    struct cgroup *cgroup, const struct runtime_resize *resize, struct error *error)
+{
+    char pod[CGROUP_PATH_MAX], path[CGROUP_PATH_MAX];
+    enum err err;
+
+    cgroup_path(cgroup, resize->pod_uid, NULL, pod);
+    err = grow_pod(cgroup, pod, &resize->pod, error);
+    for (size_t i = 0; i < resize->containers_count && err == ERR_OK; i++) {
+        cgroup_path(cgroup, resize->pod_uid, resize->containers[i].id, path);
+        err = check_usage(cgroup, path, &resize->containers[i], error);
+    }
+    if (err == ERR_OK && !resize->only_grows) {
+        err = check_usage(cgroup, pod, &resize->pod, error);
+    }
+    for (size_t i = 0; i < resize->containers_count && err == ERR_OK; i++) {
+        cgroup_path(cgroup, resize->pod_uid, resize->containers[i].id, path);
+        err = set_limits(cgroup, path, &resize->containers[i], error);
+    }
+    return err == ERR_OK && !resize->only_grows ? finish_pod(cgroup, pod, &resize->pod, error)
+                                                : err;
+}

@@ -1,0 +1,435 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/device/device_allocator.h"
+
+#include "base/text.h"
+#include "controllers/device/device_allocator_impl.h"
+#include "schema/builtin.h"
+#include "schema/device/device_limits.h"
+#include "schema/device/pod_claims.h"
+#include "state/object_doc.h"
+#include "writer/device/device_selector.h"
+
+/* Steps that every node gets, also after the reserve is used up. */
+enum { STEPS_MIN = 2 * DEVICE_ALLOCATOR_DEVICES_MAX, RESERVE = 10 * DEVICE_ALLOCATOR_STEPS_MAX };
+
+/* -- Reading claims ---------------------------------------------------------------------------- */
+
+static struct bytes text_of(struct doc text)
+{
+    return text.type == DOC_STRING ? doc_bytes(&text) : bytes_of_string("out of memory");
+}
+
+/* NULL if it does not exist or cannot be read. */
+static struct object *read_object(struct device_allocator *allocator, enum builtin builtin,
+    struct bytes name, struct doc *out_doc)
+{
+    const struct schema_kind *kind = builtin_kind(builtin);
+    struct object_key key = object_key_of(DEVICE_GROUP, kind->plural, "", "");
+    struct tree *tree = &allocator->tree;
+    struct object *object;
+
+    key.name = name;
+    if (kind->is_namespaced) {
+        key.namespace = tree_text(tree_at(&allocator->pod, "metadata"), "namespace");
+    }
+    object = name.size == 0 ? NULL : view_get(allocator->inventory->view, &key);
+    if (object != NULL && tree->err == ERR_OK) {
+        tree->err = object_doc_of(object, kind, OBJECT_DOC_TYPED, tree->arena, out_doc);
+    }
+    return tree->err == ERR_OK ? object : NULL;
+}
+
+/* Why the pod cannot use an existing claim; NULL if it can. */
+static const char *judge_claim(
+    const struct doc *pod, const struct doc *entry, const struct doc *claim)
+{
+    struct bytes uid = tree_text(tree_at(pod, "metadata"), "uid");
+
+    if (tree_at(claim, "metadata.deletionTimestamp") != NULL) {
+        return "is being deleted";
+    }
+    if (tree_at(entry, "resourceClaimName") == NULL && !pod_claims_is_owned(claim, uid)) {
+        return "was not created for the pod";
+    }
+    return tree_count(tree_at(claim, "status.reservedFor")) >= DEVICE_CONSUMERS_MAX &&
+                   !pod_claims_is_reserved(claim, uid)
+               ? "is reserved for 256 other pods"
+               : NULL;
+}
+
+static void add_claim(struct device_allocator *allocator, const struct doc *entry)
+{
+    struct allocator_claim *claim = &allocator->claims[allocator->claims_count];
+    struct tree *tree = &allocator->tree;
+    struct bytes name;
+    enum pod_claims_state state = pod_claims_name(&allocator->pod, entry, &name);
+    const char *fault;
+
+    if (state != POD_CLAIMS_NAMED) {
+        if (state == POD_CLAIMS_PENDING) {
+            allocator->refusal = bytes_of_string("ResourceClaim not created yet");
+        }
+        return;
+    }
+    claim->object = read_object(allocator, KIND_RESOURCE_CLAIM, name, &claim->doc);
+    fault = claim->object == NULL ? "not found" : judge_claim(&allocator->pod, entry, &claim->doc);
+    if (fault != NULL) {
+        allocator->refusal =
+            text_of(tree_format(tree, "resourceclaim \"%.*s\" %s", TEXT_OF(name), fault));
+        return;
+    }
+    for (uint32_t i = 0; i < allocator->claims_count; i++) {
+        if (allocator->claims[i].object == claim->object) {
+            return;
+        }
+    }
+    claim->is_allocated = tree_at(&claim->doc, "status.allocation") != NULL;
+    tree->err = device_inventory_read_nodes(
+        tree_at(&claim->doc, "status.allocation.nodeSelector"), tree->arena, &claim->nodes);
+    allocator->claims_count++;
+}
+
+static void add_request(struct device_allocator *allocator, const struct allocator_claim *claim,
+    const struct doc *request)
+{
+    const struct doc *exactly = tree_at(request, "exactly");
+    const struct doc *alternatives = tree_at(request, "firstAvailable");
+    uint32_t count = exactly != NULL ? 1 : tree_count(alternatives);
+    uint32_t next_request = allocator->options_count + count;
+
+    for (uint32_t i = 0; i < count && allocator->refusal.size == 0; i++) {
+        struct allocator_option *option = &allocator->options[allocator->options_count++];
+        struct bytes class;
+
+        *option = (struct allocator_option){.claim = claim,
+            .doc = exactly != NULL ? exactly : &alternatives->elements[i],
+            .request = tree_text(request, "name"),
+            .name = tree_text(request, "name"),
+            .next_request = next_request,
+            .is_admin = tree_is_true(exactly, "adminAccess")};
+        if (exactly == NULL) {
+            option->name = text_of(tree_format(&allocator->tree, "%.*s/%.*s",
+                TEXT_OF(option->request), TEXT_OF(tree_text(option->doc, "name"))));
+        }
+        class = tree_text(option->doc, "deviceClassName");
+        if (read_object(allocator, KIND_DEVICE_CLASS, class, &option->class) == NULL) {
+            allocator->refusal = text_of(
+                tree_format(&allocator->tree, "request %.*s: device class %.*s does not exist",
+                    TEXT_OF(option->name), TEXT_OF(class)));
+        }
+    }
+}
+
+static const struct doc *open_requests(const struct allocator_claim *claim)
+{
+    return claim->is_allocated ? NULL : tree_at(&claim->doc, "spec.devices.requests");
+}
+
+static enum err add_options(struct device_allocator *allocator)
+{
+    struct arena *arena = allocator->tree.arena;
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < allocator->claims_count; i++) {
+        const struct doc *requests = open_requests(&allocator->claims[i]);
+
+        for (uint32_t k = 0; k < tree_count(requests); k++) {
+            count += 1 + tree_count(tree_at(&requests->elements[k], "firstAvailable"));
+        }
+    }
+    allocator->options = arena_alloc_array(arena, count, sizeof *allocator->options);
+    if (allocator->options == NULL) {
+        return arena_refusal(arena, count * sizeof *allocator->options);
+    }
+    for (uint32_t i = 0; i < allocator->claims_count; i++) {
+        const struct doc *requests = open_requests(&allocator->claims[i]);
+
+        for (uint32_t k = 0; k < tree_count(requests); k++) {
+            add_request(allocator, &allocator->claims[i], &requests->elements[k]);
+        }
+    }
+    return count > 0 && allocator->tree.err == ERR_OK ? device_inventory_load(allocator->inventory)
+                                                      : allocator->tree.err;
+}
+
+enum err device_allocator_create(struct device_inventory *inventory, const struct object *pod,
+    struct arena *arena, struct device_allocator **out_allocator)
+{
+    struct device_allocator *allocator = arena_alloc(arena, sizeof *allocator);
+    const struct doc *entries;
+    enum err err;
+
+    if (allocator == NULL) {
+        return arena_refusal(arena, sizeof *allocator);
+    }
+    *allocator = (struct device_allocator){
+        .inventory = inventory, .tree = {.arena = arena}, .reserve = RESERVE};
+    err = object_doc_of(pod, builtin_kind(KIND_POD), 0, arena, &allocator->pod);
+    if (err != ERR_OK) {
+        return err;
+    }
+    entries = tree_at(&allocator->pod, "spec.resourceClaims");
+    if (tree_count(entries) > DEVICE_ALLOCATOR_CLAIMS_MAX) {
+        allocator->refusal = bytes_of_string("the pod has more than 64 resource claims");
+    }
+    for (uint32_t i = 0; i < tree_count(entries) && allocator->refusal.size == 0; i++) {
+        add_claim(allocator, &entries->elements[i]);
+    }
+    err = allocator->refusal.size == 0 ? add_options(allocator) : allocator->tree.err;
+    if (err == ERR_OK) {
+        *out_allocator = allocator;
+    }
+    return err;
+}
+
+/* -- Candidates -------------------------------------------------------------------------------- */
+
+static enum err select_device(struct device_inventory *inventory,
+    const struct allocator_option *option, const struct inventory_device *device,
+    bool *out_is_match, struct error *error)
+{
+    const struct doc *lists[] = {
+        tree_at(&option->class, "spec.selectors"), tree_at(option->doc, "selectors")};
+    enum err err = ERR_OK;
+
+    *out_is_match = !device->is_duplicate;
+    for (unsigned k = 0; k < 2; k++) {
+        for (uint32_t i = 0; i < tree_count(lists[k]) && *out_is_match && err == ERR_OK; i++) {
+            err = device_inventory_match(inventory,
+                tree_text(tree_at(&lists[k]->elements[i], "cel"), "expression"), device,
+                out_is_match, error);
+        }
+    }
+    return err;
+}
+
+/* `option->candidates` has room for all devices of the node. */
+static enum err find_candidates(struct device_inventory *inventory, struct allocator_option *option,
+    const struct placement_node *node, struct error *error)
+{
+    bool wants_all = text_is(tree_text(option->doc, "allocationMode"), "All");
+    int64_t needed = wants_all ? 0 : tree_int(option->doc, "count");
+    const struct inventory_slice *slice;
+    uint32_t cursor = 0;
+
+    option->candidates_count = 0;
+    while ((slice = device_inventory_next(inventory, node, &cursor)) != NULL) {
+        for (uint32_t i = 0; i < slice->count; i++) {
+            struct inventory_device *device = &slice->devices[i];
+            bool is_free = slice->is_complete && (option->is_admin || !device->is_allocated);
+            bool is_match = false;
+
+            if ((is_free || wants_all) &&
+                select_device(inventory, option, device, &is_match, error) != ERR_OK) {
+                return error->code;
+            }
+            needed += wants_all && is_match;
+            if (is_match && is_free) {
+                option->candidates[option->candidates_count++] = device;
+            }
+        }
+    }
+    option->needed = needed < 1 || needed > DEVICE_LIST_MAX ? UINT32_MAX : (uint32_t)needed;
+    return ERR_OK;
+}
+
+static enum err find_all_candidates(
+    struct device_allocator *allocator, const struct placement_node *node, struct error *error)
+{
+    const struct inventory_slice *slice;
+    uint32_t cursor = 0;
+    size_t count = 0;
+    enum err err = ERR_OK;
+
+    while ((slice = device_inventory_next(allocator->inventory, node, &cursor)) != NULL) {
+        count += slice->count;
+    }
+    for (uint32_t i = 0; i < allocator->options_count && err == ERR_OK; i++) {
+        struct allocator_option *option = &allocator->options[i];
+
+        option->candidates =
+            arena_alloc_array(allocator->tree.arena, count, sizeof(struct inventory_device *));
+        err = option->candidates == NULL
+                  ? error_set(error, ERR_TOO_BIG, "too many requests and devices")
+                  : find_candidates(allocator->inventory, option, node, error);
+        if (err != ERR_OK) {
+            error_prefix(error, "claim %.*s, request %.*s",
+                TEXT_OF(tree_text(tree_at(&option->claim->doc, "metadata"), "name")),
+                TEXT_OF(option->name));
+        }
+    }
+    return err;
+}
+
+/* -- The search -------------------------------------------------------------------------------- */
+
+bool device_allocator_applies(const struct doc *requests, const struct allocator_option *option)
+{
+    struct doc request = doc_string(option->request), name = doc_string(option->name);
+
+    return tree_count(requests) == 0 || tree_has(requests, &request) || tree_has(requests, &name);
+}
+
+static const struct doc *attribute_of(const struct inventory_device *device, struct bytes name)
+{
+    return device_selector_attribute(device->slice->driver, device->doc, name);
+}
+
+static bool meets(const struct device_allocator *allocator, const struct doc *constraint,
+    const struct allocator_choice *next)
+{
+    const struct doc *requests = tree_at(constraint, "requests");
+    bool is_match = tree_at(constraint, "matchAttribute") != NULL;
+    struct bytes name = tree_text(constraint, is_match ? "matchAttribute" : "distinctAttribute");
+    const struct doc *value = attribute_of(next->device, name);
+
+    if (!device_allocator_applies(requests, next->option)) {
+        return true;
+    }
+    for (uint32_t i = 0; i < allocator->choices_count && value != NULL; i++) {
+        const struct allocator_choice *other = &allocator->choices[i];
+
+        if (other->option->claim == next->option->claim &&
+            device_allocator_applies(requests, other->option) &&
+            doc_is_equal(value, attribute_of(other->device, name)) != is_match) {
+            return false;
+        }
+    }
+    return value != NULL;
+}
+
+static bool may_choose(
+    const struct device_allocator *allocator, const struct allocator_choice *next)
+{
+    const struct allocator_claim *claim = next->option->claim;
+    const struct doc *constraints = tree_at(&claim->doc, "spec.devices.constraints");
+    uint32_t of_claim = 0;
+
+    for (uint32_t i = 0; i < allocator->choices_count; i++) {
+        const struct allocator_choice *other = &allocator->choices[i];
+        bool is_shared = other->option->is_admin || next->option->is_admin;
+
+        if (other->device == next->device && (other->option->claim == claim || !is_shared)) {
+            return false;
+        }
+        of_claim += other->option->claim == claim;
+    }
+    for (uint32_t i = 0; i < tree_count(constraints); i++) {
+        if (!meets(allocator, &constraints->elements[i], next)) {
+            return false;
+        }
+    }
+    return of_claim < DEVICE_LIST_MAX && allocator->choices_count < DEVICE_ALLOCATOR_DEVICES_MAX;
+}
+
+static bool choose_option(struct device_allocator *allocator, uint32_t first);
+
+/* Choose `left` more candidates from `from` on, and then satisfy the following requests. Each level
+ * of the recursion holds one of the DEVICE_ALLOCATOR_DEVICES_MAX choices. */
+static bool choose_devices(struct device_allocator *allocator,
+    const struct allocator_option *option, uint32_t from, uint32_t left)
+{
+    if (left == 0) {
+        return choose_option(allocator, option->next_request);
+    }
+    for (uint32_t i = from; left <= option->candidates_count - i && allocator->steps_left > 0;
+         i++) {
+        const struct allocator_choice next = {option, option->candidates[i]};
+
+        allocator->steps_left--;
+        if (!may_choose(allocator, &next)) {
+            continue;
+        }
+        allocator->choices[allocator->choices_count++] = next;
+        if (choose_devices(allocator, option, i + 1, left - 1)) {
+            return true;
+        }
+        allocator->choices_count--;
+    }
+    return false;
+}
+
+/* Satisfy the request whose options begin at `first`, and all that follow. */
+static bool choose_option(struct device_allocator *allocator, uint32_t first)
+{
+    if (first == allocator->options_count) {
+        return true;
+    }
+    for (uint32_t i = first; i < allocator->options[first].next_request; i++) {
+        if (choose_devices(allocator, &allocator->options[i], 0, allocator->options[i].needed)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether every request has enough candidates by itself. */
+static bool is_plausible(const struct device_allocator *allocator)
+{
+    bool is_met = false;
+
+    for (uint32_t i = 0; i < allocator->options_count; i++) {
+        const struct allocator_option *option = &allocator->options[i];
+
+        is_met = is_met || option->needed <= option->candidates_count;
+        if (i + 1 == option->next_request) {
+            if (!is_met) {
+                return false;
+            }
+            is_met = false;
+        }
+    }
+    return true;
+}
+
+static const char *search(struct device_allocator *allocator)
+{
+    uint32_t extra = allocator->reserve < DEVICE_ALLOCATOR_STEPS_MAX - STEPS_MIN
+                         ? allocator->reserve
+                         : DEVICE_ALLOCATOR_STEPS_MAX - STEPS_MIN;
+    bool is_found;
+
+    allocator->choices_count = 0;
+    allocator->steps_left = STEPS_MIN + extra;
+    is_found = is_plausible(allocator) && choose_option(allocator, 0);
+    allocator->reserve -= allocator->steps_left < extra ? extra - allocator->steps_left : 0;
+    if (is_found) {
+        return "";
+    }
+    return allocator->steps_left == 0 ? "cannot allocate all claims within the search limit"
+                                      : "cannot allocate all claims";
+}
+
+struct bytes device_allocator_try(
+    struct device_allocator *allocator, const struct placement_node *node)
+{
+    struct arena_mark mark = arena_mark(allocator->tree.arena);
+    struct error error = {0};
+    const char *refusal = NULL;
+
+    if (allocator->refusal.size > 0) {
+        return allocator->refusal;
+    }
+    for (uint32_t i = 0; i < allocator->claims_count; i++) {
+        if (!node_match_allows(&allocator->claims[i].nodes, node)) {
+            return bytes_of_string("resourceclaim not available on the node");
+        }
+    }
+    if (find_all_candidates(allocator, node, &error) == ERR_OK) {
+        refusal = search(allocator);
+    }
+    arena_release(allocator->tree.arena, mark);
+    return refusal != NULL ? bytes_of_string(refusal)
+                           : text_of(tree_format(&allocator->tree, "%s", error.text));
+}
+
+bool device_allocator_must_wait(const struct device_allocator *allocator)
+{
+    for (uint32_t i = 0; i < allocator->claims_count; i++) {
+        if (map_get(&allocator->inventory->written,
+                object_key_encoded(allocator->claims[i].object)) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* From the allocator's choices to the updates of the claims. */
+#include "controllers/device/device_allocator_impl.h"
+
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "schema/device/device_limits.h"
+#include "schema/device/pod_claims.h"
+
+struct result {
+    struct tree *tree;
+    struct doc devices, config;
+    struct doc labels, fields; /* Requirements of the one node selector term. */
+    bool is_local;
+};
+
+static struct doc list_of(struct tree *tree, struct doc element)
+{
+    struct doc list = doc_array();
+
+    tree_append(tree, &list, element);
+    return list;
+}
+
+static void add_missing(struct tree *tree, struct doc *list, const struct doc *more)
+{
+    for (uint32_t i = 0; i < tree_count(more); i++) {
+        if (!tree_has(list, &more->elements[i])) {
+            tree_append(tree, list, more->elements[i]);
+        }
+    }
+}
+
+static void add_device(struct result *result, const struct allocator_choice *choice)
+{
+    const struct inventory_slice *slice = choice->device->slice;
+    const struct doc *term = tree_at(&slice->doc, "spec.nodeSelector.nodeSelectorTerms.0");
+    struct tree *tree = result->tree;
+    struct doc device = doc_object();
+
+    tree_set(tree, &device, "request", doc_string(choice->option->name));
+    tree_set(tree, &device, "driver", doc_string(slice->driver));
+    tree_set(tree, &device, "pool", doc_string(slice->pool));
+    tree_set(tree, &device, "device", doc_string(tree_text(choice->device->doc, "name")));
+    if (choice->option->is_admin) {
+        tree_set(tree, &device, "adminAccess", doc_bool(true));
+    }
+    tree_append(tree, &result->devices, device);
+    result->is_local = result->is_local || slice->node.size > 0;
+    add_missing(tree, &result->labels, tree_at(term, "matchExpressions"));
+    add_missing(tree, &result->fields, tree_at(term, "matchFields"));
+}
+
+static void add_class_config(struct result *result, const struct allocator_option *option)
+{
+    const struct doc *list = tree_at(&option->class, "spec.config");
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        struct doc config = tree_shallow(result->tree, &list->elements[i]);
+
+        tree_set(result->tree, &config, "source", doc_text("FromClass"));
+        tree_set(
+            result->tree, &config, "requests", list_of(result->tree, doc_string(option->name)));
+        tree_append(result->tree, &result->config, config);
+    }
+}
+
+/* Configuration for alternatives that were not chosen is left out. */
+static void add_claim_config(struct result *result, const struct device_allocator *allocator,
+    const struct allocator_claim *claim)
+{
+    const struct doc *list = tree_at(&claim->doc, "spec.devices.config");
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        const struct doc *requests = tree_at(&list->elements[i], "requests");
+        struct doc config = tree_shallow(result->tree, &list->elements[i]);
+        bool is_used = tree_count(requests) == 0;
+
+        for (uint32_t k = 0; k < allocator->choices_count && !is_used; k++) {
+            const struct allocator_option *option = allocator->choices[k].option;
+
+            is_used = option->claim == claim && device_allocator_applies(requests, option);
+        }
+        if (is_used) {
+            tree_set(result->tree, &config, "source", doc_text("FromClaim"));
+            tree_append(result->tree, &result->config, config);
+        }
+    }
+}
+
+static void set_nodes(const struct result *result, struct doc *allocation, struct bytes node)
+{
+    struct tree *tree = result->tree;
+    struct doc name = doc_object(), term = doc_object(), selector = doc_object();
+
+    if (result->is_local) {
+        tree_set(tree, &name, "key", doc_text("metadata.name"));
+        tree_set(tree, &name, "operator", doc_text("In"));
+        tree_set(tree, &name, "values", list_of(tree, tree_copy_text(tree, node)));
+        tree_set(tree, &term, "matchFields", list_of(tree, name));
+    } else if (result->labels.count > 0 || result->fields.count > 0) {
+        tree_set(tree, &term, "matchExpressions", result->labels);
+        tree_set(tree, &term, "matchFields", result->fields);
+    } else {
+        return;
+    }
+    tree_set(tree, &selector, "nodeSelectorTerms", list_of(tree, term));
+    tree_set(tree, allocation, "nodeSelector", selector);
+}
+
+static struct doc make_allocation(
+    struct device_allocator *allocator, const struct allocator_claim *claim, struct bytes node)
+{
+    struct tree *tree = &allocator->tree;
+    struct result result = {.tree = tree,
+        .devices = doc_array(),
+        .config = doc_array(),
+        .labels = doc_array(),
+        .fields = doc_array()};
+    struct doc devices = doc_object(), allocation = doc_object(), copy = doc_null();
+
+    for (uint32_t i = 0; i < allocator->choices_count; i++) {
+        const struct allocator_choice *choice = &allocator->choices[i];
+
+        if (choice->option->claim != claim) {
+            continue;
+        }
+        add_device(&result, choice);
+        if (i == 0 || allocator->choices[i - 1].option != choice->option) {
+            add_class_config(&result, choice->option);
+        }
+    }
+    add_claim_config(&result, allocator, claim);
+    tree_set(tree, &devices, "results", result.devices);
+    tree_set(tree, &devices, "config", result.config);
+    tree_set(tree, &allocation, "devices", devices);
+    set_nodes(&result, &allocation, node);
+    if (tree->err == ERR_OK) { /* The inventory does not live as long as the decisions. */
+        tree->err = doc_copy(&allocation, tree->arena, &copy);
+    }
+    return copy;
+}
+
+static void add_finalizer(struct tree *tree, struct doc *claim)
+{
+    const struct doc *before = tree_at(claim, "metadata.finalizers");
+    struct doc finalizers = before == NULL ? doc_array() : tree_shallow(tree, before);
+    struct doc own = list_of(tree, doc_text(DEVICE_CLAIM_FINALIZER));
+
+    add_missing(tree, &finalizers, &own);
+    tree_set(tree, tree_member(claim, "metadata"), "finalizers", finalizers);
+}
+
+static enum err settle_claim(struct device_allocator *allocator, struct allocator_claim *claim,
+    struct bytes node, struct reaction *reaction)
+{
+    struct tree *tree = &allocator->tree;
+    enum err err;
+
+    if (!claim->is_allocated) {
+        struct doc allocation = make_allocation(allocator, claim, node);
+        struct doc status = tree_shallow(tree, tree_at(&claim->doc, "status"));
+
+        tree_set(tree, &status, "allocation", allocation);
+        tree_set(tree, &claim->doc, "status", status);
+        add_finalizer(tree, &claim->doc);
+    }
+    pod_claims_reserve(tree, &claim->doc, &allocator->pod);
+    if (tree->err != ERR_OK) {
+        return tree->err;
+    }
+    err = reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_RESOURCE_CLAIM), claim->doc);
+    if (err != ERR_OK) {
+        return err;
+    }
+    reaction->decisions[reaction->decisions_count - 1].is_joined = true;
+    /* A pod must not be bound if its claim has changed, even if it was reserved already. */
+    reaction->decisions[reaction->decisions_count - 1].is_fence = true;
+    return map_set(
+        &allocator->inventory->written, object_key_encoded(claim->object), claim->object);
+}
+
+enum err device_allocator_settle(struct device_allocator *allocator,
+    const struct placement_node *node, struct reaction *reaction)
+{
+    /* It fails only if this arena is smaller than that of the first attempt. */
+    enum err err = device_allocator_try(allocator, node).size == 0 ? ERR_OK : ERR_TOO_BIG;
+
+    for (uint32_t i = 0; i < allocator->claims_count && err == ERR_OK; i++) {
+        err = settle_claim(allocator, &allocator->claims[i], node->name, reaction);
+    }
+    for (uint32_t i = 0; i < allocator->choices_count && err == ERR_OK; i++) {
+        if (!allocator->choices[i].option->is_admin) {
+            allocator->choices[i].device->is_allocated = true;
+        }
+    }
+    return err;
+}

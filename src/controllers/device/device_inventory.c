@@ -1,0 +1,347 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/device/device_inventory.h"
+
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "schema/device/device_limits.h"
+#include "schema/places.h"
+#include "writer/device/device_selector.h"
+
+enum { ENTRIES_MAX = 1 << 16 };
+
+enum result { UNKNOWN, MATCH, MISMATCH };
+
+struct inventory_selector {
+    struct device_selector *compiled;
+    uint8_t *results; /* An enum result for each device. */
+};
+
+void device_inventory_init(
+    struct device_inventory *inventory, const struct view *view, struct arena *arena)
+{
+    uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+
+    *inventory = (struct device_inventory){.view = view, .arena = arena};
+    bytes_put_u64(seed, view_stat(view)->revision);
+    map_init(&inventory->selectors, seed, ENTRIES_MAX);
+    map_init(&inventory->written, seed, ENTRIES_MAX);
+}
+
+void device_inventory_deinit(struct device_inventory *inventory)
+{
+    uint32_t cursor = 0;
+    struct bytes key;
+    void *value;
+
+    while (map_next(&inventory->selectors, &cursor, &key, &value)) {
+        device_selector_destroy(&((struct inventory_selector *)value)->compiled);
+    }
+    map_deinit(&inventory->selectors);
+    map_deinit(&inventory->written);
+}
+
+/* -- Loading ----------------------------------------------------------------------------------- */
+
+static enum err list_all(const struct view *view, const char *resource, struct view_list *out_list)
+{
+    struct object_key_range range;
+    enum err err = object_key_range_of(
+        bytes_of_string(DEVICE_GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+
+    return err == ERR_OK ? view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) : err;
+}
+
+enum err device_inventory_read_nodes(
+    const struct doc *selector, struct arena *arena, struct node_match *out_match)
+{
+    struct doc node_affinity = doc_object(), affinity = doc_object(), spec = doc_object();
+    struct tree tree = {.arena = arena};
+    enum err err;
+
+    *out_match = (struct node_match){0};
+    if (selector == NULL) {
+        return ERR_OK;
+    }
+    tree_set(&tree, &node_affinity, "requiredDuringSchedulingIgnoredDuringExecution", *selector);
+    tree_set(&tree, &affinity, "nodeAffinity", node_affinity);
+    tree_set(&tree, &spec, "affinity", affinity);
+    err = tree.err == ERR_OK ? node_match_read(out_match, &spec, arena) : tree.err;
+    if (err == ERR_INVALID) {
+        *out_match = (struct node_match){.has_required = true};
+        return ERR_OK;
+    }
+    return err;
+}
+
+static enum err read_slices(struct device_inventory *inventory)
+{
+    static const struct pick wanted[] = {{"spec", NULL}, {NULL, NULL}};
+    const struct object *object;
+    struct view_list list;
+    enum err err = list_all(inventory->view, "resourceslices", &list);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    inventory->slices = arena_alloc_array(inventory->arena, list.left, sizeof *inventory->slices);
+    if (inventory->slices == NULL) {
+        return arena_refusal(inventory->arena, list.left * sizeof *inventory->slices);
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        struct inventory_slice *slice = &inventory->slices[inventory->slices_count];
+        const struct doc *spec;
+
+        *slice = (struct inventory_slice){.order = inventory->slices_count++};
+        err = pick_read(object_body(object), wanted, inventory->arena, &slice->doc);
+        if (err != ERR_OK) {
+            return err;
+        }
+        spec = tree_at(&slice->doc, "spec");
+        slice->driver = tree_text(spec, "driver");
+        slice->pool = tree_text(tree_at(spec, "pool"), "name");
+        slice->node = tree_text(spec, "nodeName");
+        slice->count = tree_count(tree_at(spec, "devices"));
+        err = device_inventory_read_nodes(
+            tree_at(spec, "nodeSelector"), inventory->arena, &slice->nodes);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return ERR_OK;
+}
+
+static int64_t pool_number(const struct inventory_slice *slice, const char *name)
+{
+    return tree_int(tree_at(&slice->doc, "spec.pool"), name);
+}
+
+static int compare_pools(const struct inventory_slice *a, const struct inventory_slice *b)
+{
+    int order = bytes_compare(a->driver, b->driver);
+
+    return order != 0 ? order : bytes_compare(a->pool, b->pool);
+}
+
+/* The newest generation of a pool comes first. */
+static int by_pool(const void *first, const void *second)
+{
+    const struct inventory_slice *a = first, *b = second;
+    int64_t of_a = pool_number(a, "generation"), of_b = pool_number(b, "generation");
+    int order = compare_pools(a, b);
+
+    order = order != 0 ? order : (of_a < of_b) - (of_a > of_b);
+    return order != 0 ? order : (a->order > b->order) - (a->order < b->order);
+}
+
+static int by_node(const void *first, const void *second)
+{
+    const struct inventory_slice *a = first, *b = second;
+    int order = bytes_compare(a->node, b->node);
+
+    return order != 0 ? order : (a->order > b->order) - (a->order < b->order);
+}
+
+static void keep_newest(struct device_inventory *inventory)
+{
+    struct inventory_slice *slices = inventory->slices;
+    uint32_t kept = 0;
+
+    qsort(slices, inventory->slices_count, sizeof *slices, by_pool);
+    for (uint32_t begin = 0, end = 0; begin < inventory->slices_count; begin = end) {
+        const struct inventory_slice first = slices[begin];
+        uint32_t count = 0;
+
+        for (; end < inventory->slices_count && compare_pools(&first, &slices[end]) == 0; end++) {
+            count += pool_number(&slices[end], "generation") == pool_number(&first, "generation");
+        }
+        for (uint32_t i = 0; i < count; i++, kept++) {
+            slices[kept] = slices[begin + i];
+            slices[kept].order = kept;
+            slices[kept].is_complete = count == pool_number(&first, "resourceSliceCount");
+            inventory->devices_count += slices[kept].count;
+        }
+    }
+    inventory->slices_count = kept;
+    qsort(slices, kept, sizeof *slices, by_node);
+}
+
+static struct bytes name_of(
+    struct tree *tree, struct bytes driver, struct bytes pool, struct bytes device)
+{
+    struct doc name =
+        tree_format(tree, "%.*s/%.*s/%.*s", TEXT_OF(driver), TEXT_OF(pool), TEXT_OF(device));
+
+    return tree->err == ERR_OK ? doc_bytes(&name) : bytes_of(NULL, 0);
+}
+
+static void mark_allocated(struct tree *tree, const struct view *view, struct places *names,
+    struct inventory_device *devices)
+{
+    static const struct pick of_devices[] = {{"results", NULL}, {NULL, NULL}};
+    static const struct pick allocation[] = {{"devices", of_devices}, {NULL, NULL}};
+    static const struct pick status[] = {{"allocation", allocation}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"status", status}, {NULL, NULL}};
+    struct arena_mark mark = arena_mark(tree->arena);
+    const struct object *claim;
+    struct view_list list;
+
+    tree->err = list_all(view, "resourceclaims", &list);
+    while (tree->err == ERR_OK && (claim = view_list_next(&list)) != NULL) {
+        const struct doc *results;
+        struct doc doc = doc_object();
+
+        tree->err = pick_read(object_body(claim), wanted, tree->arena, &doc);
+        results = tree->err == ERR_OK ? tree_at(&doc, "status.allocation.devices.results") : NULL;
+        for (uint32_t i = 0; i < tree_count(results); i++) {
+            const struct doc *result = &results->elements[i];
+            uint32_t number =
+                places_first(names, name_of(tree, tree_text(result, "driver"),
+                                        tree_text(result, "pool"), tree_text(result, "device")));
+
+            if (number != PLACES_NONE && !tree_is_true(result, "adminAccess")) {
+                devices[number].is_allocated = true;
+            }
+        }
+        arena_release(tree->arena, mark);
+    }
+}
+
+static enum err read_devices(struct device_inventory *inventory)
+{
+    struct tree tree = {.arena = inventory->arena};
+    struct places names = places_make(&tree, inventory->devices_count);
+    struct inventory_device *devices =
+        arena_alloc_array(tree.arena, inventory->devices_count, sizeof *devices);
+    uint32_t number = 0;
+
+    if (devices == NULL || tree.err != ERR_OK) {
+        return arena_refusal(tree.arena, inventory->devices_count * sizeof *devices);
+    }
+    for (uint32_t i = 0; i < inventory->slices_count; i++) {
+        struct inventory_slice *slice = &inventory->slices[i];
+        const struct doc *list = tree_at(&slice->doc, "spec.devices");
+
+        slice->devices = &devices[number];
+        for (uint32_t k = 0; k < slice->count; k++, number++) {
+            devices[number] = (struct inventory_device){
+                .slice = slice, .doc = &list->elements[k], .number = number};
+            places_add(&names,
+                name_of(&tree, slice->driver, slice->pool, tree_text(&list->elements[k], "name")),
+                number);
+        }
+    }
+    (void)places_first(&names, bytes_of(NULL, 0)); /* Sorts them. */
+    for (uint32_t i = 1; i < names.count; i++) {
+        devices[names.items[i].at].is_duplicate =
+            bytes_are_equal(names.items[i].key, names.items[i - 1].key);
+    }
+    if (tree.err == ERR_OK) {
+        mark_allocated(&tree, inventory->view, &names, devices);
+    }
+    return tree.err;
+}
+
+enum err device_inventory_load(struct device_inventory *inventory)
+{
+    if (inventory->is_loaded) {
+        return inventory->err;
+    }
+    inventory->is_loaded = true;
+    inventory->err = read_slices(inventory);
+    if (inventory->err == ERR_OK) {
+        keep_newest(inventory);
+        inventory->err = read_devices(inventory);
+    }
+    return inventory->err;
+}
+
+/* -- Queries ----------------------------------------------------------------------------------- */
+
+/* The first slice whose node is not before `node`. */
+static uint32_t find_node(const struct device_inventory *inventory, struct bytes node)
+{
+    uint32_t low = 0, high = inventory->slices_count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (bytes_compare(inventory->slices[middle].node, node) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* The cursor is 1 + the next local slice, and from 1 + `count` on counts the shared ones. */
+const struct inventory_slice *device_inventory_next(
+    const struct device_inventory *inventory, const struct placement_node *node, uint32_t *cursor)
+{
+    const struct inventory_slice *slices = inventory->slices;
+    uint32_t count = inventory->slices_count;
+    uint32_t at = *cursor == 0 ? find_node(inventory, node->name) : *cursor - 1;
+
+    if (at < count && bytes_are_equal(slices[at].node, node->name)) {
+        *cursor = at + 2;
+        return &slices[at];
+    }
+    for (at = at < count ? 0 : at - count; at < count && slices[at].node.size == 0; at++) {
+        if (node_match_allows(&slices[at].nodes, node)) {
+            *cursor = count + at + 2;
+            return &slices[at];
+        }
+    }
+    return NULL;
+}
+
+static enum err add_selector(struct device_inventory *inventory, struct bytes expression,
+    struct inventory_selector **out_selector, struct error *error)
+{
+    struct inventory_selector *selector = arena_alloc(inventory->arena, sizeof *selector);
+    uint8_t *results = arena_alloc(inventory->arena, inventory->devices_count);
+    const uint8_t *key = arena_copy(inventory->arena, expression);
+    enum err err;
+
+    if (selector == NULL || results == NULL || key == NULL) {
+        (void)error_set(error, ERR_NO_MEMORY, "out of memory");
+        return ERR_NO_MEMORY;
+    }
+    memset(results, UNKNOWN, inventory->devices_count);
+    *selector = (struct inventory_selector){.results = results};
+    err = device_selector_create(expression, &selector->compiled, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = map_set(&inventory->selectors, bytes_of(key, expression.size), selector);
+    if (err != ERR_OK) {
+        device_selector_destroy(&selector->compiled);
+        (void)error_set(error, err, "too many different selectors");
+        return err;
+    }
+    *out_selector = selector;
+    return ERR_OK;
+}
+
+enum err device_inventory_match(struct device_inventory *inventory, struct bytes expression,
+    const struct inventory_device *device, bool *out_is_match, struct error *error)
+{
+    struct inventory_selector *selector = map_get(&inventory->selectors, expression);
+    enum err err =
+        selector == NULL ? add_selector(inventory, expression, &selector, error) : ERR_OK;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (selector->results[device->number] != UNKNOWN) {
+        *out_is_match = selector->results[device->number] == MATCH;
+        return ERR_OK;
+    }
+    err = device_selector_match(
+        selector->compiled, device->slice->driver, device->doc, out_is_match, error);
+    if (err == ERR_OK) {
+        selector->results[device->number] = *out_is_match ? MATCH : MISMATCH;
+    }
+    return err;
+}

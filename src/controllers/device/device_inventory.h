@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The devices of all ResourceSlices, and which of them are allocated, for one scheduling pass.
+ *
+ * Owner    the caller's storage; everything in it belongs to the arena or the view.
+ * Thread   one at a time.
+ * Promise  nothing is read before device_inventory_load(), and a selector is evaluated at most once
+ *          for each device.
+ */
+#ifndef CONTROLLERS_DEVICE_DEVICE_INVENTORY_H
+#define CONTROLLERS_DEVICE_DEVICE_INVENTORY_H
+
+#include "base/map.h"
+#include "controllers/scheduler/node_match.h"
+
+struct inventory_slice;
+
+struct inventory_device {
+    const struct inventory_slice *slice;
+    const struct doc *doc;
+    uint32_t number; /* Among all devices. */
+    bool is_allocated;
+    bool is_duplicate; /* An earlier device of its pool has the same name. */
+};
+
+/* A slice of the newest generation of its pool. */
+struct inventory_slice {
+    struct doc doc;
+    struct bytes driver, pool;
+    struct bytes node; /* Empty: `nodes` selects them. */
+    struct node_match nodes;
+    struct inventory_device *devices;
+    uint32_t count;
+    uint32_t order;   /* By driver, pool and name. */
+    bool is_complete; /* Its pool has as many slices as it should. */
+};
+
+struct inventory_selector;
+
+struct device_inventory {
+    const struct view *view;
+    struct arena *arena;
+    struct inventory_slice *slices; /* Sorted by `node`, then `order`. */
+    uint32_t slices_count;
+    uint32_t devices_count;
+    struct map selectors; /* By expression. */
+    struct map written;   /* The claims that this pass writes, by encoded key. */
+    bool is_loaded;
+    enum err err; /* Of loading. */
+};
+
+void device_inventory_init(
+    struct device_inventory *inventory, const struct view *view, struct arena *arena);
+
+/* Accepts a zeroed struct. */
+void device_inventory_deinit(struct device_inventory *inventory);
+
+/* Read the view, unless that was done. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT. */
+MUST_USE enum err device_inventory_load(struct device_inventory *inventory);
+
+/* Read a NodeSelector; NULL selects all nodes and an invalid one none. ERR_TOO_BIG, ERR_NO_MEMORY.
+ */
+MUST_USE enum err device_inventory_read_nodes(
+    const struct doc *selector, struct arena *arena, struct node_match *out_match);
+
+/* The next slice whose devices the node can use, local ones first; NULL after the last one.
+ * `cursor` is 0 at first. */
+const struct inventory_slice *device_inventory_next(
+    const struct device_inventory *inventory, const struct placement_node *node, uint32_t *cursor);
+
+/* Whether the CEL `expression` selects the device. Errors of device_selector.h. */
+MUST_USE enum err device_inventory_match(struct device_inventory *inventory,
+    struct bytes expression, const struct inventory_device *device, bool *out_is_match,
+    struct error *error);
+
+#endif

@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The controller for ResourceClaims. For a pod's key it creates claims from templates, in the entry
+ * that records their names in the pod's status. For a claim's key it removes the reservations of
+ * pods that have ended, and deallocates the claim with the last one.
+ */
+#include "base/auto.h"
+#include "base/pick.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "controllers/lookup.h"
+#include "controllers/name_suffix.h"
+#include "controllers/ownership.h"
+#include "controllers/reaction.h"
+#include "schema/builtin.h"
+#include "schema/device/device_limits.h"
+#include "schema/device/pod_claims.h"
+#include "state/object_peek.h"
+
+enum { RETRY_MS = 2000, POD_SIZE_MAX = 16 << 20 };
+
+/* It has terminated, or was deleted before it got a node. */
+static bool has_ended(const struct object *pod)
+{
+    struct bytes phase = object_peek_text(pod, "status", "phase");
+
+    return text_is(phase, "Succeeded") || text_is(phase, "Failed") ||
+           (object_peek_has(pod, "metadata", "deletionTimestamp") &&
+               !object_peek_has(pod, "spec", "nodeName"));
+}
+
+static struct object_key key_in(struct bytes namespace, const char *resource, struct bytes name)
+{
+    struct object_key key =
+        object_key_of(strcmp(resource, "pods") == 0 ? "" : DEVICE_GROUP, resource, "", "");
+
+    key.namespace = namespace;
+    key.name = name;
+    return key;
+}
+
+static void touch_claims(const struct object *pod, struct reactor_touch *touch)
+{
+    static const struct pick spec[] = {{"resourceClaims", NULL}, {NULL, NULL}};
+    static const struct pick status[] = {{"resourceClaimStatuses", NULL}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"spec", spec}, {"status", status}, {NULL, NULL}};
+    AUTO(arena_deinit) struct arena arena = {.size_max = POD_SIZE_MAX};
+    struct object_key key = key_in(lookup_key(pod).namespace, "resourceclaims", bytes_of(NULL, 0));
+    const struct doc *entries;
+    struct doc doc;
+
+    if (pick_read(object_body(pod), wanted, &arena, &doc) != ERR_OK) {
+        return;
+    }
+    entries = tree_at(&doc, "spec.resourceClaims");
+    for (uint32_t i = 0; i < tree_count(entries); i++) {
+        if (pod_claims_name(&doc, &entries->elements[i], &key.name) == POD_CLAIMS_NAMED) {
+            lookup_touch(touch, &key);
+        }
+    }
+}
+
+static void on_change(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    const struct object *object = change->after != NULL ? change->after : change->before;
+    struct object_owner owner;
+
+    (void)view;
+    if (kind->builtin == KIND_POD && object_peek_has(object, "spec", "resourceClaims")) {
+        if (change->after == NULL || has_ended(object)) {
+            touch_claims(object, touch);
+        } else {
+            reactor_touch(touch, change_key(change));
+        }
+    } else if (kind->builtin == KIND_RESOURCE_CLAIM && change->after != NULL) {
+        reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_RESOURCE_CLAIM && object_peek_controller(object, &owner) &&
+               text_is(owner.kind, "Pod")) {
+        struct object_key key = key_in(lookup_key(object).namespace, "pods", owner.name);
+
+        lookup_touch(touch, &key);
+    }
+}
+
+/* -- Pods -------------------------------------------------------------------------------------- */
+
+struct pod_sync {
+    const struct reactor_input *input;
+    struct reaction *reaction;
+    struct tree tree;
+    struct name_suffix suffix;
+    struct doc pod;
+    struct bytes namespace;
+    struct doc statuses; /* The new status.resourceClaimStatuses. */
+    bool has_created;
+};
+
+static void report(struct pod_sync *sync, struct bytes message)
+{
+    const struct reactor_event event = {.schema = builtin_kind(KIND_POD),
+        .about = sync->pod,
+        .reason = "FailedResourceClaimCreation"};
+
+    reaction_note(sync->reaction, sync->tree.arena, &event, true, "%.*s", TEXT_OF(message));
+    sync->reaction->again_ms = sync->input->now_ms + RETRY_MS;
+}
+
+static struct doc make_claim(
+    struct pod_sync *sync, const struct doc *template, struct bytes entry, struct bytes name)
+{
+    struct tree *tree = &sync->tree;
+    struct doc metadata = tree_shallow(tree, tree_at(template, "spec.metadata"));
+    struct doc annotations = tree_shallow(tree, tree_at(&metadata, "annotations"));
+    struct doc claim = doc_object();
+
+    tree_set(tree, &annotations, DEVICE_POD_CLAIM_ANNOTATION, doc_string(entry));
+    tree_set(tree, &metadata, "annotations", annotations);
+    tree_set(tree, &metadata, "name", doc_string(name));
+    tree_set(tree, &metadata, "namespace", doc_string(sync->namespace));
+    tree_set(tree, &claim, "metadata", metadata);
+    tree_set(tree, &claim, "spec", tree_shallow(tree, tree_at(template, "spec.spec")));
+    ownership_add_controller(tree, &claim, builtin_kind(KIND_POD), &sync->pod);
+    return claim;
+}
+
+/* `name` becomes that of the new claim; it stays if the template is missing. */
+static enum err create_claim(struct pod_sync *sync, const struct doc *entry, struct bytes *name)
+{
+    struct arena *arena = sync->tree.arena;
+    struct bytes entry_name = tree_text(entry, "name");
+    struct object_key key = key_in(
+        sync->namespace, "resourceclaimtemplates", tree_text(entry, "resourceClaimTemplateName"));
+    const struct object *object;
+    struct doc template, claim;
+    enum err err = lookup_object(sync->input, &key, &template, &object);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (object == NULL) {
+        report(sync,
+            text_format(arena, "PodResourceClaim %.*s: resource claim template \"%.*s\" not found",
+                TEXT_OF(entry_name), TEXT_OF(key.name)));
+        return ERR_OK;
+    }
+    *name = name_suffix_next(&sync->suffix,
+        text_format(arena, "%.*s-%.*s-",
+            TEXT_OF(tree_text(tree_at(&sync->pod, "metadata"), "name")), TEXT_OF(entry_name)),
+        arena);
+    claim = make_claim(sync, &template, entry_name, *name);
+    sync->has_created = true;
+    return sync->tree.err != ERR_OK ? sync->tree.err
+                                    : reaction_decide(sync->reaction, DECISION_CREATE,
+                                          builtin_kind(KIND_RESOURCE_CLAIM), claim);
+}
+
+static bool is_decided(const struct reaction *reaction, struct bytes claim)
+{
+    for (uint32_t i = 0; i < reaction->decisions_count; i++) {
+        if (bytes_are_equal(
+                tree_text(tree_at(&reaction->decisions[i].doc, "metadata"), "name"), claim)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A pod that was bound without the scheduler can use a claim that is already allocated. */
+static enum err reserve(struct pod_sync *sync, struct doc *claim)
+{
+    if (pod_claims_is_reserved(claim, tree_text(tree_at(&sync->pod, "metadata"), "uid")) ||
+        is_decided(sync->reaction, tree_text(tree_at(claim, "metadata"), "name"))) {
+        return ERR_OK;
+    }
+    if (tree_at(claim, "status.allocation") == NULL ||
+        tree_at(claim, "metadata.deletionTimestamp") != NULL ||
+        tree_count(tree_at(claim, "status.reservedFor")) >= DEVICE_CONSUMERS_MAX) {
+        sync->reaction->again_ms = sync->input->now_ms + RETRY_MS;
+        return ERR_OK;
+    }
+    pod_claims_reserve(&sync->tree, claim, &sync->pod);
+    return sync->tree.err != ERR_OK ? sync->tree.err
+                                    : reaction_decide(sync->reaction, DECISION_UPDATE,
+                                          builtin_kind(KIND_RESOURCE_CLAIM), *claim);
+}
+
+static enum err sync_entry(struct pod_sync *sync, const struct doc *entry)
+{
+    bool is_generated = tree_at(entry, "resourceClaimTemplateName") != NULL;
+    bool is_bound = tree_at(&sync->pod, "spec.nodeName") != NULL;
+    struct object_key key = key_in(sync->namespace, "resourceclaims", bytes_of(NULL, 0));
+    enum pod_claims_state state = pod_claims_name(&sync->pod, entry, &key.name);
+    const struct object *object = NULL;
+    struct doc claim, status = doc_object();
+    enum err err =
+        state == POD_CLAIMS_NAMED ? lookup_object(sync->input, &key, &claim, &object) : ERR_OK;
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (object != NULL) {
+        err = is_bound ? reserve(sync, &claim) : ERR_OK;
+    } else if (is_generated && state != POD_CLAIMS_UNNEEDED) {
+        err = create_claim(sync, entry, &key.name);
+    } else if (is_bound && state == POD_CLAIMS_NAMED) {
+        sync->reaction->again_ms = sync->input->now_ms + RETRY_MS;
+    }
+    if (is_generated && (key.name.size > 0 || state == POD_CLAIMS_UNNEEDED)) {
+        tree_set(&sync->tree, &status, "name", doc_string(tree_text(entry, "name")));
+        tree_set_some(&sync->tree, &status, "resourceClaimName", key.name);
+        tree_append(&sync->tree, &sync->statuses, status);
+    }
+    return err;
+}
+
+static enum err sync_pod(struct pod_sync *sync)
+{
+    const struct doc *entries = tree_at(&sync->pod, "spec.resourceClaims");
+    struct doc status;
+    enum err err = ERR_OK;
+
+    if (sync->input->refusal.size > 0) {
+        report(sync, sync->input->refusal);
+        return ERR_OK;
+    }
+    name_suffix_init(&sync->suffix, sync->input->chance);
+    for (uint32_t i = 0; i < tree_count(entries) && err == ERR_OK; i++) {
+        err = sync_entry(sync, &entries->elements[i]);
+    }
+    if (err != ERR_OK || !sync->has_created) {
+        return err;
+    }
+    status = tree_shallow(&sync->tree, tree_at(&sync->pod, "status"));
+    tree_set(&sync->tree, &status, "resourceClaimStatuses", sync->statuses);
+    tree_set(&sync->tree, &sync->pod, "status", status);
+    return sync->tree.err != ERR_OK ? sync->tree.err
+                                    : reaction_decide(sync->reaction, DECISION_UPDATE,
+                                          builtin_kind(KIND_POD), sync->pod);
+}
+
+/* -- Claims ------------------------------------------------------------------------------------ */
+
+/* The pod with this name and UID; NULL if it is gone. */
+static const struct object *find_pod(
+    const struct view *view, struct bytes namespace, struct bytes name, const uint8_t *uid)
+{
+    struct object_key key = key_in(namespace, "pods", name);
+    const struct object *pod = view_get(view, &key);
+
+    return pod != NULL && memcmp(object_uid(pod), uid, OBJECT_UID_SIZE) == 0 ? pod : NULL;
+}
+
+/* Consumers of other kinds manage their own reservations. */
+static bool is_in_use(const struct view *view, struct bytes namespace, const struct doc *consumer)
+{
+    const struct object *pod = NULL;
+    uint8_t uid[UUID_SIZE];
+
+    if (tree_text(consumer, "apiGroup").size > 0 ||
+        !text_is(tree_text(consumer, "resource"), "pods")) {
+        return true;
+    }
+    if (uuid_read(tree_text(consumer, "uid"), uid)) {
+        pod = find_pod(view, namespace, tree_text(consumer, "name"), uid);
+    }
+    return pod != NULL && !has_ended(pod);
+}
+
+/* Remove the allocation and the finalizer, if the claim has the finalizer. */
+static bool deallocate(struct tree *tree, struct doc *claim)
+{
+    const struct doc *finalizers = tree_at(claim, "metadata.finalizers");
+    struct doc kept = doc_array();
+
+    for (uint32_t i = 0; i < tree_count(finalizers); i++) {
+        if (!text_is(doc_bytes(&finalizers->elements[i]), DEVICE_CLAIM_FINALIZER)) {
+            tree_append(tree, &kept, finalizers->elements[i]);
+        }
+    }
+    if (kept.count == tree_count(finalizers)) {
+        return false;
+    }
+    tree_set(tree, tree_member(claim, "metadata"), "finalizers", kept);
+    tree_set(tree, claim, "status", doc_object());
+    return true;
+}
+
+/* Whether the claim was generated for a pod that has ended but still exists. The garbage collector
+ * takes those of deleted pods. */
+static bool is_obsolete(
+    const struct view *view, const struct object *object, const struct doc *claim)
+{
+    const struct object *pod = NULL;
+    struct object_owner owner;
+
+    if (doc_get(tree_at(claim, "metadata.annotations"),
+            bytes_of_string(DEVICE_POD_CLAIM_ANNOTATION)) != NULL &&
+        object_peek_controller(object, &owner)) {
+        pod = find_pod(view, lookup_key(object).namespace, owner.name, owner.uid);
+    }
+    return pod != NULL && has_ended(pod);
+}
+
+static enum err sync_claim(const struct reactor_input *input, struct reaction *reaction,
+    const struct object *object, struct doc *claim)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_RESOURCE_CLAIM);
+    const struct doc *consumers = tree_at(claim, "status.reservedFor");
+    bool is_deleted = tree_at(claim, "metadata.deletionTimestamp") != NULL;
+    struct tree tree = {.arena = input->arena};
+    struct doc kept = doc_array();
+    bool has_changed;
+
+    for (uint32_t i = 0; i < tree_count(consumers); i++) {
+        if (is_in_use(input->view, lookup_key(object).namespace, &consumers->elements[i])) {
+            tree_append(&tree, &kept, consumers->elements[i]);
+        }
+    }
+    has_changed = kept.count != tree_count(consumers);
+    if (has_changed) {
+        tree_set(&tree, tree_member(claim, "status"), "reservedFor", kept);
+    }
+    /* kube-scheduler adds the finalizer before it allocates, so that alone is left in place. */
+    if (kept.count == 0 && (has_changed || is_deleted)) {
+        has_changed = deallocate(&tree, claim) || has_changed;
+    }
+    if (tree.err != ERR_OK || has_changed) {
+        return tree.err != ERR_OK ? tree.err
+                                  : reaction_decide(reaction, DECISION_UPDATE, kind, *claim);
+    }
+    return kept.count == 0 && !is_deleted && is_obsolete(input->view, object, claim)
+               ? reaction_decide(reaction, DECISION_DELETE, kind, *claim)
+               : ERR_OK;
+}
+
+static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    struct pod_sync sync = {.input = input,
+        .reaction = out_reaction,
+        .tree = {.arena = input->arena},
+        .statuses = doc_array()};
+    const struct object *object = NULL;
+    struct object_key key;
+    struct doc doc;
+    enum err err = object_key_decode(input->key, &key);
+
+    if (err == ERR_OK) {
+        err = lookup_object(input, &key, &doc, &object);
+    }
+    if (err != ERR_OK || object == NULL) {
+        return err;
+    }
+    if (key.group.size > 0) {
+        return input->refusal.size > 0 ? ERR_OK : sync_claim(input, out_reaction, object, &doc);
+    }
+    sync.pod = doc;
+    sync.namespace = key.namespace;
+    return has_ended(object) || tree_at(&doc, "metadata.deletionTimestamp") != NULL
+               ? ERR_OK
+               : sync_pod(&sync);
+}
+
+const struct reactor resource_claim_reactor = {
+    .name = "resource-claim-controller", .version = 1, .on_change = on_change, .react = react};

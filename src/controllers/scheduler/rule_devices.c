@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controllers/device/device_allocator.h"
+#include "controllers/scheduler/rule.h"
+
+/* -- Where the devices of a pod's ResourceClaims are, or can be allocated ---------------------- */
+
+struct state {
+    struct device_allocator *allocator;
+};
+
+static enum err prepare(struct rule_search *search, void **out_state)
+{
+    struct state *state;
+
+    if (!search->pod->has_devices) {
+        return ERR_OK;
+    }
+    state = arena_alloc(search->arena, sizeof *state);
+    if (state == NULL) {
+        return arena_refusal(search->arena, sizeof *state);
+    }
+    *out_state = state;
+    return device_allocator_create(
+        search->placement->devices, search->pod->object, search->arena, &state->allocator);
+}
+
+static void judge(const struct rule_search *search, const void *state, uint32_t place,
+    struct rule_reasons *reasons)
+{
+    struct bytes refusal = device_allocator_try(
+        ((const struct state *)state)->allocator, &search->placement->nodes[place]);
+
+    if (refusal.size > 0) {
+        reasons->items[reasons->count++] = refusal;
+    }
+}
+
+const struct rule rule_devices = {
+    .name = "DynamicResources",
+    .prepare = prepare,
+    .judge = judge,
+    .is_final = true,
+};

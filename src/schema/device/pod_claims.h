@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The ResourceClaims of a pod, for the scheduler, controllers, node authorization and the agent.
+ *
+ * Owner    results point into the documents.
+ * Thread   any: pure functions.
+ */
+#ifndef SCHEMA_DEVICE_POD_CLAIMS_H
+#define SCHEMA_DEVICE_POD_CLAIMS_H
+
+#include "schema/tree.h"
+
+enum pod_claims_state {
+    POD_CLAIMS_NAMED,   /* The claim's name is known. */
+    POD_CLAIMS_PENDING, /* The claim has yet to be created from its template. */
+    POD_CLAIMS_UNNEEDED /* The status says that the entry needs no claim. */
+};
+
+/* The claim of `entry`, an element of the pod's spec.resourceClaims. `out_name` is empty unless it
+ * is named. */
+enum pod_claims_state pod_claims_name(
+    const struct doc *pod, const struct doc *entry, struct bytes *out_name);
+
+/* Whether the pod with this UID is the claim's controller. */
+bool pod_claims_is_owned(const struct doc *claim, struct bytes pod_uid);
+
+/* Whether the claim is reserved for the pod with this UID. */
+bool pod_claims_is_reserved(const struct doc *claim, struct bytes pod_uid);
+
+/* Add the pod to status.reservedFor of `claim`, which is not shared, unless it is there. */
+void pod_claims_reserve(struct tree *tree, struct doc *claim, const struct doc *pod);
+
+#endif

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "schema/resize/pod_size.h"
+
+#include "base/text.h"
+#include "schema/pod_condition.h"
+
+static const char *const lists[] = {"initContainers", "containers"};
+
+enum { LISTS = sizeof lists / sizeof lists[0] };
+
+const char *pod_size_name(enum pod_size_resource resource)
+{
+    return resource == POD_SIZE_CPU ? "cpu" : "memory";
+}
+
+static struct quantity read_amount(const struct doc *amounts, enum pod_size_resource resource)
+{
+    struct quantity amount;
+
+    return quantity_parse(tree_text(amounts, pod_size_name(resource)), &amount) == ERR_OK
+               ? amount
+               : (struct quantity){0};
+}
+
+struct pod_size pod_size_read(const struct doc *resources)
+{
+    struct pod_size size;
+
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        size.requests[i] = read_amount(tree_at(resources, "requests"), i);
+        size.limits[i] = read_amount(tree_at(resources, "limits"), i);
+    }
+    return size;
+}
+
+static void write_amounts(
+    struct tree *tree, struct doc *resources, const char *part, const struct quantity *amounts)
+{
+    struct doc written = tree_shallow(tree, tree_at(resources, part));
+    char text[QUANTITY_TEXT_MAX];
+
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES && tree->err == ERR_OK; i++) {
+        if (read_amount(&written, i).nanos == amounts[i].nanos) {
+            continue;
+        }
+        if (amounts[i].nanos == 0) {
+            (void)doc_object_remove(&written, bytes_of_string(pod_size_name(i)));
+        } else {
+            tree_set(tree, &written, pod_size_name(i),
+                tree_copy_text(tree, bytes_of(text, quantity_write(&amounts[i], text))));
+        }
+    }
+    if (tree_count(&written) > 0) {
+        tree_set(tree, resources, part, written);
+    } else if (tree->err == ERR_OK) {
+        (void)doc_object_remove(resources, bytes_of_string(part));
+    }
+}
+
+struct doc pod_size_write(
+    struct tree *tree, const struct doc *resources, const struct pod_size *size)
+{
+    struct doc written = tree_shallow(tree, resources);
+
+    write_amounts(tree, &written, "limits", size->limits);
+    write_amounts(tree, &written, "requests", size->requests);
+    return written;
+}
+
+bool pod_size_differs(
+    const struct pod_size *a, const struct pod_size *b, enum pod_size_resource resource)
+{
+    return a->requests[resource].nanos != b->requests[resource].nanos ||
+           a->limits[resource].nanos != b->limits[resource].nanos;
+}
+
+bool pod_size_is_equal(const struct pod_size *a, const struct pod_size *b)
+{
+    return !pod_size_differs(a, b, POD_SIZE_CPU) && !pod_size_differs(a, b, POD_SIZE_MEMORY);
+}
+
+/* -- Specs ------------------------------------------------------------------------------------- */
+
+static const struct doc *find_named(const struct doc *list, struct bytes name)
+{
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        if (bytes_are_equal(tree_text(&list->elements[i], "name"), name)) {
+            return &list->elements[i];
+        }
+    }
+    return NULL;
+}
+
+/* Change `size`, which is that of the container `name`. */
+typedef void (*size_fn)(const struct doc *source, struct bytes name, struct pod_size *size);
+
+/* Whether `change` leaves the size of every container as it is. */
+static bool is_unchanged(const struct doc *spec, size_fn change, const struct doc *source)
+{
+    for (unsigned k = 0; k < LISTS; k++) {
+        const struct doc *list = tree_at(spec, lists[k]);
+
+        for (uint32_t i = 0; i < tree_count(list); i++) {
+            struct pod_size before = pod_size_read(tree_at(&list->elements[i], "resources"));
+            struct pod_size size = before;
+
+            change(source, tree_text(&list->elements[i], "name"), &size);
+            if (!pod_size_is_equal(&size, &before)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static struct doc change_sizes(
+    struct tree *tree, const struct doc *spec, size_fn change, const struct doc *source)
+{
+    struct doc changed;
+
+    if (is_unchanged(spec, change, source)) {
+        return spec == NULL ? doc_object() : *spec;
+    }
+    changed = tree_shallow(tree, spec);
+    for (unsigned k = 0; k < LISTS; k++) {
+        const struct doc *list = tree_at(spec, lists[k]);
+        struct doc containers = doc_array();
+
+        for (uint32_t i = 0; i < tree_count(list); i++) {
+            const struct doc *resources = tree_at(&list->elements[i], "resources");
+            struct doc container = tree_shallow(tree, &list->elements[i]);
+            struct pod_size size = pod_size_read(resources);
+
+            change(source, tree_text(&container, "name"), &size);
+            tree_set(tree, &container, "resources", pod_size_write(tree, resources, &size));
+            tree_append(tree, &containers, container);
+        }
+        if (containers.count > 0) {
+            tree_set(tree, &changed, lists[k], containers);
+        }
+    }
+    return changed;
+}
+
+static void take_from_spec(const struct doc *spec, struct bytes name, struct pod_size *size)
+{
+    for (unsigned k = 0; k < LISTS; k++) {
+        const struct doc *container = find_named(tree_at(spec, lists[k]), name);
+
+        if (container != NULL) {
+            *size = pod_size_read(tree_at(container, "resources"));
+        }
+    }
+}
+
+bool pod_size_specs_are_equal(const struct doc *a, const struct doc *b)
+{
+    return is_unchanged(a, take_from_spec, b);
+}
+
+struct doc pod_size_copy(struct tree *tree, const struct doc *spec, const struct doc *from)
+{
+    return change_sizes(tree, spec, take_from_spec, from);
+}
+
+/* -- Statuses ---------------------------------------------------------------------------------- */
+
+const struct doc *pod_size_find_status(const struct doc *pod, struct bytes name)
+{
+    const struct doc *status = find_named(tree_at(pod, "status.containerStatuses"), name);
+
+    return status != NULL ? status : find_named(tree_at(pod, "status.initContainerStatuses"), name);
+}
+
+static void take_allocated(const struct doc *pod, struct bytes name, struct pod_size *size)
+{
+    const struct doc *status = pod_size_find_status(pod, name);
+
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES && tree_at(status, "resources") != NULL; i++) {
+        size->requests[i] = read_amount(tree_at(status, "allocatedResources"), i);
+    }
+}
+
+static void take_effective(const struct doc *pod, struct bytes name, struct pod_size *size)
+{
+    const struct doc *resources = tree_at(pod_size_find_status(pod, name), "resources");
+
+    if (resources != NULL) {
+        *size = pod_size_read(resources);
+    }
+}
+
+struct doc pod_size_allocated_spec(struct tree *tree, const struct doc *pod)
+{
+    const struct doc *spec = tree_at(pod, "spec");
+
+    return spec != NULL && is_unchanged(spec, take_allocated, pod)
+               ? *spec
+               : change_sizes(tree, spec, take_effective, pod);
+}
+
+static void raise_to(struct pod_size *size, const struct pod_size *other)
+{
+    for (unsigned i = 0; i < POD_SIZE_RESOURCES; i++) {
+        if (other->requests[i].nanos > size->requests[i].nanos) {
+            size->requests[i] = other->requests[i];
+        }
+        if (other->limits[i].nanos > size->limits[i].nanos) {
+            size->limits[i] = other->limits[i];
+        }
+    }
+}
+
+static void take_charged(const struct doc *pod, struct bytes name, struct pod_size *size)
+{
+    struct pod_size held = *size, allocated;
+
+    take_effective(pod, name, &held);
+    allocated = held;
+    take_allocated(pod, name, &allocated);
+    raise_to(&held, &allocated);
+    if (!text_is(tree_text(pod_condition_find(pod, "PodResizePending"), "reason"), "Infeasible")) {
+        raise_to(&held, size);
+    }
+    *size = held;
+}
+
+struct doc pod_size_charged_spec(struct tree *tree, const struct doc *pod)
+{
+    const struct doc *metadata = tree_at(pod, "metadata"), *spec = tree_at(pod, "spec");
+
+    if (spec != NULL && !pod_size_may_be_resized(tree_int(metadata, "generation"),
+                            tree_at(metadata, "deletionTimestamp") != NULL)) {
+        return *spec;
+    }
+    return change_sizes(tree, spec, take_charged, pod);
+}

@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/device/device_admission.h"
+
+#include <xxhash.h>
+
+#include "base/auto.h"
+#include "base/pick.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/device/device_limits.h"
+#include "state/level.h"
+#include "state/object_peek.h"
+#include "writer/device/device_selector.h"
+#include "writer/metadata.h"
+
+#define ADMIN_ACCESS_DETAIL                                                                        \
+    "admin access to devices requires the `" DEVICE_ADMIN_ACCESS_LABEL                             \
+    ": true` label on the containing namespace"
+
+/* Devices share this many epoch objects. Every server of a cluster must use the same number. */
+enum { EPOCHS = 4096, CLAIM_SIZE_MAX = 16 << 20 };
+
+/* -- Validation -------------------------------------------------------------------------------- */
+
+static void check_expression(
+    struct bytes expression, const struct location *at, struct issues *issues)
+{
+    AUTO(device_selector_destroy) struct device_selector *selector = NULL;
+    struct error error;
+    enum err err = device_selector_create(expression, &selector, &error);
+
+    if (err == ERR_TOO_BIG) {
+        issues_too_long(issues, at, DEVICE_TEXT_SIZE_MAX);
+    } else if (err == ERR_QUOTA) {
+        issues_forbidden(issues, at, error.text);
+    } else if (err == ERR_INVALID) {
+        issues_invalid_text(issues, at, expression, error.text);
+    } else if (err != ERR_OK) {
+        issues->err = err;
+    }
+}
+
+/* Lists beyond their limits are not looked at: the schema refuses them. */
+static uint32_t count_within(const struct doc *list, uint32_t count_max)
+{
+    return tree_count(list) <= count_max ? tree_count(list) : 0;
+}
+
+static void check_selectors(
+    const struct doc *owner, const struct location *owner_at, struct issues *issues)
+{
+    const struct doc *selectors = tree_at(owner, "selectors");
+    struct location at = location_field(owner_at, "selectors");
+
+    for (uint32_t i = 0; i < count_within(selectors, DEVICE_LIST_MAX); i++) {
+        const struct doc *cel = tree_at(&selectors->elements[i], "cel");
+        struct location item = location_index(&at, i);
+        struct location field = location_field(&item, "cel.expression");
+
+        if (cel != NULL) {
+            check_expression(tree_text(cel, "expression"), &field, issues);
+        }
+    }
+}
+
+static bool allows_admin_access(const struct admission *admission)
+{
+    const struct object_key key = {.resource = bytes_of_string("namespaces"),
+        .name = tree_text(tree_at(admission->object, "metadata"), "namespace")};
+    const struct object *namespace = view_get(admission->writing->source.view, &key);
+    struct bytes value;
+
+    return namespace != NULL &&
+           object_peek_label(namespace, bytes_of_string(DEVICE_ADMIN_ACCESS_LABEL), &value) &&
+           text_is(value, "true");
+}
+
+static void check_requests(const struct admission *admission, const char *path)
+{
+    struct issues *issues = &admission->writing->issues;
+    const struct doc *requests = tree_at(admission->object, path);
+    struct location at = location_field(NULL, path);
+
+    for (uint32_t i = 0; i < count_within(requests, DEVICE_LIST_MAX); i++) {
+        const struct doc *exactly = tree_at(&requests->elements[i], "exactly");
+        const struct doc *alternatives = tree_at(&requests->elements[i], "firstAvailable");
+        struct location item = location_index(&at, i);
+        struct location exactly_at = location_field(&item, "exactly");
+        struct location list_at = location_field(&item, "firstAvailable");
+        struct location admin_at = location_field(&item, "adminAccess");
+
+        check_selectors(exactly, &exactly_at, issues);
+        for (uint32_t k = 0; k < count_within(alternatives, DEVICE_ALTERNATIVES_MAX); k++) {
+            struct location alternative = location_index(&list_at, k);
+
+            check_selectors(&alternatives->elements[k], &alternative, issues);
+        }
+        if (tree_is_true(exactly, "adminAccess") && !allows_admin_access(admission)) {
+            issues_forbidden(issues, &admin_at, ADMIN_ACCESS_DETAIL);
+        }
+    }
+}
+
+static void check_versions(const struct doc *slice, struct issues *issues)
+{
+    const struct doc *devices = tree_at(slice, "spec.devices");
+    struct location at = location_field(NULL, "spec.devices");
+
+    for (uint32_t i = 0; i < count_within(devices, DEVICE_SLICE_DEVICES_MAX); i++) {
+        const struct doc *attributes = tree_at(&devices->elements[i], "attributes");
+        struct location item = location_index(&at, i), map = location_field(&item, "attributes");
+
+        for (uint32_t k = 0; k < count_within(attributes, DEVICE_LIST_MAX); k++) {
+            const struct doc *version = tree_at(&attributes->members[k].value, "version");
+            struct location key = location_key(&map, doc_key(&attributes->members[k]));
+            struct location field = location_field(&key, "version");
+
+            if (version != NULL && !device_selector_is_version(doc_bytes(version))) {
+                issues_invalid(issues, &field, version,
+                    "must be a string compatible with semver.org spec 2.0.0");
+            }
+        }
+    }
+}
+
+enum err device_admission_check(const struct admission *admission)
+{
+    struct issues *issues = &admission->writing->issues;
+    struct location spec = location_field(NULL, "spec");
+
+    switch (admission->kind->builtin) {
+    case KIND_DEVICE_CLASS:
+        check_selectors(tree_at(admission->object, "spec"), &spec, issues);
+        break;
+    case KIND_RESOURCE_CLAIM:
+        check_requests(admission, "spec.devices.requests");
+        break;
+    case KIND_RESOURCE_CLAIM_TEMPLATE:
+        check_requests(admission, "spec.spec.devices.requests");
+        break;
+    default:
+        check_versions(admission->object, issues);
+    }
+    return issues->err;
+}
+
+/* -- Exclusive allocation ---------------------------------------------------------------------- */
+
+static bool is_conflict(const struct doc *a, const struct doc *b)
+{
+    return bytes_are_equal(tree_text(a, "device"), tree_text(b, "device")) &&
+           bytes_are_equal(tree_text(a, "pool"), tree_text(b, "pool")) &&
+           bytes_are_equal(tree_text(a, "driver"), tree_text(b, "driver")) &&
+           !tree_is_true(a, "adminAccess") && !tree_is_true(b, "adminAccess");
+}
+
+/* A cheap test that rules out most claims. */
+static bool names_a_pool(const struct object *claim, const struct doc *results)
+{
+    struct bytes packed = object_peek_value(claim, "status", "allocation");
+
+    for (uint32_t i = 0; i < results->count && packed.size > 0; i++) {
+        struct bytes pool = tree_text(&results->elements[i], "pool");
+
+        if (memmem(packed.base, packed.size, pool.base, pool.size) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first of `results` that `claim` holds; `out_result` stays if there is none. */
+static enum err find_held(
+    const struct object *claim, const struct doc *results, const struct doc **out_result)
+{
+    static const struct pick devices[] = {{"results", NULL}, {NULL, NULL}};
+    static const struct pick allocation[] = {{"devices", devices}, {NULL, NULL}};
+    static const struct pick status[] = {{"allocation", allocation}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"status", status}, {NULL, NULL}};
+    AUTO(arena_deinit) struct arena arena = {.size_max = CLAIM_SIZE_MAX};
+    struct doc doc = doc_object();
+    enum err err = pick_read(object_body(claim), wanted, &arena, &doc);
+    const struct doc *held =
+        err == ERR_OK ? tree_at(&doc, "status.allocation.devices.results") : NULL;
+
+    for (uint32_t i = 0; i < results->count; i++) {
+        for (uint32_t k = 0; k < tree_count(held); k++) {
+            if (is_conflict(&results->elements[i], &held->elements[k])) {
+                *out_result = &results->elements[i];
+                return ERR_OK;
+            }
+        }
+    }
+    return err;
+}
+
+static enum err refuse(const struct admission *admission, struct bytes why)
+{
+    struct writing *writing = admission->writing;
+
+    writing->failure = failure_forbidden(
+        writing->source.arena, admission->kind, metadata_told_name(admission->object), why);
+    return ERR_FORBIDDEN;
+}
+
+static enum err check_free(const struct admission *admission, const struct doc *results)
+{
+    const struct writing_source *source = &admission->writing->source;
+    const struct doc *held = NULL;
+    const struct object *claim;
+    struct object_key_range range;
+    struct view_list list;
+    enum err err = object_key_range_of(bytes_of_string(DEVICE_GROUP),
+        bytes_of_string("resourceclaims"), bytes_of(NULL, 0), &range);
+
+    if (err == ERR_OK) {
+        err = view_list_init(&list, source->view, &range, bytes_of(NULL, 0), 0);
+    }
+    while (err == ERR_OK && held == NULL && (claim = view_list_next(&list)) != NULL) {
+        err = names_a_pool(claim, results) ? find_held(claim, results, &held) : ERR_OK;
+    }
+    if (held == NULL) {
+        return err;
+    }
+    return refuse(
+        admission, text_format(source->arena, "device %.*s/%.*s/%.*s is allocated to another claim",
+                       TEXT_OF(tree_text(held, "driver")), TEXT_OF(tree_text(held, "pool")),
+                       TEXT_OF(tree_text(held, "device"))));
+}
+
+/* Guard and rewrite the device's epoch, so that of two commands that found the device free only
+ * the first takes effect. */
+static enum err advance_epoch(struct writing *writing, const struct doc *result)
+{
+    static const char *const parts[] = {"driver", "pool", "device"};
+    static const uint8_t uid[OBJECT_UID_SIZE] = {[OBJECT_UID_SIZE - 1] = 1};
+    static const uint8_t empty_map[] = {0x80};
+    struct operation rewrite = {.kind = OPERATION_PUT,
+        .key = object_key_of(LEVEL_GROUP, "epochs", "", ""),
+        .uid = uid,
+        .payload = bytes_of(empty_map, sizeof empty_map)};
+    const struct object *epoch;
+    uint64_t hash = 0;
+    enum err err;
+
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        struct bytes part = tree_text(result, parts[i]);
+
+        hash = XXH3_64bits_withSeed(part.base, part.size, hash);
+    }
+    rewrite.key.name = text_format(writing->source.arena, "devices-%u", (unsigned)(hash % EPOCHS));
+    if (rewrite.key.name.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < writing->count; i++) {
+        const struct object_key *key = &writing->operations[i].key;
+
+        if (text_is(key->resource, "epochs") && bytes_are_equal(key->name, rewrite.key.name)) {
+            return ERR_OK;
+        }
+    }
+    epoch = view_get(writing->source.view, &rewrite.key);
+    err = writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch));
+    return err == ERR_OK ? writing_add(writing, &rewrite) : err;
+}
+
+enum err device_admission_allocate(const struct admission *admission)
+{
+    const struct doc *results = tree_at(admission->object, "status.allocation.devices.results");
+    enum err err;
+
+    if (tree_count(results) == 0 || tree_at(admission->old, "status.allocation") != NULL) {
+        return ERR_OK;
+    }
+    err = check_free(admission, results);
+    for (uint32_t i = 0; i < results->count && err == ERR_OK; i++) {
+        if (!tree_is_true(&results->elements[i], "adminAccess")) {
+            err = advance_epoch(admission->writing, &results->elements[i]);
+        } else if (!allows_admin_access(admission)) {
+            err = refuse(admission, bytes_of_string(ADMIN_ACCESS_DETAIL));
+        }
+    }
+    return err;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The CEL selectors of DeviceClasses and ResourceClaims. Their variable `device` has the fields
+ * `driver`, `attributes` and `capacity`. The last two are maps by domain, in which an unknown
+ * domain is an empty map.
+ *
+ * Owner    create/destroy.
+ * Thread   any; a selector is immutable.
+ * Limit    DEVICE_TEXT_SIZE_MAX bytes of an expression; a cost of 1,000,000, estimated and actual.
+ */
+#ifndef WRITER_DEVICE_DEVICE_SELECTOR_H
+#define WRITER_DEVICE_DEVICE_SELECTOR_H
+
+#include "base/doc.h"
+#include "base/error.h"
+
+struct device_selector;
+
+/* Compile `expression`. ERR_INVALID: it is malformed or not boolean; ERR_TOO_BIG: it is too long;
+ * ERR_QUOTA: its estimated cost is too high; ERR_NO_MEMORY. */
+MUST_USE enum err device_selector_create(
+    struct bytes expression, struct device_selector **out_selector, struct error *error);
+
+/* Leaves NULL; accepts NULL inside. */
+void device_selector_destroy(struct device_selector **selector);
+
+/* Evaluate it for `device`, an element of a ResourceSlice of `driver`. The error is that of the
+ * expression, such as a missing attribute. */
+MUST_USE enum err device_selector_match(const struct device_selector *selector, struct bytes driver,
+    const struct doc *device, bool *out_is_match, struct error *error);
+
+/* The attribute "DOMAIN/NAME" of such a device; NULL if it has none. */
+const struct doc *device_selector_attribute(
+    struct bytes driver, const struct doc *device, struct bytes name);
+
+/* Whether `text` is a semantic version. */
+bool device_selector_is_version(struct bytes text);
+
+#endif

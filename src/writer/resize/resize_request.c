@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/resize/resize_request.h"
+
+#include "base/text.h"
+#include "schema/pod_resources.h"
+#include "schema/resize/pod_size.h"
+
+static const char *const lists[] = {"containers", "initContainers"};
+
+enum { REGULAR, INIT, LISTS };
+
+static struct doc merge_container(
+    struct tree *tree, const struct doc *old, const struct doc *wanted)
+{
+    static const char *const names[] = {"name", "resources", "resizePolicy"};
+    struct doc container = tree_shallow(tree, old);
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0] && tree->err == ERR_OK; i++) {
+        const struct doc *value = tree_at(wanted, names[i]);
+
+        if (value != NULL) {
+            tree_set(tree, &container, names[i], *value);
+        } else {
+            (void)doc_object_remove(&container, bytes_of_string(names[i]));
+        }
+    }
+    return container;
+}
+
+void resize_request_merge(struct tree *tree, struct doc *spec, const struct doc *wanted)
+{
+    for (unsigned k = 0; k < LISTS; k++) {
+        const struct doc *old = tree_at(spec, lists[k]), *from = tree_at(wanted, lists[k]);
+        struct doc containers = doc_array();
+
+        for (uint32_t i = 0; i < tree_count(from); i++) {
+            tree_append(tree, &containers,
+                tree_count(old) == from->count
+                    ? merge_container(tree, &old->elements[i], &from->elements[i])
+                    : from->elements[i]);
+        }
+        if (tree_count(old) > 0 || containers.count > 0) {
+            tree_set(tree, spec, lists[k], containers);
+        }
+    }
+}
+
+/* -- Validation -------------------------------------------------------------------------------- */
+
+static void check_order(const struct doc *before, const struct doc *now, const struct location *at,
+    struct issues *issues)
+{
+    if (tree_count(before) != tree_count(now)) {
+        issues_forbidden(issues, at, "containers may not be added or removed on resize");
+        return;
+    }
+    for (uint32_t i = 0; i < tree_count(now); i++) {
+        struct location item = location_index(at, i), name = location_field(&item, "name");
+
+        if (!bytes_are_equal(
+                tree_text(&before->elements[i], "name"), tree_text(&now->elements[i], "name"))) {
+            issues_forbidden(issues, &name, "containers may not be renamed or reordered on resize");
+        }
+    }
+}
+
+/* An agent that can resize reports the resources of running containers. */
+static bool can_be_resized(const struct doc *pod)
+{
+    const struct doc *statuses = tree_at(pod, "status.containerStatuses");
+
+    for (uint32_t i = 0; i < tree_count(statuses); i++) {
+        if (tree_at(&statuses->elements[i], "state.running") != NULL) {
+            return tree_at(&statuses->elements[i], "resources") != NULL;
+        }
+    }
+    return true;
+}
+
+static void check_removals(const struct doc *before, const struct doc *now,
+    const struct location *container, struct issues *issues)
+{
+    static const char *const parts[] = {"requests", "limits"};
+    struct location resources = location_field(container, "resources");
+
+    for (size_t k = 0; k < sizeof parts / sizeof parts[0]; k++) {
+        const struct doc *old = tree_at(tree_at(before, "resources"), parts[k]);
+        const struct doc *kept = tree_at(tree_at(now, "resources"), parts[k]);
+        struct location at = location_field(&resources, parts[k]);
+
+        for (uint32_t i = 0; i < tree_count(old); i++) {
+            if (doc_get(kept, doc_key(&old->members[i])) == NULL) {
+                issues_add(
+                    issues, ISSUE_FORBIDDEN, &at, NULL, "resource %s cannot be removed", parts[k]);
+                break;
+            }
+        }
+    }
+}
+
+static bool is_immutable(const struct doc_member *amount, void *context)
+{
+    (void)context;
+    return !text_is(doc_key(amount), "cpu") && !text_is(doc_key(amount), "memory");
+}
+
+/* All that a request can change in a container, apart from CPU and memory. */
+static struct doc immutable_part(struct tree *tree, const struct doc *container)
+{
+    const struct doc *resources = tree_at(container, "resources");
+    const struct doc *amounts[] = {tree_at(resources, "requests"), tree_at(resources, "limits")};
+    const struct doc *others[] = {tree_at(resources, "claims"), tree_at(container, "resizePolicy")};
+    struct doc part = doc_array();
+
+    for (unsigned i = 0; i < 2; i++) {
+        tree_append(tree, &part,
+            amounts[i] == NULL ? doc_object() : tree_filter(tree, amounts[i], is_immutable, NULL));
+        tree_append(tree, &part, others[i] == NULL ? doc_array() : *others[i]);
+    }
+    return part;
+}
+
+static void check_container(const struct doc *before, const struct doc *now, bool is_init,
+    const struct location *at, struct issues *issues)
+{
+    bool is_fixed = is_init && !text_is(tree_text(before, "restartPolicy"), "Always");
+    struct pod_size old_size = pod_size_read(tree_at(before, "resources"));
+    struct pod_size size = pod_size_read(tree_at(now, "resources"));
+    struct location spec = location_field(NULL, "spec");
+    struct tree tree = {.arena = issues->arena};
+    struct doc old_part = immutable_part(&tree, before), part = immutable_part(&tree, now);
+    uint32_t count = issues->count;
+
+    if (tree.err != ERR_OK) {
+        issues->err = tree.err;
+        return;
+    }
+    if (is_fixed) {
+        if (!doc_is_equal(&old_part, &part) || !pod_size_is_equal(&old_size, &size)) {
+            issues_forbidden(
+                issues, &spec, "resources for non-sidecar init containers are immutable");
+        }
+        return;
+    }
+    check_removals(before, now, at, issues);
+    if (issues->count == count && !doc_is_equal(&old_part, &part)) {
+        issues_forbidden(issues, &spec,
+            is_init ? "only cpu and memory resources for sidecar containers are mutable"
+                    : "only cpu and memory resources are mutable");
+    }
+}
+
+void resize_request_check(const struct doc *old, const struct doc *pod, struct issues *issues)
+{
+    const struct doc *before = tree_at(old, "spec"), *now = tree_at(pod, "spec");
+    struct location spec = location_field(NULL, "spec");
+    struct bytes quality = bytes_of_string(pod_resources_class(before));
+    uint32_t count = issues->count;
+
+    if (tree_count(tree_at(before, "resources")) > 0) {
+        issues_forbidden(issues, &spec, "pods with pod-level resources cannot be resized");
+        return;
+    }
+    for (unsigned k = 0; k < LISTS; k++) {
+        struct location at = location_field(&spec, lists[k]);
+
+        check_order(tree_at(before, lists[k]), tree_at(now, lists[k]), &at, issues);
+    }
+    if (issues->count > count) {
+        return;
+    }
+    if (!text_is(quality, pod_resources_class(now))) {
+        issues_invalid_text(
+            issues, &spec, quality, "Pod QOS Class may not change as a result of resizing");
+    }
+    if (!can_be_resized(old)) {
+        issues_forbidden(issues, &spec, "Pod running on node without support for resize");
+    }
+    for (unsigned k = 0; k < LISTS; k++) {
+        const struct doc *old_list = tree_at(before, lists[k]), *list = tree_at(now, lists[k]);
+        struct location at = location_field(&spec, lists[k]);
+
+        for (uint32_t i = 0; i < tree_count(list); i++) {
+            struct location item = location_index(&at, i);
+
+            check_container(&old_list->elements[i], &list->elements[i], k == INIT, &item, issues);
+        }
+    }
+}

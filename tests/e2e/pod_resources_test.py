@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""With real containers: in-place resize, user namespaces, Localhost seccomp profiles, and what
+the kubelet does about host ports, extended resources and container states.
+
+    pod_resources_test.py RECKON
+
+Exits 77 (ctest: skipped) if something is missing.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+
+import machine
+from csi_test import WAIT, put, ready
+from devices_test import container, inside, restart_agent, same
+
+LIMITS = """cd /sys/fs/cgroup; cat memory.max 2>/dev/null || cat memory/memory.limit_in_bytes
+{ cat cpu.max 2>/dev/null || cat cpu/cpu.cfs_quota_us; } | cut -d' ' -f1"""
+
+
+def pod(here, name, main=None, **spec):
+    put(here, "Pod", name, spec={"terminationGracePeriodSeconds": 1,
+                                 "containers": [container(**(main or {}))], **spec})
+
+
+def size(cpu, memory):
+    return {part: {"cpu": cpu, "memory": memory} for part in ("limits", "requests")}
+
+
+def resize(here, name, resources, **options):
+    here.k("patch", "pod", name, "--subresource=resize", "-p", json.dumps(
+        {"spec": {"containers": [{"name": "main", "resources": resources}]}}), **options)
+
+
+def status(here, name):
+    return here.get("pod", name)["status"]
+
+
+def resize_conditions(here, name):
+    return [(one["type"], one.get("reason")) for one in status(here, name)["conditions"]
+            if one["type"].startswith("PodResize")]
+
+
+def expect_size(here, name, resources, restarts=0):
+    here.until(lambda: status(here, name)["containerStatuses"][0].get("resources") == resources and
+               not resize_conditions(here, name), "%s has %s" % (name, resources))
+    ready(here, name)
+    same(status(here, name)["containerStatuses"][0]["restartCount"], restarts)
+
+
+def resizes(here):
+    pod(here, "sized", {"resources": size("100m", "32Mi")})
+    expect_ready_size(here, "sized", size("100m", "32Mi"))
+    for cpu, memory in ((300, 64), (200, 48)):
+        resize(here, "sized", size("%dm" % cpu, "%dMi" % memory))
+        expect_size(here, "sized", size("%dm" % cpu, "%dMi" % memory))
+        same(inside(here, "sized", LIMITS), "%d\n%d" % (memory << 20, cpu * 100))
+    resize(here, "sized", {"requests": {"cpu": "100m"}}, code=1, expect="QOS Class")
+
+    resize(here, "sized", size("4000", "48Mi"))
+    here.until(lambda: resize_conditions(here, "sized") == [("PodResizePending", "Infeasible")],
+               "the resize is infeasible")
+    resize(here, "sized", size("200m", "48Mi"))
+    expect_size(here, "sized", size("200m", "48Mi"))
+
+    cpus = here.get("node", "node1")["status"]["allocatable"]["cpu"]
+    millis = int(cpus[:-1]) if cpus.endswith("m") else int(cpus) * 1000
+    pod(here, "filler", {"resources": {"requests": {"cpu": "%dm" % (millis - 300)}}})
+    ready(here, "filler")
+    resize(here, "sized", size("400m", "48Mi"))
+    here.until(lambda: resize_conditions(here, "sized") == [("PodResizePending", "Deferred")],
+               "the resize is deferred")
+    restart_agent(here)
+    pod(here, "small", {"resources": size("50m", "32Mi"), "resizePolicy": [
+        {"resourceName": "memory", "restartPolicy": "RestartContainer"}]}, nodeName="node1")
+    ready(here, "small")
+    same(inside(here, "sized", LIMITS), "%d\n20000" % (48 << 20))
+    same(resize_conditions(here, "sized"), [("PodResizePending", "Deferred")])
+    here.k("delete", "pod", "filler")
+    expect_size(here, "sized", size("400m", "48Mi"))
+
+    resize(here, "small", size("50m", "40Mi"))
+    expect_size(here, "small", size("50m", "40Mi"), restarts=1)
+    same(inside(here, "small", LIMITS), "%d\n5000" % (40 << 20))
+    here.k("delete", "pod", "sized", "small")
+
+
+def expect_ready_size(here, name, resources):
+    ready(here, name)
+    expect_size(here, name, resources)
+
+
+def user_namespaces(here):
+    put(here, "ConfigMap", "words", data={"word": "hello"})
+    volumes = [{"name": "work", "emptyDir": {}}, {"name": "words", "configMap": {"name": "words"}}]
+    mounts = [{"name": one["name"], "mountPath": "/" + one["name"]} for one in volumes]
+    starts = set()
+    for name in ("first", "second"):
+        pod(here, name, {"volumeMounts": mounts}, hostUsers=False, volumes=volumes)
+        ready(here, name)
+        inner, outer, count = inside(here, name, "cat /proc/self/uid_map").split()
+        same((inner, count, int(outer) >= 65536), ("0", "65536", True))
+        starts.add(outer)
+        same(inside(here, name, "touch /work/x /x; stat -Lc %u /work/x /x /bin/busybox "
+                    "/words/word /etc/hosts; cat /words/word").split(), ["0"] * 5 + ["hello"])
+        if name == "first":
+            restart_agent(here)
+    same(len(starts), 2)
+    here.k("delete", "pod", "first", "second")
+
+
+def seccomp(here):
+    folder = os.path.join(here.data, "node1/kubelet/seccomp")
+    os.makedirs(folder, exist_ok=True)
+    with open(folder + "/no-mkdir.json", "w", encoding="utf-8") as file:
+        json.dump({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [
+            {"names": ["mkdir", "mkdirat"], "action": "SCMP_ACT_ERRNO"}]}, file)
+    for name in ("no-mkdir", "missing"):
+        pod(here, name, securityContext={
+            "seLinuxOptions": {"level": "s0:c0,c1"},
+            "seccompProfile": {"type": "Localhost", "localhostProfile": name + ".json"}})
+    ready(here, "no-mkdir")
+    same(inside(here, "no-mkdir", "touch /a && echo file; mkdir /b 2>/dev/null || echo no"),
+         "file\nno")
+    here.until(lambda: "missing.json" in json.dumps(status(here, "missing")), "the file is named")
+    here.k("delete", "pod", "no-mkdir", "missing")
+
+
+def like_the_kubelet(here):
+    for name in ("port", "same-port"):
+        pod(here, name, {"ports": [{"containerPort": 80, "hostPort": 21099}]}, nodeName="node1")
+        ready(here, "port")
+    here.k("wait", "--for=jsonpath={.status.reason}=NodePorts", "pod/same-port", WAIT)
+
+    pod(here, "init", restartPolicy="Never", initContainers=[container("init", "false")])
+    here.k("wait", "--for=jsonpath={.status.phase}=Failed", "pod/init", WAIT)
+    here.k("wait", "--for=condition=Initialized=False", "pod/init", WAIT)
+
+    changes = here.watch("/api/v1/pods")
+    pod(here, "crashes", {"script": "exit 1"})
+    next(one for _, one in changes if one["metadata"]["name"] == "crashes" and any(
+        "terminated" in each["state"] for each in one["status"].get("containerStatuses", [])))
+
+    here.k("patch", "node", "node1", "--subresource=status", "-p",
+           '{"status":{"capacity":{"example.com/dongle":"4"}}}')
+    field = {"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}}
+    pod(here, "dongle", {"resources": {"limits": {"example.com/dongle": "1"}},
+                         "volumeMounts": [{"name": "own", "mountPath": "/own"}]},
+        volumes=[{"name": "own", "downwardAPI": {"items": [field]}}])
+    ready(here, "dongle")
+    here.k("label", "pod", "dongle", "new=label")
+    inside(here, "dongle", "timeout 30 sh -c 'until grep new /own/labels; do sleep 0.1; done'")
+
+    same("node1", subprocess.check_output(
+        ["nsenter", "--uts", "--target", str(here.agent(1)), "uname", "-n"], text=True).strip())
+    for path, text in (("pods", '"PodList".*"dongle"'), ("configz", "kubeletconfig"),
+                       ("logs/", "<pre>")):
+        here.k("get", "--raw", "/api/v1/nodes/node1/proxy/" + path, expect=text, tells=False)
+
+
+def main():
+    machine.enter()
+    kubectls = machine.kubectls()
+    if not kubectls:
+        print("kubectl is not installed")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="reckon-resources-") as folder, \
+            machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
+                            registry=int(machine.image()[1])) as here:
+        here.kubectl = kubectls[-1]
+        here.expect_nodes()
+        for check in (resizes, user_namespaces, seccomp, like_the_kubelet):
+            check(here)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/runtime/cdi_linux.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "agent/images/folder_linux.h"
+#include "support/yaml_doc.h"
+
+static char directory[] = "/tmp/reckon-cdi-XXXXXX";
+
+static void put(const char *name)
+{
+    const char *text = "{cdiVersion: 0.6.0, kind: a.io/b, devices: [{name: c, containerEdits: "
+                       "{deviceNodes: [{path: /dev/null}]}}]}";
+    char path[64];
+
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    assert_int_equal(folder_write(path, bytes_of_string(text), 0600, false, NULL), ERR_OK);
+}
+
+static enum err resolve(const char *text, struct doc *out_edits)
+{
+    return cdi_linux_resolve(bytes_of_string(text), (const char *[]){directory, NULL},
+        yaml_doc_arena(), out_edits, &(struct error){0});
+}
+
+static void names_and_device_nodes_are_resolved(void **cmocka_state)
+{
+    const char *named = "[{\"cdiDevices\":[\"a.io/b=c\"]}]";
+    struct doc edits;
+
+    (void)cmocka_state;
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(resolve(named, &edits), ERR_NOT_FOUND);
+    put("one.yaml");
+    assert_int_equal(resolve(named, &edits), ERR_OK);
+    yaml_doc_assert(tree_at(&edits.elements[edits.count - 1], "deviceNodes.0.minor"), "3");
+    put("two.yaml");
+    assert_int_equal(resolve(named, &edits), ERR_CONFLICT);
+    assert_int_equal(resolve("[{\"deviceNodes\":[{\"path\":\"/\"}]}]", &edits), ERR_INVALID);
+    assert_int_equal(folder_remove(directory, NULL), ERR_OK);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(names_and_device_nodes_are_resolved),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

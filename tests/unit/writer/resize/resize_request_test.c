@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/resize/resize_request.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "support/yaml_doc.h"
+
+#define MAIN(more) "containers: [{name: c, resources: {requests: {" more "}}}]"
+#define INIT(more) "initContainers: [{name: i, " more "}], " MAIN("cpu: 1m")
+
+static uint32_t issues_of(const char *old, const char *wanted)
+{
+    struct doc *pod = yaml_doc("{spec: {%s}}", old);
+    struct issues issues;
+
+    issues_init(&issues, yaml_doc_arena());
+    resize_request_merge(yaml_doc_tree(), tree_member(pod, "spec"), yaml_doc("{%s}", wanted));
+    resize_request_check(yaml_doc("{spec: {%s}}", old), pod, &issues);
+    return issues.count;
+}
+
+static void only_cpu_and_memory_of_running_containers_change(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(issues_of(MAIN("cpu: 1m"), MAIN("cpu: 2m, memory: 1Mi")), 0);
+    assert_int_not_equal(issues_of(MAIN("cpu: 1m, memory: 1Mi"), MAIN("cpu: 1m")), 0);
+    assert_int_not_equal(issues_of(MAIN("cpu: 1m"), MAIN("cpu: 1m, ephemeral-storage: 1Mi")), 0);
+    assert_int_not_equal(
+        issues_of(MAIN("cpu: 1m"), "containers: [{name: d, resources: {requests: {cpu: 1m}}}]"), 0);
+    assert_int_not_equal(
+        issues_of(INIT("resources: {}"), INIT("resources: {requests: {cpu: 1m}}")), 0);
+    assert_int_equal(
+        issues_of(INIT("restartPolicy: Always"), INIT("resources: {requests: {cpu: 1m}}")), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_cpu_and_memory_of_running_containers_change),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
