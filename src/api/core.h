@@ -34,7 +34,8 @@
 #include "state/when.h"
 
 #define CORE_CHANGES_MAX 200000
-#define CORE_GROUPS_MAX 32
+#define CORE_GROUPS_MAX 128
+#define CORE_DETAILS_MAX (48u << 10)
 #define CORE_NAME_MAX 2048 /* Bytes of the name of a user or group. */
 #define CORE_HELD_MAX ((size_t)512 << 20)
 #define CORE_ID_SIZE 16
@@ -60,6 +61,7 @@ struct core_actor {
     struct bytes refusal;    /* Why nothing is done for it; empty: it may ask. */
     struct bytes agent;      /* User-Agent. */
     struct bytes command;    /* Kubectl-Command. */
+    struct bytes details;    /* The packed map `user` of an origin (body.md); empty: none. */
 };
 
 typedef void (*core_write_fn)(struct core_write *write);

@@ -199,10 +199,13 @@ static bool take_token(struct exchange *exchange)
 
 /* -- Acting as somebody else ------------------------------------------------------------------- */
 
+/* With the longest names, more would not fit into the header of a log entry. */
+enum { GUISE_GROUPS_MAX = 31 };
+
 struct guise {
     struct bytes user;
     struct bytes uid;
-    struct bytes groups[CORE_GROUPS_MAX];
+    struct bytes groups[GUISE_GROUPS_MAX];
     unsigned groups_count;
     struct doc extra;
 };
@@ -261,7 +264,7 @@ static bool read_guise(struct exchange *exchange, struct guise *guise)
         } else if (text_is_alike(header->name, "impersonate-uid")) {
             guise->uid = header->value;
         } else if (text_is_alike(header->name, "impersonate-group")) {
-            if (guise->groups_count == CORE_GROUPS_MAX - 1) {
+            if (guise->groups_count == GUISE_GROUPS_MAX) {
                 exchange_fail(exchange, failure_bad(&exchange->arena, "there are too many groups"));
                 return false;
             }

@@ -17,6 +17,15 @@ static void on_recorded(struct exchange *exchange)
     }
 }
 
+static enum err add_user(struct exchange *exchange, struct doc *access)
+{
+    struct doc user;
+    enum err err = doc_msgpack_decode(exchange->actor.details, &exchange->arena, &user, NULL);
+
+    return err == ERR_OK ? doc_object_set(access, &exchange->arena, bytes_of_string("user"), user)
+                         : err;
+}
+
 static enum err encode_access(struct exchange *exchange, const struct doc *options)
 {
     const struct route *route = &exchange->route;
@@ -34,6 +43,9 @@ static enum err encode_access(struct exchange *exchange, const struct doc *optio
     for (size_t i = 0; i < sizeof members / sizeof members[0] && err == ERR_OK; i++) {
         err = doc_object_set(
             &access, &exchange->arena, bytes_of_string(members[i].key), members[i].value);
+    }
+    if (err == ERR_OK && exchange->actor.details.size > 0) {
+        err = add_user(exchange, &access);
     }
     if (err != ERR_OK) {
         return err;

@@ -12,6 +12,8 @@ enum {
     KEY_TOMBSTONE = 6,
     KEY_ADMITTED = 7,
     KEY_ANNOTATIONS = 8,
+    KEY_USER = 9,
+    KEY_AUDIT = 10,
     LOOK_VALUES = 7,
     REQUEST_VALUES = 4,
     VALUES_MAX = 64
@@ -86,6 +88,14 @@ static void write_pair(
     pack_write_bin(writer, bytes);
 }
 
+static void write_packed(struct pack_writer *writer, uint64_t key, struct bytes value)
+{
+    if (value.size > 0) {
+        pack_write_uint(writer, key);
+        pack_write_raw(writer, value);
+    }
+}
+
 static bool is_too_long(const struct origin *origin)
 {
     const struct origin_request *request = &origin->request;
@@ -113,7 +123,8 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
         (uint32_t)origin->has_look + (uint32_t)origin->has_request + (uint32_t)(origin->back > 0) +
             (uint32_t)(origin->state_hash.index > 0) + (uint32_t)(origin->measured.size > 0) +
             (uint32_t)(origin->tombstone.key.size > 0) + (uint32_t)(origin->admitted.size > 0) +
-            (uint32_t)(origin->annotations.size > 0));
+            (uint32_t)(origin->annotations.size > 0) + (uint32_t)(origin->user.size > 0) +
+            (uint32_t)(origin->audit.size > 0));
     if (origin->has_look) {
         write_look(&writer, &origin->look, has_operation ? &operation : NULL);
     }
@@ -135,14 +146,10 @@ enum err origin_encode(const struct origin *origin, struct bytes operations, str
     if (origin->tombstone.key.size > 0) {
         write_pair(&writer, KEY_TOMBSTONE, origin->tombstone.to, origin->tombstone.key);
     }
-    if (origin->admitted.size > 0) {
-        pack_write_uint(&writer, KEY_ADMITTED);
-        pack_write_raw(&writer, origin->admitted);
-    }
-    if (origin->annotations.size > 0) {
-        pack_write_uint(&writer, KEY_ANNOTATIONS);
-        pack_write_raw(&writer, origin->annotations);
-    }
+    write_packed(&writer, KEY_ADMITTED, origin->admitted);
+    write_packed(&writer, KEY_ANNOTATIONS, origin->annotations);
+    write_packed(&writer, KEY_USER, origin->user);
+    write_packed(&writer, KEY_AUDIT, origin->audit);
     if (pack_writer_result(&writer) != ERR_OK) {
         out->size = size_before;
     }
@@ -263,6 +270,10 @@ enum err origin_decode(struct bytes encoded, struct origin *out_origin)
             origin.admitted = pack_read_value(&reader);
         } else if (key == KEY_ANNOTATIONS) {
             origin.annotations = pack_read_value(&reader);
+        } else if (key == KEY_USER) {
+            origin.user = pack_read_value(&reader);
+        } else if (key == KEY_AUDIT) {
+            origin.audit = pack_read_value(&reader);
         } else {
             pack_read_skip(&reader);
         }

@@ -73,6 +73,8 @@ struct origin {
     uint64_t back; /* A revision: objects became again what they were there. 0: no such thing. */
     struct origin_state_hash state_hash;
     struct origin_tombstone tombstone;
+    struct bytes user;  /* More about the actor than the header has: a packed map; empty: none. */
+    struct bytes audit; /* What only audit events need: one MessagePack value, or empty. */
     struct bytes annotations; /* Audit annotations: a packed map of strings; empty: none. */
     struct bytes admitted; /* One MessagePack value (writer/webhook/webhook_record.h), or empty. */
 };

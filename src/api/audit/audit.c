@@ -12,7 +12,7 @@
 #include "base/trace.h"
 #include "base/utf8.h"
 
-enum { SALT_SIZE = 16, MEMO_SIZE_MAX = 128 << 10, TEXTS = 8, TEXT_MAX = 1024, RETRY_MS = 10000 };
+enum { SALT_SIZE = 16, MEMO_SIZE_MAX = 256 << 10, TEXTS = 8, TEXT_MAX = 1024, RETRY_MS = 10000 };
 
 /* What was seen. */
 struct memo {
@@ -94,6 +94,7 @@ static void keep_sight(struct memo *memo, const struct audit_sight *sight)
         .method = keep(memo, from->method),
         .credential = keep(memo, from->credential),
         .source = keep(memo, from->source),
+        .details = keep(memo, from->details),
         .agent = keep_text(memo, from->agent),
         .command = keep_text(memo, from->command)};
     for (unsigned i = 0; i < from->groups_count; i++) {
@@ -137,7 +138,8 @@ static enum err encode(struct memo *memo)
     pack_writer_init(&writer, &memo->body);
     pack_write_array(&writer, 0); /* Operations. */
     pack_write_map(&writer, 7u + (has_path ? 1 : 0) + (sight->refused != 0 ? 1 : 0) +
-                                (sight->annotations.size > 0 ? 1 : 0));
+                                (sight->annotations.size > 0 ? 1 : 0) +
+                                (memo->actor.details.size > 0 ? 1 : 0));
     write_text(&writer, "subresource", sight->subresource);
     write_text(&writer, "group", sight->group);
     write_text(&writer, "resource", sight->resource);
@@ -156,6 +158,10 @@ static enum err encode(struct memo *memo)
     if (sight->annotations.size > 0) {
         pack_write_str(&writer, bytes_of_string("annotations"));
         pack_write_raw(&writer, sight->annotations);
+    }
+    if (memo->actor.details.size > 0) {
+        pack_write_str(&writer, bytes_of_string("user"));
+        pack_write_raw(&writer, memo->actor.details);
     }
     return pack_writer_result(&writer);
 }

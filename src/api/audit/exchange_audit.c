@@ -30,6 +30,7 @@ bool exchange_audit_origin(struct exchange *exchange)
         .request = {.verb = bytes_of_string(route_verb_name(route->verb)),
             .session = kept_header(exchange, "kubectl-session"),
             .reason = kept_header(exchange, "reckon-reason")},
+        .user = exchange->actor.details,
         .back = exchange->past.back.revision};
 
     if (admission_report_pack(&exchange->admission, &annotations) == ERR_OK) {

@@ -169,7 +169,7 @@ static void what_later_versions_add_is_stepped_over(void **cmocka_state)
         enum err err;
     } maps[] = {
         {"{}", ERR_OK},
-        {"{2: ['get', '', nil, ''], 3: 4711, 9: {'a': [1]}}", ERR_OK},
+        {"{2: ['get', '', nil, ''], 3: 4711, 99: {'a': [1]}}", ERR_OK},
         {"{2: ['get', '', nil, '', 'more']}", ERR_OK},
         {"{2: ['get', '', nil]}", ERR_MALFORMED},
         {"{2: ['get', '', 5, '']}", ERR_MALFORMED},
