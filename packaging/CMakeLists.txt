@@ -7,6 +7,10 @@ install(FILES ${PROJECT_SOURCE_DIR}/docs/man/reckon.1 DESTINATION ${CMAKE_INSTAL
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon
     RENAME copyright)
 install(FILES server.yaml agent.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
+foreach(name haproxy.cfg prometheus-alerts.yaml traefik.yaml)
+    install(FILES ${PROJECT_SOURCE_DIR}/docs/examples/${name}
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
+endforeach()
 install(FILES reckon-pods.service DESTINATION lib/systemd/system)
 install(FILES sysctl.conf DESTINATION lib/sysctl.d RENAME 50-reckon.conf)
 install(CODE "

@@ -1,0 +1,99 @@
+# Prometheus alerts for reckon's servers. They need /metrics of every server, under any job name.
+groups:
+- name: reckon
+  rules:
+  - alert: ReckonMetricsMissing
+    expr: absent(reckon_log_has_leader)
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: Prometheus gets metrics from no reckon server.
+
+  - alert: ReckonNoLeader
+    expr: max by (cluster, instance) (reckon_log_has_leader) == 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }} has no leader: it is cut off, or the quorum is lost."
+  - alert: ReckonServerDown
+    expr: >-
+      max by (cluster) (reckon_log_members)
+      - count by (cluster) (max by (cluster, instance) (reckon_log_members)) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "Servers that are down or not scraped: {{ $value }}. See reckon member list."
+  - alert: ReckonServerBehind
+    expr: max by (cluster, member) (reckon_log_member_lag_entries) > 1000
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "Member {{ $labels.member }} is {{ $value }} entries behind the leader."
+  - alert: ReckonFrequentElections
+    expr: max by (cluster) (changes(reckon_log_term[15m])) > 3
+    labels: {severity: warning}
+    annotations:
+      summary: The leader changes often. Check the servers' disks and network.
+
+  - alert: ReckonDiskFull
+    expr: max by (cluster, instance) (reckon_store_is_full) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: "The disk of the data directory of {{ $labels.instance }} is full."
+  - alert: ReckonDiskSlow
+    expr: >-
+      max by (cluster, instance)
+      (rate(reckon_store_sync_seconds_sum[5m]) / rate(reckon_store_sync_seconds_count[5m])) > 0.1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "Disk flushes of {{ $labels.instance }} take {{ $value | humanizeDuration }}."
+
+  - alert: ReckonStateQuotaNear
+    expr: max by (cluster) (reckon_state_size_bytes / (reckon_state_quota_bytes > 0)) > 0.8
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "Objects use {{ $value | humanizePercentage }} of the state quota."
+  - alert: ReckonStateQuotaExceeded
+    expr: max by (cluster) (reckon_state_quota_exceeded) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: The state quota is reached. Writes that grow the state are refused.
+
+  - alert: ReckonCertificateExpiring
+    expr: min by (cluster, instance) (reckon_certificate_end_seconds > 0) - time() < 7 * 86400
+    for: 1h
+    labels: {severity: critical}
+    annotations:
+      summary: "The certificate of {{ $labels.instance }} was not renewed."
+  - alert: ReckonCAExpiring
+    expr: min by (cluster) (reckon_authority_end_seconds > 0) - time() < 90 * 86400
+    labels: {severity: warning}
+    annotations:
+      summary: "The cluster CA expires in {{ $value | humanizeDuration }}. Rotate it."
+
+  - alert: ReckonWitnessContradicts
+    expr: max by (cluster) (reckon_witness_contradicts) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: The log does not match the checkpoint that its witness holds.
+  - alert: ReckonWitnessUnreachable
+    expr: max by (cluster) (reckon_witness_is_away) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The witness does not accept checkpoints.
+
+  - alert: ReckonFailedLogins
+    expr: max by (cluster, instance) (rate(reckon_api_failed_logins_total[5m])) > 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The API of {{ $labels.instance }} rejects many certificates or tokens."
+  - alert: ReckonRejectedConnections
+    expr: max by (cluster, instance) (rate(reckon_strangers_refused_total[5m])) > 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The server port of {{ $labels.instance }} rejects many connections."

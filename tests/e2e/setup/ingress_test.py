@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The manual's Traefik manifest, unchanged, routes HTTP and HTTPS by an Ingress.
+
+    ingress_test.py RECKON
+
+The image is built here, from conda-forge's Traefik.
+"""
+
+import contextlib
+import hashlib
+import json
+import os
+import re
+import socket
+import ssl
+import sys
+import tempfile
+
+E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path[:0] = [E2E, os.path.join(E2E, "network"), os.path.join(E2E, "..", "programs"),
+                os.path.join(E2E, "..", "..", "tools")]
+
+import conda  # noqa: E402
+import machine  # noqa: E402
+import routed_machine  # noqa: E402
+import sample_images  # noqa: E402
+
+MANIFEST = os.path.join(machine.TOP, "docs/examples/traefik.yaml")
+HOST = "hello.example.org"
+
+
+def write_image(path, program):
+    """An archive as from `docker save`, with the name that the manifest asks for."""
+    files = sample_images.Layer()
+    code = program.read_bytes()
+    files.add("traefik", code, 0o755)
+    for loader in re.findall(rb"/lib\w*/ld-linux[-\w.]+", code[:4096]):
+        with open(loader, "rb") as file:
+            files.add(loader.decode()[1:], file.read(), 0o755)
+    layer = files.finish()
+    with open(MANIFEST, encoding="utf-8") as file:
+        name = re.search(r"image: (\S+)", file.read())[1]
+    archive = sample_images.Layer()
+    archive.add("layer.tar", layer)
+    archive.add("config.json", json.dumps({
+        "architecture": sample_images.ARCHITECTURES[os.uname().machine], "os": "linux",
+        "config": {"Entrypoint": ["/traefik"]},
+        "rootfs": {"type": "layers",
+                   "diff_ids": ["sha256:" + hashlib.sha256(layer).hexdigest()]}}).encode())
+    archive.add("manifest.json", json.dumps(
+        [{"Config": "config.json", "RepoTags": [name], "Layers": ["layer.tar"]}]).encode())
+    with open(path, "wb") as file:
+        file.write(archive.finish())
+
+
+def fetch(folder, host, port):
+    """The response of the node, or the error."""
+    try:
+        with contextlib.ExitStack() as stack:
+            stream = stack.enter_context(
+                socket.create_connection((routed_machine.address_of(1), port), timeout=10))
+            if port == 443:
+                context = ssl.create_default_context(cafile=folder + "/tls.crt")
+                stream = stack.enter_context(context.wrap_socket(stream, server_hostname=host))
+            stream.sendall(b"GET / HTTP/1.0\r\nHost: %s\r\n\r\n" % host.encode())
+            return stack.enter_context(stream.makefile()).read()
+    except OSError as error:
+        return str(error)
+
+
+def main():
+    traefik = conda.install("traefik") / "bin/traefik"
+    machine.enter()
+    if not machine.kubectls():
+        print("no kubectl is installed")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="reckon-ingress-") as folder:
+        os.mkdir(folder + "/archives")
+        write_image(folder + "/archives/traefik.tar", traefik)
+        routed_machine.run(
+            "cd %s; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 "
+            "-subj /CN=hello -addext subjectAltName=DNS:%s -keyout tls.key -out tls.crt 2>/dev/null"
+            % (folder, HOST))
+        with routed_machine.RoutedMachine(sys.argv[1], folder, nodes=1, ranges="10.96.0.0/12",
+                                          flags=["--image-archives", folder + "/archives"]) as here:
+            here.expect_nodes()
+            here.k("apply", "-f", MANIFEST)
+            here.k("-n", "traefik", "rollout", "status", "deployment/traefik",
+                   "--timeout=%ds" % machine.TIMEOUT_S)
+            here.start_pod("hello", 1)
+            here.k("expose", "pod", "hello", "--port=80")
+            here.k("create", "secret", "tls", "hello-tls", "--cert", folder + "/tls.crt",
+                   "--key", folder + "/tls.key")
+            here.k("create", "ingress", "hello", "--rule", HOST + "/*=hello:80,tls=hello-tls")
+            for port in (80, 443):
+                here.until(lambda port=port: fetch(folder, HOST, port).endswith("\nv1\n"),
+                           "port %d is routed" % port)
+            assert "404" in fetch(folder, "other.example.org", 80)
+            address = routed_machine.address_of(1)
+            here.until(lambda: address in here.k("get", "ingress", tells=False),
+                       "the Ingress shows its address")
+            assert here.get("ingress", "hello")["spec"]["ingressClassName"] == "traefik"
+            assert "forbidden" not in here.k("-n", "traefik", "logs", "deployment/traefik")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The manual's alert rules, checked by promtool and evaluated by Prometheus on a real cluster."""
+
+import json
+import os
+import re
+import shutil
+import sys
+import urllib.parse
+import urllib.request
+
+import harness
+from harness import expect, wait_for
+
+RULES = harness.HERE.parents[1] / "docs/examples/prometheus-alerts.yaml"
+MONTH_S = 30 * 86400
+
+# For each alert, series of one server that make it fire: a value per minute for two hours.
+CAUSES = {
+    "ReckonMetricsMissing": {"reckon_log_has_leader": "1"},
+    "ReckonNoLeader": {"reckon_log_has_leader": "0x120"},
+    "ReckonServerDown": {"reckon_log_members": "3x120"},
+    "ReckonServerBehind": {"reckon_log_member_lag_entries": "0+100x120"},
+    "ReckonFrequentElections": {"reckon_log_term": "1+1x120"},
+    "ReckonDiskFull": {"reckon_store_is_full": "1x120"},
+    "ReckonDiskSlow": {"reckon_store_sync_seconds_sum": "0+30x120",
+                       "reckon_store_sync_seconds_count": "0+100x120"},
+    "ReckonStateQuotaNear": {"reckon_state_size_bytes": "90x120",
+                             "reckon_state_quota_bytes": "100x120"},
+    "ReckonStateQuotaExceeded": {"reckon_state_quota_exceeded": "1x120"},
+    "ReckonCertificateExpiring": {"reckon_certificate_end_seconds": "86400x120"},
+    "ReckonCAExpiring": {"reckon_authority_end_seconds": "%dx120" % MONTH_S},
+    "ReckonWitnessContradicts": {"reckon_witness_contradicts": "1x120"},
+    "ReckonWitnessUnreachable": {"reckon_witness_is_away": "1x120"},
+    "ReckonFailedLogins": {"reckon_api_failed_logins_total": "0+600x120"},
+    "ReckonRejectedConnections": {"reckon_strangers_refused_total": "0+600x120"},
+}
+
+
+def each_alert_fires_alone(cluster):
+    expect(re.findall(r"alert: (\w+)", RULES.read_text()) == list(CAUSES), "a cause for each alert")
+    (cluster.folder / "tests.json").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [{
+        "interval": "1m",
+        "input_series": [{"series": name + '{instance="a"}', "values": values} for name, values
+                         in {"reckon_log_has_leader": "1x120", **series}.items()],
+        "promql_expr_test": [{
+            "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "2h",
+            "exp_samples": [{"labels": '{alertname="%s"}' % alert, "value": 1}]}],
+    } for alert, series in CAUSES.items()]}))
+    cluster.run("promtool", "check", "rules", RULES, says="SUCCESS")
+    cluster.run("promtool", "test", "rules", "tests.json", says="SUCCESS")
+
+
+def start_prometheus(cluster):
+    """Returns a function that evaluates an expression. Two jobs scrape each server."""
+    pki = cluster.group.data(1) + "/pki/"
+    targets = ["127.0.0.%d:6443" % number for number in (1, 2, 3)]
+    (cluster.folder / "prometheus.yml").write_text(json.dumps({
+        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+        "rule_files": [str(RULES)],
+        "scrape_configs": [{
+            "job_name": job, "scheme": "https", "static_configs": [{"targets": targets}],
+            "tls_config": {"ca_file": pki + "ca.crt", "cert_file": pki + "admin.crt",
+                           "key_file": pki + "admin.key"},
+        } for job in ("apiserver", "kube-scheduler")]}))
+    address = "127.0.0.1:%d" % harness.free_port()
+    cluster.spawn("prometheus", "--web.listen-address=" + address,
+                  "--config.file=prometheus.yml", "--storage.tsdb.path=series")
+
+    def query(text):
+        url = "http://%s/api/v1/query?query=%s" % (address, urllib.parse.quote(text))
+        with urllib.request.urlopen(url, timeout=60) as response:
+            return json.load(response)["data"]["result"]
+
+    return query
+
+
+def alerts_follow_the_cluster(cluster):
+    query = start_prometheus(cluster)
+
+    def alerts():
+        return {one["metric"]["alertname"] for one in query("ALERTS")}
+
+    wait_for("all servers are scraped", lambda: len(query("reckon_log_has_leader == 1")) == 6)
+    wait_for("a healthy cluster has no alerts", lambda: not alerts())
+    for name in sorted(set(re.findall(r"reckon_\w+", RULES.read_text()))):
+        expect(query(name), "the servers export " + name)
+    cluster.group.kill(3)
+    wait_for("one server is missed", lambda: alerts() == {"ReckonServerDown"})
+    cluster.group.kill(2)
+    wait_for("the quorum is missed", lambda: alerts() == {"ReckonServerDown", "ReckonNoLeader"})
+
+
+def main():
+    harness.enter()
+    cache = os.environ.get("RECKON_CACHE", "/var/cache/reckon")
+    for package in ("prometheus", "promtool"):
+        os.environ["PATH"] += ":%s/unpacked/%s/usr/bin" % (cache, package)
+    if not shutil.which("promtool"):
+        print("not tested: tools/install test installs Prometheus")
+        sys.exit(77)
+    with harness.Cluster(servers=3) as cluster:
+        each_alert_fires_alone(cluster)
+        alerts_follow_the_cluster(cluster)
+
+
+if __name__ == "__main__":
+    main()
