@@ -11,6 +11,7 @@ FOLDER/cdi. Calls are logged in FOLDER/calls.log, a line of JSON each.
 
 import json
 import os
+import signal
 import sys
 import threading
 from concurrent import futures
@@ -106,7 +107,14 @@ def register():
 
 
 def main():
-    driver = serve("%s/plugins_registry/%s-reg.sock" % (ROOT, DRIVER), {
+    registration = "%s/plugins_registry/%s-reg.sock" % (ROOT, DRIVER)
+
+    def end(_number, _frame):
+        os.unlink(registration)
+        os._exit(0)
+
+    signal.signal(signal.SIGTERM, end)
+    driver = serve(registration, {
         "pluginregistration.Registration": {
             "GetInfo": lambda *_: field(1, "DRAPlugin") + field(2, DRIVER) +
             field(4, "v1.DRAPlugin"),

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 import machine
-from csi_test import PYTHON, WAITING, host, put, ready
+from csi_test import PYTHON, WAIT, WAITING, host, put, ready
 
 GROUP = "resource.k8s.io/v1"
 DRIVER = "gpu.example.com"
@@ -156,7 +156,14 @@ def dra(here):
     with open(here.folder + "/calls.log", encoding="utf-8") as file:
         same([(call["method"], call["name"][:2]) for call in map(json.loads, list(file)[-2:])],
              [("NodeUnprepareResources", "a-"), ("NodePrepareResources", "c-")])
-    here.k("delete", "pod", "b", "c", "right")
+
+    agent = here.agent(1)
+    os.kill(agent, signal.SIGSTOP)
+    here.k("delete", "pod", "b", "--force")  # The next agent knows it only from its record.
+    os.kill(agent, signal.SIGKILL)
+    here.until(lambda: here.get("nodes") and len(calls(here, "NodeUnprepareResources")) == 2,
+               "the claim of the deleted pod is unprepared")
+    here.k("delete", "pod", "c", "right")
     here.until(lambda: not allocated(here) and len(here.get("resourceclaims")) == 1,
                "all devices are free")
     same(len(calls(here, "NodeUnprepareResources")), 4)
@@ -179,6 +186,7 @@ def main():
         dra(here)
         here.k("delete", "pod", "driver")
         expect_widgets(here, "3", "0")
+        here.k("wait", "--for=delete", "resourceslice/gpus", WAIT)
     return 0
 
 

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 import machine
-from csi_test import WAIT, put, ready
+from csi_test import WAIT, WAITING, put, ready
 from devices_test import container, inside, restart_agent, same
 
 LIMITS = """cd /sys/fs/cgroup; cat memory.max 2>/dev/null || cat memory/memory.limit_in_bytes
@@ -54,7 +54,7 @@ def expect_size(here, name, resources, restarts=0):
 
 def resizes(here):
     pod(here, "sized", {"resources": size("100m", "32Mi")})
-    expect_ready_size(here, "sized", size("100m", "32Mi"))
+    ready(here, "sized")
     for cpu, memory in ((300, 64), (200, 48)):
         resize(here, "sized", size("%dm" % cpu, "%dMi" % memory))
         expect_size(here, "sized", size("%dm" % cpu, "%dMi" % memory))
@@ -74,6 +74,9 @@ def resizes(here):
     resize(here, "sized", size("400m", "48Mi"))
     here.until(lambda: resize_conditions(here, "sized") == [("PodResizePending", "Deferred")],
                "the resize is deferred")
+    pod(here, "waits", {"resources": size("50m", "32Mi")})  # The scheduler counts the new size.
+    here.k("wait", "--for=condition=PodScheduled=False", "pod/waits", WAIT)
+    here.k("delete", "pod", "waits")
     restart_agent(here)
     pod(here, "small", {"resources": size("50m", "32Mi"), "resizePolicy": [
         {"resourceName": "memory", "restartPolicy": "RestartContainer"}]}, nodeName="node1")
@@ -89,9 +92,30 @@ def resizes(here):
     here.k("delete", "pod", "sized", "small")
 
 
-def expect_ready_size(here, name, resources):
-    ready(here, name)
-    expect_size(here, name, resources)
+def resizes_within_limits(here):
+    def expect_used(cpu):
+        here.until(lambda: here.get("quota", "cpu")["status"].get("used") == {"requests.cpu": cpu},
+                   "the quota counts " + cpu)
+
+    put(here, "ResourceQuota", "cpu", spec={"hard": {"requests.cpu": "300m"}})
+    put(here, "LimitRange", "memory", spec={"limits": [
+        {"type": "Container", "max": {"memory": "128Mi"}}]})
+    expect_used("0")
+    pod(here, "bound", {"resources": size("100m", "64Mi"),
+                        "script": "head -c 40000000 /dev/zero > /dev/shm/full; " + WAITING})
+    ready(here, "bound")
+    resize(here, "bound", size("400m", "64Mi"), code=1, expect="exceeded quota")
+    resize(here, "bound", size("100m", "256Mi"), code=1, expect="maximum memory usage")
+    resize(here, "bound", size("300m", "64Mi"))
+    expect_used("300m")
+
+    inside(here, "bound", "until [ $(stat -c %s /dev/shm/full) = 40000000 ]; do sleep 0.1; done")
+    resize(here, "bound", size("300m", "32Mi"))
+    here.until(lambda: resize_conditions(here, "bound") == [("PodResizeInProgress", "Error")],
+               "the limit is below the usage")
+    inside(here, "bound", "rm /dev/shm/full")
+    expect_size(here, "bound", size("300m", "32Mi"))
+    here.k("delete", "pod/bound", "quota/cpu", "limitrange/memory")
 
 
 def user_namespaces(here):
@@ -173,7 +197,7 @@ def main():
                             registry=int(machine.image()[1])) as here:
         here.kubectl = kubectls[-1]
         here.expect_nodes()
-        for check in (resizes, user_namespaces, seccomp, like_the_kubelet):
+        for check in (resizes, resizes_within_limits, user_namespaces, seccomp, like_the_kubelet):
             check(here)
     return 0
 

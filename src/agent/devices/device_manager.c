@@ -392,8 +392,9 @@ static void tidy_up(struct device_manager *self)
         return;
     }
     for (uint32_t i = 0; i < tree_count(pods); i++) {
-        (void)snprintf(uid, sizeof uid, "%.*s",
-            TEXT_OF(doc_key(&pods->members[self->next_pod++ % pods->count])));
+        struct bytes key = doc_key(&pods->members[self->next_pod++ % pods->count]);
+
+        (void)snprintf(uid, sizeof uid, "%.*s", TEXT_OF(key));
         if (self->options.is_gone(self->options.data, uid)) {
             (void)!device_manager_release(self, uid, NULL, NULL);
             return;
