@@ -119,6 +119,9 @@ CHOSEN = [(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
           (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"), (r"\b10\.\d+\.\d+\.\d+", "IP"),
           (r"kube-api-access-\w{5}", "kube-api-access"), (r"\bnode[123]\b", "NODE"),
           (r'w-\w{5}(?=\\" is forbidden)', "w-SUFFIX"),
+          # Kubernetes reports a stalled rollout as either, depending on how it batched its syncs.
+          ("NewReplicaSetCreated", "ReplicaSetUpdated"),
+          (r'Created new replica set (\\"[^"]*")', r"ReplicaSet \1 is progressing."),
           ("no new claims to deallocate, ", ""),  # The DRA plugin of 1.34 says this of every pod.
           (r'"(resourceVersion|nodePort)": "?\d+"?', r'"\1": 0')]
 HASH_LABELS = ("pod-template-hash", "controller-revision-hash", "controller.kubernetes.io/hash")
