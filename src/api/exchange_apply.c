@@ -63,7 +63,7 @@ static bool check_config(
             exchange, failure_bad(&exchange->arena, "metadata.managedFields must be nil"));
         return false;
     }
-    if (name.size == 0 && exchange->route.subresource == NULL) {
+    if (name.size == 0 && tree_at(config, "metadata.name") != NULL) {
         exchange_fail(exchange, failure_bad(&exchange->arena,
                                     "the name of the object (%.*s based on URL) was "
                                     "undeterminable: name must be provided",

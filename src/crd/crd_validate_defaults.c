@@ -48,6 +48,27 @@ static bool decode(
     return err == ERR_OK;
 }
 
+/* No value has an unknown type. A missing rule is reported elsewhere. */
+static bool is_checkable(struct issues *issues, struct spot spot, const struct doc *given)
+{
+    static const char *const types[] = {
+        "", "array", "boolean", "integer", "number", "object", "string", NULL};
+    const struct doc *rules = tree_at(spot.node->source, "x-kubernetes-validations");
+    struct bytes type = tree_text(spot.node->source, "type");
+
+    if (!schema_list_has(types, type)) {
+        issues_add(
+            issues, ISSUE_TYPE_INVALID, spot.at, given, "must be of type %.*s", TEXT_OF(type));
+        return false;
+    }
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        if (tree_text(&rules->elements[i], "rule").size == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Kubernetes checks a default without the defaults below it, as a value that stays and as a new
  * one.
  */
@@ -61,6 +82,9 @@ static void check_default(struct crd_check *check, struct spot spot, const struc
 
     spot.at = &at;
     if (!decode(issues, spot, given, &decoded)) {
+        return;
+    }
+    if (!is_checkable(issues, spot, given)) {
         return;
     }
     count = issues->count;
@@ -136,6 +160,22 @@ static void visit(struct crd_check *check, struct spot spot)
     }
 }
 
+/* The default of the root is a whole resource. */
+static void check_root_default(
+    struct issues *issues, const struct doc *given, const struct location *root)
+{
+    static const char *const names[] = {"apiVersion", "kind"};
+    struct location at = location_field(root, "default");
+
+    for (size_t i = 0; given != NULL && given->type == DOC_OBJECT && i < 2; i++) {
+        struct location below = location_field(&at, names[i]);
+
+        if (tree_at(given, names[i]) == NULL) {
+            issues_required(issues, &below, "");
+        }
+    }
+}
+
 void crd_validate_defaults(
     struct crd_review *review, struct crd_node *root, const struct location *at)
 {
@@ -147,6 +187,7 @@ void crd_validate_defaults(
     tree_init(&tree, &arena);
     field = crd_fields_compile(&tree, root->source, true);
     if (tree.err == ERR_OK) {
+        check_root_default(review->issues, tree_at(root->source, "default"), at);
         visit(&review->defaults, (struct spot){root, &field, at});
     } else if (tree.err == ERR_TOO_DEEP) {
         issues_add(review->issues, ISSUE_FORBIDDEN, at, NULL,

@@ -583,8 +583,9 @@ struct doc advice_of(struct tree *tree, const struct schema_kind *kind, const st
         look_at_pod(&advice, object);
     } else if (!has_template) {
         look_at_other(&advice, kind, object, old);
-    } else if (old == NULL || !doc_is_equal(tree_at(object, "metadata.generation"),
-                                  tree_at(old, "metadata.generation"))) {
+    } else if (old == NULL || (kind->builtin != KIND_REPLICATION_CONTROLLER &&
+                                  !doc_is_equal(tree_at(object, "metadata.generation"),
+                                      tree_at(old, "metadata.generation")))) {
         look_at_workload(&advice, kind, object, old == NULL);
     }
     return advice.texts;

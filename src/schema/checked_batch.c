@@ -423,6 +423,7 @@ void checked_job_selector(
         }
         checked_selector_matches(validation, value);
     } else if (value != NULL) {
+        checked_drop_issues(validation, at);
         issues_invalid(validation->issues, at, value, "`selector` will be auto-generated");
     }
 }
@@ -542,8 +543,9 @@ static struct doc without_placement(struct tree *tree, const struct doc *templat
     }
     for (uint32_t i = 0; i < tree_count(list); i++) {
         struct doc container = tree_shallow(tree, &list->elements[i]);
+        const struct doc *claims = tree_at(&container, "resources.claims");
 
-        (void)doc_object_remove(&container, bytes_of_string("resources"));
+        tree_set(tree, &container, "resources", claims == NULL ? doc_null() : *claims);
         tree_append(tree, &containers, container);
     }
     (void)doc_object_remove(&affinity, bytes_of_string("nodeAffinity"));

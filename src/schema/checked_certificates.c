@@ -4,12 +4,14 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/checked.h"
 #include "schema/tree.h"
 
 enum {
     REQUEST_MAX = 64 << 10,
     SECONDS_MIN = 600,
+    USAGES_MAX = 32, /* More than the table lists. */
     SIGNER_MAX = 571 /* Domain and path, as Kubernetes bounds them. */
 };
 
@@ -26,16 +28,13 @@ void checked_signing_request(
     }
 }
 
-/* As Kubernetes knows them, in the order of its message. */
 void checked_signing_usages(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    static const char *const usages[] = {"any", "cert sign", "client auth", "code signing",
-        "content commitment", "crl sign", "data encipherment", "decipher only", "digital signature",
-        "email protection", "encipher only", "ipsec end system", "ipsec tunnel", "ipsec user",
-        "key agreement", "key encipherment", "microsoft sgc", "netscape sgc", "ocsp signing",
-        "s/mime", "server auth", "signing", "timestamping", NULL};
-    bool is_seen[sizeof usages / sizeof usages[0]] = {0};
+    const char *const *usages =
+        schema_field_at(builtin_kind(KIND_CERTIFICATE_SIGNING_REQUEST)->object, "spec.usages")
+            ->values;
+    bool is_seen[USAGES_MAX] = {0};
 
     for (uint32_t i = 0; i < tree_count(value); i++) {
         struct location below = location_index(at, i);

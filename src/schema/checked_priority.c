@@ -56,5 +56,8 @@ void checked_preemption_policy(
 {
     (void)value;
     checked_not_empty(validation, validation->object, at->above, "preemptionPolicy");
+    if (validation->old != NULL) {
+        checked_drop_issues(validation, at);
+    }
     checked_unchanged(validation, "preemptionPolicy", "field is immutable");
 }

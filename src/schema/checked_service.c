@@ -283,7 +283,7 @@ static bool check_each_address(struct service_check *check, const struct doc *ad
         if (i == 0 && tree_is_word(address, "None")) {
             if (addresses->count > 1) {
                 refuse(check, "clusterIPs", "'None' must be the first and only value");
-                is_right = false;
+                return false;
             }
             continue;
         }
@@ -558,8 +558,14 @@ void checked_service(
         .at = location_field(at, "spec"),
         .needs = service_needs_of(spec)};
     struct location selector = location_field(&check.at, "selector");
+    uint32_t count = validation->issues->count;
 
     tree_init(&check.tree, validation->issues->arena);
+    check_addresses(&check);
+    if (validation->old != NULL && validation->issues->count > count &&
+        checked_is_changed(validation, "spec")) {
+        return; /* Whether the change is allowed cannot be told from invalid addresses. */
+    }
     if (validation->old != NULL) {
         check_change(&check, tree_at(validation->old, "spec"));
     }
@@ -568,7 +574,6 @@ void checked_service(
     check_ports(&check);
     checked_labels(validation, tree_at(spec, "selector"), &selector);
     check_affinity(&check);
-    check_addresses(&check);
     check_external_addresses(&check);
     (void)check_word(&check, "type", types);
     check_node_ports(&check);

@@ -319,7 +319,8 @@ void checked_volume_source(
     if (tree_at(value, "hostPath") != NULL) {
         checked_no_steps_back(validation, tree_at(value, "hostPath.path"), &host_path);
     }
-    if (tree_at(value, "local") != NULL && count == 1) {
+    if (tree_at(value, "local") != NULL &&
+        count == 1U + (tree_at(value, "storageos") != NULL) + (tree_at(value, "csi") != NULL)) {
         checked_no_steps_back(validation, tree_at(value, "local.path"), &local_path);
         if (tree_at(value, "nodeAffinity") == NULL) {
             issues_required(validation->issues, &affinity, "Local volume requires node affinity");
@@ -535,6 +536,16 @@ void checked_volume_attachment(
             "must specify non empty persistentVolumeName");
     }
     check_inline_volume(validation, source, &below);
+    if (validation->old != NULL) {
+        struct location attacher = location_field(&spec, "attacher");
+        struct location name = location_field(&below, "persistentVolumeName");
+
+        /* Their syntax is checked only in a new object. */
+        checked_drop_issues(validation, &attacher);
+        checked_drop_issues(validation, &name);
+        checked_not_empty(validation, tree_at(value, "spec"), &spec, "attacher");
+        checked_not_empty(validation, source, &below, "persistentVolumeName");
+    }
     checked_unchanged(validation, "spec", "field is immutable");
 }
 

@@ -291,7 +291,9 @@ static enum err apply(struct patching *patching, const struct doc *operation, ui
 {
     struct bytes name = tree_text(operation, "op"), pointer = tree_text(operation, "path");
     struct bytes from = tree_text(operation, "from");
-    const struct doc *value = doc_get(operation, bytes_of_string("value"));
+    static const struct doc null = {.type = DOC_NULL};
+    const struct doc *given = doc_get(operation, bytes_of_string("value"));
+    const struct doc *value = given != NULL ? given : &null; /* Go clients omit an empty one. */
     struct doc own = doc_null();
     bool needs_value =
         tree_is_word(name, "add") || tree_is_word(name, "replace") || tree_is_word(name, "test");
@@ -299,8 +301,7 @@ static enum err apply(struct patching *patching, const struct doc *operation, ui
     enum err err = ERR_OK;
 
     if ((!needs_value && !needs_from && !tree_is_word(name, "remove")) ||
-        !is_text(operation, "path") || (needs_value && value == NULL) ||
-        (needs_from && !is_text(operation, "from"))) {
+        !is_text(operation, "path") || (needs_from && !is_text(operation, "from"))) {
         return error_set(patching->error, ERR_MALFORMED, "operation %u is none", place);
     }
     if (tree_is_word(name, "test")) {

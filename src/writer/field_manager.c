@@ -80,6 +80,14 @@ enum err field_manager_note(struct tree *tree, const struct schema_kind *kind,
     after = field_manager->asked.type != DOC_NULL
                 ? field_manager->asked
                 : without_status(tree, kind, field_manager, old == NULL ? &empty : old, object);
+    if (kind->builtin == KIND_JOB && tree_at(&after, "metadata.labels") == NULL) {
+        struct doc metadata = tree_shallow(tree, tree_at(&after, "metadata"));
+
+        /* They are a default, which admission sets later. */
+        tree_fill(tree, &metadata, "labels", tree_at(&after, "spec.template.metadata.labels"));
+        after = tree_shallow(tree, &after);
+        tree_set(tree, &after, "metadata", metadata);
+    }
     set_managers(tree, object,
         owned(tree, kind,
             managed_fields_update(tree, kind->object, old == NULL ? &empty : old, &after,

@@ -112,6 +112,16 @@ class Schema:
                 self.fields(part, found)
         return found
 
+    def marks(self):
+        """For each Type.field: whether it is required, and whether its values are listed."""
+        def has_enum(part):
+            return "enum" in (part.get("items") or part.get("additionalProperties") or part)
+
+        return {"%s.%s" % (name.rpartition(".")[2], key):
+                [key in schema.get("required", []), has_enum(part)]
+                for name, schema in self.types.items()
+                for key, part in schema.get("properties", {}).items()}
+
     def replacements(self, schema, value):
         """Other values for a field that has `value`, which is None if it is unset."""
         resolved = self.resolve(schema)[1]

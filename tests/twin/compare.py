@@ -99,12 +99,15 @@ class Judge:
         self.patterns = [re.compile(pattern, re.DOTALL)
                          for entry in intended() for pattern in entry.get("match", [])]
 
+    def is_intended(self, line):
+        return any(pattern.search(line) for pattern in self.patterns)
+
     def verdict(self, case, theirs, ours):
         """The verdict, and the lines that describe what is not intended."""
         found = [(verdict, "%s %s => %s" % (verdict, case, text))
                  for verdict, text in differences(theirs, ours)]
-        left = [(verdict, line) for verdict, line in found if verdict == "wording" or
-                not any(pattern.search(line) for pattern in self.patterns)]
+        left = [(verdict, line) for verdict, line in found
+                if verdict == "wording" or not self.is_intended(line)]
         if not left:
             return ("intended" if found else "same"), []
         return min((verdict for verdict, _ in left), key=list(VERDICTS).index), [

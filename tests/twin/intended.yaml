@@ -11,6 +11,7 @@
   match:
   - '=> \S+: "<unset>", not null$'
   - '^owners .*f:(series|scaleIO|azureFile)'
+  - '^owners ResourceSlice/\S+ \S+ spec.devices="<removed>" '
 - case: An empty list, map or string where the field could be left out, or another spelling of the same quantity
   reckon: Treats both forms alike, also for defaults, `generation`, `managedFields` and conflicts
   reason: Objects are stored and compared in one canonical form
@@ -20,17 +21,39 @@
   - '^(accepts|causes) \S+ apply\S* \S+=(\[\]|\{\}|"1024Mi"|"") => (409|422, not 409|lacks .*Conflict)'
   - '^owners \S+ apply\S* \S+="" '
   - '^(accepts|causes) CustomResourceDefinition/\S+ \S+ \S+openAPIV3Schema\.\S+=(\[\]|\{\}) '
-  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}) '
+  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}|resources.claims=\[\]) '
   - '^stores Pod/\S+ create spec.resources=\{\} => .status.qosClass'
 - case: Fields behind feature gates that are off by default, such as `stopSignal`, `clusterTrustBundle`, a StatefulSet's `maxUnavailable` or a Lease's `strategy`
   reckon: Keeps and validates them; Kubernetes drops them
   reason: reckon implements some of them, and dropping a field from a stored template would restart its pods
   match:
   - '^\w+ \S+ \S+ .*(stopSignal|clusterTrustBundle|podCertificate|extendedResourceClaimStatus).* => '
+  - '^openapi \w+.stopSignal '
   - '^stores Pod/claims status .* => .status.extendedResourceClaimStatus'
   - '^\w+ StatefulSet/\S+ \S+ spec.updateStrategy\S*(maxUnavailable=|=.*maxUnavailable)'
   - '^\w+ Lease/\S+ \S+ spec.(preferredHolder|strategy)='
   - '^\w+ \S+ \S+ \S*dataSourceRef(.namespace=|=.*"namespace")'
+- case: Fields of DRA features that are not implemented, such as device taints and shared counters
+  reckon: Rejects them; Kubernetes 1.34 drops them
+  reason: Ignoring them would allocate the wrong devices
+  match:
+  - '^refuses (Device|Resource)\S+ .* => .*Forbidden: this field is not supported'
+  - '^\w+ (Device|Resource)\S+ \S+ \S*(extendedResourceName|distinctAttribute|exactly.capacity|tolerations|shareID|bindsToNode|allowMultipleAllocations|[bB]inding\w*Conditions|consumesCounters|sharedCounters|consumedCapacity|requestPolicy|taints|perDeviceNodeSelection|allocationTimestamp|firstAvailable.\d.capacity|devices.\d.(nodeName|nodeSelector|allNodes))[=.]'
+  - '^causes Resource\S+ .* => adds \S+\.(capacity|tolerations|distinctAttribute|shareID|consumedCapacity|taints|consumesCounters|requestPolicy|[bB]ind\w+|allowMultipleAllocations) FieldValueForbidden$'
+- case: A device attribute with two slashes in its name
+  reckon: Rejects it
+  reason: No device can be selected by such a name
+  match: ['^(refuses|causes) Resource\S+ \S+ \S+Attribute="/a/../b" ']
+- case: Removing from a CRD a former storage version in which no object is stored
+  reckon: Accepts it and updates `status.storedVersions`
+  reason: reckon knows which versions are in use
+  match: ['^(accepts|causes) CustomResourceDefinition/\S+ \S+ spec(.versions\S*)?=.* => .*status.storedVersions']
+- case: An apply that leaves `metadata` or an object in a custom resource empty
+  reckon: Keeps the name, and the empty object; Kubernetes removes them and then rejects the result
+  reason: The applied manifest is valid
+  match:
+  - '^(accepts|causes) \S+ apply\S* metadata(=\{\}|\S*="<removed>") => .*name must be provided'
+  - '^(accepts|causes) Widget/\S+ apply\S* \S+=(\{\}|\[\]|"<removed>") => .*(must be of type \w+: "null"|TypeInvalid|lacks <nil>)'
 - case: A name of more than 253 bytes for an Event, role, binding, budget or signing request
   reckon: Rejects it
   reason: It is the [limit](reference/limits.md) for all names
@@ -57,19 +80,23 @@
   reason: A dry run predicts the real request, which Kubernetes rejects too
   match: ['^(refuses|causes) Service/.* => .*(nodePort|NodePort).*(valid range|FieldValueInvalid)']
 - case: Input that makes kube-apiserver fail with an internal error, such as a wrong type in a server-side apply
-  reckon: Answers 400, 403 or 422
+  reckon: Answers with a 4xx code
   reason: The error is the client's
-  match: ['^causes .* => 4(00|03|22), not 5\d\d']
+  match: ['^causes .* => 4(00|03|09|22), not 5\d\d']
 - case: An apply or update with a list element that lacks its key, or with duplicates inside an atomic list
   reckon: Accepts it and keeps `managedFields`; Kubernetes fails the apply, and drops `managedFields` in an update
   reason: The same object is valid in a create
   match:
   - '^accepts .* => 500 failed to create typed patch object .*(omits all key fields|duplicate entries)'
   - '^owners \S+ \S+ \S*(secrets|imagePullSecrets)(=|\.\d=|\.\d\.name=)'
-- case: An apply with both a wrong name and a conflict
-  reckon: Reports the name; Kubernetes reports the conflict
+- case: An apply that has a conflict, and also a wrong name or a malformed value
+  reckon: Reports the error; Kubernetes reports the conflict
   reason: Forcing the conflict could not succeed
-  match: ['^causes .* => 400, not 409: the name of the object']
+  match: ['^causes .* => 400, not 409: ']
+- case: A pod with an `overhead` that is malformed and that no RuntimeClass defines
+  reckon: Answers 403; Kubernetes answers 422
+  reason: No value of the field would be accepted
+  match: ['^causes Pod/\S+ create spec.overhead.* => 403, not 422']
 - case: An IP address or range in a list that cannot be parsed
   reckon: Reports it as invalid; Kubernetes adds an internal error
   reason: The error is the client's
@@ -112,3 +139,7 @@
   match: ['^warns .*must be no more than \d+ (characters|bytes)']
 - version: A changed StorageClass is invalid, not forbidden
   match: ['^causes StorageClass/\S+ (?!create).* => (lacks \w+ FieldValueForbidden|adds \w+ FieldValueInvalid)$']
+- version: In DRA kinds, a duplicate is reported at the list element
+  match: ['^causes Resource\S+ .* => \w+ \S+\[\d+\](\.(name|uid|deviceID))? FieldValueDuplicate$']
+- version: These fields are no longer marked as required
+  match: ['^openapi (Event.metadata|PriorityClass.value) => is not required']

@@ -10,8 +10,10 @@ difference that intended.yaml does not list, except in messages for people.
 import argparse
 import collections
 import contextlib
+import functools
 import gzip
 import hashlib
+import itertools
 import json
 import pathlib
 import sys
@@ -82,7 +84,7 @@ class Peer(contextlib.ExitStack):
         self.server = prepare(client.Server(peer.ports["api"], peer.tls, is_peer=True))
 
     def record(self, seed, is_first):
-        """The cases of a seed with Kubernetes' responses, and the fields that have no change."""
+        """The cases of a seed with Kubernetes' responses, and the fields that they reach."""
         if self.server is None:
             self.start()
         subject = client.Subject(self.server, seed)
@@ -109,8 +111,7 @@ class Peer(contextlib.ExitStack):
         if "patch" in subject.resource["verbs"]:
             rows.append(["apply-new", vars(UNCHANGED), subject.send("apply-new", UNCHANGED)])
             if rows[-1][2]["code"] != 201:
-                print("Kubernetes refuses a seed: %s" % rows[-1][2])
-                return {"rows": rows, "changed": [], "fields": ["refused " + seed["kind"]]}
+                raise SystemExit("Kubernetes refuses a seed: %s" % rows[-1][2])
             stored = {key: value for key, value in subject.read().items() if key != "status"}
             send("update", stored, [one for one in schema.changes(kind, stored) if
                                     one.path[0] != "status" and "extra" not in one.path[:-1] and
@@ -123,7 +124,8 @@ class Peer(contextlib.ExitStack):
                 send(verb, subject.document, plain)
             subject.delete()
         fields = schema.fields(kind, set()) if len(rows) > creates else ()
-        return {"rows": rows, "changed": sorted(changed), "fields": sorted(fields)}
+        marks = {name: mark for name, mark in schema.marks().items() if name in fields}
+        return {"rows": rows, "changed": sorted(changed), "fields": marks}
 
     def recording(self, seed, is_first):
         if self.options.keep is None:
@@ -151,6 +153,20 @@ def replay(server, seed, rows, wanted):
                 return
     if "patch" in subject.resource["verbs"]:
         subject.delete()
+
+
+@functools.cache
+def marks_of(server, api_version):
+    code, _, document = server.ask("GET", "/openapi/v3" + client.root_of(api_version))
+    return cases.Schema(document).marks() if code == 200 else {}
+
+
+def openapi_differences(theirs, ours):
+    for name, (is_required, has_enum) in theirs.items():
+        if name in ours and ours[name][0] != is_required:
+            yield "openapi %s => is %srequired" % (name, "not " if is_required else "")
+        if name in ours and has_enum and not ours[name][1]:
+            yield "openapi %s => has no enum" % name
 
 
 def kinds_without_seed(server, seeds):
@@ -185,7 +201,8 @@ def main():
     if options.failed:
         wanted = {one["case"] for one in harness.json_lines(options.keep / "differences.jsonl")
                   if one["verdict"] not in compare.ALLOWED}
-    counts, fields, changed, kinds = collections.Counter(), set(), set(), set()
+    counts = collections.Counter()
+    fields, changed, kinds, unmarked = set(), set(), set(), set()
     with tempfile.TemporaryDirectory(prefix="twin-") as folder, Peer(options) as peer, \
             server_group.Group(options.reckon, folder) as group:
         group.begin(1)
@@ -196,6 +213,8 @@ def main():
             kinds.add(seed["kind"])
             fields.update(recording["fields"])
             changed.update(recording["changed"])
+            unmarked.update(itertools.filterfalse(judge.is_intended, openapi_differences(
+                recording["fields"], marks_of(server, seed["apiVersion"]))))
             for case, theirs, ours in replay(server, seed, recording["rows"], wanted):
                 verdict, lines = judge.verdict(case, theirs, ours)
                 counts[verdict] += 1
@@ -218,6 +237,7 @@ def main():
     unreached = sorted(one for one in fields - changed
                        if one.split(".")[0] not in UNREACHABLE and not one.endswith(".status"))
     expect(options.kinds or not unreached, "the seeds reach the fields %s" % unreached)
+    expect(not unmarked, "OpenAPI has Kubernetes' marks: %s" % sorted(unmarked))
     expect(not failures, "no unintended differences")
 
 

@@ -11,7 +11,7 @@ static const struct alias {
     int type; /* enum issue_type. */
     const char *within, *own, *reported;
 } aliases[] = {
-    {ANY_TYPE, "", "scheduling.tolerations[", "scheduling.tolerations.tolerations["},
+    {ANY_TYPE, "].", "scheduling.tolerations[", "scheduling.tolerations.tolerations["},
     {ANY_TYPE, "", ".gcePersistentDisk.", ".persistentDisk."},
     {ANY_TYPE, "dnsConfig.options[", "].name$", "]"},
     {ANY_TYPE, "", ".volumeClaimTemplate.labels$", ".volumeClaimTemplate.metadata.labels"},
@@ -20,6 +20,9 @@ static const struct alias {
     {ANY_TYPE, "", "spec.targetCPUUtilizationPercentage$",
         "spec.metrics[0].resource.target.averageUtilization"},
     {ISSUE_INVALID, "volumes[", ".csi.nodePublishSecretRef.name$", ".csi.name"},
+    {ISSUE_INVALID, "", "spec.attachRequired$", "spec.attachedRequired"},
+    {ISSUE_INVALID, "", "spec.labels$", "spec.metadata.labels"},
+    {ISSUE_INVALID, "", "spec.annotations$", "spec.metadata.annotations"},
     {ISSUE_INVALID, "", "spec.volumeMode$", "volumeMode"},
     {ISSUE_INVALID, "", "spec.nodeAffinity$", "nodeAffinity"},
     {ISSUE_FORBIDDEN, "", ".cephfs$", ".cephFS"},

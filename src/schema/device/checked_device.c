@@ -5,6 +5,7 @@
  */
 #include "schema/checked.h"
 
+#include "base/ip.h"
 #include "base/text.h"
 #include "schema/device/device_limits.h"
 
@@ -14,7 +15,6 @@
 #define ONE_REQUEST_FIELD "exactly one of `exactly` or `firstAvailable` is required"
 
 enum {
-    DOMAIN_SIZE_MAX = 63,
     POOL_SIZE_MAX = 253,
     IDENTIFIER_SIZE_MAX = 32,
     ATTRIBUTE_SIZE_MAX = 64,
@@ -91,35 +91,11 @@ void checked_device_unsupported(
     }
 }
 
-/* A DNS subdomain in any case. */
-static void check_domain(
-    struct validation *validation, struct bytes name, const struct location *at)
-{
-    char lower[DOMAIN_SIZE_MAX];
-    const char *complaints[SYNTAX_COMPLAINTS_MAX];
-    size_t count;
-
-    if (name.size > DOMAIN_SIZE_MAX) {
-        issues_too_long(validation->issues, at, DOMAIN_SIZE_MAX);
-        return;
-    }
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t letter = name.base[i];
-
-        lower[i] = (char)(letter >= 'A' && letter <= 'Z' ? letter + ('a' - 'A') : letter);
-    }
-    count = syntax_check(SCHEMA_FORMAT_dns_subdomain, bytes_of(lower, name.size), complaints);
-    for (size_t i = 0; i < count; i++) {
-        issues_invalid_text(validation->issues, at, name, complaints[i]);
-    }
-}
-
 void checked_device_driver(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    if (value != NULL) {
-        check_domain(validation, doc_bytes(value), at);
-    }
+    checked_syntax(validation, SCHEMA_FORMAT_csi_driver,
+        value == NULL ? bytes_of_string("") : doc_bytes(value), at);
 }
 
 void checked_device_pool(
@@ -133,7 +109,6 @@ void checked_device_pool(
     rest = doc_bytes(value);
     if (rest.size > POOL_SIZE_MAX) {
         issues_too_long(validation->issues, at, POOL_SIZE_MAX);
-        return;
     }
     if (rest.base[rest.size - 1] == '/') {
         checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain, bytes_of_string(""), at);
@@ -175,7 +150,7 @@ static void check_identifier(
     } else if (!is_valid) {
         struct doc text = doc_string(name);
 
-        issues_add(validation->issues, ISSUE_TYPE_INVALID, at, &text,
+        issues_add(validation->issues, ISSUE_INVALID, at, &text,
             "a valid C identifier must start with alphabetic character or '_', followed by a "
             "string of alphanumeric characters or '_'");
     }
@@ -196,7 +171,7 @@ static bool check_attribute_name(
     if (domain_size == 0) {
         issues_required(validation->issues, at, "the domain must not be empty");
     } else {
-        check_domain(validation, bytes_of(name.base, domain_size), at);
+        checked_syntax(validation, SCHEMA_FORMAT_csi_driver, bytes_of(name.base, domain_size), at);
     }
     check_identifier(validation, bytes_of(slash + 1, name.size - domain_size - 1), at);
     return true;
@@ -386,6 +361,22 @@ static bool has_device(const struct doc *items, uint32_t count, const struct doc
     return false;
 }
 
+/* In CIDR notation, but with host bits. */
+static void check_interface_addresses(
+    struct validation *validation, const struct doc *network, const struct location *at)
+{
+    struct list list = bounded_list(validation, network, at, "ips", ADDRESSES_MAX);
+
+    for (uint32_t i = 0; i < list.count; i++) {
+        struct location item = location_index(&list.at, i);
+        struct ip_network range;
+
+        if (!ip_network_read(doc_bytes(&list.items[i]), &range)) {
+            checked_syntax(validation, SCHEMA_FORMAT_cidr, doc_bytes(&list.items[i]), &item);
+        }
+    }
+}
+
 static void check_device_statuses(
     struct validation *validation, const struct doc *status, const struct location *at)
 {
@@ -407,10 +398,11 @@ static void check_device_statuses(
         if (has_device(list.items, i, device)) {
             issues_duplicate(validation->issues, &item, tree_at(device, "device"));
         }
-        check_unique(validation, &conditions, "type");
+        checked_conditions(validation, conditions.count > 0 ? tree_at(device, "conditions") : NULL,
+            &conditions.at);
         check_size(validation, network, &network_at, "interfaceName", INTERFACE_SIZE_MAX);
         check_size(validation, network, &network_at, "hardwareAddress", HARDWARE_ADDRESS_SIZE_MAX);
-        (void)bounded_list(validation, network, &network_at, "ips", ADDRESSES_MAX);
+        check_interface_addresses(validation, network, &network_at);
     }
 }
 
@@ -456,22 +448,25 @@ void checked_resource_claim(
 void checked_resource_claim_template(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    const struct doc *metadata = tree_at(value, "spec.metadata");
-    struct location spec = location_field(at, "spec");
-    struct location metadata_at = location_field(&spec, "metadata");
-
-    for (uint32_t i = 0; i < tree_count(metadata); i++) {
-        struct location field = {.above = &metadata_at, .name = doc_key(&metadata->members[i])};
-
-        if (!text_is(field.name, "labels") && !text_is(field.name, "annotations") &&
-            metadata->members[i].value.type != DOC_NULL) {
-            issues_forbidden(validation->issues, &field, "cannot be set");
-        }
-    }
+    (void)value;
+    (void)at;
     checked_unchanged(validation, "spec", IMMUTABLE);
 }
 
 /* -- Slices ------------------------------------------------------------------------------------ */
+
+/* A key that is too long is shown without its middle. */
+static struct location key_location(
+    struct validation *validation, const struct location *map, struct bytes key)
+{
+    enum { HEAD = 47, TAIL = 46 };
+
+    if (key.size > HEAD + strlen("...") + TAIL) {
+        key = text_format(validation->tree.arena, "%.*s...%.*s", HEAD, (const char *)key.base, TAIL,
+            (const char *)key.base + key.size - TAIL);
+    }
+    return location_key(map, key);
+}
 
 void checked_device(
     struct validation *validation, const struct doc *value, const struct location *at)
@@ -485,9 +480,10 @@ void checked_device(
     check_label(validation, value, at, "name");
     for (uint32_t i = 0; i < tree_count(attributes); i++) {
         const struct doc *attribute = &attributes->members[i].value;
-        struct location key = location_key(&attributes_at, doc_key(&attributes->members[i]));
+        struct location key =
+            key_location(validation, &attributes_at, doc_key(&attributes->members[i]));
 
-        (void)check_attribute_name(validation, key.name, &key);
+        (void)check_attribute_name(validation, doc_key(&attributes->members[i]), &key);
         check_size(validation, attribute, &key, "string", ATTRIBUTE_SIZE_MAX);
         check_size(validation, attribute, &key, "version", ATTRIBUTE_SIZE_MAX);
         if (tree_count(attribute) == 0) {
@@ -498,9 +494,10 @@ void checked_device(
         }
     }
     for (uint32_t i = 0; i < tree_count(capacity); i++) {
-        struct location key = location_key(&capacity_at, doc_key(&capacity->members[i]));
+        struct location key =
+            key_location(validation, &capacity_at, doc_key(&capacity->members[i]));
 
-        (void)check_attribute_name(validation, key.name, &key);
+        (void)check_attribute_name(validation, doc_key(&capacity->members[i]), &key);
     }
     if (total.integer > DEVICE_LIST_MAX) {
         issues_invalid(validation->issues, at, &total,

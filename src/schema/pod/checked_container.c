@@ -211,6 +211,10 @@ static void check_restart_rules(
     const struct doc *rules = tree_at(container, "restartPolicyRules");
     struct location list = location_field(at, "restartPolicyRules");
 
+    if (text_is(at->above->name, "initContainers") && tree_at(container, "restartPolicy") == NULL) {
+        checked_drop_issues(validation, &list); /* Kubernetes ignores them. */
+        return;
+    }
     if (rules != NULL && tree_at(container, "restartPolicy") == NULL) {
         checked_require(validation, at, "restartPolicy",
             "must specify restartPolicy when restart rules are used");

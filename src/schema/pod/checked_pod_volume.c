@@ -88,7 +88,7 @@ void checked_projected_volume(
     }
 }
 
-/* The metadata of an ephemeral volume's claim. */
+/* The metadata in the template of an ephemeral volume's claim, or of a ResourceClaim. */
 void checked_claim_template(
     struct validation *validation, const struct doc *value, const struct location *at)
 {

@@ -133,9 +133,8 @@ static void patches_see_what_is_there_and_answer_what_they_made(void **cmocka_st
         "{\"op\":\"copy\",\"from\":\"/data/password\",\"path\":\"/data/again\"}]",
         200, "\"again\":\"" PLAIN "\""));
     assert_true(answers("PATCH", SECRET "?fieldManager=me", APPLY,
-        "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\"name\":\"db\"},\"data\":{"
-        "\"new\":\"" OTHER "\"}}",
-        200, "\"new\":\"" OTHER "\""));
+        "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"data\":{\"new\":\"" OTHER "\"}}", 200,
+        "\"new\":\"" OTHER "\""));
     assert_int_equal(rig.writes, 2);
     assert_false(is_stored(PLAIN));
     assert_false(is_stored(OTHER));
