@@ -261,7 +261,7 @@ class Tables:
         elif name == "enum":
             field.values = value.split(",")
         elif name == "values":
-            field.values = value.split(",")
+            field.values = [one.strip() for one in value.split(",")]
             field.flags.append("LAX_VALUES")
         elif name in ("unchecked", "replace", "granular"):
             field.flags.append(name.upper())

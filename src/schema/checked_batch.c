@@ -454,7 +454,8 @@ void checked_job_labels(
     struct location at_labels = location_field(NULL, "spec.template.metadata.labels");
     bool is_made = true;
 
-    if (validation->old == NULL && doc_is_equal(tree_at(value, "labels"), labels)) {
+    if (validation->old == NULL && !tree_is_true(spec, "manualSelector") &&
+        doc_is_equal(tree_at(value, "labels"), labels)) {
         struct location own = location_field(at, "labels");
 
         checked_drop_issues(validation, &own); /* They are a copy, and reported there. */

@@ -267,8 +267,11 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
     if (err == ERR_OK) {
         err = admission_write_mutate_new(&chain, &admission, is_named);
     }
-    if (err == ERR_OK) {
+    /* A restored object was prepared before, but a namespace may have lost its finalizer since. */
+    if (err == ERR_OK && (writing->restored == NULL || kind->builtin == KIND_NAMESPACE)) {
         (void)admission_prepare(&writing->tree, kind, NULL, NULL, object);
+    }
+    if (err == ERR_OK) {
         err = admission_rules_apply(&admission);
     }
     if (err == ERR_OK) {

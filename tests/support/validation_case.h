@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Table-driven tests of validation: an object in YAML, and the fields that are reported.
+ *
+ * Owner    the caller's arena.
  */
 #ifndef SUPPORT_VALIDATION_CASE_H
 #define SUPPORT_VALIDATION_CASE_H

@@ -141,5 +141,5 @@
   match: ['^causes StorageClass/\S+ (?!create).* => (lacks \w+ FieldValueForbidden|adds \w+ FieldValueInvalid)$']
 - version: In DRA kinds, a duplicate is reported at the list element
   match: ['^causes Resource\S+ .* => \w+ \S+\[\d+\](\.(name|uid|deviceID))? FieldValueDuplicate$']
-- version: These fields are no longer marked as required
-  match: ['^openapi (Event.metadata|PriorityClass.value) => is not required']
+- version: A PriorityClass's value is no longer marked as required
+  match: ['^openapi PriorityClass.value => is not required']

@@ -171,7 +171,8 @@ def openapi_differences(theirs, ours):
 
 def kinds_without_seed(server, seeds):
     """Kinds that can be created and that are not reckon's own."""
-    versions = ["v1"] + [version["groupVersion"] for group in server.ask("GET", "/apis")[2]["groups"]
+    groups = server.ask("GET", "/apis")[2]["groups"]
+    versions = ["v1"] + [version["groupVersion"] for group in groups
                          for version in group["versions"] if group["name"] != "reckon.dev"]
     served = {(version, one["kind"]) for version in versions for one in server.resources(version)
               if "create" in one["verbs"] and "/" not in one["name"]}
@@ -182,7 +183,7 @@ def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("reckon", help="the binary")
     parser.add_argument("--seed", type=int, default=1, help="chooses the sample of cases")
-    parser.add_argument("--sample", type=float, default=0.2, help="scales the number of cases")
+    parser.add_argument("--sample", type=float, default=0.4, help="scales the number of cases")
     parser.add_argument("--kinds", nargs="+", help="test only these kinds")
     parser.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="keep Kubernetes' "
                         "responses here and reuse them; differences go to DIR/differences.jsonl")

@@ -196,6 +196,13 @@ void checked_privileges(
     }
 }
 
+static bool is_known_profile(const struct doc *profile)
+{
+    static const char *const types[] = {"Localhost", "RuntimeDefault", "Unconfined", NULL};
+
+    return schema_list_has(types, tree_text(profile, "type"));
+}
+
 /* A container's field agrees with the annotation that preceded the field. Returns whether the
  * container exists. */
 static bool check_apparmor_field(struct validation *validation, const struct doc *spec,
@@ -221,7 +228,8 @@ static bool check_apparmor_field(struct validation *validation, const struct doc
             if (!bytes_are_equal(tree_text(container, "name"), name)) {
                 continue;
             }
-            if (profile != NULL && (validation->old == NULL || !checked_is_pod(validation)) &&
+            if (is_known_profile(profile) &&
+                (validation->old == NULL || !checked_is_pod(validation)) &&
                 !doc_is_equal(profile, &wanted) && (own != NULL || checked_is_pod(validation))) {
                 issues_forbidden(validation->issues, &below,
                     "apparmor profile in annotation and field must match");

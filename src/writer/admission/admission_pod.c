@@ -385,7 +385,7 @@ static struct doc gated_condition(struct tree *tree, struct bytes now)
     return condition;
 }
 
-static void fill_status(struct tree *tree, struct doc *pod, struct bytes now)
+void admission_pod_begin_status(struct tree *tree, struct doc *pod, struct bytes now)
 {
     struct doc status = doc_object();
     struct doc conditions = doc_array();
@@ -442,7 +442,7 @@ void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now)
         }
         fill_affinity(tree, pod, spec);
         apparmor_annotation_copy(tree, pod);
-        fill_status(tree, pod, now);
+        admission_pod_begin_status(tree, pod, now);
     }
 }
 

@@ -38,6 +38,9 @@ void admission_pod_tolerate(struct tree *tree, struct doc *spec);
 /* After all mutation: merge matchLabelKeys into the selectors, and set the first status. */
 void admission_pod_prepare(struct tree *tree, struct doc *pod, struct bytes now);
 
+/* Only the last step of that: the status of a new pod. */
+void admission_pod_begin_status(struct tree *tree, struct doc *pod, struct bytes now);
+
 /* Check a new pod against the LimitRanges and the Pod Security Standard of its namespace.
  * `admission` needs the view and namespace. ERR_FORBIDDEN as above. */
 MUST_USE enum err admission_pod_check(struct tree *tree, const struct admission_pod *admission,

@@ -44,6 +44,18 @@ static void prepare_namespace(struct tree *tree, const struct doc *old, struct d
     tree_set(tree, namespace, "spec", spec);
 }
 
+/* A claim that an earlier release stored with one source field stays so: the source may be invalid.
+ */
+static void prepare_claim(struct tree *tree, const struct doc *old, struct doc *claim)
+{
+    const struct doc *spec = tree_at(claim, "spec"), *before = tree_at(old, "spec");
+
+    if (!doc_is_equal(tree_at(spec, "dataSource"), tree_at(before, "dataSource")) ||
+        !doc_is_equal(tree_at(spec, "dataSourceRef"), tree_at(before, "dataSourceRef"))) {
+        tree_set(tree, claim, "spec", claim_source_mirror(tree, spec, before));
+    }
+}
+
 /* deprecatedTopology cannot be written in this version of the API. */
 static void prepare_slice(struct tree *tree, struct doc *slice)
 {
@@ -105,8 +117,7 @@ bool admission_prepare(struct tree *tree, const struct schema_kind *kind, const 
     } else if (kind->builtin == KIND_NAMESPACE && part == NULL) {
         prepare_namespace(tree, old, object);
     } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && part == NULL) {
-        tree_set(tree, object, "spec",
-            claim_source_mirror(tree, tree_at(object, "spec"), tree_at(old, "spec")));
+        prepare_claim(tree, old, object);
     } else if (kind->builtin == KIND_ENDPOINT_SLICE) {
         prepare_slice(tree, object);
         return false;

@@ -65,10 +65,17 @@ static enum err fill_pod(const struct admission *admission)
     return admission_pod_fill(&writing->tree, &pod, admission->object, &writing->failure);
 }
 
+/* The selectors of a restored pod have its labels already. */
 static enum err admit_pod(const struct admission *admission)
 {
-    admission_pod_prepare(&admission->writing->tree, admission->object, admission->writing->now);
-    return admission->writing->tree.err;
+    struct writing *writing = admission->writing;
+
+    if (writing->restored == NULL) {
+        admission_pod_prepare(&writing->tree, admission->object, writing->now);
+    } else {
+        admission_pod_begin_status(&writing->tree, admission->object, writing->now);
+    }
+    return writing->tree.err;
 }
 
 static enum err judge_new_pod(const struct admission *admission)

@@ -32,11 +32,19 @@ static void a_pod_that_is_applied_again_keeps_what_admission_gave_it(void **cmoc
     (void)cmocka_state;
 #define TOLERATION(key)                                                                            \
     "{key: node.kubernetes.io/" key ", operator: Exists, effect: NoExecute, tolerationSeconds: "   \
-                                    "300}"
+    "300}"
 #define ADMITTED                                                                                   \
     "{spec: {priority: 5, tolerations: [{key: a}, " TOLERATION("not-ready") ", " TOLERATION(       \
         "unreachable") "]}}"
     check(KIND_POD, ADMITTED, "{spec: {tolerations: [{key: a}]}}", ADMITTED);
+}
+
+static void a_stored_claim_keeps_its_one_source_field(void **cmocka_state)
+{
+#define ODD "{spec: {dataSource: {kind: Odd, name: a}}}"
+    (void)cmocka_state;
+    check(KIND_PERSISTENT_VOLUME_CLAIM, ODD, ODD, ODD);
+    check(KIND_PERSISTENT_VOLUME_CLAIM, NULL, ODD, "{spec: {}}");
 }
 
 int main(void)
@@ -44,6 +52,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_namespace_keeps_its_finalizers),
         cmocka_unit_test(a_pod_that_is_applied_again_keeps_what_admission_gave_it),
+        cmocka_unit_test(a_stored_claim_keeps_its_one_source_field),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
