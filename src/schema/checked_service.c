@@ -283,7 +283,10 @@ static bool check_each_address(struct service_check *check, const struct doc *ad
         if (i == 0 && tree_is_word(address, "None")) {
             if (addresses->count > 1) {
                 refuse(check, "clusterIPs", "'None' must be the first and only value");
-                return false;
+                if (check->validation->old != NULL) {
+                    return false;
+                }
+                is_right = false;
             }
             continue;
         }

@@ -374,6 +374,12 @@ static void check_interface_addresses(
         if (!ip_network_read(doc_bytes(&list.items[i]), &range)) {
             checked_syntax(validation, SCHEMA_FORMAT_cidr, doc_bytes(&list.items[i]), &item);
         }
+        for (uint32_t k = 0; k < i; k++) {
+            if (bytes_are_equal(doc_bytes(&list.items[k]), doc_bytes(&list.items[i]))) {
+                issues_duplicate(validation->issues, &item, &list.items[i]);
+                break;
+            }
+        }
     }
 }
 

@@ -80,6 +80,8 @@ static void check_requests(const struct admission *admission, const char *path)
     struct issues *issues = &admission->writing->issues;
     const struct doc *requests = tree_at(admission->object, path);
     struct location at = location_field(NULL, path);
+    /* Kubernetes reports admin access at the path of a claim, also for a template. */
+    struct location claim_at = location_field(NULL, "spec.devices.requests");
 
     for (uint32_t i = 0; i < count_within(requests, DEVICE_LIST_MAX); i++) {
         const struct doc *exactly = tree_at(&requests->elements[i], "exactly");
@@ -87,7 +89,8 @@ static void check_requests(const struct admission *admission, const char *path)
         struct location item = location_index(&at, i);
         struct location exactly_at = location_field(&item, "exactly");
         struct location list_at = location_field(&item, "firstAvailable");
-        struct location admin_at = location_field(&item, "adminAccess");
+        struct location claim_item = location_index(&claim_at, i);
+        struct location admin_at = location_field(&claim_item, "adminAccess");
 
         check_selectors(exactly, &exactly_at, issues);
         for (uint32_t k = 0; k < count_within(alternatives, DEVICE_ALTERNATIVES_MAX); k++) {
@@ -95,7 +98,8 @@ static void check_requests(const struct admission *admission, const char *path)
 
             check_selectors(&alternatives->elements[k], &alternative, issues);
         }
-        if (tree_is_true(exactly, "adminAccess") && !allows_admin_access(admission)) {
+        if (admission->old == NULL && tree_is_true(exactly, "adminAccess") &&
+            !allows_admin_access(admission)) {
             issues_forbidden(issues, &admin_at, ADMIN_ACCESS_DETAIL);
         }
     }
@@ -126,11 +130,16 @@ static void check_versions(const struct doc *slice, struct issues *issues)
 enum err device_admission_check(const struct admission *admission)
 {
     struct issues *issues = &admission->writing->issues;
+    const struct doc *before = tree_at(admission->old, "spec");
+    const struct doc *after = tree_at(admission->object, "spec");
     struct location spec = location_field(NULL, "spec");
 
+    if (before != NULL && after != NULL && doc_is_equal(before, after)) {
+        return issues->err;
+    }
     switch (admission->kind->builtin) {
     case KIND_DEVICE_CLASS:
-        check_selectors(tree_at(admission->object, "spec"), &spec, issues);
+        check_selectors(after, &spec, issues);
         break;
     case KIND_RESOURCE_CLAIM:
         check_requests(admission, "spec.devices.requests");

@@ -98,13 +98,15 @@ static void what_does_not_apply_changes_nothing(void **cmocka_state)
 static void what_is_no_patch_is_refused(void **cmocka_state)
 {
     static const char *const operations[] = {"{}", "[1]", "[{}]", "[{\"op\":\"add\"}]",
-        "[{\"op\":\"add\",\"path\":\"/a\"}]", "[{\"op\":\"copy\",\"path\":\"/a\"}]",
-        "[{\"op\":\"nope\",\"path\":\"/a\"}]", "[{\"op\":\"remove\",\"path\":1}]"};
+        "[{\"op\":\"copy\",\"path\":\"/a\"}]", "[{\"op\":\"nope\",\"path\":\"/a\"}]",
+        "[{\"op\":\"remove\",\"path\":1}]"};
     (void)cmocka_state;
 
     for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
         assert_int_equal(patch("{\"a\":[1]}", operations[i], "{}"), ERR_MALFORMED);
     }
+    /* As in Kubernetes, a missing value is null. */
+    assert_int_equal(patch("{}", "[{\"op\":\"add\",\"path\":\"/a\"}]", "{\"a\":null}"), ERR_OK);
 }
 
 static void copies_of_copies_end_at_the_arena(void **cmocka_state)
