@@ -2,10 +2,10 @@
 #include "agent/images/sources/provider_config.h"
 
 #include "agent/images/plain_text.h"
-#include "agent/images/sources/config_shape.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "schema/config/config_shape.h"
 #include "schema/tree.h"
 
 static const char *const NOTHING[] = {NULL};

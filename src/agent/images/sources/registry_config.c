@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "agent/images/plain_text.h"
-#include "agent/images/sources/config_shape.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "schema/config/config_shape.h"
 #include "schema/tree.h"
 
 enum { GROUPS_MAX = 10, PATTERN_MAX = 256 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/images/sources/config_shape.h"
+#include "schema/config/config_shape.h"
 
 #include "base/text.h"
 #include "schema/tree.h"

@@ -4,8 +4,8 @@
  *
  * Thread   any: a pure function.
  */
-#ifndef AGENT_IMAGES_SOURCES_CONFIG_SHAPE_H
-#define AGENT_IMAGES_SOURCES_CONFIG_SHAPE_H
+#ifndef SCHEMA_CONFIG_CONFIG_SHAPE_H
+#define SCHEMA_CONFIG_CONFIG_SHAPE_H
 
 #include "base/doc.h"
 #include "base/error.h"
