@@ -485,6 +485,7 @@ static enum err create_parts(struct agent *agent)
         .pod_cidr = options->pod_cidr,
         .port = options->port,
         .host = options->host,
+        .flags = options->flags,
         .pressure = &agent->pressure,
         .on_volumes_told = on_volumes_told,
         .volumes_data = agent,

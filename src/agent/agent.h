@@ -13,7 +13,7 @@
 #ifndef AGENT_AGENT_H
 #define AGENT_AGENT_H
 
-#include "agent/host/host_facts.h"
+#include "agent/config/kubelet_flags.h"
 #include "agent/network/network.h"
 #include "agent/network/packet_filter.h"
 #include "agent/pod_worker.h"
@@ -57,8 +57,9 @@ struct agent_options {
     /* Whether another node has led a client to that pod lately; NULL: nobody knows. */
     bool (*is_asked)(struct bytes address);
     const struct host_facts *host;
-    const char *unsafe_sysctls; /* As of pod_admission. */
-    host_load_fn on_load_read;  /* NULL: nothing is ever short. */
+    const struct kubelet_flags *flags; /* NULL: none. */
+    const char *unsafe_sysctls;        /* As of pod_admission. */
+    host_load_fn on_load_read;         /* NULL: nothing is ever short. */
     void *load_data;
     void (*on_registered)(void *data); /* The API knows the node; NULL: nobody wants to know. */
     /* A container has ended; NULL: nobody wants to know. */

@@ -56,7 +56,8 @@ enum err agent_write_config(const struct agent *agent, struct buffer *out)
     tree_set(&tree, &config, "apiVersion", doc_text("kubelet.config.k8s.io/v1beta1"));
     tree_set(&tree, &config, "address", doc_text(options->address));
     tree_set(&tree, &config, "port", doc_int(options->port));
-    tree_set(&tree, &config, "clusterDomain", doc_text("cluster.local"));
+    tree_set(&tree, &config, "clusterDomain",
+        doc_text(options->cluster != NULL ? options->cluster->domain : CLUSTER_CONFIG_DOMAIN));
     tree_set(&tree, &config, "clusterDNS", split(&tree, cluster_dns_facts(agent->names)->server));
     tree_set(&tree, &config, "podCIDR", doc_text(agent->pod_cidrs));
     tree_set(&tree, &config, "maxPods", doc_int(options->host->pods));

@@ -39,6 +39,7 @@ static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
         .port = node->options.port,
         .pod_cidr = node->options.pod_cidr,
         .host = node->options.host,
+        .flags = node->options.flags,
         .is_ready = node->is_ready,
         .pressure = node->options.pressure,
         .devices = node->options.devices,
@@ -111,7 +112,9 @@ static void on_status_due(void *data)
     tree_init(&tree, &arena);
     fill_facts(node, &facts);
     status = node_doc_status(&tree, &facts, before);
-    if (facts.address6 != NULL) {
+    /* Otherwise addresses that a cloud controller has added stay. */
+    if (facts.address6 != NULL || (facts.flags != NULL && facts.flags->external_ips != NULL &&
+                                      facts.flags->external_ips[0] != '\0')) {
         node_doc_replace_addresses(&tree, &status);
     }
     (void)tell_volumes(node, &tree, &status);
@@ -208,6 +211,24 @@ static bool was_ready(const struct doc *doc)
     return false;
 }
 
+static void warn_of_unset_labels(const struct node *node, const struct doc *doc)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc given = kubelet_flags_labels(&tree, node->options.flags);
+
+    for (uint32_t i = 0; i < given.count; i++) {
+        struct bytes key = doc_key(&given.members[i]);
+        const struct doc *value = doc_get(doc_lookup(doc, "metadata.labels"), key);
+
+        if (value == NULL || !doc_is_equal(value, &given.members[i].value)) {
+            trace(TRACE_WARNING, "agent",
+                "--node-label %.*s is not applied, because the Node exists: use kubectl label",
+                TEXT_OF(key));
+        }
+    }
+}
+
 static void on_known(void *data, const struct api_outcome *outcome)
 {
     struct node *node = data;
@@ -224,6 +245,7 @@ static void on_known(void *data, const struct api_outcome *outcome)
     snprintf(node->uid, sizeof node->uid, "%.*s", TEXT_OF(uid));
     if (!node->is_registered) {
         trace(TRACE_INFO, "agent", "registered as node %s", node->options.name);
+        warn_of_unset_labels(node, outcome->doc);
         if (node->options.on_registered != NULL) {
             node->options.on_registered(node->options.data);
         }

@@ -14,6 +14,7 @@
 #ifndef AGENT_NODE_H
 #define AGENT_NODE_H
 
+#include "agent/config/kubelet_flags.h"
 #include "agent/eviction/pressure.h"
 #include "api/client/api_client.h"
 #include "schema/tree.h"
@@ -33,8 +34,9 @@ struct node_options {
     const char *pod_cidr; /* To ask for; NULL: the cluster gives one. */
     int port;
     const struct host_facts *host;
-    const struct pressure *pressure; /* As it is now. */
-    const struct doc *devices;       /* The same, as of node_doc.h. */
+    const struct kubelet_flags *flags; /* NULL: none. */
+    const struct pressure *pressure;   /* As it is now. */
+    const struct doc *devices;         /* The same, as of node_doc.h. */
     /* Have its status say which volumes are in use; whether the API does not know it. NULL: none
      * are. */
     bool (*on_volumes_told)(void *volumes_data, struct tree *tree, struct doc *out_status);

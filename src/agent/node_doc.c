@@ -23,6 +23,8 @@ struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)
     struct doc node = doc_object();
     struct doc metadata = doc_object();
     struct doc labels = doc_object();
+    struct doc given = kubelet_flags_labels(tree, facts->flags);
+    struct doc taints = kubelet_flags_taints(tree, facts->flags);
     struct doc spec = doc_object();
     struct doc cidrs = doc_array();
     struct bytes rest = bytes_of_string(facts->pod_cidr == NULL ? "" : facts->pod_cidr);
@@ -31,6 +33,12 @@ struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)
     tree_set(tree, &labels, "kubernetes.io/arch", doc_text(facts->host->architecture));
     tree_set(tree, &labels, "kubernetes.io/hostname", doc_text(facts->name));
     tree_set(tree, &labels, "kubernetes.io/os", doc_text("linux"));
+    for (uint32_t i = 0; i < given.count; i++) {
+        tree_set_bytes(tree, &labels, doc_key(&given.members[i]), given.members[i].value);
+    }
+    if (taints.count > 0) {
+        tree_set(tree, &spec, "taints", taints);
+    }
     tree_set(tree, &metadata, "name", doc_text(facts->name));
     tree_set(tree, &metadata, "labels", labels);
     while (text_next(&rest, ',', &cidr)) {
@@ -63,17 +71,18 @@ static struct doc quantity_of(struct tree *tree, int64_t units, enum quantity_fo
 static struct doc resources(struct tree *tree, const struct node_doc_facts *facts, const char *part)
 {
     const struct host_facts *host = facts->host;
-    int64_t memory =
-        strcmp(part, "capacity") == 0 ? host->memory : host_facts_allocatable_memory(host);
+    bool is_capacity = strcmp(part, "capacity") == 0;
+    int64_t cpu = is_capacity ? host->cpu_millis : host_facts_allocatable_cpu(host);
+    int64_t memory = is_capacity ? host->memory : host_facts_allocatable_memory(host);
+    int64_t disk = is_capacity ? host->disk : host_facts_allocatable_disk(host);
     struct doc doc = doc_object();
     char name[HUGE_PAGES_NAME_MAX];
 
     tree_set(tree, &doc, "cpu",
-        host->cpu_millis % 1000 == 0
-            ? tree_format(tree, "%lld", (long long)(host->cpu_millis / 1000))
-            : tree_format(tree, "%lldm", (long long)host->cpu_millis));
-    tree_set(tree, &doc, "ephemeral-storage",
-        tree_format(tree, "%lldKi", (long long)(host->disk / 1024)));
+        cpu % 1000 == 0 ? tree_format(tree, "%lld", (long long)(cpu / 1000))
+                        : tree_format(tree, "%lldm", (long long)cpu));
+    tree_set(
+        tree, &doc, "ephemeral-storage", tree_format(tree, "%lldKi", (long long)(disk / 1024)));
     tree_set(tree, &doc, "memory", quantity_of(tree, memory, QUANTITY_BINARY));
     tree_set(tree, &doc, "pods", tree_format(tree, "%lld", (long long)host->pods));
     for (size_t i = 0; i < HOST_PAGE_SIZES_MAX && host->huge_pages[i].page_size > 0; i++) {
@@ -228,11 +237,19 @@ struct doc node_doc_status(
 {
     struct doc status = doc_object();
     struct doc addresses = doc_array();
+    struct doc external = kubelet_flags_external_ips(tree, facts->flags);
     struct doc endpoints = doc_object();
     struct doc endpoint = doc_object();
 
     add_address(tree, &addresses, "InternalIP", facts->address);
     add_address(tree, &addresses, "InternalIP", facts->address6);
+    for (uint32_t i = 0; i < external.count; i++) {
+        struct doc address = doc_object();
+
+        tree_set(tree, &address, "type", doc_text("ExternalIP"));
+        tree_set(tree, &address, "address", external.elements[i]);
+        tree_append(tree, &addresses, address);
+    }
     add_address(tree, &addresses, "Hostname", facts->name);
     tree_set(tree, &status, "addresses", addresses);
     tree_set(tree, &status, "allocatable", allocatable(tree, facts, before));

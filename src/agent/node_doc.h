@@ -8,6 +8,7 @@
 #ifndef AGENT_NODE_DOC_H
 #define AGENT_NODE_DOC_H
 
+#include "agent/config/kubelet_flags.h"
 #include "agent/eviction/pressure.h"
 #include "schema/tree.h"
 
@@ -23,6 +24,7 @@ struct node_doc_facts {
     const char
         *pod_cidr; /* One, or one of each family with a comma between; NULL: the cluster's. */
     const struct host_facts *host;
+    const struct kubelet_flags *flags; /* NULL: none. */
     const struct pressure *pressure;
     const struct doc *devices; /* As device_plugins_counts(); NULL: none. */
     bool is_ready;

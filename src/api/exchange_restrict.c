@@ -9,6 +9,7 @@
 #include "api/node_rights.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/node_label.h"
 
 enum { LABELS_SHOWN_MAX = 32 };
 
@@ -28,39 +29,6 @@ static bool forbid(struct exchange *exchange, struct bytes name, struct bytes wh
 }
 
 /* -- Labels ------------------------------------------------------------------------------------ */
-
-/* Whether `domain` is `parent` or lies below it. */
-static bool is_below(struct bytes domain, const char *parent)
-{
-    size_t size = strlen(parent);
-    struct bytes end =
-        domain.size < size ? domain : bytes_of(domain.base + domain.size - size, size);
-
-    return text_is(end, parent) &&
-           (domain.size == size || domain.base[domain.size - size - 1] == '.');
-}
-
-/* Of Kubernetes' own labels a node sets those that tell of its machine and place. */
-static bool may_label(struct bytes key)
-{
-    static const char *const own[] = {"beta.kubernetes.io/arch", "beta.kubernetes.io/instance-type",
-        "beta.kubernetes.io/os", "failure-domain.beta.kubernetes.io/region",
-        "failure-domain.beta.kubernetes.io/zone", "kubernetes.io/arch", "kubernetes.io/hostname",
-        "kubernetes.io/os", "node.kubernetes.io/instance-type", "topology.kubernetes.io/region",
-        "topology.kubernetes.io/zone", NULL};
-    struct bytes rest = key;
-    struct bytes domain;
-
-    if (!text_next(&rest, '/', &domain) || domain.size == key.size) {
-        return true;
-    }
-    if (is_below(domain, "node-restriction.kubernetes.io")) {
-        return false;
-    }
-    return (!is_below(domain, "kubernetes.io") && !is_below(domain, "k8s.io")) ||
-           is_below(domain, "kubelet.kubernetes.io") || is_below(domain, "node.kubernetes.io") ||
-           schema_list_has(own, key);
-}
 
 /* Put a key in its place, by its bytes. */
 static void add_key(struct tree *tree, struct doc *keys, struct bytes key)
@@ -88,7 +56,7 @@ static void add_forbidden(
         struct doc text = doc_string(key);
         const struct doc *other;
 
-        if (may_label(key)) {
+        if (node_label_is_self_assignable(key)) {
             continue;
         }
         other = others == NULL ? NULL : doc_get(others, key);

@@ -32,6 +32,7 @@
 #include "base/trace.h"
 #include "cli/host_list.h"
 #include "cli/node/api_servers.h"
+#include "cli/node/node_load_linux.h"
 #include "cli/node/node_settings.h"
 #include "security/pki.h"
 #include "security/tls.h"
@@ -59,6 +60,7 @@ struct agent_host {
     struct host_list registries;    /* Without TLS. */
     struct image_sources *sources;
     struct host_facts facts;
+    struct node_load load;
     struct buffer hosts;
     struct tls_context *tls;        /* Towards the API. */
     struct tls_context *server_tls; /* Of the node's own server. */
@@ -363,6 +365,9 @@ static enum err make_parts(struct agent_host *host, struct error *error)
         err = runtime_oci_create(host->env, &runtime, &host->runtime, error);
     }
     if (err == ERR_OK) {
+        err = node_load_init(&host->load, from->dir, runtime.cgroup_parent, &host->facts, error);
+    }
+    if (err == ERR_OK) {
         err = bridge_linux_create(host->env, &network, &host->network, error);
     }
     if (err == ERR_OK) {
@@ -483,11 +488,6 @@ static enum err make_server(struct agent_host *host, struct error *error)
     return err;
 }
 
-static void read_load(void *data, struct host_load *out_load)
-{
-    host_linux_load(((struct agent_host *)data)->options.dir, out_load);
-}
-
 static void find_outputs(void *data, output_keeper_found_fn on_found, void *found_data)
 {
     agent_outputs(((struct agent_host *)data)->agent, on_found, found_data);
@@ -551,8 +551,9 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .is_asked = arrivals_linux_has,
         .hosts = buffer_bytes(&host->hosts),
         .host = &host->facts,
-        .on_load_read = read_load,
-        .load_data = host,
+        .flags = &host->options.kubelet,
+        .on_load_read = node_load_read,
+        .load_data = &host->load,
         .on_registered = on_registered,
         .on_exited = on_exited,
         .data = host};
@@ -679,6 +680,9 @@ enum err agent_host_create(struct env *env, const struct agent_host_options *opt
     }
     if (err == ERR_OK) {
         host_linux_read(options->dir, &host->facts);
+        err = kubelet_flags_apply(&options->kubelet, &host->facts, error);
+    }
+    if (err == ERR_OK) {
         err = env_timer_create(env, on_timer_expired, host, &host->timer);
     }
     if (err == ERR_OK && is_member(host)) {
@@ -727,6 +731,7 @@ void agent_host_destroy(struct agent_host **pointer)
     tls_context_destroy(&host->tls);
     tls_context_destroy(&host->server_tls);
     env_timer_destroy(&host->timer);
+    node_load_deinit(&host->load);
     image_sources_destroy(&host->sources);
     buffer_deinit(&host->hosts);
     buffer_deinit(&host->trusted);

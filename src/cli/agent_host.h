@@ -11,6 +11,7 @@
 #ifndef CLI_AGENT_HOST_H
 #define CLI_AGENT_HOST_H
 
+#include "agent/config/kubelet_flags.h"
 #include "agent/images/sources/image_sources_linux.h"
 #include "base/env.h"
 
@@ -33,6 +34,7 @@ struct agent_host_options {
     const char *cni_conf_dir, *cni_bin_dirs;
     bool leaves_services, leaves_policies; /* As in agent_options. */
     const char *insecure_registries;       /* "host:port,..." */
+    struct kubelet_flags kubelet;
     struct image_sources_options images;
     const char *image_archives;   /* A directory. */
     const char *resolv_conf;      /* The node's own. */

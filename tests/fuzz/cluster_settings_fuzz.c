@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Any text as each cluster-wide flag, as each key of the DNS ConfigMap, as a manifest, and as a
- * configuration file that is edited. */
+/* Any text as each cluster-wide or kubelet flag, as each key of the DNS ConfigMap, as a manifest,
+ * and as a configuration file that is edited. */
+#include "agent/config/kubelet_flags.h"
 #include "agent/dns/dns_config.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "cli/setup/config_edit.h"
 #include "server/config/manifest_file.h"
 
@@ -22,6 +24,24 @@ static void as_flags(struct tree *tree, struct bytes text)
             doc = cluster_config_doc(tree, &config);
             CHECK(cluster_config_read(tree_at(&doc, "spec"), &read, NULL) == ERR_OK);
             CHECK(cluster_config_is_equal(&read, &config));
+        }
+    }
+}
+
+static void as_kubelet_flags(struct tree *tree, struct bytes input)
+{
+    const char *text = (const char *)text_format(tree->arena, "%.*s%c", TEXT_OF(input), 0).base;
+    const struct kubelet_flags flags[] = {{.labels = text}, {.taints = text},
+        {.external_ips = text}, {.system_reserved = text}, {.eviction_hard = text}};
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        struct host_facts host = {.cpu_millis = 1000, .memory = 1 << 30, .disk = 1 << 30};
+
+        if (kubelet_flags_apply(&flags[i], &host, NULL) == ERR_OK) {
+            CHECK(host_facts_allocatable_cpu(&host) > 0);
+            CHECK(host_facts_allocatable_memory(&host) <= host.memory);
+            (void)kubelet_flags_labels(tree, &flags[i]);
+            (void)kubelet_flags_taints(tree, &flags[i]);
         }
     }
 }
@@ -52,6 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 
     tree_init(&tree, &arena);
     as_flags(&tree, text);
+    as_kubelet_flags(&tree, text);
     as_dns_config(&tree, text);
     if (buffer_append(&out, base, size) == ERR_OK) {
         (void)!config_edit_set(&out, "data", "/var/lib/reckon");

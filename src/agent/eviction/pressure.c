@@ -22,16 +22,30 @@ static bool is_below(const struct host_room *room, int64_t threshold)
     return room->size > 0 && room->free < threshold;
 }
 
+static int64_t threshold_of(
+    const struct host_threshold *threshold, const struct host_room *room, int64_t usual)
+{
+    int64_t part = (int64_t)((__int128)room->size * threshold->millipercent / 100000);
+
+    return !threshold->is_set ? usual : part > threshold->amount ? part : threshold->amount;
+}
+
 int64_t pressure_threshold(enum pressure_kind kind, const struct host_load *load)
 {
-    return kind == PRESSURE_MEMORY ? MEMORY_MIN
-           : kind == PRESSURE_DISK ? part_of(&load->disk, DISK_MIN_PERCENT)
-                                   : part_of(&load->pids, PIDS_MIN_PERCENT);
+    const struct host_thresholds *set = &load->thresholds;
+
+    if (kind == PRESSURE_MEMORY) {
+        return threshold_of(&set->memory, &load->memory, MEMORY_MIN);
+    }
+    return kind == PRESSURE_DISK
+               ? threshold_of(&set->disk, &load->disk, part_of(&load->disk, DISK_MIN_PERCENT))
+               : threshold_of(&set->pids, &load->pids, part_of(&load->pids, PIDS_MIN_PERCENT));
 }
 
 int64_t pressure_threshold_files(const struct host_load *load)
 {
-    return part_of(&load->inodes, INODES_MIN_PERCENT);
+    return threshold_of(
+        &load->thresholds.inodes, &load->inodes, part_of(&load->inodes, INODES_MIN_PERCENT));
 }
 
 bool pressure_look(struct pressure *pressure, const struct host_load *load, uint64_t now_ms)
@@ -60,10 +74,15 @@ bool pressure_look(struct pressure *pressure, const struct host_load *load, uint
 
 uint64_t pressure_wanted_disk(const struct host_load *load)
 {
+    /* Images go before pods do, also with a higher threshold. */
+    int64_t raised =
+        pressure_threshold(PRESSURE_DISK, load) - part_of(&load->disk, DISK_MIN_PERCENT);
+
+    raised = raised > 0 ? raised : 0;
     if (is_below(&load->inodes, pressure_threshold_files(load))) {
         return UINT64_MAX;
     }
-    return is_below(&load->disk, part_of(&load->disk, IMAGES_BEGIN_PERCENT))
-               ? (uint64_t)part_of(&load->disk, IMAGES_END_PERCENT)
+    return is_below(&load->disk, part_of(&load->disk, IMAGES_BEGIN_PERCENT) + raised)
+               ? (uint64_t)(part_of(&load->disk, IMAGES_END_PERCENT) + raised)
                : 0;
 }

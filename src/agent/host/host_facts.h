@@ -21,11 +21,28 @@ struct host_huge_pages {
     int64_t size;
 };
 
+/* An eviction threshold: the larger of the two. */
+struct host_threshold {
+    bool is_set; /* Otherwise the default applies. */
+    int64_t amount;
+    int64_t millipercent;
+};
+
+struct host_thresholds {
+    struct host_threshold memory, disk, inodes, pids;
+};
+
 struct host_facts {
     int64_t cpu_millis;
     int64_t memory; /* In bytes, as the next ones. */
     int64_t disk;   /* Of the file system with the data. */
     int64_t pods;   /* How many it takes. */
+    int64_t pids;
+    struct {
+        int64_t cpu_millis, memory, disk, pids;
+    } reserved; /* For what is not a pod. */
+    struct host_thresholds thresholds;
+    int64_t eviction_memory, eviction_disk; /* Those thresholds in bytes. */
     char hostname[HOST_TEXT_MAX];
     char machine_id[HOST_TEXT_MAX];
     char system_uuid[HOST_TEXT_MAX];
@@ -38,15 +55,27 @@ struct host_facts {
     struct host_huge_pages huge_pages[HOST_PAGE_SIZES_MAX];
 };
 
-/* The memory that pods can request: all but the huge pages. */
+/* What pods can request. */
+static inline int64_t host_facts_allocatable_cpu(const struct host_facts *host)
+{
+    return host->cpu_millis - host->reserved.cpu_millis;
+}
+
+static inline int64_t host_facts_allocatable_disk(const struct host_facts *host)
+{
+    int64_t disk = host->disk - host->reserved.disk - host->eviction_disk;
+
+    return disk > 0 ? disk : 0;
+}
+
 static inline int64_t host_facts_allocatable_memory(const struct host_facts *host)
 {
-    int64_t memory = host->memory;
+    int64_t memory = host->memory - host->reserved.memory - host->eviction_memory;
 
     for (int i = 0; i < HOST_PAGE_SIZES_MAX; i++) {
         memory -= host->huge_pages[i].size;
     }
-    return memory;
+    return memory > 0 ? memory : 0;
 }
 
 /* How much there is of something, and how much of it is left. */
@@ -60,6 +89,7 @@ struct host_load {
     struct host_room memory, disk; /* In bytes. */
     struct host_room inodes;       /* Files that the disk has room for. */
     struct host_room pids;
+    struct host_thresholds thresholds;
 };
 
 /* Reads the load anew; may block for a moment. */

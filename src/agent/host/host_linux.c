@@ -56,6 +56,14 @@ static int64_t read_memory(const char *name)
     return at == NULL ? 0 : strtoll(at + strlen(name), NULL, 10) * 1024;
 }
 
+static int64_t read_pid_max(void)
+{
+    char text[FILE_MAX];
+
+    read_file("/proc/sys/kernel/pid_max", text);
+    return strtol(text, NULL, 10);
+}
+
 static void read_os_image(char out_text[HOST_TEXT_MAX])
 {
     static const char key[] = "PRETTY_NAME=\"";
@@ -120,6 +128,7 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine)
     machine->has_deep_read_only = host_linux_has_deep_read_only();
     machine->has_selinux = access("/sys/fs/selinux/enforce", F_OK) == 0;
     machine->memory = read_memory("MemTotal:");
+    machine->pids = read_pid_max();
     read_huge_pages(machine->huge_pages);
     if (statvfs(data_dir, &disk) == 0) {
         machine->disk = (int64_t)disk.f_blocks * (int64_t)disk.f_frsize;
@@ -149,8 +158,7 @@ void host_linux_load(const char *data_dir, struct host_load *out_load)
         out_load->inodes =
             (struct host_room){.size = (int64_t)disk.f_files, .free = (int64_t)disk.f_favail};
     }
-    read_file("/proc/sys/kernel/pid_max", text);
-    out_load->pids.size = strtol(text, NULL, 10);
+    out_load->pids.size = read_pid_max();
     read_file("/proc/loadavg", text); /* "0.00 0.01 0.05 1/123 4567" */
     slash = strchr(text, '/');
     out_load->pids.free = out_load->pids.size - (slash == NULL ? 0 : strtol(slash + 1, NULL, 10));

@@ -23,7 +23,7 @@ const char *pod_resize_check(const struct host_facts *host,
     const struct doc *desired, char out_message[POD_RESIZE_MESSAGE_MAX])
 {
     const int64_t capacity[POD_SIZE_RESOURCES] = {
-        host->cpu_millis, host_facts_allocatable_memory(host)};
+        host_facts_allocatable_cpu(host), host_facts_allocatable_memory(host)};
     struct pod_resize_requests before = {0}, wanted = {0};
     const char *reason = NULL;
 

@@ -350,6 +350,20 @@ static enum err limit_v1(struct cgroup *cgroup, const char *path,
     return err;
 }
 
+bool cgroup_parent_path(const struct cgroup *cgroup, char out_path[CGROUP_PATH_MAX])
+{
+    (void)snprintf(out_path, CGROUP_PATH_MAX, "/%s", cgroup->parent);
+    return cgroup->is_in_unit || strcmp(cgroup->parent, CGROUP_PARENT_DEFAULT) == 0;
+}
+
+enum err cgroup_make(struct cgroup *cgroup, const char *path, struct error *error)
+{
+    const struct runtime_sandbox unlimited = {0};
+
+    return cgroup->is_v2 ? limit_v2(cgroup, path, &unlimited, error)
+                         : limit_v1(cgroup, path, &unlimited, error);
+}
+
 enum err cgroup_set_shares(
     struct cgroup *cgroup, const char *path, uint64_t shares, struct error *error)
 {

@@ -83,6 +83,15 @@ bool cgroup_was_out_of_memory(struct cgroup *cgroup, const char *path);
 void cgroup_measure(
     struct cgroup *cgroup, const char *path, uint64_t *out_memory, uint64_t *out_processes);
 
+/* The same for all pods together. */
+void cgroup_measure_all_pods(struct cgroup *cgroup, uint64_t *out_memory, uint64_t *out_processes);
+
+/* Limit all pods together; 0 is no limit. A parent other than the default then keeps the limit that
+ * it has, which may be the administrator's. ERR_BUSY if the pods use more memory: the kernel would
+ * kill them. */
+MUST_USE enum err cgroup_limit_all_pods(
+    struct cgroup *cgroup, int64_t memory, int64_t pids, struct error *error);
+
 /* Remove the group above all pods where nothing is in it any more. */
 void cgroup_remove_parent(struct cgroup *cgroup);
 

@@ -14,6 +14,12 @@ MUST_USE enum err cgroup_write(struct cgroup *cgroup, const char *controller, co
 uint64_t cgroup_read(
     struct cgroup *cgroup, const char *controller, const char *path, const char *file);
 
+/* The group above all pods. Returns whether it is the default one. */
+bool cgroup_parent_path(const struct cgroup *cgroup, char out_path[CGROUP_PATH_MAX]);
+
+/* Create the group `path` with the controllers that pods need. */
+MUST_USE enum err cgroup_make(struct cgroup *cgroup, const char *path, struct error *error);
+
 /* Set the CPU weight of the group `path`. */
 MUST_USE enum err cgroup_set_shares(
     struct cgroup *cgroup, const char *path, uint64_t shares, struct error *error);

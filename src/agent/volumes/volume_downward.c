@@ -161,11 +161,11 @@ enum err volume_downward_resource(const struct doc *container, struct bytes reso
         return quantity_parse(doc_bytes(value), out_value);
     }
     if (is_limit && text_is(name, "cpu")) {
-        out_value->nanos = (__int128)host->cpu_millis * 1000000;
+        out_value->nanos = (__int128)host_facts_allocatable_cpu(host) * 1000000;
     } else if (is_limit && text_is(name, "memory")) {
-        out_value->nanos = (__int128)host->memory * 1000000000;
+        out_value->nanos = (__int128)host_facts_allocatable_memory(host) * 1000000000;
     } else if (is_limit && text_is(name, "ephemeral-storage")) {
-        out_value->nanos = (__int128)host->disk * 1000000000;
+        out_value->nanos = (__int128)host_facts_allocatable_disk(host) * 1000000000;
     }
     return ERR_OK;
 }

@@ -4,10 +4,11 @@
 
     node_settings_test.py RECKON
 
-The registry is the Distribution project's, with TLS from a private CA and a password. The credential
-provider is a stand-in, because the clouds' plugins need their clouds.
+The registry is the Distribution project's, with TLS from a private CA and a password. The
+credential provider is a stand-in, because the clouds' plugins need their clouds.
 """
 
+import glob
 import os
 import subprocess
 import sys
@@ -21,6 +22,11 @@ import routed_machine  # noqa: E402
 
 ROUTER = routed_machine.ROUTER
 REGISTRY = ROUTER + ":5000"
+
+FLAGS = ["--node-label", "topology.kubernetes.io/zone=a", "--node-label", "disk=ssd",
+         "--node-taint", "team=db:PreferNoSchedule", "--node-external-ip", "192.0.2.7",
+         "--max-pods", "7", "--system-reserved", "cpu=250m,memory=512Mi",
+         "--eviction-hard", "memory.available<200Mi"]
 
 REGISTRIES = """
 mirrors:
@@ -65,7 +71,8 @@ def expect_event(here, reason, *texts):
 def images_come_from_everywhere(here):
     folder = here.folder
     registries = REGISTRIES % {"router": ROUTER, "registry": REGISTRY, "folder": folder}
-    flags = ["--private-registry", folder + "/registries.yaml", "--disable-default-registry-endpoint"]
+    flags = ["--private-registry", folder + "/registries.yaml",
+             "--disable-default-registry-endpoint"]
     secure_registry(here)
     here.write(folder + "/registries.yaml", registries)
     here.restart_agents(*flags)
@@ -81,7 +88,8 @@ def images_come_from_everywhere(here):
 
     os.mkdir(folder + "/archives")
     subprocess.run(["skopeo", "copy", "--quiet", "oci:%s/httpd:1" % folder,
-                    "docker-archive:%s/archives/web.tar:offline.example/web:1" % folder], check=True)
+                    "docker-archive:%s/archives/web.tar:offline.example/web:1" % folder],
+                   check=True)
     here.write(folder + "/archives/notes.txt", "This is no archive.")
     for name, text in (("registries.yaml", registries), ("providers.yaml", PROVIDERS),
                        ("plugin", PLUGIN)):
@@ -96,15 +104,55 @@ def images_come_from_everywhere(here):
     expect_event(here, "FailedToImportImage", "notes.txt")
 
 
+def node_is_as_its_flags_say(here):
+    node = here.get("node", "node1")
+    status = node["status"]
+    assert node["metadata"]["labels"]["topology.kubernetes.io/zone"] == "a"
+    assert node["metadata"]["labels"]["disk"] == "ssd"
+    assert {"key": "team", "value": "db", "effect": "PreferNoSchedule"} in node["spec"]["taints"]
+    here.k("get", "nodes", "-o", "wide", expect="192.0.2.7")
+    assert status["allocatable"]["pods"] == "7"
+    assert status["allocatable"]["cpu"] == "%dm" % (int(status["capacity"]["cpu"]) * 1000 - 250)
+    assert kibibytes(status["allocatable"]["memory"]) == kibibytes(
+        status["capacity"]["memory"]) - (512 + 200) * 1024
+    limits = [*glob.glob("/sys/fs/cgroup/memory/%s/memory.limit_in_bytes" % here.cgroup),
+              *glob.glob("/sys/fs/cgroup/%s/memory.max" % here.cgroup)]
+    with open(limits[0], encoding="ascii") as file:
+        assert int(file.read()) // 1024 == kibibytes(status["capacity"]["memory"]) - 512 * 1024
+
+
+def kibibytes(quantity):
+    return int(quantity[:-2]) * 1024 ** "KMG".index(quantity[-2])
+
+
+def pods_are_evicted_near_their_common_limit(here):
+    """The node has memory to spare, but most of it is reserved."""
+    capacity = kibibytes(here.get("node", "node1")["status"]["capacity"]["memory"])
+    here.k("delete", "pods", "--all", "--now")
+    here.restart_agents("--system-reserved", "memory=%dKi" % (capacity - 160 * 1024),
+                        "--node-external-ip", "none", "--node-label", "late=1")
+    here.until(lambda: here.get("node", "node1")["status"]["allocatable"]["memory"] == "60Mi",
+               "the reservation has changed")
+    assert "192.0.2.7" not in here.k("get", "nodes", "-o", "wide")
+    here.start_pod("greedy", 1, image="offline.example/web:1", imagePullPolicy="Never", command=[
+        "sh", "-c", "dd if=/dev/zero bs=100M count=1 | sleep 600"])
+    here.until(lambda: here.get("pod", "greedy")["status"].get("reason") == "Evicted",
+               "the pod is evicted")
+    with open(here.node(1) + ".trace", encoding="utf-8") as file:
+        assert "--node-label late is not applied" in file.read()
+
+
 def main():
     machine.enter()
     if not machine.kubectls():
         print("no kubectl is installed")
         return 77
     with tempfile.TemporaryDirectory(prefix="reckon-node-") as folder, \
-            routed_machine.RoutedMachine(sys.argv[1], folder, nodes=1) as here:
-        here.expect_nodes()
+            routed_machine.RoutedMachine(sys.argv[1], folder, nodes=1, flags=FLAGS) as here:
+        here.k("wait", "--for=condition=Ready", "node/node1", "--timeout=%ds" % machine.TIMEOUT_S)
+        node_is_as_its_flags_say(here)
         images_come_from_everywhere(here)
+        pods_are_evicted_near_their_common_limit(here)
     return 0
 
 

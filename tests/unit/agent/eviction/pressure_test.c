@@ -66,6 +66,9 @@ static void images_go_between_two_marks(void **cmocka_state)
 
     (void)cmocka_state;
     assert_int_equal(pressure_wanted_disk(&load), 0);
+    load.thresholds.disk = (struct host_threshold){.is_set = true, .millipercent = 50000};
+    assert_int_equal(pressure_wanted_disk(&load), 60 * GI);
+    load = plenty;
     load.disk.free = 15 * GI;
     assert_int_equal(pressure_wanted_disk(&load), 0);
     load.disk.free--;

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The agent's flags that the kubelet has too: what a Node is registered with, reserved resources
+ * and eviction thresholds.
+ *
+ * Owner    the caller's storage.
+ * Thread   any: pure functions.
+ */
+#ifndef AGENT_CONFIG_KUBELET_FLAGS_H
+#define AGENT_CONFIG_KUBELET_FLAGS_H
+
+#include "agent/host/host_facts.h"
+#include "base/error.h"
+#include "schema/tree.h"
+
+/* Lists with commas between the items; NULL or "": not given. */
+struct kubelet_flags {
+    const char *labels;                          /* "KEY=VALUE" */
+    const char *taints;                          /* "KEY[=VALUE]:EFFECT" */
+    const char *external_ips;                    /* Or "none". */
+    const char *system_reserved, *kube_reserved; /* "cpu=500m" */
+    const char *eviction_hard;                   /* "memory.available<5%" */
+    int64_t max_pods;                            /* 0: not given. */
+};
+
+/* Check all flags, and set the pods, reserved resources and thresholds of `host`, whose capacity
+ * is filled in. ERR_INVALID; the error names the flag. */
+MUST_USE enum err kubelet_flags_apply(
+    const struct kubelet_flags *flags, struct host_facts *host, struct error *error);
+
+/* The following take flags that were checked, or NULL. The results point into the flags. */
+struct doc kubelet_flags_labels(struct tree *tree, const struct kubelet_flags *flags);
+struct doc kubelet_flags_taints(struct tree *tree, const struct kubelet_flags *flags);
+struct doc kubelet_flags_external_ips(struct tree *tree, const struct kubelet_flags *flags);
+
+#endif

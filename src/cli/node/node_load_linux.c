@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/node/node_load_linux.h"
+
+#include "agent/host/host_linux.h"
+#include "agent/runtime/cgroup_linux.h"
+#include "base/trace.h"
+
+/* 0: no limit. */
+static int64_t memory_limit(const struct host_facts *facts)
+{
+    return facts->reserved.memory == 0
+               ? 0
+               : host_facts_allocatable_memory(facts) + facts->eviction_memory;
+}
+
+static int64_t pids_limit(const struct host_facts *facts)
+{
+    return facts->reserved.pids == 0 ? 0 : facts->pids - facts->reserved.pids;
+}
+
+static enum err limit(struct node_load *load, struct error *error)
+{
+    enum err err = cgroup_limit_all_pods(
+        load->cgroup, memory_limit(load->facts), pids_limit(load->facts), error);
+
+    load->is_limited = err == ERR_OK;
+    return err;
+}
+
+enum err node_load_init(struct node_load *load, const char *dir, const char *cgroup_parent,
+    const struct host_facts *facts, struct error *error)
+{
+    struct error failure = {0};
+    enum err err;
+
+    *load = (struct node_load){.dir = dir, .facts = facts};
+    err = cgroup_create(cgroup_parent, &load->cgroup, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = limit(load, &failure);
+    if (err == ERR_BUSY) {
+        trace(TRACE_WARNING, "agent", "%s; the limit is set after evictions", failure.text);
+        return ERR_OK;
+    }
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "--system-reserved: %s", failure.text);
+}
+
+void node_load_deinit(struct node_load *load)
+{
+    cgroup_destroy(&load->cgroup);
+}
+
+static void cap(struct host_room *room, int64_t size, uint64_t used)
+{
+    int64_t left = (int64_t)used < size ? size - (int64_t)used : 0;
+
+    if (size > 0 && left < room->free) {
+        room->free = left;
+    }
+}
+
+void node_load_read(void *data, struct host_load *out_load)
+{
+    struct node_load *load = data;
+    const struct host_facts *facts = load->facts;
+    struct error ignored = {0}; /* node_load_init() has reported it. */
+    uint64_t memory, processes;
+
+    host_linux_load(load->dir, out_load);
+    out_load->thresholds = facts->thresholds;
+    if (memory_limit(facts) == 0 && pids_limit(facts) == 0) {
+        return;
+    }
+    if (!load->is_limited) {
+        (void)!limit(load, &ignored);
+    }
+    cgroup_measure_all_pods(load->cgroup, &memory, &processes);
+    cap(&out_load->memory, memory_limit(facts), memory);
+    cap(&out_load->pids, pids_limit(facts), processes);
+}
