@@ -186,19 +186,16 @@ void checked_endpoint_slice(
     struct location at_ports = location_field(at, "ports");
     struct location list = location_field(at, "endpoints");
 
-    if (validation->old != NULL &&
-        !doc_is_equal(tree_at(value, "addressType"), tree_at(validation->old, "addressType"))) {
-        issues_invalid(
-            validation->issues, &at_type, tree_at(value, "addressType"), "field is immutable");
-        if (type.size == 0) {
-            issues_required(validation->issues, &at_type, "");
-        }
-        return; /* What does not fit the new type follows from that. */
-    }
     if (type.size == 0) {
         issues_required(validation->issues, &at_type, "");
     } else if (!schema_list_has(types, type)) {
         issues_unsupported(validation->issues, &at_type, type, types);
+    }
+    if (validation->old != NULL &&
+        !doc_is_equal(tree_at(value, "addressType"), tree_at(validation->old, "addressType"))) {
+        issues_invalid(
+            validation->issues, &at_type, tree_at(value, "addressType"), "field is immutable");
+        return; /* What does not fit the new type follows from that. */
     }
     check_slice_ports(validation, tree_at(value, "ports"), &at_ports);
     if (tree_count(endpoints) > ENDPOINTS_MAX) {

@@ -346,6 +346,61 @@ static bool is_source(const struct doc_member *member, void *context)
     return schema_list_has(sources, doc_key(member));
 }
 
+/* The label that replaced the beta label `key`. Empty for other keys, as in Kubernetes; an empty
+ * key is invalid anyway. */
+static const char *stable_label_of(struct bytes key)
+{
+    static const char *const labels[][2] = {
+        {"beta.kubernetes.io/arch", "kubernetes.io/arch"},
+        {"beta.kubernetes.io/instance-type", "node.kubernetes.io/instance-type"},
+        {"beta.kubernetes.io/os", "kubernetes.io/os"},
+        {"failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region"},
+        {"failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone"},
+    };
+
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
+        if (text_is(key, labels[i][0])) {
+            return labels[i][1];
+        }
+    }
+    return "";
+}
+
+static bool is_same_requirement(const struct doc *before, const struct doc *now)
+{
+    struct bytes old_key = tree_text(before, "key"), key = tree_text(now, "key");
+
+    return (bytes_are_equal(key, old_key) || text_is(key, stable_label_of(old_key))) &&
+           doc_is_equal(tree_at(before, "operator"), tree_at(now, "operator")) &&
+           doc_is_equal(tree_at(before, "values"), tree_at(now, "values"));
+}
+
+static bool is_same_term(const struct doc *before, const struct doc *now)
+{
+    const struct doc *old_list = tree_at(before, "matchExpressions");
+    const struct doc *list = tree_at(now, "matchExpressions");
+    bool is_same = tree_count(list) == tree_count(old_list) &&
+                   doc_is_equal(tree_at(before, "matchFields"), tree_at(now, "matchFields"));
+
+    for (uint32_t i = 0; is_same && i < tree_count(list); i++) {
+        is_same = is_same_requirement(&old_list->elements[i], &list->elements[i]);
+    }
+    return is_same;
+}
+
+/* Whether the node affinity is unchanged, apart from beta labels replaced by stable ones. */
+static bool is_same_affinity(const struct doc *old_volume, const struct doc *volume)
+{
+    const struct doc *before = tree_at(old_volume, "spec.nodeAffinity.required.nodeSelectorTerms");
+    const struct doc *now = tree_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
+    bool is_same = tree_count(now) == tree_count(before);
+
+    for (uint32_t i = 0; is_same && i < tree_count(now); i++) {
+        is_same = is_same_term(&before->elements[i], &now->elements[i]);
+    }
+    return is_same;
+}
+
 void checked_persistent_volume(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
@@ -365,7 +420,8 @@ void checked_persistent_volume(
             &below, "spec.persistentvolumesource is immutable after creation");
     }
     checked_unchanged(validation, "spec.volumeMode", "field is immutable");
-    if (tree_at(validation->old, "spec.nodeAffinity") != NULL) {
+    if (tree_at(validation->old, "spec.nodeAffinity") != NULL &&
+        !is_same_affinity(validation->old, value)) {
         checked_unchanged(validation, "spec.nodeAffinity",
             "field is immutable, except for updating from beta label to GA");
     }

@@ -20,11 +20,46 @@ static void an_iscsi_name_has_a_known_form(void **cmocka_state)
         "spec.iscsi.iqn ");
 }
 
+static struct doc local_volume(struct arena *arena, const char *key)
+{
+    struct bytes yaml = text_format(arena,
+        "{metadata: {name: a, resourceVersion: '1'}, " VOLUME(
+            "local: {path: /a}, nodeAffinity: {required: {nodeSelectorTerms: "
+            "[{matchExpressions: [{key: %s, operator: Exists}]}]}}") "}",
+        key);
+
+    return validation_case_object(
+        arena, builtin_kind(KIND_PERSISTENT_VOLUME), (const char *)yaml.base);
+}
+
+static uint32_t count_issues_of_new_key(const char *old_key, const char *key)
+{
+    AUTO(arena_deinit) struct arena arena;
+    struct issues issues;
+    struct doc old, object;
+
+    arena_init(&arena, VALIDATION_CASE_MEMORY);
+    old = local_volume(&arena, old_key);
+    object = local_volume(&arena, key);
+    issues_init(&issues, &arena);
+    schema_validate(builtin_kind(KIND_PERSISTENT_VOLUME), &object, &old, &issues);
+    return issues.count;
+}
+
+static void node_affinity_changes_only_from_beta_to_stable_labels(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(count_issues_of_new_key("beta.kubernetes.io/os", "kubernetes.io/os"), 0);
+    assert_int_equal(count_issues_of_new_key("beta.kubernetes.io/os", "kubernetes.io/arch"), 1);
+    assert_int_equal(count_issues_of_new_key("kubernetes.io/os", "beta.kubernetes.io/os"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_volume_names_the_namespace_of_its_secret),
         cmocka_unit_test(an_iscsi_name_has_a_known_form),
+        cmocka_unit_test(node_affinity_changes_only_from_beta_to_stable_labels),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
