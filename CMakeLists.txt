@@ -107,7 +107,7 @@ add_custom_command(OUTPUT ${time_zones}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/time_zones.py VERBATIM)
 target_sources(schema PRIVATE ${schema_constants} ${time_zones})
 
-reckon_module(server history controllers api writer log state security schema base)
+reckon_module(server history controllers api writer log state security schema base PkgConfig::EXPAT)
 
 # All of the program but main(), so that tests can call it.
 reckon_module(cli server history agent controllers api log state security schema base)

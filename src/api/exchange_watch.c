@@ -6,6 +6,7 @@
 #include "api/exchange_neighbour.h"
 #include "api/history/past_access.h"
 #include "api/kube_proto.h"
+#include "api/timeline.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -565,6 +566,15 @@ static void set_deadline(struct exchange *exchange, uint64_t now_ms)
     exchange->watch.deadline_ms = now_ms + 1000 * seconds;
 }
 
+/* The client may know changes that a point-in-time restore has undone. */
+static bool precedes_restore(const struct view *view, uint64_t revision)
+{
+    const struct object_key key = timeline_key();
+    const struct object *timeline = view_get(view, &key);
+
+    return timeline != NULL && revision < object_revision(timeline);
+}
+
 /* Begin to stream: exchange->view is what the client knows, or is to be told now. */
 static void begin(struct exchange *exchange, uint64_t revision, bool tells_state)
 {
@@ -597,7 +607,9 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
         end_with(exchange, failure_of(&watch->arena, err));
         return;
     }
-    if (!tells_state && !exchange->past.is_asked && !past_access_allows(exchange, revision, NULL)) {
+    if (!tells_state && !exchange->past.is_asked &&
+        (precedes_restore(window->view, revision) ||
+            !past_access_allows(exchange, revision, NULL))) {
         end_as_too_old(exchange, revision);
         return;
     }

@@ -4,7 +4,8 @@
  *
  * A backup is a copy of one server's archive: every retained entry and the newest state image. A
  * restore creates a one-member cluster from it. The log and the cluster ID are kept; the CA and all
- * certificates are new, so former members cannot connect.
+ * certificates are new, so former members cannot connect. Continuous backups are restored by
+ * cli/recovery/point_restore.h.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -20,10 +21,12 @@
 #include "cli/new_cluster.h"
 #include "cli/progress.h"
 #include "cli/recovery/backup_offline.h"
+#include "cli/recovery/point_restore.h"
 #include "cli/seal_query.h"
 #include "history/replay/command_body.h"
 #include "history/replay/replay.h"
 #include "log/archive_lmdb.h"
+#include "server/backup/backup_store.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
 
@@ -438,7 +441,7 @@ static enum err refuse(const char *path, struct error *error)
 {
     return error_set(error, ERR_CORRUPT,
         "%s is not a complete backup written by reckon backup; to use the data directory of a "
-        "stopped server, run reckon recover --data DIR",
+        "stopped server, run reckon recover --data DIR; a continuous backup needs --backup-key",
         path);
 }
 
@@ -566,13 +569,18 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     return err == ERR_OK ? fork_world_restore(env, dir, error) : err;
 }
 
+static const char *address_of(const struct arguments *arguments)
+{
+    return arguments->advertise != NULL ? arguments->advertise : ADDRESS_DEFAULT;
+}
+
 static enum err restore(struct env *env, const struct arguments *arguments, struct error *error)
 {
     struct restoring restoring = {arguments};
     const struct new_cluster_options options = {.env = env,
         .dir = arguments->data,
         .doing = "restoring",
-        .address = arguments->advertise != NULL ? arguments->advertise : ADDRESS_DEFAULT,
+        .address = address_of(arguments),
         .on_fill = fill,
         .data = &restoring};
     struct new_cluster made;
@@ -585,19 +593,42 @@ static enum err restore(struct env *env, const struct arguments *arguments, stru
     return err;
 }
 
+/* What is wrong with the flags; NULL: nothing. */
+static const char *check_flags(const struct arguments *arguments)
+{
+    if (arguments->data == NULL) {
+        return "--data is missing";
+    }
+    if (arguments->backup_key != NULL) {
+        return arguments->seal_key != NULL || arguments->yes
+                   ? "--seal-key and --yes are for snapshot files, not for continuous backups"
+                   : NULL;
+    }
+    return backup_store_is_s3(arguments->operands[0]) || arguments->moment != NULL ||
+                   arguments->period != NULL || arguments->timeline != NULL ||
+                   arguments->backup_s3_endpoint != NULL || arguments->backup_s3_region != NULL ||
+                   arguments->backup_s3_endpoint_ca != NULL ||
+                   arguments->backup_s3_credentials != NULL
+               ? "restoring a continuous backup needs --backup-key; a snapshot file takes none of "
+                 "--to, --since, --timeline and --backup-s3-*"
+               : NULL;
+}
+
 enum exit_code run_restore(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     struct error error = {0};
     enum err err;
 
-    if (arguments->data == NULL) {
-        fprintf(stderr, "reckon restore: --data is missing\n");
+    if (check_flags(arguments) != NULL) {
+        fprintf(stderr, "reckon restore: %s\n", check_flags(arguments));
         return EXIT_CODE_USAGE;
     }
     err = env_posix_create(&env);
     if (err == ERR_OK) {
-        err = restore(env, arguments, &error);
+        err = arguments->backup_key != NULL
+                  ? point_restore_run(env, arguments, address_of(arguments), &error)
+                  : restore(env, arguments, &error);
     }
     return err == ERR_OK ? EXIT_CODE_OK : fail("restore", err, &error);
 }

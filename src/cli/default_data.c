@@ -74,6 +74,8 @@ void default_data_find(struct env *env, const struct default_data_variables *var
         found = is_remote ? NULL : find_server(env, parent);
     } else if (uses_api) {
         found = has_kubeconfig(env, variables, arguments) ? NULL : find_server(env, parent);
+    } else if (subcommand->id == SUBCOMMAND_backup_key) {
+        found = find_server(env, parent);
     } else if (arguments_is_in_group(subcommand->words, "image")) {
         found = find_node(env, parent);
     }

@@ -14,6 +14,7 @@
 #include "cli/doctor/pod_checks_linux.h"
 #include "cli/doctor_machine_linux.h"
 #include "cli/history/console_fork.h"
+#include "cli/recovery/backup_status.h"
 #include "cli/shown_print.h"
 #include "schema/tree.h"
 #include "security/pki_identity.h"
@@ -111,6 +112,18 @@ static void look_at_quota(const struct machine_usage *usage, struct report *repo
         snprintf(finding.next, sizeof finding.next, "reckon log show --last 20");
     }
     print_finding(report, &finding);
+}
+
+static void look_at_backup(
+    const struct console *console, struct status_record *record, struct report *report)
+{
+    struct doctor_finding finding;
+
+    if (record->backup.state != STATUS_BACKUP_NONE) {
+        backup_status_ask_leader(console, record);
+        backup_status_describe(&record->backup, &finding);
+        print_finding(report, &finding);
+    }
 }
 
 static void look_at_witness(const struct status_witness *witness, struct report *report)
@@ -373,6 +386,7 @@ static enum err look_at_cluster(struct console *console, struct report *report, 
     look_at_store(&record, report);
     look_at_quota(&record.replica.state, report);
     look_at_witness(&record.witness, report);
+    look_at_backup(console, &record, report);
     look_at_certificates(console, report);
     err = look_at_level(console, report, error);
     return err == ERR_OK ? look_at_nodes(console, report, error) : err;

@@ -12,6 +12,7 @@
 #include "cli/history/console_fork.h"
 #include "cli/join_token.h"
 #include "cli/number_text.h"
+#include "cli/recovery/backup_status.h"
 #include "cli/shown_print.h"
 #include "server/join_record.h"
 
@@ -64,6 +65,7 @@ static void print_status(const struct status_record *record, const char *fork, b
         {"archiveBytes", record->archive_size}, {"archiveUsedBytes", record->archive_used},
         {"journalBytes", record->journal_size}, {"journalUsedBytes", record->journal_used},
         {"proposals", status->proposals}, {"elections", status->elections},
+        {"backupIndex", record->backup.index}, {"backupAgeSeconds", record->backup.age_ms / 1000},
         {"isFull", record->is_full}, {"stateBytes", status->state.size},
         {"stateQuotaBytes", status->state.quota},
         {"isOverQuota", machine_is_over_quota(&status->state)},
@@ -89,6 +91,8 @@ static void print_status(const struct status_record *record, const char *fork, b
     }
     printf(is_json ? ",\"witness\":\"%s\"" : "witness           %s\n",
         status_pack_witness(record->witness.state));
+    printf(is_json ? ",\"backup\":\"%s\"" : "backup            %s\n",
+        status_pack_backup(record->backup.state));
     printf(is_json ? ",\"chain\":\"" : "%-18s", "chain");
     print_hash(status->chain.hash, sizeof status->chain.hash);
     printf(is_json ? "\"}\n" : "\n");
@@ -113,6 +117,15 @@ static void warn_of_witness(const struct status_witness *witness)
     if (witness->state == STATUS_WITNESS_CONTRADICTS) {
         fprintf(stderr, "reckon status: the log is inconsistent with the witness's checkpoint: see "
                         "the server's log output for details\n");
+    }
+}
+
+static void warn_of_backup(const struct status_backup *backup)
+{
+    if (backup->state == STATUS_BACKUP_FAILING) {
+        fprintf(stderr, "reckon status: the backup is failing: ");
+        shown_text_print(stderr, bytes_of_string(backup->error), false);
+        fprintf(stderr, "\n");
     }
 }
 
@@ -165,7 +178,9 @@ static enum exit_code show(const struct arguments *arguments, const char *words,
     if (is_list) {
         print_members(&record.replica, arguments->json);
     } else {
+        backup_status_ask_leader(&console, &record);
         print_status(&record, fork, arguments->json);
+        warn_of_backup(&record.backup);
         warn_of_space(&record);
         warn_of_ends(&console);
         warn_of_witness(&record.witness);

@@ -50,20 +50,22 @@ enum err new_cluster_write_members(struct store *store, const struct store_start
 
 /* Earlier programs do not make the server's: they shall get as far as to say that they are too old.
  */
-static enum err make_certificates(struct env *env, const char *dir, const char *address,
+static enum err make_certificates(const struct new_cluster_options *cluster, const char *dir,
     const struct archive_identity *identity, struct error *error)
 {
     AUTO(authority_deinit) struct authority authority = {0};
+    struct env *env = cluster->env;
     const struct certificates_options options = {.env = env,
         .dir = dir,
         .authority = &authority,
         .server_id = identity->server_id,
-        .address = address};
+        .address = cluster->address};
     enum err err;
 
     authority_init(&authority, identity->cluster_id);
-    err = authority_make(env, &authority, error);
-    if (err == ERR_OK) {
+    err = cluster->keeps_authority ? authority_load(env, dir, &authority, error)
+                                   : authority_make(env, &authority, error);
+    if (err == ERR_OK && !cluster->keeps_authority) {
         err = authority_save(env, dir, &authority, error);
     }
     if (err == ERR_OK) {
@@ -72,9 +74,11 @@ static enum err make_certificates(struct env *env, const char *dir, const char *
     return err == ERR_OK ? certificates_make_server(&options, error) : err;
 }
 
-static enum err set_up(struct env *env, const char *dir, const char *address,
+static enum err set_up(const struct new_cluster_options *cluster, const char *dir,
     struct new_cluster *out_made, struct error *error)
 {
+    struct env *env = cluster->env;
+    const char *address = cluster->address;
     struct store_options options = {
         .dir = dir, .archive_ops = &archive_lmdb_ops, .journal_size = STORE_JOURNAL_SIZE_DEFAULT};
     struct store *store = NULL;
@@ -86,7 +90,7 @@ static enum err set_up(struct env *env, const char *dir, const char *address,
         err = error_set(error, ERR_INVALID, "the backup has no cluster identity");
     }
     if (err == ERR_OK) {
-        err = make_certificates(env, dir, address, &start.identity, error);
+        err = make_certificates(cluster, dir, &start.identity, error);
     }
     if (err == ERR_OK) {
         snprintf(line, sizeof line, "%s\n", address);
@@ -113,7 +117,7 @@ static enum err fill(const struct new_cluster_options *options, const char *dir,
     if (err == ERR_OK) {
         err = options->on_fill(options->data, options->env, dir, error);
     }
-    return err == ERR_OK ? set_up(options->env, dir, options->address, out_made, error) : err;
+    return err == ERR_OK ? set_up(options, dir, out_made, error) : err;
 }
 
 static void ignore_name(void *data, const char *name)

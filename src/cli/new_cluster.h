@@ -17,9 +17,10 @@
 
 struct new_cluster_options {
     struct env *env;
-    const char *dir;     /* To be made. */
-    const char *doing;   /* Behind its name while it is not whole: "restoring". */
-    const char *address; /* Where the server will be reached. */
+    const char *dir;      /* To be made. */
+    const char *doing;    /* Behind its name while it is not whole: "restoring". */
+    const char *address;  /* Where the server will be reached. */
+    bool keeps_authority; /* on_fill brings the CA; otherwise a new one is made. */
     /* Bring the archive, with an identity and no journal, and files that belong to it, to `dir`. */
     enum err (*on_fill)(void *data, struct env *env, const char *dir, struct error *error);
     void *data;
@@ -33,7 +34,7 @@ struct new_cluster {
     uint64_t revision;
 };
 
-/* Authority and certificates are new, and the server is the only member. ERR_EXISTS: the directory
+/* The certificates are new, and the server is the only member. ERR_EXISTS: the directory
  * is there; else what on_fill gave, or what a disk does. Nothing is left after a failure. */
 MUST_USE enum err new_cluster_make(
     const struct new_cluster_options *options, struct new_cluster *out_made, struct error *error);

@@ -15,6 +15,7 @@
 #include "cli/daemon_log.h"
 #include "cli/history/fork_world.h"
 #include "cli/memory_limit_linux.h"
+#include "cli/recovery/backup_flags.h"
 #include "cli/service_manager_linux.h"
 #include "log/replica.h"
 #include "security/pki.h"
@@ -171,6 +172,23 @@ static enum err enter_world(struct env *env, struct server_options *options, str
                : err;
 }
 
+/* Wrong settings are refused before a cluster is created or joined. */
+static enum err read_backup(struct env *env, const struct arguments *arguments,
+    struct backup_settings *settings, struct server_options *options, struct error *error)
+{
+    AUTO(backup_store_close) struct backup_store *store = NULL;
+    enum err err = backup_flags_server(arguments, settings, error);
+
+    if (err != ERR_OK || arguments->backup_to == NULL) {
+        return err;
+    }
+    options->backup = settings;
+    err = options->is_fork ? error_set(error, ERR_INVALID, "forks are not backed up")
+                           : backup_store_open(env, &settings->store, NULL, &store, error);
+    error_prefix(error, "--backup-to");
+    return err;
+}
+
 /* A server needs several times the stored size of an object: for its JSON and protobuf forms, the
  * indexes, older versions that watches hold, and past states that history queries rebuild. */
 static uint64_t state_quota(const struct arguments *arguments)
@@ -199,6 +217,7 @@ enum exit_code run_server(const struct arguments *arguments)
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer token = {0};
     struct running running = {0};
+    struct backup_settings backup;
     char machine_address[HOST_TEXT_MAX];
     uint64_t days =
         arguments->retention_days != 0 ? arguments->retention_days : RETENTION_DAYS_DEFAULT;
@@ -241,6 +260,10 @@ enum exit_code run_server(const struct arguments *arguments)
     daemon_log_begin(env, arguments);
     if (enter_world(env, &options, &running.error) != ERR_OK) {
         return finish(arguments, &running.error);
+    }
+    if (read_backup(env, arguments, &backup, &options, &running.error) != ERR_OK) {
+        (void)finish(arguments, &running.error);
+        return EXIT_CODE_USAGE;
     }
     buffer_init(&token, TOKEN_TEXT_MAX + 64);
     if (arguments->join != NULL || arguments->token_file != NULL) {

@@ -42,6 +42,8 @@ struct desk_hooks {
         const struct pki_identity *identity);
     /* PROVE: what stands at `path`, which lives until this returns. Answered the same way. */
     void (*on_proof)(void *data, struct desk_call *call, struct bytes path);
+    /* The state of the continuous backup; NULL: there is none. */
+    struct status_backup (*on_backup_asked)(void *data);
     /* How the server is with its witness; NULL: there is none. */
     struct status_witness (*on_witness_asked)(void *data);
 };

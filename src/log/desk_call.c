@@ -35,6 +35,9 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     record.journal_size = store.journal_size;
     record.journal_used = store.journal_used;
     record.is_full = store.is_full;
+    if (options->hooks.on_backup_asked != NULL) {
+        record.backup = options->hooks.on_backup_asked(options->data);
+    }
     if (options->hooks.on_witness_asked != NULL) {
         record.witness = options->hooks.on_witness_asked(options->data);
     }

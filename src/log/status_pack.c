@@ -3,8 +3,16 @@
 
 #include "base/pack.h"
 
-/* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS. */
-enum { FIELDS = 27, FIELDS_WITNESS = 25, FIELDS_FIRST = 23, FIELDS_MAX = 256, MEMBER_FIELDS = 5 };
+/* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA. */
+enum {
+    FIELDS = 28,
+    FIELDS_QUOTA = 27,
+    FIELDS_WITNESS = 25,
+    FIELDS_FIRST = 23,
+    FIELDS_MAX = 256,
+    MEMBER_FIELDS = 5,
+    BACKUP_FIELDS = 4
+};
 
 const char *status_pack_role(enum replica_role role)
 {
@@ -24,6 +32,22 @@ const char *status_pack_witness(enum status_witness_state state)
     static const char *const names[] = {"none", "waiting", "good", "away", "contradicts"};
 
     return names[state];
+}
+
+const char *status_pack_backup(enum status_backup_state state)
+{
+    static const char *const names[] = {"none", "standby", "starting", "ok", "failing"};
+
+    return names[state];
+}
+
+static void write_backup(struct pack_writer *writer, const struct status_backup *backup)
+{
+    pack_write_array(writer, BACKUP_FIELDS);
+    pack_write_uint(writer, backup->state);
+    pack_write_uint(writer, backup->index);
+    pack_write_uint(writer, backup->age_ms);
+    pack_write_bin(writer, bytes_of_string(backup->error));
 }
 
 static void write_members(struct pack_writer *writer, const struct replica_status *status)
@@ -74,6 +98,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, record->witness.index);
     pack_write_uint(&writer, status->state.size);
     pack_write_uint(&writer, status->state.quota);
+    write_backup(&writer, &record->backup);
     return pack_writer_result(&writer);
 }
 
@@ -103,6 +128,20 @@ static void read_members(struct pack_reader *reader, struct replica_status *stat
         member->is_voter = pack_read_bool(reader);
         status->match_index[i] = read_number(reader);
         member->is_connected = pack_read_bool(reader);
+    }
+}
+
+static void read_backup(struct pack_reader *reader, struct status_backup *backup)
+{
+    struct bytes error;
+
+    pack_read_array_of(reader, BACKUP_FIELDS);
+    backup->state = (enum status_backup_state)pack_read_uint(reader, STATUS_BACKUP_FAILING);
+    backup->index = read_number(reader);
+    backup->age_ms = read_number(reader);
+    error = pack_read_bin(reader, sizeof backup->error - 1);
+    if (error.size > 0) {
+        memcpy(backup->error, error.base, error.size);
     }
 }
 
@@ -144,10 +183,14 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
             (enum status_witness_state)pack_read_uint(&reader, STATUS_WITNESS_CONTRADICTS);
         record.witness.index = read_number(&reader);
     }
-    if (count >= FIELDS) {
-        known = FIELDS;
+    if (count >= FIELDS_QUOTA) {
+        known = FIELDS_QUOTA;
         status->state.size = read_number(&reader);
         status->state.quota = read_number(&reader);
+    }
+    if (count > FIELDS_QUOTA) {
+        known++;
+        read_backup(&reader, &record.backup);
     }
     for (uint32_t i = known; i < count; i++) {
         pack_read_skip(&reader);

@@ -25,6 +25,21 @@ struct status_witness {
     uint64_t index; /* Last entry of the last checkpoint that it took; 0: none. */
 };
 
+enum status_backup_state {
+    STATUS_BACKUP_NONE,
+    STATUS_BACKUP_STANDBY,  /* It is configured, but only the leader ships. */
+    STATUS_BACKUP_STARTING, /* The destination is not known to have a usable snapshot. */
+    STATUS_BACKUP_OK,
+    STATUS_BACKUP_FAILING
+};
+
+struct status_backup {
+    enum status_backup_state state;
+    uint64_t index;  /* The last entry at the destination; 0: unknown. */
+    uint64_t age_ms; /* Of the oldest write that cannot be restored; 0: there is none. */
+    char error[ERROR_TEXT_MAX];
+};
+
 struct status_record {
     struct replica_status replica;
     uint64_t archived_index;
@@ -35,6 +50,7 @@ struct status_record {
     uint64_t journal_used;
     bool is_full; /* The disk is full. */
     struct status_witness witness;
+    struct status_backup backup;
 };
 
 /* Append one MessagePack array. ERR_TOO_BIG, ERR_NO_MEMORY. */
@@ -49,5 +65,8 @@ const char *status_pack_role(enum replica_role role);
 
 /* "none", "waiting", "good", "away", "contradicts"; static storage. */
 const char *status_pack_witness(enum status_witness_state state);
+
+/* "none", "standby", "starting", "ok", "failing"; static storage. */
+const char *status_pack_backup(enum status_backup_state state);
 
 #endif

@@ -55,6 +55,7 @@ static void leave(struct server *server)
     level_keeper_close(server->levels);
     config_keeper_close(server->config);
     quota_alert_close(server->quota);
+    backup_shipper_close(server->backup);
     if (server->api != NULL) {
         api_host_stop(server->api, on_api_stopped, server);
         return;
@@ -183,6 +184,11 @@ static void on_proof(void *data, struct desk_call *call, struct bytes path)
     prover_host_ask(((struct server *)data)->record.prover, call, path);
 }
 
+static struct status_backup on_backup_asked(void *data)
+{
+    return backup_shipper_status(((struct server *)data)->backup);
+}
+
 static struct status_witness on_witness_asked(void *data)
 {
     return witness_keeper_stat(((struct server *)data)->record.witness);
@@ -198,6 +204,7 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     input.strangers = porter_strangers(server->porter);
     input.api_strangers = server->api != NULL ? api_host_strangers(server->api) : 0;
     input.witness = on_witness_asked(server);
+    input.backup = on_backup_asked(server);
     input.certificate_end_ms = certificates_end_ms(server->certificates);
     input.authority_end_ms = certificates_authority_end_ms(server->certificates);
     err = metrics_encode(&input, out);
@@ -309,6 +316,7 @@ static enum err make_service(struct server *server, struct error *error)
         .machine = state_machine_of(server->machine),
         .dir = server->options.dir,
         .hooks = {.on_admission = on_admission,
+            .on_backup_asked = on_backup_asked,
             .on_proof = on_proof,
             .on_witness_asked = on_witness_asked},
         .data = server};
@@ -405,6 +413,19 @@ static enum err make_record(struct server *server, struct error *error)
     return history_hosts_open(&server->record, &options, error);
 }
 
+static enum err make_backup(struct server *server, struct error *error)
+{
+    const struct backup_shipper_options options = {.env = server->env,
+        .dir = server->options.dir,
+        .store = server->store,
+        .replica = server->replica,
+        .machine = server->machine,
+        .authority = &server->authority,
+        .settings = *server->options.backup};
+
+    return backup_shipper_create(&options, &server->backup, error);
+}
+
 static enum err make_api(struct server *server, struct error *error)
 {
     struct api_host_options options = {.env = server->env,
@@ -482,6 +503,9 @@ static enum err serve(struct server *server, struct error *error)
     if (err == ERR_OK) {
         err = keep_config(server, error);
     }
+    if (err == ERR_OK && server->options.backup != NULL) {
+        err = make_backup(server, error);
+    }
     if (err != ERR_OK) {
         return err;
     }
@@ -558,6 +582,7 @@ void server_destroy(struct server **pointer)
         purger_close(server->purger);
     }
     config_keeper_close(server->config);
+    backup_shipper_close(server->backup);
     replica_destroy(&server->replica);
     config_keeper_destroy(&server->config);
     api_registrar_destroy(&server->registrar);
@@ -571,6 +596,7 @@ void server_destroy(struct server **pointer)
         store_close(&server->store);
     }
     history_hosts_deinit(&server->record);
+    backup_shipper_destroy(&server->backup);
     purger_destroy(&server->purger);
     desk_destroy(&server->desk);
     doorkeeper_destroy(&server->doorkeeper);

@@ -12,6 +12,7 @@
 #include "server/address_book.h"
 #include "server/api_host.h"
 #include "server/api_registrar.h"
+#include "server/backup/backup_shipper.h"
 #include "server/certificates.h"
 #include "server/config/config_keeper.h"
 #include "server/doorkeeper.h"
@@ -49,6 +50,7 @@ struct server {
     struct replica *replica;
     struct doorkeeper *doorkeeper;
     struct history_hosts record;
+    struct backup_shipper *backup;
     struct desk *desk;
     struct entering *entering;
     struct metrics_http *http;

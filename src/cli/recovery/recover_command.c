@@ -9,167 +9,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "api/revocation.h"
 #include "base/auto.h"
+#include "base/env_address.h"
 #include "base/env_posix.h"
-#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/new_cluster.h"
+#include "cli/recovery/lockout.h"
 #include "cli/recovery/stopped_server.h"
 #include "log/archive_lmdb.h"
 #include "server/address_book.h"
 #include "server/certificates.h"
 #include "server/data_dir.h"
-#include "server/join_record.h"
 #include "state/fork.h"
-
-enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024 };
-
-/* -- The entry that locks out the former members ----------------------------------------------- */
-
-struct lockout {
-    struct env *env;
-    const struct view *view;
-    struct arena arena; /* Owns what the operations point to. */
-    struct operation operations[OPERATIONS_MAX];
-    uint32_t count;
-};
-
-static void lockout_deinit(struct lockout *lockout)
-{
-    arena_deinit(&lockout->arena);
-}
-
-static struct bytes keep(struct lockout *lockout, struct bytes bytes)
-{
-    uint8_t *copy = arena_alloc(&lockout->arena, bytes.size);
-
-    if (copy != NULL) {
-        memcpy(copy, bytes.base, bytes.size);
-    }
-    return bytes_of(copy, copy != NULL ? bytes.size : 0);
-}
-
-/* Put `payload` at `key`; an empty payload deletes the object if it exists. */
-static enum err add_operation(struct lockout *lockout, struct object_key key, struct bytes payload)
-{
-    const struct object *object = view_get(lockout->view, &key);
-    struct operation operation = {.kind = OPERATION_DELETE, .key = key};
-    uint8_t uid[OBJECT_UID_SIZE];
-
-    if (payload.size == 0 && object == NULL) {
-        return ERR_OK;
-    }
-    if (lockout->count == OPERATIONS_MAX) {
-        return ERR_TOO_MANY;
-    }
-    env_random(lockout->env, uid, sizeof uid);
-    operation.key.name = keep(lockout, key.name);
-    operation.uid =
-        object != NULL ? object_uid(object) : keep(lockout, bytes_of(uid, sizeof uid)).base;
-    if (payload.size > 0) {
-        operation.kind = OPERATION_PUT;
-        operation.payload = keep(lockout, payload);
-    }
-    if (operation.key.name.size == 0 || operation.uid == NULL ||
-        operation.payload.size != payload.size) {
-        return ERR_NO_MEMORY;
-    }
-    lockout->operations[lockout->count++] = operation;
-    return ERR_OK;
-}
-
-/* Write what `reckon member remove` writes, or with `is_removed` false undo it. */
-static enum err set_server(
-    struct lockout *lockout, uint64_t id, struct bytes address, bool is_removed)
-{
-    AUTO(buffer_deinit) struct buffer record = {.size_max = BODY_MAX};
-    AUTO(buffer_deinit) struct buffer revocation = {.size_max = BODY_MAX};
-    const struct join_server server = {.address = address, .is_removed = is_removed};
-    char name[JOIN_RECORD_NAME_MAX];
-    char credential[CREDENTIAL_ID_MAX + 1];
-    enum err err = join_record_encode_server(&server, &record);
-
-    if (err == ERR_OK && is_removed) {
-        err = revocation_encode(
-            env_wall_ms(lockout->env), "the server was removed by reckon recover", &revocation);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    join_record_name_server(id, name);
-    credential_name_server(id, credential);
-    err = add_operation(lockout, object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name),
-        buffer_bytes(&record));
-    return err == ERR_OK ? add_operation(lockout, revocation_key(bytes_of_string(credential)),
-                               buffer_bytes(&revocation))
-                         : err;
-}
-
-/* Servers that were given an ID and a certificate but are not members yet. */
-static enum err remove_joining(struct lockout *lockout, const struct stopped_server *server)
-{
-    struct object_key_range range;
-    struct view_list list;
-    const struct object *object;
-    enum err err = object_key_range_of(bytes_of_string(JOIN_RECORD_GROUP),
-        bytes_of_string(JOIN_RECORD_SERVERS), bytes_of(NULL, 0), &range);
-
-    if (err == ERR_OK) {
-        err = view_list_init(&list, lockout->view, &range, bytes_of(NULL, 0), 0);
-    }
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        struct join_server record;
-        struct object_key key;
-        uint64_t id;
-
-        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
-            text_read_uint(key.name, &id) && id != server->log.identity.server_id &&
-            members_find(&server->members, id) == NULL &&
-            join_record_decode_server(object_body(object), &record) == ERR_OK &&
-            !record.is_removed) {
-            err = set_server(lockout, id, record.address, true);
-        }
-    }
-    return err;
-}
-
-static enum err encode_lockout(const struct stopped_server *server, const char *address,
-    struct buffer *out_header, struct buffer *out_body)
-{
-    AUTO(lockout_deinit) struct lockout lockout = {.env = server->log.env, .view = server->view};
-    uint64_t own_id = server->log.identity.server_id;
-    struct entry_header header = {.kind = COMMAND_OBJECTS,
-        .time_ms = env_wall_ms(lockout.env),
-        .actor = {.user = bytes_of_string("system:reckon"),
-            .method = bytes_of_string("server"),
-            .agent = bytes_of_string("reckon/" RECKON_VERSION),
-            .command = bytes_of_string("reckon recover")}};
-    enum err err;
-
-    arena_init(&lockout.arena, (size_t)OPERATIONS_MAX * BODY_MAX);
-    err = set_server(&lockout, own_id, bytes_of_string(address), false);
-    for (uint32_t i = 0; err == ERR_OK && i < server->members.count; i++) {
-        const struct member *member = &server->members.items[i];
-
-        if (member->id != own_id) {
-            err = set_server(&lockout, member->id, bytes_of_string(member->address), true);
-        }
-    }
-    if (err == ERR_OK) {
-        err = remove_joining(&lockout, server);
-    }
-    if (err == ERR_OK) {
-        err = join_record_encode_body(lockout.env, lockout.operations, lockout.count, out_body);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    header.operations = lockout.count;
-    client_make_id(lockout.env, &header.id);
-    entry_body_hash(buffer_bytes(out_body), header.body_hash);
-    return entry_header_encode(&header, out_header);
-}
 
 /* -- Writing ----------------------------------------------------------------------------------- */
 
@@ -222,7 +73,13 @@ static enum err write_recovery(struct recovery *recovery, struct error *error)
     const struct store_options options = {.dir = recovery->dir,
         .archive_ops = &archive_lmdb_ops,
         .journal_size = STORE_JOURNAL_SIZE_DEFAULT};
-    enum err err = encode_lockout(&recovery->server, recovery->book.list[0], &header, &body);
+    const struct lockout_options lockout = {.env = recovery->env,
+        .view = recovery->server.view,
+        .members = &recovery->server.members,
+        .server_id = recovery->server.log.identity.server_id,
+        .address = recovery->book.list[0],
+        .command = "reckon recover"};
+    enum err err = lockout_encode(&lockout, &header, &body);
 
     if (err != ERR_OK) {
         return error_set(error, err, "cannot remove the other members: %s", err_text(err));

@@ -208,6 +208,10 @@ static enum err write_kubeconfig(const struct setup *setup, struct error *error)
     snprintf(path, sizeof path, "%s/kubeconfig", setup->config_dir);
     err = data_dir_write_path(setup->env, path, bytes_of_string(""), error);
     err = err == ERR_OK ? service_setup_run(setup->env, args, path, error) : err;
+    if (err == ERR_OK && setup->arguments->backup_to != NULL) {
+        printf("\nThe backup cannot be restored without its key. Save the output of this command "
+               "outside the cluster:\n\n    reckon backup key\n");
+    }
     if (err == ERR_OK) {
         printf(
             "\nThe cluster is running. To use it as administrator:\n\n    export KUBECONFIG=%s\n",

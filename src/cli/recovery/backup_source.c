@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/backup_source.h"
+
+#include <inttypes.h>
+
+#include "base/auto.h"
+#include "cli/progress.h"
+#include "cli/recovery/backup_flags.h"
+#include "log/log_cursor.h"
+#include "security/pki.h"
+
+enum { RETRIES = 8 };
+
+/* -- Opening ----------------------------------------------------------------------------------- */
+
+static enum err read_key(struct backup_source *source, const char *path, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err = data_dir_read_path(source->env, path, &text, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = backup_key_decode(buffer_bytes(&text), &source->key, error);
+    if (err != ERR_OK) {
+        error_prefix(error, "%s", path);
+    }
+    return err;
+}
+
+static enum err check_key(struct backup_source *source, const char *path, struct error *error)
+{
+    const struct backup_catalog *catalog = &source->catalog;
+
+    for (size_t i = 0; i < catalog->owners_count; i++) {
+        if (memcmp(catalog->owners[i].key_id, seal_key_id(source->key), SEAL_ID_SIZE) == 0) {
+            source->owner = catalog->owners[i];
+            return ERR_OK;
+        }
+    }
+    return error_set(
+        error, ERR_UNAUTHORIZED, "%s is not the key of the backup at %s", path, source->url);
+}
+
+static bool has_timeline(const struct backup_catalog *catalog, uint64_t timeline)
+{
+    return backup_catalog_last(catalog, timeline, BACKUP_LOG) != NULL ||
+           backup_catalog_last(catalog, timeline, BACKUP_SNAPSHOT) != NULL;
+}
+
+enum err backup_source_open(struct backup_source *source, struct env *env,
+    const struct arguments *arguments, struct error *error)
+{
+    struct backup_store_options options;
+    enum err err;
+
+    *source = (struct backup_source){.env = env, .url = arguments->operands[0]};
+    if (arguments->timeline != NULL &&
+        backup_timeline_parse(bytes_of_string(arguments->timeline), &source->wanted) != ERR_OK) {
+        return error_set(error, ERR_INVALID,
+            "--timeline: \"%s\" is not an ID from reckon backup list", arguments->timeline);
+    }
+    err = backup_flags_store(arguments, source->url, &options, error);
+    options.retries = RETRIES;
+    if (err == ERR_OK && arguments->backup_key != NULL) {
+        err = read_key(source, arguments->backup_key, error);
+    }
+    err = err == ERR_OK ? backup_store_open(env, &options, NULL, &source->store, error) : err;
+    err = err == ERR_OK ? backup_catalog_load(&source->catalog, source->store, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (source->catalog.owners_count == 0 || source->catalog.count == 0) {
+        return error_set(error, ERR_NOT_FOUND, "there is no continuous backup at %s", source->url);
+    }
+    if (source->wanted != 0 && !has_timeline(&source->catalog, source->wanted)) {
+        return error_set(
+            error, ERR_NOT_FOUND, "%s has no timeline %s", source->url, arguments->timeline);
+    }
+    return source->key != NULL ? check_key(source, arguments->backup_key, error) : ERR_OK;
+}
+
+void backup_source_close(struct backup_source *source)
+{
+    backup_history_deinit(&source->history);
+    backup_catalog_deinit(&source->catalog);
+    backup_store_close(&source->store);
+    seal_key_destroy(&source->key);
+}
+
+enum err backup_source_select(struct backup_source *source, uint64_t timeline, struct error *error)
+{
+    backup_history_deinit(&source->history);
+    source->timeline = timeline;
+    return backup_history_init(&source->history, &source->catalog, timeline) == ERR_OK
+               ? ERR_OK
+               : error_set(error, ERR_NO_MEMORY, "out of memory");
+}
+
+/* -- Objects ----------------------------------------------------------------------------------- */
+
+static enum err fail(const struct backup_source *source, const struct backup_name *name,
+    const char *problem, struct error *error)
+{
+    char text[BACKUP_NAME_SIZE];
+
+    backup_name_write(name, text);
+    return error_set(error, ERR_CORRUPT, "%s/%s %s", source->url, text, problem);
+}
+
+/* As backup_source_read(), but a missing object is ERR_NOT_FOUND. */
+static enum err download(struct backup_source *source, const struct backup_name *name,
+    struct buffer *out, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer object = {.size_max = BACKUP_OBJECT_MAX};
+    struct error failure = {0};
+    char text[BACKUP_NAME_SIZE];
+    enum err err;
+
+    backup_name_write(name, text);
+    buffer_clear(out);
+    err = source->store->ops->get(source->store, text, &object, &failure);
+    if (err != ERR_OK) {
+        return err == ERR_NOT_FOUND ? err : error_set(error, err, "%s", failure.text);
+    }
+    err = backup_object_decode(source->key, name, buffer_bytes(&object), out);
+    return err == ERR_CORRUPT ? fail(source, name, "is damaged: it fails authentication", error)
+                              : err;
+}
+
+enum err backup_source_read(struct backup_source *source, const struct backup_name *name,
+    struct buffer *out, struct error *error)
+{
+    enum err err = download(source, name, out, error);
+
+    return err == ERR_NOT_FOUND ? fail(source, name, "is missing", error) : err;
+}
+
+enum err backup_source_snapshot(struct backup_source *source, const struct backup_name *name,
+    struct buffer *storage, struct backup_snapshot *out_snapshot, struct error *error)
+{
+    enum err err = backup_source_read(source, name, storage, error);
+
+    if (err == ERR_OK && (backup_snapshot_decode(buffer_bytes(storage), out_snapshot) != ERR_OK ||
+                             out_snapshot->image.index != name->index ||
+                             backup_link(&out_snapshot->image.chain) != name->link)) {
+        return fail(source, name, "is not a valid snapshot", error);
+    }
+    return err;
+}
+
+enum err backup_source_parts(struct backup_source *source, const struct backup_name *name,
+    uint64_t size, backup_part_fn on_part, void *data, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    enum err err = ERR_OK;
+
+    for (uint64_t i = 0; err == ERR_OK && i < name->number; i++) {
+        const struct backup_name part = backup_name_part(name, i);
+
+        err = backup_source_read(source, &part, &content, error);
+        size -= content.size;
+        if (err == ERR_OK && on_part != NULL) {
+            err = on_part(data, buffer_bytes(&content));
+        }
+    }
+    return err == ERR_OK && size != 0 ? fail(source, name, "has parts of a wrong size", error)
+                                      : err;
+}
+
+/* -- Entries ----------------------------------------------------------------------------------- */
+
+struct walk {
+    struct backup_source *source;
+    struct archive_mark *mark;
+    struct backup_segment segment; /* Being read. */
+    size_t next_segment, next_snapshot;
+    uint64_t last;
+    archive_entry_fn on_entry;
+    void *data;
+    struct error *error;
+};
+
+static const char *check_command(const struct archive_entry *entry)
+{
+    struct entry_header header;
+    uint8_t hash[ENTRY_HASH_SIZE];
+
+    if (entry_header_decode(entry->entry.header, &header) != ERR_OK ||
+        header.operations != entry->operations) {
+        return "has an invalid header";
+    }
+    entry_body_hash(entry->entry.body, hash);
+    return entry->is_purged || memcmp(hash, header.body_hash, sizeof hash) == 0
+               ? NULL
+               : "has a body that does not match its hash";
+}
+
+static const char *check_entry(struct walk *walk, const struct archive_entry *entry)
+{
+    const struct backup_history *history = &walk->source->history;
+    struct chain chain = walk->mark->chain;
+
+    chain_step(&chain, &entry->entry);
+    if (entry->index != walk->mark->index + 1 || entry->revision != walk->mark->revision_next ||
+        memcmp(&chain, &entry->chain, sizeof chain) != 0) {
+        return "does not continue the hash chain";
+    }
+    for (; walk->next_snapshot < history->snapshots_count; walk->next_snapshot++) {
+        const struct backup_name *snapshot = &history->snapshots[walk->next_snapshot];
+
+        if (snapshot->index > entry->index) {
+            break;
+        }
+        if (snapshot->index == entry->index && snapshot->link != backup_link(&chain)) {
+            return "does not match the snapshot that was taken there";
+        }
+    }
+    return entry->entry.type == ENTRY_COMMAND ? check_command(entry) : NULL;
+}
+
+static enum err visit(void *data, const struct archive_entry *entry)
+{
+    struct walk *walk = data;
+    const char *problem;
+    enum err err;
+
+    if (entry->index <= walk->mark->index || entry->index > walk->segment.last ||
+        entry->index > walk->last) {
+        return ERR_OK;
+    }
+    problem = check_entry(walk, entry);
+    if (problem != NULL) {
+        return error_set(walk->error, ERR_CORRUPT, "%s: entry %" PRIu64 " %s", walk->source->url,
+            entry->index, problem);
+    }
+    err = walk->on_entry != NULL ? walk->on_entry(walk->data, entry) : ERR_OK;
+    if (err == ERR_OK) {
+        *walk->mark = (struct archive_mark){.index = entry->index,
+            .term = entry->entry.term,
+            .chain = entry->chain,
+            .revision_next = entry->revision + entry->operations};
+    }
+    return err;
+}
+
+/* Of the segments that contain the next entry, take the one that reaches furthest. */
+static bool choose_segment(struct walk *walk)
+{
+    const struct backup_history *history = &walk->source->history;
+
+    walk->segment.last = 0;
+    for (; walk->next_segment < history->segments_count; walk->next_segment++) {
+        const struct backup_segment *segment = &history->segments[walk->next_segment];
+
+        if (segment->name.number > walk->mark->index + 1) {
+            break;
+        }
+        walk->segment = segment->last > walk->segment.last ? *segment : walk->segment;
+    }
+    return walk->segment.last > walk->mark->index;
+}
+
+/* A running cluster replaces small segments by large ones. */
+static enum err list_again(struct walk *walk)
+{
+    struct backup_source *source = walk->source;
+    enum err err = backup_catalog_load(&source->catalog, source->store, walk->error);
+
+    walk->next_segment = walk->next_snapshot = 0;
+    return err == ERR_OK ? backup_source_select(source, source->timeline, walk->error) : err;
+}
+
+enum err backup_source_walk(struct backup_source *source, struct archive_mark *mark, uint64_t last,
+    archive_entry_fn on_entry, void *data, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    AUTO(progress_deinit) struct progress progress = {0};
+    struct walk walk = {.source = source,
+        .mark = mark,
+        .last = last,
+        .on_entry = on_entry,
+        .data = data,
+        .error = error};
+    uint64_t first = mark->index, listed_at = UINT64_MAX;
+    enum err err = ERR_OK;
+
+    progress_init(&progress, "entries", last - first);
+    while (err == ERR_OK && mark->index < last) {
+        if (!choose_segment(&walk)) {
+            return error_set(error, ERR_CORRUPT, "%s: entry %" PRIu64 " is missing", source->url,
+                mark->index + 1);
+        }
+        err = download(source, &walk.segment.name, &content, error);
+        if (err == ERR_NOT_FOUND && listed_at != mark->index) {
+            listed_at = mark->index;
+            err = list_again(&walk);
+        } else if (err == ERR_NOT_FOUND) {
+            err = fail(source, &walk.segment.name, "is missing", error);
+        } else if (err == ERR_OK) {
+            err = log_cursor_decode_all(buffer_bytes(&content), visit, &walk);
+        }
+        progress_step(&progress, mark->index - first);
+    }
+    return err == ERR_CANCELED ? ERR_OK : err;
+}

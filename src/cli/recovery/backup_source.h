@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A continuous backup, opened for reading. Everything that it returns is decrypted and verified.
+ *
+ * Owner    open/close; the caller's storage. Close accepts a zeroed struct and a failed open.
+ * Thread   one; blocking.
+ */
+#ifndef CLI_RECOVERY_BACKUP_SOURCE_H
+#define CLI_RECOVERY_BACKUP_SOURCE_H
+
+#include "cli/arguments.h"
+#include "server/backup/backup_catalog.h"
+
+struct backup_source {
+    struct env *env;
+    const char *url;
+    struct backup_store *store;
+    struct seal_key *key; /* NULL: only names can be read. */
+    struct backup_catalog catalog;
+    struct backup_owner owner; /* Of `key`. */
+    uint64_t wanted;           /* By --timeline; 0: any. */
+    uint64_t timeline;         /* The selected one. */
+    struct backup_history history;
+};
+
+/* List the backup that the first operand names. ERR_NOT_FOUND: there is none; ERR_INVALID: flags;
+ * ERR_UNAUTHORIZED: --backup-key is not its key. */
+MUST_USE enum err backup_source_open(struct backup_source *source, struct env *env,
+    const struct arguments *arguments, struct error *error);
+void backup_source_close(struct backup_source *source);
+
+/* Set `timeline` and `history`. */
+MUST_USE enum err backup_source_select(
+    struct backup_source *source, uint64_t timeline, struct error *error);
+
+/* Replace the content of `out` by that of an object. ERR_CORRUPT: it is damaged or missing. */
+MUST_USE enum err backup_source_read(struct backup_source *source, const struct backup_name *name,
+    struct buffer *out, struct error *error);
+
+/* Read a snapshot's own object; the result points into `storage`. */
+MUST_USE enum err backup_source_snapshot(struct backup_source *source,
+    const struct backup_name *name, struct buffer *storage, struct backup_snapshot *out_snapshot,
+    struct error *error);
+
+typedef enum err (*backup_part_fn)(void *data, struct bytes part);
+
+/* Pass the parts of a snapshot of `size` bytes to `on_part` (may be NULL), in order. */
+MUST_USE enum err backup_source_parts(struct backup_source *source, const struct backup_name *name,
+    uint64_t size, backup_part_fn on_part, void *data, struct error *error);
+
+/*
+ * Pass the entries after `mark` up to `last` to `on_entry`, and advance `mark` over each. The hash
+ * chain, the revisions and the hashes of the bodies are checked, and so is each snapshot's place in
+ * the chain. The callback ends the walk early with ERR_CANCELED, which rejects its entry.
+ */
+MUST_USE enum err backup_source_walk(struct backup_source *source, struct archive_mark *mark,
+    uint64_t last, archive_entry_fn on_entry, void *data, struct error *error);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/backup_status.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+
+enum { LEADER_TIMEOUT_S = 2, AGE_WARNING_MS = 10000 };
+
+void backup_status_ask_leader(const struct console *console, struct status_record *record)
+{
+    AUTO(console_close) struct console other = {0};
+    struct arguments arguments = *console->arguments;
+    struct status_record leader;
+    struct error ignored = {0};
+
+    if (record->backup.state != STATUS_BACKUP_STANDBY || record->replica.leader_id == 0 ||
+        record->replica.leader_id == record->replica.id) {
+        return;
+    }
+    arguments.server = record->replica.leader_address;
+    arguments.timeout = LEADER_TIMEOUT_S;
+    if (console_open(&other, &arguments, &ignored) != ERR_OK ||
+        console_status(&other, &leader, &ignored) != ERR_OK) {
+        return;
+    }
+    record->backup = leader.backup;
+    if (leader.backup.state == STATUS_BACKUP_NONE) {
+        record->backup.state = STATUS_BACKUP_FAILING;
+        snprintf(record->backup.error, sizeof record->backup.error,
+            "the leader, server %" PRIu64 ", has no --backup-to", leader.replica.id);
+    }
+}
+
+void backup_status_describe(const struct status_backup *status, struct doctor_finding *out_finding)
+{
+    struct doctor_finding finding = {.name = "backup"};
+    uint64_t age_s = status->age_ms / 1000;
+
+    if (status->state == STATUS_BACKUP_FAILING) {
+        finding.state = DOCTOR_TROUBLE;
+        snprintf(finding.text, sizeof finding.text,
+            "the backup is failing and %" PRIu64 " s behind: %.*s", age_s,
+            (int)sizeof finding.text - 64, status->error);
+    } else if (status->state == STATUS_BACKUP_STANDBY) {
+        finding.state = DOCTOR_WARNING;
+        snprintf(finding.text, sizeof finding.text,
+            "the backup's age is unknown, because no leader answers");
+    } else {
+        finding.state = status->age_ms > AGE_WARNING_MS ? DOCTOR_WARNING : finding.state;
+        snprintf(finding.text, sizeof finding.text, "the backup is %" PRIu64 " s behind; %s", age_s,
+            status->state == STATUS_BACKUP_OK ? "a restore needs the key from reckon backup key"
+                                              : "it is starting");
+    }
+    if (finding.state != DOCTOR_FINE) {
+        snprintf(finding.next, sizeof finding.next, "journalctl -u reckon-server -g backup");
+    }
+    *out_finding = finding;
+}

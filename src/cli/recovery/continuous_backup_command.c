@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon backup key, reckon backup list and reckon backup verify.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "base/timestamp.h"
+#include "cli/recovery/backup_flags.h"
+#include "cli/recovery/backup_source.h"
+#include "cli/text_table.h"
+#include "security/pki.h"
+
+static enum exit_code finish(const char *words, enum err err, const struct error *error)
+{
+    if (err == ERR_OK) {
+        return EXIT_CODE_OK;
+    }
+    fprintf(stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
+    return err == ERR_CORRUPT   ? EXIT_CODE_DAMAGED
+           : err == ERR_INVALID ? EXIT_CODE_USAGE
+                                : EXIT_CODE_FAILED;
+}
+
+enum exit_code run_backup_key(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(pki_secret_deinit) struct buffer authority = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(seal_key_destroy) struct seal_key *key = NULL;
+    struct error error = {0};
+    enum err err = arguments->data == NULL ? error_set(&error, ERR_INVALID, "--data is required")
+                                           : env_posix_create(&env);
+
+    if (err == ERR_OK) {
+        err = data_dir_read(env, arguments->data, DATA_FILE_AUTHORITY_KEY, &authority, &error);
+    }
+    err = err == ERR_OK ? backup_key_derive(buffer_bytes(&authority), &key, &error) : err;
+    err = err == ERR_OK ? backup_key_encode(key, &text) : err;
+    if (err == ERR_OK) {
+        printf("%.*s", (int)text.size, (const char *)text.base);
+    }
+    return finish("backup key", err, &error);
+}
+
+/* Select the timeline after the selected one; ERR_NOT_FOUND: there is none. */
+static enum err select_next(struct backup_source *source, struct error *error)
+{
+    for (size_t i = 0; i < source->catalog.count; i++) {
+        uint64_t timeline = source->catalog.names[i].timeline;
+
+        if (timeline > source->timeline && (source->wanted == 0 || source->wanted == timeline)) {
+            return backup_source_select(source, timeline, error);
+        }
+    }
+    return ERR_NOT_FOUND;
+}
+
+/* Where the selected timeline branched off; zeros for the first. */
+static struct backup_name start_of(const struct backup_source *source)
+{
+    const struct backup_name *start =
+        backup_catalog_last(&source->catalog, source->timeline, BACKUP_TIMELINE);
+
+    return start != NULL ? *start : (struct backup_name){0};
+}
+
+/* -- reckon backup list ------------------------------------------------------------------------ */
+
+static size_t count_snapshots(const struct backup_source *source, const struct backup_range *range)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < source->history.snapshots_count; i++) {
+        const struct backup_name *name = &source->history.snapshots[i];
+
+        count += name->timeline == source->timeline && name->index >= range->base.index &&
+                 name->index <= range->end.index;
+    }
+    return count;
+}
+
+/* What a timeline inherits is listed under its parent. */
+static void add_range(
+    const struct backup_source *source, const struct backup_range *range, struct text_table *table)
+{
+    const struct backup_name start = start_of(source);
+    const struct backup_name *from = start.revision > range->base.revision ? &start : &range->base;
+    char timeline[BACKUP_TIMELINE_SIZE], parent[BACKUP_TIMELINE_SIZE] = "";
+    char from_time[TIMESTAMP_SIZE + 1] = "", to_time[TIMESTAMP_SIZE + 1];
+    uint64_t from_revision = from->revision != 0 ? from->revision : 1;
+
+    backup_timeline_write(source->timeline, timeline);
+    if (start.link != 0) {
+        backup_timeline_write(start.link, parent);
+    }
+    if (from->time_ms != 0) {
+        timestamp_write(from->time_ms, from_time);
+    }
+    timestamp_write(range->end.time_ms, to_time);
+    if (table == NULL) {
+        printf("{\"timeline\":\"%s\",\"parent\":\"%s\",\"fromRevision\":%" PRIu64
+               ",\"fromTime\":\"%s\",\"toRevision\":%" PRIu64
+               ",\"toTime\":\"%s\",\"snapshots\":%zu}\n",
+            timeline, parent, from_revision, from_time, range->end.revision, to_time,
+            count_snapshots(source, range));
+        return;
+    }
+    text_table_format(table, "%s", timeline);
+    text_table_format(table, "%s", parent[0] != '\0' ? parent : "-");
+    text_table_format(table, "%" PRIu64 "..%" PRIu64, from_revision, range->end.revision);
+    text_table_format(table, "%s", from_time[0] != '\0' ? from_time : "cluster creation");
+    text_table_format(table, "%s", to_time);
+    text_table_format(table, "%zu", count_snapshots(source, range));
+    text_table_end_line(table);
+}
+
+static enum err list(struct backup_source *source, bool is_json, struct error *error)
+{
+    static const char *const titles[] = {
+        "TIMELINE", "PARENT", "REVISIONS", "FROM", "TO", "SNAPSHOTS"};
+    AUTO(text_table_deinit) struct text_table table = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
+    enum err err;
+
+    text_table_init(&table);
+    for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++) {
+        text_table_add(&table, bytes_of_string(titles[i]));
+    }
+    text_table_end_line(&table);
+    while ((err = select_next(source, error)) == ERR_OK) {
+        struct backup_range range = {0};
+
+        while (backup_history_next(&source->history, &range)) {
+            if (range.end.index > start_of(source).index) {
+                add_range(source, &range, is_json ? NULL : &table);
+            }
+        }
+    }
+    err = err == ERR_NOT_FOUND ? text_table_write(&table, &text) : err;
+    if (err == ERR_OK && !is_json) {
+        printf("%.*s", (int)text.size, (const char *)text.base);
+    }
+    return err;
+}
+
+enum exit_code run_backup_list(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(backup_source_close) struct backup_source source = {0};
+    struct error error = {0};
+    enum err err = env_posix_create(&env);
+
+    err = err == ERR_OK ? backup_source_open(&source, env, arguments, &error) : err;
+    err = err == ERR_OK ? list(&source, arguments->json, &error) : err;
+    return finish("backup list", err, &error);
+}
+
+/* -- reckon backup verify ---------------------------------------------------------------------- */
+
+/* `out_mark` gets the snapshot's position. */
+static enum err verify_snapshot(struct backup_source *source, const struct backup_name *name,
+    struct archive_mark *out_mark, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer storage = {.size_max = BACKUP_OBJECT_MAX};
+    struct backup_snapshot snapshot;
+    const struct archive_image *image = &snapshot.image;
+    enum err err = backup_source_snapshot(source, name, &storage, &snapshot, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_mark =
+        (struct archive_mark){image->index, image->term, image->chain, image->revision_next};
+    return backup_source_parts(source, name, image->size, NULL, NULL, error);
+}
+
+/* Start at the newest snapshot up to entry `skipped`, if the range has one. */
+static enum err verify_range(struct backup_source *source, const struct backup_range *range,
+    uint64_t skipped, struct error *error)
+{
+    const struct backup_history *history = &source->history;
+    struct archive_mark mark = {.revision_next = 1}, position;
+    uint64_t base = range->base.index;
+    char timeline[BACKUP_TIMELINE_SIZE];
+    size_t snapshots = 0;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < history->snapshots_count; i++) {
+        uint64_t index = history->snapshots[i].index;
+
+        base = index > base && index <= skipped ? index : base;
+    }
+    for (size_t i = 0; err == ERR_OK && i < history->snapshots_count; i++) {
+        const struct backup_name *name = &history->snapshots[i];
+
+        if (name->index >= base && name->index <= range->end.index) {
+            err = verify_snapshot(source, name, name->index == base ? &mark : &position, error);
+            snapshots++;
+        }
+    }
+    if (err == ERR_OK) {
+        err = backup_source_walk(source, &mark, range->end.index, NULL, NULL, error);
+    }
+    if (err == ERR_OK) {
+        backup_timeline_write(source->timeline, timeline);
+        printf("timeline %s: verified %zu snapshots and %" PRIu64
+               " entries, up to revision %" PRIu64 "\n",
+            timeline, snapshots, mark.index - base, mark.revision_next - 1);
+    }
+    return err;
+}
+
+/* A gap is reported, and the ranges after it are verified too. */
+static enum err verify_timeline(
+    struct backup_source *source, const struct when *since, bool *has_gaps, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    const struct backup_name start = start_of(source);
+    const struct backup_name *first =
+        since != NULL ? backup_history_snapshot(&source->history, since) : NULL;
+    uint64_t skipped = first != NULL && first->index > start.index ? first->index : start.index;
+    struct backup_range range = {0};
+    char timeline[BACKUP_TIMELINE_SIZE];
+    enum err err =
+        start.timeline != 0 ? backup_source_read(source, &start, &content, error) : ERR_OK;
+
+    backup_timeline_write(source->timeline, timeline);
+    if (source->history.snapshots_count == 0) {
+        printf("timeline %s: there is no snapshot, so nothing can be restored\n", timeline);
+        *has_gaps = true;
+    }
+    while (err == ERR_OK && backup_history_next(&source->history, &range)) {
+        if (range.end.index < skipped || range.end.index == start.index) {
+            continue;
+        }
+        err = verify_range(source, &range, skipped, error);
+        if (err == ERR_OK && range.has_gap) {
+            printf("timeline %s: entry %" PRIu64 " is missing\n", timeline, range.end.index + 1);
+            *has_gaps = true;
+        }
+    }
+    return err;
+}
+
+static enum err verify(struct backup_source *source, const struct when *since, struct error *error)
+{
+    bool has_gaps = false;
+    enum err err;
+
+    while ((err = select_next(source, error)) == ERR_OK) {
+        err = verify_timeline(source, since, &has_gaps, error);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    if (err == ERR_NOT_FOUND && has_gaps) {
+        return error_set(error, ERR_CORRUPT,
+            "%s has gaps; reckon backup list shows what can be restored", source->url);
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum exit_code run_backup_verify(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(backup_source_close) struct backup_source source = {0};
+    struct error error = {0};
+    struct when since;
+    enum err err = arguments->backup_key == NULL
+                       ? error_set(&error, ERR_INVALID, "--backup-key is required")
+                       : env_posix_create(&env);
+
+    if (err == ERR_OK && arguments->period != NULL) {
+        err = backup_flags_when("--since", arguments->period, env_wall_ms(env), &since, &error);
+    }
+    err = err == ERR_OK ? backup_source_open(&source, env, arguments, &error) : err;
+    err = err == ERR_OK ? verify(&source, arguments->period != NULL ? &since : NULL, &error) : err;
+    return finish("backup verify", err, &error);
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/lockout.h"
+
+#include <stdio.h>
+
+#include "api/revocation.h"
+#include "api/timeline.h"
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/text.h"
+#include "log/client.h"
+#include "server/join_record.h"
+
+enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80 };
+
+struct lockout {
+    struct env *env;
+    const struct view *view;
+    const char *command;
+    struct arena arena; /* Owns what the operations point to. */
+    struct operation operations[OPERATIONS_MAX];
+    uint32_t count;
+};
+
+static void lockout_deinit(struct lockout *lockout)
+{
+    arena_deinit(&lockout->arena);
+}
+
+static struct bytes keep(struct lockout *lockout, struct bytes bytes)
+{
+    uint8_t *copy = arena_alloc(&lockout->arena, bytes.size);
+
+    if (copy != NULL) {
+        memcpy(copy, bytes.base, bytes.size);
+    }
+    return bytes_of(copy, copy != NULL ? bytes.size : 0);
+}
+
+/* Put `payload` at `key`; an empty payload deletes the object if it exists. */
+static enum err add_operation(struct lockout *lockout, struct object_key key, struct bytes payload)
+{
+    const struct object *object = view_get(lockout->view, &key);
+    struct operation operation = {.kind = OPERATION_DELETE, .key = key};
+    uint8_t uid[OBJECT_UID_SIZE];
+
+    if (payload.size == 0 && object == NULL) {
+        return ERR_OK;
+    }
+    if (lockout->count == OPERATIONS_MAX) {
+        return ERR_TOO_MANY;
+    }
+    env_random(lockout->env, uid, sizeof uid);
+    operation.key.name = keep(lockout, key.name);
+    operation.uid =
+        object != NULL ? object_uid(object) : keep(lockout, bytes_of(uid, sizeof uid)).base;
+    if (payload.size > 0) {
+        operation.kind = OPERATION_PUT;
+        operation.payload = keep(lockout, payload);
+    }
+    if (operation.key.name.size == 0 || operation.uid == NULL ||
+        operation.payload.size != payload.size) {
+        return ERR_NO_MEMORY;
+    }
+    lockout->operations[lockout->count++] = operation;
+    return ERR_OK;
+}
+
+/* Write what `reckon member remove` writes, or with `is_removed` false undo it. */
+static enum err set_server(
+    struct lockout *lockout, uint64_t id, struct bytes address, bool is_removed)
+{
+    AUTO(buffer_deinit) struct buffer record = {.size_max = BODY_MAX};
+    AUTO(buffer_deinit) struct buffer revocation = {.size_max = BODY_MAX};
+    const struct join_server server = {.address = address, .is_removed = is_removed};
+    char name[JOIN_RECORD_NAME_MAX];
+    char credential[CREDENTIAL_ID_MAX + 1];
+    char reason[REASON_SIZE];
+    enum err err = join_record_encode_server(&server, &record);
+
+    snprintf(reason, sizeof reason, "the server was removed by %s", lockout->command);
+    if (err == ERR_OK && is_removed) {
+        err = revocation_encode(env_wall_ms(lockout->env), reason, &revocation);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    join_record_name_server(id, name);
+    credential_name_server(id, credential);
+    err = add_operation(lockout, object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name),
+        buffer_bytes(&record));
+    return err == ERR_OK ? add_operation(lockout, revocation_key(bytes_of_string(credential)),
+                               buffer_bytes(&revocation))
+                         : err;
+}
+
+static void list_servers(const struct view *view, struct view_list *list)
+{
+    struct object_key_range range;
+
+    CHECK(object_key_range_of(bytes_of_string(JOIN_RECORD_GROUP),
+              bytes_of_string(JOIN_RECORD_SERVERS), bytes_of(NULL, 0), &range) == ERR_OK);
+    CHECK(view_list_init(list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+}
+
+static bool read_id(const struct object *object, uint64_t *out_id)
+{
+    struct object_key key;
+
+    return object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+           text_read_uint(key.name, out_id);
+}
+
+/* Servers that were given an ID and a certificate but are not members yet. */
+static enum err remove_joining(struct lockout *lockout, const struct lockout_options *options)
+{
+    struct view_list list;
+    const struct object *object;
+    enum err err = ERR_OK;
+
+    list_servers(options->view, &list);
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct join_server record;
+        uint64_t id;
+
+        if (read_id(object, &id) && id != options->server_id &&
+            members_find(options->members, id) == NULL &&
+            join_record_decode_server(object_body(object), &record) == ERR_OK &&
+            !record.is_removed) {
+            err = set_server(lockout, id, record.address, true);
+        }
+    }
+    return err;
+}
+
+static enum err encode_header(const struct lockout_options *options, uint32_t operations,
+    struct bytes body, struct buffer *out_header)
+{
+    struct entry_header header = {.kind = COMMAND_OBJECTS,
+        .time_ms = env_wall_ms(options->env),
+        .actor = {.user = bytes_of_string("system:reckon"),
+            .method = bytes_of_string("server"),
+            .agent = bytes_of_string("reckon/" RECKON_VERSION),
+            .command = bytes_of_string(options->command)},
+        .operations = operations};
+
+    client_make_id(options->env, &header.id);
+    entry_body_hash(body, header.body_hash);
+    return entry_header_encode(&header, out_header);
+}
+
+enum err lockout_encode(
+    const struct lockout_options *options, struct buffer *out_header, struct buffer *out_body)
+{
+    AUTO(lockout_deinit)
+    struct lockout lockout = {
+        .env = options->env, .view = options->view, .command = options->command};
+    enum err err = ERR_OK;
+
+    arena_init(&lockout.arena, (size_t)OPERATIONS_MAX * BODY_MAX);
+    if (options->timeline.size > 0) {
+        err = add_operation(&lockout, timeline_key(), options->timeline);
+    }
+    if (err == ERR_OK) {
+        err = set_server(&lockout, options->server_id, bytes_of_string(options->address), false);
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < options->members->count; i++) {
+        const struct member *member = &options->members->items[i];
+
+        if (member->id != options->server_id) {
+            err = set_server(&lockout, member->id, bytes_of_string(member->address), true);
+        }
+    }
+    if (err == ERR_OK) {
+        err = remove_joining(&lockout, options);
+    }
+    if (err == ERR_OK) {
+        err = join_record_encode_body(lockout.env, lockout.operations, lockout.count, out_body);
+    }
+    return err == ERR_OK ? encode_header(options, lockout.count, buffer_bytes(out_body), out_header)
+                         : err;
+}
+
+enum err lockout_encode_skip(
+    const struct lockout_options *options, struct buffer *out_header, struct buffer *out_body)
+{
+    enum err err = join_record_encode_body(options->env, NULL, 0, out_body);
+
+    return err == ERR_OK
+               ? encode_header(options, ENTRY_OPERATIONS_MAX, buffer_bytes(out_body), out_header)
+               : err;
+}
+
+uint64_t lockout_unused_id(const struct view *view, const struct members *members)
+{
+    struct view_list list;
+    const struct object *object;
+    uint64_t last = 0, id;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        last = members->items[i].id > last ? members->items[i].id : last;
+    }
+    list_servers(view, &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        last = read_id(object, &id) && id > last ? id : last;
+    }
+    return last + 1;
+}

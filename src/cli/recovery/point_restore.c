@@ -1,0 +1,502 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/point_restore.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/timestamp.h"
+#include "cli/new_cluster.h"
+#include "cli/recovery/backup_flags.h"
+#include "cli/recovery/backup_source.h"
+#include "cli/recovery/lockout.h"
+#include "history/replay/replay.h"
+#include "history/replay/snapshot_writer.h"
+#include "log/archive_lmdb.h"
+#include "log/purge.h"
+#include "security/pki.h"
+
+#define DAY_MS (UINT64_C(24) * 3600 * 1000)
+
+/* The new timeline starts this many revisions after the last one in the backup, because clients may
+ * have seen writes that were never shipped. */
+#define REVISION_MARGIN (UINT64_C(1) << 22)
+
+enum { SERVER_RETENTION_DAYS = 30, PURGED_MAX = 64 << 20 };
+
+static const struct archive_ops *const ops = &archive_lmdb_ops;
+
+struct restoring {
+    struct backup_source source;
+    const char *address;
+    struct when when;
+    const struct when *target; /* NULL: the end of the backup. */
+    struct backup_range range; /* Its base is where the restored history starts. */
+    struct backup_name start;  /* The snapshot from which the server starts; zeros: none. */
+    struct archive *archive;
+    struct run *run; /* Entries that are not in the archive yet. */
+    struct archive_mark mark;
+    struct members members;
+    struct buffer erased; /* Indices of the entries that later entries purge. */
+    uint64_t last_purged; /* The last entry whose changes are missing. */
+    uint64_t first_ms, last_ms;
+    bool is_reached;             /* An entry after the target was seen. */
+    struct backup_name timeline; /* The new one. */
+};
+
+static void restoring_deinit(struct restoring *restoring)
+{
+    run_unref(&restoring->run);
+    buffer_deinit(&restoring->erased);
+    backup_source_close(&restoring->source);
+}
+
+/* -- Planning ---------------------------------------------------------------------------------- */
+
+static enum err refuse_target(const struct restoring *restoring, struct error *error)
+{
+    char timeline[BACKUP_TIMELINE_SIZE];
+
+    backup_timeline_write(restoring->source.timeline, timeline);
+    return error_set(error, ERR_NOT_FOUND,
+        "timeline %s of %s does not contain that point; reckon backup list shows what can be "
+        "restored",
+        timeline, restoring->source.url);
+}
+
+static enum err shorten_history(struct restoring *restoring, const char *text, struct error *error)
+{
+    const struct backup_name *base;
+    struct when since;
+    enum err err =
+        backup_flags_when("--since", text, env_wall_ms(restoring->source.env), &since, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    base = backup_history_snapshot(&restoring->source.history, &since);
+    base = base != NULL && base->index > restoring->start.index ? &restoring->start : base;
+    if (base != NULL && base->index > restoring->range.base.index) {
+        restoring->range.base = *base;
+    }
+    return ERR_OK;
+}
+
+static enum err plan(
+    struct restoring *restoring, const struct arguments *arguments, struct error *error)
+{
+    struct backup_source *source = &restoring->source;
+    const struct when *target = restoring->target;
+    uint64_t timeline =
+        source->wanted != 0 ? source->wanted : backup_catalog_timeline(&source->catalog, target);
+    const struct backup_name *start;
+    enum err err = backup_source_select(
+        source, timeline != 0 ? timeline : source->catalog.names[0].timeline, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!backup_history_find(&source->history, target, &restoring->range) ||
+        (target != NULL && target->revision > restoring->range.end.revision)) {
+        return refuse_target(restoring, error);
+    }
+    if (target == NULL && restoring->range.has_gap) {
+        return error_set(error, ERR_CORRUPT,
+            "%s: entry %" PRIu64 " is missing; --to %" PRIu64 " restores what precedes it",
+            source->url, restoring->range.end.index + 1, restoring->range.end.revision);
+    }
+    start = backup_history_snapshot(&source->history, target);
+    restoring->start = start != NULL ? *start : restoring->start;
+    return arguments->period != NULL ? shorten_history(restoring, arguments->period, error)
+                                     : ERR_OK;
+}
+
+/* -- Snapshots --------------------------------------------------------------------------------- */
+
+static enum err append_part(void *data, struct bytes part)
+{
+    enum err err = ERR_OK;
+
+    for (size_t at = 0; err == ERR_OK && at < part.size; at += ARCHIVE_IMAGE_CHUNK) {
+        size_t left = part.size - at;
+
+        err = ops->image_append(data,
+            bytes_of(part.base + at, left < ARCHIVE_IMAGE_CHUNK ? left : ARCHIVE_IMAGE_CHUNK));
+    }
+    return err;
+}
+
+/* `is_base`: the log continues from it. */
+static enum err store_snapshot(
+    struct restoring *restoring, const struct backup_name *name, bool is_base, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer storage = {.size_max = BACKUP_OBJECT_MAX};
+    const struct journal_position none = {0};
+    struct backup_snapshot snapshot;
+    const struct archive_image *image = &snapshot.image;
+    enum err err = backup_source_snapshot(&restoring->source, name, &storage, &snapshot, error);
+
+    err = err == ERR_OK ? ops->image_begin(restoring->archive) : err;
+    if (err == ERR_OK) {
+        err = backup_source_parts(
+            &restoring->source, name, image->size, append_part, restoring->archive, error);
+    }
+    if (err == ERR_OK) {
+        err = ops->image_commit(restoring->archive, image, snapshot.configuration, is_base, &none);
+    }
+    if (err != ERR_OK || !is_base) {
+        return err;
+    }
+    restoring->mark =
+        (struct archive_mark){image->index, image->term, image->chain, image->revision_next};
+    restoring->first_ms = restoring->last_ms = name->time_ms;
+    return members_decode(snapshot.configuration, &restoring->members);
+}
+
+/* History queries replay from a historical snapshot, since the Raft snapshot is replaced. */
+static enum err store_base(struct restoring *restoring, struct error *error)
+{
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    AUTO(view_release) struct view *view = NULL;
+    AUTO(snapshot_writer_draft_deinit) struct snapshot_writer_draft draft = {0};
+    const struct past_log log = {.ops = ops, .archive = restoring->archive};
+    bool is_done = false;
+    enum err err = store_snapshot(restoring, &restoring->range.base, true, error);
+
+    err = err == ERR_OK ? replay_create(false, &replay) : err;
+    err = err == ERR_OK ? replay_load_image(replay, &log) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    view = replay_view(replay);
+    err = snapshot_writer_begin(&draft, view, restoring->range.base.time_ms);
+    draft.head.index = restoring->mark.index; /* The state knows only its last command. */
+    while (err == ERR_OK && !is_done) {
+        err = snapshot_writer_store(&draft, ops, restoring->archive, &is_done);
+    }
+    return err;
+}
+
+/* The CA and the keys of Secrets. The server applies later CA rotations from the log. */
+static enum err store_files(struct restoring *restoring, const char *dir, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer storage = {.size_max = BACKUP_OBJECT_MAX};
+    struct backup_source *source = &restoring->source;
+    const struct backup_name *name =
+        restoring->start.index != 0 ? &restoring->start : &source->history.snapshots[0];
+    struct backup_snapshot snapshot;
+    enum err err = backup_source_snapshot(source, name, &storage, &snapshot, error);
+
+    for (size_t i = 0; err == ERR_OK && i < BACKUP_FILES; i++) {
+        if (snapshot.files[i].size > 0) {
+            err = data_dir_write(source->env, dir, backup_files[i], snapshot.files[i], error);
+        }
+    }
+    return err;
+}
+
+/* -- Entries ----------------------------------------------------------------------------------- */
+
+static enum err flush(struct restoring *restoring)
+{
+    AUTO(run_unref) struct run *run = restoring->run;
+    const struct journal_position none = {0};
+    struct archive_mark mark;
+
+    restoring->run = NULL;
+    return run == NULL
+               ? ERR_OK
+               : ops->append(restoring->archive,
+                     &(struct archive_piece){.run = run, .count = run_count(run)}, 1, &none, &mark);
+}
+
+static enum err append_entry(struct restoring *restoring, uint64_t index, const struct entry *entry)
+{
+    enum err err;
+
+    if (restoring->run != NULL && run_append(restoring->run, entry) == ERR_OK) {
+        return ERR_OK;
+    }
+    err = flush(restoring);
+    if (err != ERR_OK) {
+        return err;
+    }
+    restoring->run = run_create(0);
+    if (restoring->run == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    run_set_first_index(restoring->run, index);
+    return run_append(restoring->run, entry);
+}
+
+static enum err note_purge(
+    struct restoring *restoring, const struct archive_entry *entry, bool has_taken)
+{
+    struct bytes body = entry->entry.body;
+    struct purge purge;
+
+    if (body.size < ENTRY_SALT_SIZE ||
+        purge_decode(bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE), has_taken,
+            &purge) != ERR_OK ||
+        purge.indices[purge.count - 1] >= entry->index) {
+        return ERR_OK; /* The servers rejected it. */
+    }
+    return buffer_append(&restoring->erased, purge.indices, purge.count * sizeof *purge.indices);
+}
+
+static enum err on_entry_read(void *data, const struct archive_entry *entry)
+{
+    struct restoring *restoring = data;
+    const struct when *target = restoring->target;
+    struct entry_header header = {0};
+    enum err err = ERR_OK;
+
+    if (entry->entry.type == ENTRY_COMMAND) {
+        err = entry_header_decode(entry->entry.header, &header);
+    }
+    if (target != NULL && entry->index > restoring->start.index &&
+        (target->revision != 0 ? entry->revision > target->revision
+                               : header.time_ms > target->time_ms)) {
+        restoring->is_reached = true;
+        return ERR_CANCELED;
+    }
+    if (entry->entry.type == ENTRY_CONFIGURATION) {
+        err = members_decode(entry->entry.body, &restoring->members);
+    } else if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {
+        err = note_purge(restoring, entry, header.kind == COMMAND_REDACTION);
+    }
+    if (entry->is_purged && entry->operations > 0) {
+        restoring->last_purged = entry->index;
+    }
+    restoring->first_ms = restoring->first_ms != 0 ? restoring->first_ms : header.time_ms;
+    restoring->last_ms = header.time_ms != 0 ? header.time_ms : restoring->last_ms;
+    return err == ERR_OK ? append_entry(restoring, entry->index, &entry->entry) : err;
+}
+
+static enum err store_entries(struct restoring *restoring, struct error *error)
+{
+    const struct when *target = restoring->target;
+    enum err err = backup_source_walk(&restoring->source, &restoring->mark,
+        restoring->range.end.index, on_entry_read, restoring, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (restoring->mark.revision_next <= 1 ||
+        (target != NULL &&
+            (target->revision >= restoring->mark.revision_next ||
+                (target->revision == 0 && !restoring->is_reached && restoring->range.has_gap)))) {
+        return refuse_target(restoring, error);
+    }
+    if (restoring->last_purged > restoring->start.index) {
+        return error_set(error, ERR_GONE,
+            "entry %" PRIu64 " was erased before it was backed up; restore to a point before it, "
+            "or at or after the next snapshot",
+            restoring->last_purged);
+    }
+    return flush(restoring);
+}
+
+/* Redactions apply to the restored history too. The server repeats those after its snapshot. */
+static enum err erase(struct restoring *restoring)
+{
+    enum err err = ERR_OK;
+
+    for (size_t at = 0; err == ERR_OK && at < restoring->erased.size; at += sizeof(uint64_t)) {
+        uint64_t index;
+
+        memcpy(&index, restoring->erased.base + at, sizeof index);
+        err = index <= restoring->start.index ? ops->purge_body(restoring->archive, index) : ERR_OK;
+        err = err == ERR_GONE || err == ERR_INVALID ? ERR_OK : err;
+    }
+    if (err == ERR_OK && restoring->erased.size > 0) {
+        err = ops->rewrite(restoring->archive);
+    }
+    return err == ERR_TOO_BIG ? ERR_OK : err;
+}
+
+/* -- The new timeline -------------------------------------------------------------------------- */
+
+struct loading {
+    struct replay *replay;
+    struct past_log log;
+};
+
+static enum err apply_entry(void *data, const struct archive_entry *entry)
+{
+    AUTO(change_list_deinit) struct change_list changes = {0};
+    struct loading *loading = data;
+    struct replay_step step;
+
+    return replay_apply(loading->replay, &loading->log, entry, &changes, &step);
+}
+
+static enum err load_view(struct restoring *restoring, struct view **out_view)
+{
+    AUTO(replay_destroy) struct replay *replay = NULL;
+    struct loading loading = {.log = {.ops = ops, .archive = restoring->archive}};
+    enum err err = replay_create(false, &replay);
+
+    if (err == ERR_OK && restoring->start.index != 0) {
+        err = replay_load_image(replay, &loading.log);
+    }
+    if (err == ERR_OK) {
+        loading.replay = replay;
+        err = past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading);
+    }
+    if (err == ERR_OK) {
+        *out_view = replay_view(replay);
+    }
+    return err;
+}
+
+static enum err append_command(
+    struct restoring *restoring, uint64_t index, struct buffer *header, struct buffer *body)
+{
+    enum err err = append_entry(restoring, index,
+        &(struct entry){.term = restoring->mark.term + 1,
+            .type = ENTRY_COMMAND,
+            .header = buffer_bytes(header),
+            .body = buffer_bytes(body)});
+
+    buffer_clear(header);
+    buffer_clear(body);
+    return err;
+}
+
+static uint64_t last_revision(const struct backup_catalog *catalog)
+{
+    uint64_t revision = 0;
+
+    for (size_t i = 0; i < catalog->count; i++) {
+        revision = catalog->names[i].revision > revision ? catalog->names[i].revision : revision;
+    }
+    return revision;
+}
+
+static enum err append_timeline(struct restoring *restoring, const struct lockout_options *options)
+{
+    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+    uint64_t wanted = last_revision(&restoring->source.catalog) + REVISION_MARGIN;
+    uint64_t index = restoring->mark.index + 1;
+    enum err err = ERR_OK;
+
+    for (restoring->timeline.revision = restoring->mark.revision_next;
+         err == ERR_OK && restoring->timeline.revision < wanted;
+         restoring->timeline.revision += ENTRY_OPERATIONS_MAX) {
+        err = lockout_encode_skip(options, &header, &body);
+        err = err == ERR_OK ? append_command(restoring, index++, &header, &body) : err;
+    }
+    err = err == ERR_OK ? lockout_encode(options, &header, &body) : err;
+    err = err == ERR_OK ? append_command(restoring, index, &header, &body) : err;
+    return err == ERR_OK ? flush(restoring) : err;
+}
+
+static enum err begin_timeline(struct restoring *restoring)
+{
+    AUTO(view_release) struct view *view = NULL;
+    AUTO(buffer_deinit) struct buffer record = {.size_max = BACKUP_NAME_SIZE};
+    const struct backup_source *source = &restoring->source;
+    struct lockout_options options = {.env = source->env,
+        .members = &restoring->members,
+        .address = restoring->address,
+        .command = "reckon restore"};
+    struct archive_identity identity = {0};
+    uint32_t random;
+    enum err err = load_view(restoring, &view);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    env_random(source->env, &random, sizeof random);
+    restoring->timeline = (struct backup_name){
+        .timeline = backup_timeline_next(backup_catalog_timeline(&source->catalog, NULL), random),
+        .index = restoring->mark.index,
+        .time_ms = env_wall_ms(source->env),
+        .link = source->timeline};
+    err = backup_timeline_encode(&restoring->timeline, &record);
+    options.view = view;
+    options.timeline = buffer_bytes(&record);
+    options.server_id = identity.server_id = lockout_unused_id(view, &restoring->members);
+    memcpy(identity.cluster_id, source->owner.cluster_id, sizeof identity.cluster_id);
+    err = err == ERR_OK ? ops->set_identity(restoring->archive, &identity) : err;
+    return err == ERR_OK ? append_timeline(restoring, &options) : err;
+}
+
+/* -- The whole --------------------------------------------------------------------------------- */
+
+static enum err fill(void *data, struct env *env, const char *dir, struct error *error)
+{
+    struct restoring *restoring = data;
+    enum err err = store_files(restoring, dir, error);
+
+    err = err == ERR_OK ? ops->open(env, dir, false, &restoring->archive, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = restoring->range.base.index != 0 ? store_base(restoring, error) : ERR_OK;
+    err = err == ERR_OK ? store_entries(restoring, error) : err;
+    if (err == ERR_OK && restoring->start.index > restoring->range.base.index) {
+        err = store_snapshot(restoring, &restoring->start, false, error);
+    }
+    err = err == ERR_OK ? erase(restoring) : err;
+    err = err == ERR_OK ? begin_timeline(restoring) : err;
+    ops->close(&restoring->archive);
+    return err == ERR_OK || error->code != ERR_OK
+               ? err
+               : error_set(error, err, "%s/archive: %s", dir, err_text(err));
+}
+
+static void report(const struct restoring *restoring, const struct new_cluster *made)
+{
+    uint64_t now_ms = env_wall_ms(restoring->source.env);
+    uint64_t days = now_ms > restoring->first_ms ? (now_ms - restoring->first_ms) / DAY_MS : 0;
+    char from[BACKUP_TIMELINE_SIZE], to[BACKUP_TIMELINE_SIZE];
+    char first[TIMESTAMP_SIZE + 1], last[TIMESTAMP_SIZE + 1];
+
+    backup_timeline_write(restoring->source.timeline, from);
+    backup_timeline_write(restoring->timeline.timeline, to);
+    timestamp_write(restoring->first_ms, first);
+    timestamp_write(restoring->last_ms, last);
+    printf("restored revision %" PRIu64
+           " of timeline %s, written at %s, with the history since %s\n",
+        restoring->mark.revision_next - 1, from, last, first);
+    printf("%s: server %" PRIu64 " at %s; timeline %s continues at revision %" PRIu64 "\n",
+        made->dir, made->server_id, restoring->address, to, restoring->timeline.revision);
+    if (days >= SERVER_RETENTION_DAYS) {
+        printf("to keep all of this history, start the server with --retention-days %" PRIu64
+               " or more\n",
+            days + SERVER_RETENTION_DAYS);
+    }
+}
+
+enum err point_restore_run(
+    struct env *env, const struct arguments *arguments, const char *address, struct error *error)
+{
+    AUTO(restoring_deinit)
+    struct restoring restoring = {
+        .address = address, .mark.revision_next = 1, .erased.size_max = PURGED_MAX};
+    const struct new_cluster_options options = {.env = env,
+        .dir = arguments->data,
+        .doing = "restoring",
+        .address = address,
+        .keeps_authority = true,
+        .on_fill = fill,
+        .data = &restoring};
+    struct new_cluster made;
+    enum err err = ERR_OK;
+
+    if (arguments->moment != NULL) {
+        restoring.target = &restoring.when;
+        err =
+            backup_flags_when("--to", arguments->moment, env_wall_ms(env), &restoring.when, error);
+    }
+    err = err == ERR_OK ? backup_source_open(&restoring.source, env, arguments, error) : err;
+    err = err == ERR_OK ? plan(&restoring, arguments, error) : err;
+    err = err == ERR_OK ? new_cluster_make(&options, &made, error) : err;
+    if (err == ERR_OK) {
+        report(&restoring, &made);
+    }
+    return err;
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a backup destination holds, from the names of its objects: its owner, its timelines, the
+ * ranges that can be restored, and what retention may delete.
+ *
+ * Owner    the caller's storage; deinit accepts a zeroed struct.
+ * Thread   one at a time, any; only load and claim contact the destination.
+ * Limit    BACKUP_CATALOG_MAX objects.
+ */
+#ifndef SERVER_BACKUP_BACKUP_CATALOG_H
+#define SERVER_BACKUP_BACKUP_CATALOG_H
+
+#include "server/backup/backup_object.h"
+#include "server/backup/backup_store.h"
+#include "state/when.h"
+
+#define BACKUP_CATALOG_MAX (4u << 20)
+
+struct backup_owner {
+    uint8_t cluster_id[16];
+    uint8_t key_id[SEAL_ID_SIZE];
+};
+
+struct backup_catalog {
+    struct buffer storage;
+    const struct backup_name *names; /* Sorted by timeline, kind and index. */
+    size_t count;
+    struct backup_owner owners[2]; /* More than one is a conflict. */
+    size_t owners_count;
+};
+
+void backup_catalog_deinit(struct backup_catalog *catalog);
+
+/* Replace the catalog by a new listing; foreign objects are ignored. ERR_VERSION: a newer format.
+ */
+MUST_USE enum err backup_catalog_load(
+    struct backup_catalog *catalog, struct backup_store *store, struct error *error);
+
+/* The same, after marking an unused destination as `owner`'s. ERR_CONFLICT names another owner. */
+MUST_USE enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_store *store,
+    const struct backup_owner *owner, struct error *error);
+
+/* The object of this kind with the highest index in the timeline; NULL: none. */
+const struct backup_name *backup_catalog_last(
+    const struct backup_catalog *catalog, uint64_t timeline, enum backup_kind kind);
+
+/* The newest timeline that had begun at `when` (NULL: now); 0: none. */
+uint64_t backup_catalog_timeline(const struct backup_catalog *catalog, const struct when *when);
+
+/*
+ * Call `on_name` for each object that no recovery point since `cutoff_ms` needs, in an order in
+ * which deleting can stop anywhere. The timeline `current` keeps its newest snapshot. An error of
+ * the callback ends the call.
+ */
+MUST_USE enum err backup_catalog_expire(const struct backup_catalog *catalog, uint64_t current,
+    uint64_t cutoff_ms, backup_store_name_fn on_name, void *data);
+
+/* -- The history of one timeline --------------------------------------------------------------- */
+
+struct backup_segment {
+    struct backup_name name;
+    uint64_t last; /* The last entry that belongs to this history. */
+};
+
+/* A timeline, preceded by its ancestors up to where it branched off. */
+struct backup_history {
+    struct backup_name *snapshots; /* By index. */
+    size_t snapshots_count;
+    struct backup_segment *segments; /* By first index. */
+    size_t segments_count;
+};
+
+/* Entries without a gap. Every point from `base` to `end` can be restored. */
+struct backup_range {
+    struct backup_name base; /* A snapshot, or zeros: the log starts with its first entry. */
+    struct backup_name end;  /* Only index, revision and time. */
+    bool has_gap;            /* Later objects exist. */
+};
+
+/* Fill a zeroed history. ERR_NO_MEMORY. */
+MUST_USE enum err backup_history_init(
+    struct backup_history *history, const struct backup_catalog *catalog, uint64_t timeline);
+void backup_history_deinit(struct backup_history *history);
+
+/* Advance `range`, which starts zeroed, to the next one; false: there is none. */
+bool backup_history_next(const struct backup_history *history, struct backup_range *range);
+
+/* The newest snapshot that has nothing after `when` (NULL: now); NULL: none. */
+const struct backup_name *backup_history_snapshot(
+    const struct backup_history *history, const struct when *when);
+
+/* The range that contains `when` (NULL: now), or that ends before it; false: none. */
+bool backup_history_find(
+    const struct backup_history *history, const struct when *when, struct backup_range *out_range);
+
+#endif

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/backup/backup_shipper.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/trace.h"
+#include "server/backup/backup_shipper_impl.h"
+
+enum { TICK_MS = 200, RETRIES = 4 };
+
+static bool is_ready(const struct backup_shipper *shipper, const struct backup_task *task)
+{
+    return !task->is_busy && env_now_ms(shipper->options.env) >= task->next_ms;
+}
+
+static void reset_task(struct backup_task *task)
+{
+    task->failure = (struct error){0};
+    task->next_ms = task->backoff_ms = 0;
+}
+
+/* Another leader may have shipped meanwhile, so nothing is known about the destination. */
+static void reset(struct backup_shipper *shipper, uint64_t term, const struct backup_name *timeline)
+{
+    shipper->term = term;
+    shipper->timeline = *timeline;
+    shipper->is_resumed = false;
+    shipper->shipped = shipper->behind_ms = 0;
+    shipper->snapshot_index = shipper->snapshot_wanted = shipper->snapshot_needed = 0;
+    shipper->unusable_ms = 0;
+    shipper->snapshots.cleanup_ms = 0;
+    buffer_deinit(&shipper->snapshots.objects);
+    reset_task(&shipper->log.task);
+    reset_task(&shipper->snapshots.task);
+}
+
+static void on_timer_expired(void *data)
+{
+    struct backup_shipper *shipper = data;
+    const struct backup_name timeline = backup_shipper_timeline(shipper);
+    struct replica_status status;
+    uint64_t term;
+
+    replica_status(shipper->options.replica, &status);
+    term = status.role == REPLICA_LEADER ? status.term : 0;
+    if (term != shipper->term || timeline.timeline != shipper->timeline.timeline) {
+        if (shipper->log.task.is_busy || shipper->snapshots.task.is_busy) {
+            return;
+        }
+        reset(shipper, term, &timeline);
+    }
+    if (term == 0) {
+        return;
+    }
+    if (shipper->behind_ms == 0 && status.applied_index > shipper->shipped) {
+        shipper->behind_ms = env_wall_ms(shipper->options.env);
+    }
+    if (shipper->snapshot_needed <= shipper->snapshot_index && shipper->snapshot_index != 0) {
+        shipper->unusable_ms = 0;
+    } else if (shipper->unusable_ms == 0) {
+        shipper->unusable_ms = env_wall_ms(shipper->options.env);
+    }
+    if (is_ready(shipper, &shipper->log.task)) {
+        backup_log_step(shipper, &status);
+    }
+    if (shipper->is_resumed && is_ready(shipper, &shipper->snapshots.task)) {
+        backup_snapshots_step(shipper, &status);
+    }
+}
+
+static enum err open_task(
+    struct backup_shipper *shipper, struct backup_task *task, const char *name, struct error *error)
+{
+    struct backup_store_options options = shipper->options.settings.store;
+    enum err err;
+
+    options.retries = RETRIES;
+    err = backup_store_open(shipper->options.env, &options, &shipper->stop, &task->store, error);
+    return err == ERR_OK ? env_worker_create(shipper->options.env, name, &task->worker) : err;
+}
+
+static enum err prepare(struct backup_shipper *shipper, struct error *error)
+{
+    const struct backup_shipper_options *options = &shipper->options;
+    enum err err = backup_key_derive(buffer_bytes(&options->authority->key), &shipper->key, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    memcpy(shipper->owner.cluster_id, options->authority->cluster_id,
+        sizeof shipper->owner.cluster_id);
+    memcpy(shipper->owner.key_id, seal_key_id(shipper->key), sizeof shipper->owner.key_id);
+    buffer_init(&shipper->log.entries, BACKUP_OBJECT_MAX);
+    err = open_task(shipper, &shipper->log.task, "backup-log", error);
+    if (err == ERR_OK) {
+        err = open_task(shipper, &shipper->snapshots.task, "backup-snapshot", error);
+    }
+    if (err == ERR_OK) {
+        err =
+            record_writer_init(&shipper->writer, options->env, options->replica, options->machine);
+    }
+    return err == ERR_OK
+               ? env_timer_create(options->env, on_timer_expired, shipper, &shipper->timer)
+               : err;
+}
+
+enum err backup_shipper_create(const struct backup_shipper_options *options,
+    struct backup_shipper **out_shipper, struct error *error)
+{
+    struct backup_shipper *shipper = calloc(1, sizeof *shipper);
+    struct error failure = {0};
+    enum err err = ERR_NO_MEMORY;
+
+    if (shipper != NULL) {
+        shipper->options = *options;
+        err = prepare(shipper, &failure);
+    }
+    if (err != ERR_OK) {
+        backup_shipper_destroy(&shipper);
+        return error_set(
+            error, err, "--backup-to: %s", failure.code != ERR_OK ? failure.text : err_text(err));
+    }
+    trace(TRACE_INFO, "backup",
+        "the backup is encrypted and cannot be restored without its key: keep the output of "
+        "\"reckon backup key\" outside the cluster");
+    env_timer_start(shipper->timer, 0, TICK_MS);
+    *out_shipper = shipper;
+    return ERR_OK;
+}
+
+struct status_backup backup_shipper_status(const struct backup_shipper *shipper)
+{
+    struct status_backup status = {0};
+    const struct error *failure;
+    uint64_t now_ms, since_ms;
+
+    if (shipper == NULL || shipper->term == 0) {
+        status.state = shipper == NULL ? STATUS_BACKUP_NONE : STATUS_BACKUP_STANDBY;
+        return status;
+    }
+    failure = shipper->log.task.failure.code != ERR_OK ? &shipper->log.task.failure
+                                                       : &shipper->snapshots.task.failure;
+    now_ms = env_wall_ms(shipper->options.env);
+    since_ms = shipper->behind_ms != 0 ? shipper->behind_ms : now_ms;
+    if (shipper->unusable_ms != 0 && shipper->unusable_ms < since_ms) {
+        since_ms = shipper->unusable_ms;
+    }
+    status.state = failure->code != ERR_OK     ? STATUS_BACKUP_FAILING
+                   : shipper->unusable_ms != 0 ? STATUS_BACKUP_STARTING
+                                               : STATUS_BACKUP_OK;
+    status.index = shipper->unusable_ms == 0 ? shipper->shipped : 0;
+    status.age_ms = now_ms > since_ms ? now_ms - since_ms : 0;
+    snprintf(status.error, sizeof status.error, "%s", failure->text);
+    return status;
+}
+
+void backup_shipper_close(struct backup_shipper *shipper)
+{
+    if (shipper != NULL && shipper->timer != NULL) {
+        beacon_show(&shipper->stop, 1);
+        env_timer_stop(shipper->timer);
+    }
+}
+
+void backup_shipper_destroy(struct backup_shipper **pointer)
+{
+    struct backup_shipper *shipper = *pointer;
+
+    *pointer = NULL;
+    if (shipper == NULL) {
+        return;
+    }
+    backup_shipper_close(shipper);
+    env_worker_destroy(&shipper->log.task.worker);
+    env_worker_destroy(&shipper->snapshots.task.worker);
+    backup_store_close(&shipper->log.task.store);
+    backup_store_close(&shipper->snapshots.task.store);
+    log_cursor_deinit(&shipper->log.cursor);
+    buffer_deinit(&shipper->log.entries);
+    buffer_deinit(&shipper->snapshots.objects);
+    record_writer_deinit(&shipper->writer);
+    env_timer_destroy(&shipper->timer);
+    seal_key_destroy(&shipper->key);
+    free(shipper);
+}

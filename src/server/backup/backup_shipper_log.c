@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Shipping the log.
+ *
+ *   list ──▶ confirm leadership ──▶ compare the newest entry ──▶ read ◀──▶ upload
+ *                                             └──▶ start a new timeline
+ */
+#include "server/backup/backup_shipper_impl.h"
+
+#include <inttypes.h>
+
+#include "api/timeline.h"
+#include "base/auto.h"
+#include "base/trace.h"
+
+enum { UPLOAD_MS = 3000 };
+
+static struct backup_shipper *shipper_of(struct env_job *job)
+{
+    return LIST_ITEM(job, struct backup_shipper, log.task.job);
+}
+
+static uint64_t applied_of(const struct backup_shipper *shipper)
+{
+    struct replica_status status;
+
+    replica_status(shipper->options.replica, &status);
+    return status.applied_index;
+}
+
+static void seek(struct backup_shipper *shipper, uint64_t index)
+{
+    struct backup_log *log = &shipper->log;
+
+    log_cursor_deinit(&log->cursor);
+    log_cursor_init(&log->cursor, shipper->options.store, index);
+    buffer_clear(&log->entries);
+    log->sent = 0;
+}
+
+/* -- Uploading --------------------------------------------------------------------------------- */
+
+static enum err note_entry(void *data, const struct archive_entry *entry)
+{
+    struct backup_shipper *shipper = data;
+    struct backup_log *log = &shipper->log;
+    struct entry_header header;
+
+    log->name.number = log->name.number != 0 ? log->name.number : entry->index;
+    log->name.index = entry->index;
+    log->name.revision = entry->revision + entry->operations - 1;
+    log->name.link = backup_link(&entry->chain);
+    if (entry->entry.type != ENTRY_COMMAND) {
+        return ERR_OK;
+    }
+    if (entry_header_decode(entry->entry.header, &header) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    log->name.time_ms = header.time_ms > log->name.time_ms ? header.time_ms : log->name.time_ms;
+    if (entry->index > log->stored) {
+        log->first_ms = log->first_ms != 0 ? log->first_ms : header.time_ms;
+        log->has_purge = log->has_purge || entry->is_purged || header.kind == COMMAND_PURGE ||
+                         header.kind == COMMAND_REDACTION;
+    }
+    return ERR_OK;
+}
+
+static enum err put(
+    struct backup_shipper *shipper, const struct backup_name *name, struct bytes content)
+{
+    AUTO(buffer_deinit) struct buffer object = {.size_max = BACKUP_OBJECT_MAX};
+    struct backup_task *task = &shipper->log.task;
+    char text[BACKUP_NAME_SIZE];
+    enum err err = backup_object_encode(shipper->key, name, content, &object);
+
+    backup_name_write(name, text);
+    return err == ERR_OK
+               ? task->store->ops->put(task->store, text, buffer_bytes(&object), &task->error)
+               : err;
+}
+
+static void upload(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_log *log = &shipper->log;
+    struct bytes entries = buffer_rest(&log->entries, log->is_closing ? 0 : log->sent, SIZE_MAX);
+    enum err err;
+
+    log->name = (struct backup_name){.kind = BACKUP_LOG, .timeline = shipper->timeline.timeline};
+    log->first_ms = 0;
+    log->has_purge = false;
+    err = log_cursor_decode_all(entries, note_entry, shipper);
+    if (log->name.time_ms == 0) {
+        log->name.time_ms = env_wall_ms(shipper->options.env);
+    }
+    if (err == ERR_OK && !log->has_timeline) {
+        err = put(shipper, &shipper->timeline, bytes_of_string(""));
+        log->has_timeline = err == ERR_OK;
+    }
+    log->task.result = err == ERR_OK ? put(shipper, &log->name, entries) : err;
+}
+
+static void read_entries(struct backup_shipper *shipper);
+
+/* A purged entry cannot be replayed, so a restore needs a snapshot after it. */
+static void on_uploaded(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_log *log = &shipper->log;
+    bool was_full = log->entries.size >= BACKUP_PIECE_SIZE;
+    uint64_t applied;
+
+    if (!backup_task_finish(shipper, &log->task, log->task.result)) {
+        shipper->behind_ms = log->first_ms != 0 ? log->first_ms : shipper->behind_ms;
+        return;
+    }
+    applied = applied_of(shipper);
+    shipper->shipped = log->stored = log->name.index;
+    shipper->behind_ms = applied > shipper->shipped ? log->name.time_ms : 0;
+    if (log->has_purge && shipper->snapshot_index < shipper->shipped) {
+        shipper->snapshot_wanted = applied;
+    }
+    if (log->is_closing) {
+        buffer_clear(&log->entries);
+    }
+    log->sent = log->entries.size;
+    if (was_full && applied > shipper->shipped) {
+        read_entries(shipper);
+    }
+}
+
+static void start_upload(struct backup_shipper *shipper)
+{
+    struct backup_log *log = &shipper->log;
+    uint64_t now_ms = env_now_ms(shipper->options.env);
+
+    log->opened_ms = log->sent == 0 ? now_ms : log->opened_ms;
+    log->is_closing = log->entries.size >= BACKUP_PIECE_SIZE ||
+                      now_ms - log->opened_ms >= backup_shipper_period_ms(shipper);
+    log->task.next_ms = now_ms + UPLOAD_MS;
+    backup_task_submit(&log->task, upload, on_uploaded);
+}
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+/* The server no longer has the next entry: continue from the present, with a new snapshot. */
+static void skip_gap(struct backup_shipper *shipper)
+{
+    uint64_t applied = applied_of(shipper);
+
+    trace(shipper->log.stored != 0 ? TRACE_ERROR : TRACE_INFO, "backup",
+        "entries %" PRIu64 " to %" PRIu64 " will not be in the backup, because this server no "
+        "longer has all of them; it continues with a snapshot",
+        shipper->log.cursor.index, applied - 1);
+    shipper->snapshot_wanted = shipper->snapshot_needed = applied;
+    seek(shipper, applied);
+    shipper->log.task.is_busy = false;
+}
+
+static void on_entries_read(struct log_cursor *cursor, enum err result)
+{
+    struct backup_shipper *shipper = LIST_ITEM(cursor, struct backup_shipper, log.cursor);
+    struct backup_log *log = &shipper->log;
+
+    if (backup_shipper_is_closed(shipper)) {
+        return;
+    }
+    if (result == ERR_GONE && log->entries.size > log->sent) {
+        start_upload(shipper);
+        return;
+    }
+    if (result == ERR_GONE) {
+        skip_gap(shipper);
+        return;
+    }
+    if (result == ERR_OK) {
+        result = buffer_append(&log->entries, cursor->out.base, cursor->out.size);
+    }
+    if (result != ERR_OK) {
+        shipper->is_resumed = false;
+        (void)backup_task_finish(shipper, &log->task,
+            error_set(&log->task.error, result, "cannot read entry %" PRIu64 ": %s", cursor->index,
+                err_text(result)));
+    } else if (cursor->count > 0 && cursor->index <= cursor->limit &&
+               log->entries.size < BACKUP_PIECE_SIZE) {
+        log_cursor_read(cursor, cursor->limit, LOG_CURSOR_COUNT_MAX, on_entries_read);
+    } else if (log->entries.size > log->sent) {
+        start_upload(shipper);
+    } else {
+        log->task.is_busy = false;
+    }
+}
+
+static void read_entries(struct backup_shipper *shipper)
+{
+    shipper->log.task.is_busy = true;
+    log_cursor_read(
+        &shipper->log.cursor, applied_of(shipper), LOG_CURSOR_COUNT_MAX, on_entries_read);
+}
+
+/* -- Resuming ---------------------------------------------------------------------------------- */
+
+static void resume(struct backup_shipper *shipper)
+{
+    struct backup_log *log = &shipper->log;
+    char timeline[BACKUP_TIMELINE_SIZE];
+
+    (void)backup_task_finish(shipper, &log->task, ERR_OK);
+    shipper->is_resumed = true;
+    shipper->shipped = log->stored != 0 ? log->stored : shipper->timeline.index;
+    shipper->snapshot_index = log->latest.index;
+    shipper->snapshot_ms = log->latest.time_ms;
+    log->has_timeline = false;
+    shipper->behind_ms = shipper->shipped < applied_of(shipper) ? shipper->behind_ms : 0;
+    seek(shipper, shipper->shipped + 1);
+    backup_timeline_write(shipper->timeline.timeline, timeline);
+    trace(TRACE_INFO, "backup", "shipping timeline %s to %s from entry %" PRIu64, timeline,
+        log->task.store->options.url, log->cursor.index);
+}
+
+/* The destination has entries that this log does not have: they were lost with a disk, or by
+ * `reckon recover`. They stay, and this log continues elsewhere. */
+static void branch(struct backup_shipper *shipper)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BACKUP_NAME_SIZE};
+    const struct object_key key = timeline_key();
+    struct backup_name next = {.time_ms = env_wall_ms(shipper->options.env)};
+    uint32_t random;
+
+    env_random(shipper->options.env, &random, sizeof random);
+    next.timeline = backup_timeline_next(shipper->log.newest_timeline, random);
+    if (!shipper->writer.is_busy && backup_timeline_encode(&next, &body) == ERR_OK) {
+        record_writer_put_key(&shipper->writer, &key, buffer_bytes(&body));
+    }
+    (void)backup_task_finish(shipper, &shipper->log.task,
+        error_set(&shipper->log.task.error, ERR_CONFLICT,
+            "entry %" PRIu64 " of the backup is not in this cluster's log; starting a new timeline",
+            shipper->log.tip.index));
+}
+
+static enum err compare_tip(void *data, const struct archive_entry *entry)
+{
+    const struct backup_name *tip = data;
+
+    return backup_link(&entry->chain) == tip->link ? ERR_OK : ERR_CONFLICT;
+}
+
+static void on_tip_read(struct log_cursor *cursor, enum err result)
+{
+    struct backup_shipper *shipper = LIST_ITEM(cursor, struct backup_shipper, log.cursor);
+
+    if (backup_shipper_is_closed(shipper)) {
+        return;
+    }
+    if (result == ERR_OK) {
+        result = log_cursor_decode_all(buffer_bytes(&cursor->out), compare_tip, &shipper->log.tip);
+    }
+    if (result == ERR_OK || result == ERR_GONE) {
+        resume(shipper);
+    } else if (result == ERR_CONFLICT) {
+        branch(shipper);
+    } else {
+        (void)backup_task_finish(shipper, &shipper->log.task, result);
+    }
+}
+
+/* This server now has every entry that was committed before the listing. */
+static void on_confirmed(struct replica_read *read, enum err result)
+{
+    struct backup_shipper *shipper = LIST_ITEM(read, struct backup_shipper, log.read);
+    struct backup_log *log = &shipper->log;
+
+    if (result != ERR_OK || backup_shipper_is_closed(shipper) ||
+        backup_shipper_timeline(shipper).timeline != shipper->timeline.timeline) {
+        log->task.is_busy = false;
+    } else if (log->tip.index == 0) {
+        resume(shipper);
+    } else if (log->tip.index > applied_of(shipper)) {
+        branch(shipper);
+    } else {
+        seek(shipper, log->tip.index);
+        log_cursor_read(&log->cursor, log->tip.index, 1, on_tip_read);
+    }
+}
+
+static void list(struct env_job *job)
+{
+    AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
+    static const struct backup_name none;
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_log *log = &shipper->log;
+    uint64_t timeline = shipper->timeline.timeline, newest;
+    const struct backup_name *segment, *snapshot;
+
+    log->task.result =
+        backup_catalog_claim(&catalog, log->task.store, &shipper->owner, &log->task.error);
+    segment = backup_catalog_last(&catalog, timeline, BACKUP_LOG);
+    snapshot = backup_catalog_last(&catalog, timeline, BACKUP_SNAPSHOT);
+    newest = backup_catalog_timeline(&catalog, NULL);
+    log->latest = snapshot != NULL ? *snapshot : none;
+    log->stored = segment != NULL ? segment->index : 0;
+    log->tip = segment != NULL && segment->index > log->latest.index ? *segment : log->latest;
+    log->newest_timeline = newest > timeline ? newest : timeline;
+}
+
+static void on_listed(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_log *log = &shipper->log;
+    enum err err = log->task.result;
+
+    if (err == ERR_OK && !backup_shipper_is_closed(shipper)) {
+        log->read = (struct replica_read){.on_done = on_confirmed};
+        err = replica_read(shipper->options.replica, &log->read);
+    }
+    if (err != ERR_OK) {
+        (void)backup_task_finish(shipper, &log->task, err);
+    }
+}
+
+void backup_log_step(struct backup_shipper *shipper, const struct replica_status *status)
+{
+    struct backup_log *log = &shipper->log;
+
+    if (!shipper->is_resumed) {
+        backup_task_submit(&log->task, list, on_listed);
+    } else if (log->entries.size >= BACKUP_PIECE_SIZE) {
+        start_upload(shipper);
+    } else if (status->applied_index > shipper->shipped) {
+        read_entries(shipper);
+    }
+}

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Shipping snapshots, and retention at the destination.
+ *
+ * A snapshot is the archive's Raft snapshot. It is copied into memory first, because the next one
+ * may replace it before a slow upload ends.
+ */
+#include "server/backup/backup_shipper_impl.h"
+
+#include <inttypes.h>
+
+#include "base/auto.h"
+#include "base/trace.h"
+#include "security/pki.h"
+
+static struct backup_shipper *shipper_of(struct env_job *job)
+{
+    return LIST_ITEM(job, struct backup_shipper, snapshots.task.job);
+}
+
+/* -- Copying ----------------------------------------------------------------------------------- */
+
+static enum err add_object(
+    struct backup_shipper *shipper, const struct backup_name *name, struct bytes content)
+{
+    struct buffer *objects = &shipper->snapshots.objects;
+    size_t start = objects->size;
+    uint8_t size[4] = {0};
+    enum err err = buffer_append(objects, size, sizeof size);
+
+    if (err == ERR_OK) {
+        err = backup_object_encode(shipper->key, name, content, objects);
+    }
+    if (err == ERR_OK) {
+        bytes_put_u32(objects->base + start, (uint32_t)(objects->size - start - sizeof size));
+    }
+    return err;
+}
+
+static enum err add_parts(struct backup_shipper *shipper, const struct archive_ops *ops,
+    struct archive *archive, const struct archive_image *image)
+{
+    AUTO(buffer_deinit) struct buffer piece = {.size_max = BACKUP_PIECE_SIZE + ARCHIVE_IMAGE_CHUNK};
+    struct backup_name *name = &shipper->snapshots.name;
+    enum err err = ERR_OK;
+
+    for (uint64_t offset = 0; err == ERR_OK && offset < image->size;) {
+        size_t before = piece.size;
+
+        err = backup_shipper_is_closed(shipper)
+                  ? ERR_SHUTDOWN
+                  : ops->image_read(archive, image->index, offset, &piece);
+        err = err == ERR_OK && piece.size == before ? ERR_CORRUPT : err;
+        offset += piece.size - before;
+        if (err == ERR_OK && (piece.size >= BACKUP_PIECE_SIZE || offset >= image->size)) {
+            struct backup_name part = backup_name_part(name, name->number++);
+
+            err = add_object(shipper, &part, buffer_bytes(&piece));
+            buffer_clear(&piece);
+        }
+    }
+    return err;
+}
+
+static enum err add_snapshot(struct backup_shipper *shipper, struct backup_snapshot *snapshot)
+{
+    AUTO(pki_secret_deinit) struct buffer files = {.size_max = BACKUP_FILES * DATA_FILE_SIZE_MAX};
+    AUTO(pki_secret_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    enum err err = buffer_reserve(&files, files.size_max) != NULL ? ERR_OK : ERR_NO_MEMORY;
+
+    for (size_t i = 0; err == ERR_OK && i < BACKUP_FILES; i++) {
+        bool is_optional = backup_files[i] != DATA_FILE_AUTHORITY_CERTIFICATE &&
+                           backup_files[i] != DATA_FILE_AUTHORITY_KEY;
+        size_t start = files.size;
+        struct error error = {0};
+
+        err = data_dir_read(
+            shipper->options.env, shipper->options.dir, backup_files[i], &files, &error);
+        if (err != ERR_OK && (err != ERR_NOT_FOUND || !is_optional)) {
+            shipper->snapshots.task.error = error;
+            return err;
+        }
+        err = ERR_OK;
+        snapshot->files[i] = bytes_of(files.base + start, files.size - start);
+    }
+    err = err == ERR_OK ? backup_snapshot_encode(snapshot, &content) : err;
+    return err == ERR_OK ? add_object(shipper, &shipper->snapshots.name, buffer_bytes(&content))
+                         : err;
+}
+
+static enum err copy(struct store_job *job, const struct archive_ops *ops, struct archive *archive)
+{
+    AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
+    struct backup_shipper *shipper = LIST_ITEM(job, struct backup_shipper, snapshots.copy);
+    struct backup_snapshot snapshot = {0};
+    enum err err = ops->image_get(archive, &snapshot.image, &configuration);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    snapshot.configuration = buffer_bytes(&configuration);
+    shipper->snapshots.name = (struct backup_name){.kind = BACKUP_SNAPSHOT,
+        .timeline = shipper->timeline.timeline,
+        .index = snapshot.image.index,
+        .revision = snapshot.image.revision_next - 1,
+        .time_ms = env_wall_ms(shipper->options.env),
+        .link = backup_link(&snapshot.image.chain)};
+    err = add_parts(shipper, ops, archive, &snapshot.image);
+    return err == ERR_OK ? add_snapshot(shipper, &snapshot) : err;
+}
+
+static void on_copied(struct store_job *job, enum err result)
+{
+    struct backup_shipper *shipper = LIST_ITEM(job, struct backup_shipper, snapshots.copy);
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+
+    snapshots->task.is_busy = false;
+    snapshots->offset = 0;
+    snapshots->position = 0;
+    if (result != ERR_OK) {
+        buffer_deinit(&snapshots->objects);
+    }
+    if (result != ERR_OK && result != ERR_GONE) { /* Otherwise a newer one replaced it. */
+        (void)backup_task_finish(shipper, &snapshots->task, result);
+    }
+}
+
+/* -- Uploading --------------------------------------------------------------------------------- */
+
+/* After a failure, the next attempt continues with the same part. */
+static void upload(struct env_job *job)
+{
+    struct backup_snapshots *snapshots = &shipper_of(job)->snapshots;
+    struct backup_task *task = &snapshots->task;
+
+    task->result = ERR_OK;
+    while (task->result == ERR_OK && snapshots->offset < snapshots->objects.size) {
+        const uint8_t *at = snapshots->objects.base + snapshots->offset;
+        struct bytes object = bytes_of(at + 4, bytes_get_u32(at));
+        struct backup_name part = backup_name_part(&snapshots->name, snapshots->position);
+        char text[BACKUP_NAME_SIZE];
+
+        backup_name_write(part.number < snapshots->name.number ? &part : &snapshots->name, text);
+        task->result = task->store->ops->put(task->store, text, object, &task->error);
+        if (task->result == ERR_OK) {
+            snapshots->offset += 4 + object.size;
+            snapshots->position++;
+        }
+    }
+}
+
+static void on_uploaded(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+
+    if (backup_task_finish(shipper, &snapshots->task, snapshots->task.result)) {
+        trace(TRACE_INFO, "backup", "uploaded a snapshot at entry %" PRIu64 " (%zu bytes)",
+            snapshots->name.index, snapshots->objects.size);
+        shipper->snapshot_index = snapshots->name.index;
+        shipper->snapshot_ms = snapshots->name.time_ms;
+        buffer_deinit(&snapshots->objects);
+    }
+}
+
+/* -- Retention --------------------------------------------------------------------------------- */
+
+static enum err on_name_expired(void *data, const char *name)
+{
+    struct backup_task *task = data;
+
+    return task->store->ops->remove(task->store, name, &task->error);
+}
+
+/* Nothing is deleted unless the newest entry can be restored. */
+static void clean_up(struct env_job *job)
+{
+    AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
+    AUTO(backup_history_deinit) struct backup_history history = {0};
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+    struct backup_task *task = &snapshots->task;
+    uint64_t timeline = shipper->timeline.timeline;
+    uint64_t now_ms = env_wall_ms(shipper->options.env);
+    uint64_t retention_ms = shipper->options.settings.retention_ms;
+    struct backup_range range;
+    enum err err = backup_catalog_claim(&catalog, task->store, &shipper->owner, &task->error);
+
+    err = err == ERR_OK ? backup_history_init(&history, &catalog, timeline) : err;
+    snapshots->is_intact = err == ERR_OK && backup_history_find(&history, NULL, &range) &&
+                           range.end.index >= snapshots->expected;
+    if (snapshots->is_intact) {
+        err = backup_catalog_expire(&catalog, timeline,
+            now_ms > retention_ms ? now_ms - retention_ms : 0, on_name_expired, task);
+    }
+    task->result = err;
+}
+
+static void on_cleaned_up(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+
+    if (!backup_task_finish(shipper, &snapshots->task, snapshots->task.result)) {
+        return;
+    }
+    snapshots->cleanup_ms = env_now_ms(shipper->options.env) + backup_shipper_period_ms(shipper);
+    if (!snapshots->is_intact) {
+        trace(TRACE_ERROR, "backup", "objects are missing from %s; uploading a new snapshot",
+            snapshots->task.store->options.url);
+        shipper->snapshot_index = 0;
+        shipper->snapshot_wanted = shipper->shipped;
+    }
+}
+
+void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_status *status)
+{
+    struct backup_snapshots *snapshots = &shipper->snapshots;
+    struct env *env = shipper->options.env;
+    bool is_due = shipper->snapshot_index == 0 ||
+                  env_wall_ms(env) >= shipper->snapshot_ms + shipper->options.settings.snapshot_ms;
+
+    /* Retention gets its turn first, unless it keeps failing. */
+    if (is_due && shipper->snapshot_wanted <= shipper->snapshot_index &&
+        (shipper->snapshot_index == 0 || env_now_ms(env) < snapshots->cleanup_ms ||
+            snapshots->task.failure.code != ERR_OK)) {
+        shipper->snapshot_wanted = status->applied_index;
+    }
+    if (snapshots->objects.size > 0) {
+        backup_task_submit(&snapshots->task, upload, on_uploaded);
+    } else if (shipper->snapshot_wanted <= shipper->snapshot_index) {
+        if (env_now_ms(env) >= snapshots->cleanup_ms) {
+            snapshots->expected = shipper->shipped;
+            backup_task_submit(&snapshots->task, clean_up, on_cleaned_up);
+        }
+    } else if (status->image_index < shipper->snapshot_wanted) {
+        replica_want_image(shipper->options.replica, shipper->snapshot_wanted);
+    } else {
+        snapshots->task.is_busy = true;
+        snapshots->copy = (struct store_job){.run = copy, .on_done = on_copied};
+        buffer_init(&snapshots->objects, SIZE_MAX / 2);
+        store_study(shipper->options.store, &snapshots->copy);
+    }
+}

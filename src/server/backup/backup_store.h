@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The destination of a continuous backup: a flat set of named objects in a directory, or under a
+ * prefix of an S3 bucket.
+ *
+ * Owner    open/close; the options' strings outlive the store.
+ * Thread   one at a time, any; every call blocks.
+ * Promise  an object appears completely or not at all, and is durable when put returns.
+ */
+#ifndef SERVER_BACKUP_BACKUP_STORE_H
+#define SERVER_BACKUP_BACKUP_STORE_H
+
+#include "base/beacon.h"
+#include "base/buffer.h"
+#include "base/env.h"
+
+#define BACKUP_STORE_S3 "s3://"
+
+struct backup_store_options {
+    const char *url;         /* A directory, or s3://BUCKET[/PREFIX]. */
+    const char *endpoint;    /* [http[s]://]HOST[:PORT]; S3 needs it. */
+    const char *region;      /* NULL: us-east-1. */
+    const char *ca_file;     /* NULL: the system's CAs. */
+    const char *credentials; /* A file that is read for each request; NULL: the next three. */
+    const char *access_key, *secret_key, *session_token;
+    unsigned retries; /* Of an S3 request after a transient failure. */
+};
+
+struct backup_store;
+
+typedef enum err (*backup_store_name_fn)(void *data, const char *name);
+
+struct backup_store_ops {
+    enum err (*put)(
+        struct backup_store *store, const char *name, struct bytes content, struct error *error);
+    /* Replace the content of `out`. ERR_NOT_FOUND, ERR_TOO_BIG. */
+    enum err (*get)(
+        struct backup_store *store, const char *name, struct buffer *out, struct error *error);
+    /* Succeeds if the object does not exist. */
+    enum err (*remove)(struct backup_store *store, const char *name, struct error *error);
+    /* An error of `on_name` ends the call. */
+    enum err (*list)(
+        struct backup_store *store, backup_store_name_fn on_name, void *data, struct error *error);
+    void (*close)(struct backup_store *store);
+};
+
+struct backup_store {
+    const struct backup_store_ops *ops;
+    struct env *env;
+    struct backup_store_options options;
+    const struct beacon *stop;
+};
+
+bool backup_store_is_s3(const char *url);
+
+/* Check the options without contacting the destination. Once `stop` (may be NULL) is set, S3
+ * requests end within a second. ERR_INVALID names the setting. */
+MUST_USE enum err backup_store_open(struct env *env, const struct backup_store_options *options,
+    const struct beacon *stop, struct backup_store **out_store, struct error *error);
+
+/* Leaves NULL; accepts NULL inside. */
+void backup_store_close(struct backup_store **store);
+
+/* backup_store_open() for S3: takes the common fields from `common`. */
+MUST_USE enum err backup_store_open_s3(
+    const struct backup_store *common, struct backup_store **out_store, struct error *error);
+
+#endif

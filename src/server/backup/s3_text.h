@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The texts that an S3 client reads: XML responses and the shared credentials file.
+ *
+ * Thread   any: pure functions.
+ * Limit    S3_TEXT_MAX bytes per key, token or message.
+ */
+#ifndef SERVER_BACKUP_S3_TEXT_H
+#define SERVER_BACKUP_S3_TEXT_H
+
+#include "base/bytes.h"
+#include "base/error.h"
+
+#define S3_TEXT_MAX 4096
+
+struct s3_response {
+    bool is_listing;             /* A ListObjectsV2 result. */
+    bool is_truncated;           /* Another page follows, */
+    char token[S3_TEXT_MAX + 1]; /* which this continuation token selects. */
+    char code[64];               /* Of an error, such as "NoSuchBucket"; may be cut. */
+    char message[200];           /* May be cut. */
+};
+
+typedef enum err (*s3_key_fn)(void *data, const char *key);
+
+/* Read a listing or an error. `on_key` (may be NULL) gets each key, and its error ends the call.
+ * ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err s3_response_parse(
+    struct bytes xml, s3_key_fn on_key, void *data, struct s3_response *out_response);
+
+struct s3_credentials {
+    struct bytes access_key, secret_key;
+    struct bytes session_token; /* May be empty. */
+};
+
+/* Read the profile `default` of an AWS shared credentials file; the section header may be left out.
+ * The result points into `text`. ERR_MALFORMED names the line or the missing key. */
+MUST_USE enum err s3_credentials_parse(
+    struct bytes text, struct s3_credentials *out_credentials, struct error *error);
+
+#endif

@@ -1,0 +1,158 @@
+# SPDX-License-Identifier: Apache-2.0
+"""MinIO on loopback with one bucket, behind a proxy that can inject faults.
+
+Call conda.install("minio") before entering a network namespace. Then:
+
+    with S3Server(folder) as s3:
+        reckon server --backup-to s3.url("prefix") *s3.flags
+"""
+
+import datetime
+import hashlib
+import hmac
+import http.client
+import http.server
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import threading
+import time
+import urllib.parse
+import xml.etree.ElementTree as ElementTree
+
+import conda
+
+BUCKET = "backups"
+ACCESS_KEY = "tester"
+SECRET_KEY = "a/secret+key:with=signs"
+REGION = "eu-test-1"
+PATIENCE_S = 120
+SLOW_DOWN = (503, b"<Error><Code>SlowDown</Code><Message>Reduce your request rate</Message></Error>")
+RESET = (0, b"")
+
+
+class Relay(http.server.BaseHTTPRequestHandler):
+    """Forwards a request with its Host header, so that the signature stays valid."""
+
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def relay(self):
+        owner = self.server.owner
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        owner.requests.append((self.command, self.path))
+        status, content = owner.fault(self.command, self.path) or owner.send(
+            self.command, self.path, body,
+            {name: value for name, value in self.headers.items() if name != "Expect"})
+        if status == RESET[0]:
+            self.close_connection = True
+            return
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(content)))
+        self.end_headers()
+        self.wfile.write(content)
+
+    do_GET = do_PUT = do_DELETE = relay
+
+    def log_message(self, *_):
+        pass
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    def handle_error(self, *_):
+        """Clients are killed in the middle of requests."""
+
+
+class S3Server:
+    """`flags` select this server. `fault(method, path)` may return a status and a body in its place.
+
+    The proxy listens on `host`, with TLS if `tls` is a certificate's and a key's path.
+    """
+
+    def __init__(self, folder, host="127.0.0.1", tls=None):
+        self.folder = pathlib.Path(folder)
+        self.fault = lambda method, path: None
+        self.requests = []
+        self.process = None
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            self.port = listener.getsockname()[1]
+        self.proxy = Proxy((host, 0), Relay)
+        self.proxy.owner = self
+        self.endpoint = "%s://%s:%d" % ("https" if tls else "http", host, self.proxy.server_port)
+        self.credentials = self.folder / "s3-credentials"
+        self.credentials.write_text("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
+                                    % (ACCESS_KEY, SECRET_KEY))
+        self.flags = ["--backup-s3-endpoint", self.endpoint, "--backup-s3-region", REGION,
+                      "--backup-s3-credentials", str(self.credentials)]
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(*tls)
+            self.proxy.socket = context.wrap_socket(self.proxy.socket, server_side=True)
+            self.flags += ["--backup-s3-endpoint-ca", str(tls[0])]
+        os.environ["no_proxy"] = "*"
+
+    def __enter__(self):
+        with open(self.folder / "minio.log", "ab") as log:
+            self.process = subprocess.Popen(
+                [conda.install("minio") / "bin/minio", "server", "--quiet", "--address",
+                 "127.0.0.1:%d" % self.port, self.folder / "s3"], stdout=log, stderr=log,
+                env={"HOME": str(self.folder), "MINIO_ROOT_USER": ACCESS_KEY,
+                     "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_SITE_REGION": REGION,
+                     "MINIO_BROWSER": "off", "MINIO_UPDATE": "off", "MINIO_CI_CD": "on"})
+        threading.Thread(target=self.proxy.serve_forever, daemon=True).start()
+        end = time.monotonic() + PATIENCE_S
+        while self.ask("PUT", "")[0] not in (200, 409):
+            try:
+                if time.monotonic() > end or self.process.wait(timeout=0.1) is not None:
+                    self.__exit__()
+                    raise SystemExit("MinIO does not start: see %s/minio.log" % self.folder)
+            except subprocess.TimeoutExpired:
+                continue
+        return self
+
+    def __exit__(self, *_):
+        self.proxy.shutdown()
+        self.proxy.server_close()
+        self.process.kill()
+        self.process.wait()
+
+    @staticmethod
+    def url(prefix):
+        return "s3://%s/%s" % (BUCKET, prefix)
+
+    def send(self, method, path, body, headers):
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
+        try:
+            connection.request(method, path, body, headers)
+            response = connection.getresponse()
+            return response.status, response.read()
+        except OSError:
+            return RESET
+        finally:
+            connection.close()
+
+    def ask(self, method, key, body=b"", **query):
+        """A signed request for an object, or for the bucket, that bypasses the proxy."""
+        now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
+        path = "/%s%s" % (BUCKET, key and "/" + key)
+        text = urllib.parse.urlencode(sorted((name.replace("_", "-"), value)
+                                             for name, value in query.items()))
+        headers = {"host": "127.0.0.1:%d" % self.port,
+                   "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "x-amz-date": now}
+        canonical = "\n".join([method, path, text, *("%s:%s" % one for one in headers.items()), "",
+                               ";".join(headers), headers["x-amz-content-sha256"]])
+        scope = [now[:8], REGION, "s3", "aws4_request"]
+        signature = ("AWS4" + SECRET_KEY).encode()
+        for part in [*scope, "\n".join(["AWS4-HMAC-SHA256", now, "/".join(scope),
+                                        hashlib.sha256(canonical.encode()).hexdigest()])]:
+            signature = hmac.digest(signature, part.encode(), "sha256")
+        headers["authorization"] = "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s" % (
+            "/".join([ACCESS_KEY, *scope]), ";".join(headers), signature.hex())
+        return self.send(method, path + (text and "?" + text), body, headers)
+
+    def keys(self, prefix):
+        """The first 1,000 keys that start with `prefix`."""
+        listing = ElementTree.fromstring(self.ask("GET", "", list_type=2, prefix=prefix)[1])
+        return [key.text for key in listing.iterfind("{*}Contents/{*}Key")]
