@@ -15,5 +15,10 @@ api: 0.0.0.0:6443
 # More names for the API's certificate, such as those of a load balancer.
 #tls-san: [api.example.org, 10.0.0.100]
 
+# Audit events in Kubernetes' format. The service can write to /var/log/reckon.
+#audit-log-path: /var/log/reckon/audit.log
+#audit-webhook-config-file: /etc/reckon/audit-webhook.yaml
+#audit-policy-file: /etc/reckon/audit-policy.yaml
+
 #metrics: 127.0.0.1:7421
 #retention-days: 30

@@ -468,6 +468,7 @@ void exchange_forbid(struct exchange *exchange, const struct rbac_action *action
             : bytes_of_string("at the cluster scope");
     struct failure failure;
 
+    exchange->is_unauthorized = true;
     exchange_forbid_guesses(exchange);
     if (action->path.size > 0) {
         exchange_fail(exchange,

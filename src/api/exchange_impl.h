@@ -80,6 +80,7 @@ struct exchange {
     bool is_abandoned; /* Its owner is done with it. */
     bool is_watching;
     bool is_dry_run;
+    bool is_unauthorized; /* Authorization denied it, not admission. */
     struct view *view;
     struct core_read read;
     struct exchange_past past;

@@ -27,6 +27,7 @@ static const struct doc *find_pod(const struct exchange *exchange)
 void exchange_advise_security(struct exchange *exchange)
 {
     const struct doc *pod = exchange->route.namespace.size == 0 ? NULL : find_pod(exchange);
+    struct doc *annotations = &exchange->admission.annotations;
     struct pod_security security;
     struct doc namespace;
     struct bytes text;
@@ -46,6 +47,9 @@ void exchange_advise_security(struct exchange *exchange)
     security = pod_security_of(&namespace, POD_SECURITY_AUDIT);
     text = pod_security_judge(&tree, &security, pod);
     if (text.size > 0) {
+        *annotations = annotations->type == DOC_OBJECT ? *annotations : doc_object();
+        tree_set(&tree, annotations, "pod-security.kubernetes.io/audit-violations",
+            tree_format(&tree, "would violate %.*s", TEXT_OF(text)));
         trace(TRACE_WARNING, "audit", "%.*s %.*s/%.*s by %.*s would violate %.*s",
             TEXT_OF(failure_resource(&exchange->arena, exchange->route.kind)),
             TEXT_OF(exchange->route.namespace),

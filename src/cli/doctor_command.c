@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/default_data.h"
 #include "cli/doctor/pod_checks_linux.h"
@@ -112,6 +113,15 @@ static void look_at_quota(const struct machine_usage *usage, struct report *repo
         snprintf(finding.next, sizeof finding.next, "reckon log show --last 20");
     }
     print_finding(report, &finding);
+}
+
+static void look_at_audit(const struct status_audit *audit, struct report *report)
+{
+    struct doctor_finding finding = audit_status_finding(audit);
+
+    if (audit->is_enabled) {
+        print_finding(report, &finding);
+    }
 }
 
 static void look_at_backup(
@@ -385,6 +395,7 @@ static enum err look_at_cluster(struct console *console, struct report *report, 
     look_at_members(&record.replica, report);
     look_at_store(&record, report);
     look_at_quota(&record.replica.state, report);
+    look_at_audit(&record.audit, report);
     look_at_witness(&record.witness, report);
     look_at_backup(console, &record, report);
     look_at_certificates(console, report);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "cli/audit/audit_export.h"
 #include "cli/data_log.h"
 #include "cli/history/console_entries.h"
 #include "cli/history/log_decisions.h"
@@ -179,16 +180,25 @@ static enum exit_code walk_live(struct walk *walk)
                                             : console_fail(&console, walk->words, &error);
 }
 
+/* Prints what is wrong. */
+static bool has_valid_range(const struct arguments *arguments, const char *words)
+{
+    if (arguments->last != 0 && (arguments->from != 0 || arguments->to != 0)) {
+        fprintf(stderr, "reckon %s: --last cannot be combined with --from or --to\n", words);
+        return false;
+    }
+    if (arguments->to != 0 && arguments->to < arguments->from) {
+        fprintf(stderr, "reckon %s: --to is before --from\n", words);
+        return false;
+    }
+    return true;
+}
+
 static enum exit_code walk_log(struct walk *walk)
 {
     const struct arguments *arguments = walk->arguments;
 
-    if (arguments->last != 0 && (arguments->from != 0 || arguments->to != 0)) {
-        fprintf(stderr, "reckon %s: --last cannot be combined with --from or --to\n", walk->words);
-        return EXIT_CODE_USAGE;
-    }
-    if (arguments->to != 0 && arguments->to < arguments->from) {
-        fprintf(stderr, "reckon %s: --to is before --from\n", walk->words);
+    if (!has_valid_range(arguments, walk->words)) {
         return EXIT_CODE_USAGE;
     }
     walk->is_last = arguments->last != 0;
@@ -280,6 +290,14 @@ enum exit_code run_log_show(const struct arguments *arguments)
 
 enum exit_code run_log_export(const struct arguments *arguments)
 {
+    if (arguments->export_format != NULL && strcmp(arguments->export_format, "audit") == 0) {
+        return has_valid_range(arguments, "log export") ? audit_export_run(arguments)
+                                                        : EXIT_CODE_USAGE;
+    }
+    if (arguments->audit_policy_file != NULL) {
+        fprintf(stderr, "reckon log export: --audit-policy-file needs --format audit\n");
+        return EXIT_CODE_USAGE;
+    }
     return print_log(arguments, "log export", true,
         &(struct log_text_options){.has_bodies = true, .has_raw = true});
 }

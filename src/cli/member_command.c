@@ -8,6 +8,7 @@
 #include "api/revocation.h"
 #include "base/auto.h"
 #include "base/timestamp.h"
+#include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/history/console_fork.h"
 #include "cli/join_token.h"
@@ -68,8 +69,8 @@ static void print_status(const struct status_record *record, const char *fork, b
         {"backupIndex", record->backup.index}, {"backupAgeSeconds", record->backup.age_ms / 1000},
         {"isFull", record->is_full}, {"stateBytes", status->state.size},
         {"stateQuotaBytes", status->state.quota},
-        {"isOverQuota", machine_is_over_quota(&status->state)},
-        {"witnessIndex", record->witness.index}};
+        {"isOverQuota", machine_is_over_quota(&status->state)}, {"auditIndex", record->audit.index},
+        {"auditLagSeconds", record->audit.lag_ms / 1000}, {"witnessIndex", record->witness.index}};
 
     if (is_json) {
         printf("{\"role\":\"%s\"", status_pack_role(status->role));
@@ -89,6 +90,8 @@ static void print_status(const struct status_record *record, const char *fork, b
         printf(
             is_json ? ",\"%s\":%" PRIu64 : "%-18s%" PRIu64 "\n", figures[i].name, figures[i].value);
     }
+    printf(is_json ? ",\"audit\":\"%s\"" : "audit             %s\n",
+        audit_status_name(&record->audit));
     printf(is_json ? ",\"witness\":\"%s\"" : "witness           %s\n",
         status_pack_witness(record->witness.state));
     printf(is_json ? ",\"backup\":\"%s\"" : "backup            %s\n",
@@ -110,6 +113,17 @@ static void warn_of_end(
     }
     timestamp_write(identity->not_after_ms, end);
     fprintf(stderr, "reckon status: the certificate of %s expires at %s\n", whose, end);
+}
+
+static void warn_of_audit(const struct status_audit *audit)
+{
+    struct doctor_finding finding = audit_status_finding(audit);
+
+    if (finding.state != DOCTOR_FINE) {
+        fprintf(stderr, "reckon status: ");
+        shown_text_print(stderr, bytes_of_string(finding.text), false);
+        fprintf(stderr, "\n");
+    }
 }
 
 static void warn_of_witness(const struct status_witness *witness)
@@ -183,6 +197,7 @@ static enum exit_code show(const struct arguments *arguments, const char *words,
         warn_of_backup(&record.backup);
         warn_of_space(&record);
         warn_of_ends(&console);
+        warn_of_audit(&record.audit);
         warn_of_witness(&record.witness);
     }
     return EXIT_CODE_OK;

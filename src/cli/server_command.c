@@ -12,6 +12,7 @@
 #include "base/hoard.h"
 #include "base/trace.h"
 #include "cli/arguments.h"
+#include "cli/audit/audit_flags.h"
 #include "cli/daemon_log.h"
 #include "cli/history/fork_world.h"
 #include "cli/memory_limit_linux.h"
@@ -140,7 +141,7 @@ static bool is_api_off(const struct arguments *arguments)
 /* Prints what is wrong. */
 static bool has_valid_flags(const struct arguments *arguments)
 {
-    const char *problem = NULL;
+    const char *problem = audit_flags_problem(arguments);
 
     if (arguments->data == NULL) {
         problem = "--data is required";
@@ -166,6 +167,10 @@ static enum err enter_world(struct env *env, struct server_options *options, str
 {
     enum err err = fork_world_enter(env, options->dir, &options->is_fork, error);
 
+    if (err == ERR_OK && options->is_fork && options->audit != NULL) {
+        return error_set(
+            error, ERR_INVALID, "%s is a fork, and forks deliver no audit events", options->dir);
+    }
     return err == ERR_OK && options->is_fork && options->witness != NULL
                ? error_set(error, ERR_INVALID,
                      "--witness: %s is a fork, and forks publish no checkpoints", options->dir)
@@ -216,6 +221,7 @@ enum exit_code run_server(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer token = {0};
+    AUTO(audit_flags_deinit) struct audit_flags audit = {0};
     struct running running = {0};
     struct backup_settings backup;
     char machine_address[HOST_TEXT_MAX];
@@ -258,6 +264,11 @@ enum exit_code run_server(const struct arguments *arguments)
     }
     running.env = env;
     daemon_log_begin(env, arguments);
+    if (audit_flags_load(&audit, env, arguments, &running.error) != ERR_OK) {
+        daemon_log_end(arguments, "server", &running.error);
+        return EXIT_CODE_USAGE;
+    }
+    options.audit = audit.settings.sinks_count > 0 ? &audit.settings : NULL;
     if (enter_world(env, &options, &running.error) != ERR_OK) {
         return finish(arguments, &running.error);
     }

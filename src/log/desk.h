@@ -44,6 +44,8 @@ struct desk_hooks {
     void (*on_proof)(void *data, struct desk_call *call, struct bytes path);
     /* The state of the continuous backup; NULL: there is none. */
     struct status_backup (*on_backup_asked)(void *data);
+    /* The state of its audit sinks; NULL: there are none. */
+    struct status_audit (*on_audit_asked)(void *data);
     /* How the server is with its witness; NULL: there is none. */
     struct status_witness (*on_witness_asked)(void *data);
 };

@@ -38,6 +38,9 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     if (options->hooks.on_backup_asked != NULL) {
         record.backup = options->hooks.on_backup_asked(options->data);
     }
+    if (options->hooks.on_audit_asked != NULL) {
+        record.audit = options->hooks.on_audit_asked(options->data);
+    }
     if (options->hooks.on_witness_asked != NULL) {
         record.witness = options->hooks.on_witness_asked(options->data);
     }

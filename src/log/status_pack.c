@@ -5,8 +5,9 @@
 
 /* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA. */
 enum {
-    FIELDS = 28,
+    FIELDS = 29,
     FIELDS_QUOTA = 27,
+    AUDIT_FIELDS = 5,
     FIELDS_WITNESS = 25,
     FIELDS_FIRST = 23,
     FIELDS_MAX = 256,
@@ -64,6 +65,16 @@ static void write_members(struct pack_writer *writer, const struct replica_statu
     }
 }
 
+static void write_audit(struct pack_writer *writer, const struct status_audit *audit)
+{
+    pack_write_array(writer, AUDIT_FIELDS);
+    pack_write_bool(writer, audit->is_enabled);
+    pack_write_uint(writer, audit->index);
+    pack_write_uint(writer, audit->lag_ms);
+    pack_write_uint(writer, audit->lost_entries);
+    pack_write_str(writer, bytes_of_string(audit->failure));
+}
+
 enum err status_pack_encode(const struct status_record *record, struct buffer *out)
 {
     const struct replica_status *status = &record->replica;
@@ -99,6 +110,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, status->state.size);
     pack_write_uint(&writer, status->state.quota);
     write_backup(&writer, &record->backup);
+    write_audit(&writer, &record->audit);
     return pack_writer_result(&writer);
 }
 
@@ -142,6 +154,27 @@ static void read_backup(struct pack_reader *reader, struct status_backup *backup
     error = pack_read_bin(reader, sizeof backup->error - 1);
     if (error.size > 0) {
         memcpy(backup->error, error.base, error.size);
+    }
+}
+
+static void read_audit(struct pack_reader *reader, struct status_audit *audit)
+{
+    uint32_t count = pack_read_array(reader, FIELDS_MAX);
+    struct bytes failure;
+
+    if (count < AUDIT_FIELDS) {
+        pack_reader_fail(reader, ERR_MALFORMED);
+    }
+    audit->is_enabled = pack_read_bool(reader);
+    audit->index = read_number(reader);
+    audit->lag_ms = read_number(reader);
+    audit->lost_entries = read_number(reader);
+    failure = pack_read_str(reader, sizeof audit->failure - 1);
+    if (failure.size > 0) {
+        memcpy(audit->failure, failure.base, failure.size);
+    }
+    for (uint32_t i = AUDIT_FIELDS; i < count; i++) {
+        pack_read_skip(reader);
     }
 }
 
@@ -191,6 +224,10 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     if (count > FIELDS_QUOTA) {
         known++;
         read_backup(&reader, &record.backup);
+    }
+    if (count >= FIELDS) {
+        known = FIELDS;
+        read_audit(&reader, &record.audit);
     }
     for (uint32_t i = known; i < count; i++) {
         pack_read_skip(&reader);

@@ -40,6 +40,17 @@ struct status_backup {
     char error[ERROR_TEXT_MAX];
 };
 
+#define STATUS_FAILURE_MAX 256
+
+/* The delivery of audit events, for the sink that is worst off. */
+struct status_audit {
+    bool is_enabled;
+    uint64_t index;                   /* The last entry whose events were delivered. */
+    uint64_t lag_ms;                  /* Age of the oldest entry whose events were not. */
+    uint64_t lost_entries;            /* Since the server started. */
+    char failure[STATUS_FAILURE_MAX]; /* Why the last attempt failed; empty: it did not. */
+};
+
 struct status_record {
     struct replica_status replica;
     uint64_t archived_index;
@@ -51,6 +62,7 @@ struct status_record {
     bool is_full; /* The disk is full. */
     struct status_witness witness;
     struct status_backup backup;
+    struct status_audit audit;
 };
 
 /* Append one MessagePack array. ERR_TOO_BIG, ERR_NO_MEMORY. */

@@ -124,6 +124,10 @@ void store_commit(struct store *store, uint64_t index);
  * the run's entries to find out; it does where nothing was noted, or too much to be kept. */
 void store_note(struct store *store, const struct archive_mark *mark);
 
+/* Keep retention from dropping the entries from `index` on, and the state from which they can be
+ * replayed, unless the disk is full. Replaces the previous hold; 0: none. */
+void store_hold(struct store *store, uint64_t index);
+
 /* Index of the last archived entry; of the last one that store_commit() was told of. */
 uint64_t store_archived(const struct store *store);
 uint64_t store_committed(const struct store *store);

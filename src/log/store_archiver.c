@@ -424,6 +424,9 @@ enum err store_archiver_trim(const struct archive_ops *ops, struct archive *arch
     if (limit > stat.index_last) {
         limit = stat.index_last;
     }
+    if (bounds->hold != 0 && limit > bounds->hold) {
+        limit = bounds->hold;
+    }
     if (stat.index_next > limit) {
         return ERR_OK;
     }
@@ -482,10 +485,16 @@ void store_retain(struct store *store)
         .now_ms = env_wall_ms(store->env),
         .age_ms = store->options.retention_ms,
         .bytes_max = store->options.retention_bytes,
+        .hold = store->is_full ? 0 : retention->hold,
         .is_replayable = store->options.is_replayable && !store->is_full};
     retention->job.run = retain_run;
     retention->job.on_done = retain_done;
     env_worker_submit(store->archive_worker, &retention->job);
+}
+
+void store_hold(struct store *store, uint64_t index)
+{
+    store->retention.hold = index;
 }
 
 void store_retention_expired(void *data)

@@ -18,6 +18,7 @@ struct store_archiver_bounds {
     uint64_t now_ms;      /* Wall time. */
     uint64_t age_ms;      /* Entries older than this are dropped, */
     uint64_t bytes_max;   /* or while the archive uses more than this; 0: no bound. */
+    uint64_t hold;        /* Entries from this one on are kept, however old; 0: no such entry. */
     bool is_replayable;   /* What is left must begin where it can be played from (archive.h, the
                              shelf). */
 };

@@ -194,6 +194,11 @@ static struct status_witness on_witness_asked(void *data)
     return witness_keeper_stat(((struct server *)data)->record.witness);
 }
 
+static struct status_audit on_audit_asked(void *data)
+{
+    return audit_host_status(((struct server *)data)->record.audit);
+}
+
 static enum err on_metrics_asked(void *data, struct buffer *out)
 {
     struct server *server = data;
@@ -208,6 +213,9 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     input.certificate_end_ms = certificates_end_ms(server->certificates);
     input.authority_end_ms = certificates_authority_end_ms(server->certificates);
     err = metrics_encode(&input, out);
+    if (err == ERR_OK) {
+        err = audit_host_write_metrics(server->record.audit, out);
+    }
     return err == ERR_OK && server->reactors != NULL
                ? scheduler_metrics_write(reactor_host_figures(server->reactors), out)
                : err;
@@ -318,6 +326,7 @@ static enum err make_service(struct server *server, struct error *error)
         .hooks = {.on_admission = on_admission,
             .on_backup_asked = on_backup_asked,
             .on_proof = on_proof,
+            .on_audit_asked = on_audit_asked,
             .on_witness_asked = on_witness_asked},
         .data = server};
     const char *addresses[CLIENT_ADDRESSES_MAX];
@@ -407,6 +416,8 @@ static enum err make_record(struct server *server, struct error *error)
         .authority = &server->authority,
         .tls = certificates_tls(server->certificates),
         .cluster_id = server->identity.cluster_id,
+        .dir = server->options.dir,
+        .audit = server->options.audit,
         .witness = server->options.witness,
         .witness_entries = server->options.witness_entries};
 

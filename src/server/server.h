@@ -17,6 +17,7 @@
 #include "base/error.h"
 #include "schema/config/cluster_config.h"
 
+struct audit_settings;
 struct backup_settings;
 struct server;
 
@@ -42,6 +43,7 @@ struct server_options {
     uint64_t journal_size;    /* Bytes; 0: the store's default. */
     uint64_t state_quota;     /* Bytes (state/size_quota.h); 0: none. */
     const struct backup_settings *backup; /* NULL: no continuous backup. */
+    const struct audit_settings *audit;   /* NULL: no audit events are delivered. */
     uint64_t retention_ms;
     uint64_t retention_bytes;
     uint32_t heartbeat_ms; /* 0: the replica's default, as the next. */

@@ -176,6 +176,9 @@ static enum err open_store(struct server *server, struct error *error)
     if (err != ERR_OK) {
         return err;
     }
+    if (server->options.audit != NULL) {
+        store_hold(server->store, 1); /* Until the audit cursors are known. */
+    }
     data_dir_clean(server->env, server->options.dir);
     return address_book_load(&server->saved, server->env, server->options.dir, error);
 }

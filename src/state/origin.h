@@ -74,7 +74,7 @@ struct origin {
     struct origin_state_hash state_hash;
     struct origin_tombstone tombstone;
     struct bytes user;  /* More about the actor than the header has: a packed map; empty: none. */
-    struct bytes audit; /* What only audit events need: one MessagePack value, or empty. */
+    struct bytes audit; /* The request URI as a MessagePack string; empty: none. */
     struct bytes annotations; /* Audit annotations: a packed map of strings; empty: none. */
     struct bytes admitted; /* One MessagePack value (writer/webhook/webhook_record.h), or empty. */
 };

@@ -44,7 +44,7 @@ MAY_INCLUDE = {
                     "state/footprint", "state/registry"],
     "agent": ["base", "schema", "security", "api/client", "api/http"],
     "history": ["base", "schema", "crd", "security/seal", "state", "writer", "log/archive",
-                "log/entry", "log/run", "log/purge", "log/image_sink",
+                "log/entry", "log/run", "log/purge", "log/image_sink", "log/merkle",
                 "controllers/controller_user",
                 "controllers/roster",
                 "controllers/reconcile", "controllers/crew", "controllers/lookup",

@@ -56,13 +56,15 @@ static void list_texts(const struct audit_sight *sight, struct bytes texts[TEXTS
 static void identify(const struct audit_sight *sight, uint8_t key[SHA256_SIZE])
 {
     struct bytes parts[TEXTS + 3];
-    uint32_t numbers[TEXTS + 1];
+    uint32_t numbers[TEXTS + 3];
 
     list_texts(sight, parts);
     for (unsigned i = 0; i < TEXTS; i++) {
         numbers[i] = (uint32_t)parts[i].size;
     }
     numbers[TEXTS] = sight->refused;
+    numbers[TEXTS + 1] = sight->code;
+    numbers[TEXTS + 2] = sight->is_unauthorized;
     parts[TEXTS] = bytes_of(numbers, sizeof numbers);
     parts[TEXTS + 1] = sight->actor->user;
     parts[TEXTS + 2] = sight->actor->credential;
@@ -102,6 +104,8 @@ static void keep_sight(struct memo *memo, const struct audit_sight *sight)
     }
     memo->sight = (struct audit_sight){.actor = &memo->actor,
         .refused = sight->refused,
+        .code = sight->code,
+        .is_unauthorized = sight->is_unauthorized,
         .verb = keep_text(memo, sight->verb),
         .subresource = keep_text(memo, sight->subresource),
         .group = keep_text(memo, sight->group),
@@ -125,6 +129,7 @@ static enum err encode(struct memo *memo)
 {
     const struct audit_sight *sight = &memo->sight;
     bool has_path = sight->path.size > 0;
+    bool has_decision = sight->refused != 0 && sight->refused != 401;
     struct pack_writer writer;
     uint8_t *salt;
 
@@ -138,6 +143,7 @@ static enum err encode(struct memo *memo)
     pack_writer_init(&writer, &memo->body);
     pack_write_array(&writer, 0); /* Operations. */
     pack_write_map(&writer, 7u + (has_path ? 1 : 0) + (sight->refused != 0 ? 1 : 0) +
+                                (has_decision ? 1 : 0) + (sight->code != 0 ? 1 : 0) +
                                 (sight->annotations.size > 0 ? 1 : 0) +
                                 (memo->actor.details.size > 0 ? 1 : 0));
     write_text(&writer, "subresource", sight->subresource);
@@ -154,6 +160,14 @@ static enum err encode(struct memo *memo)
     if (sight->refused != 0) {
         pack_write_str(&writer, bytes_of_string("refused"));
         pack_write_uint(&writer, sight->refused);
+    }
+    if (has_decision) {
+        write_text(
+            &writer, "decision", bytes_of_string(sight->is_unauthorized ? "forbid" : "allow"));
+    }
+    if (sight->code != 0) {
+        pack_write_str(&writer, bytes_of_string("code"));
+        pack_write_uint(&writer, sight->code);
     }
     if (sight->annotations.size > 0) {
         pack_write_str(&writer, bytes_of_string("annotations"));

@@ -28,7 +28,9 @@ struct audit;
 /* An audit event: who did what. Strings are borrowed. */
 struct audit_sight {
     const struct core_actor *actor;
-    unsigned refused; /* The HTTP code of a denial; 0: it was allowed. */
+    unsigned refused;     /* The HTTP code of a denial; 0: it was allowed. */
+    unsigned code;        /* Of any other response; 0: it is 200, or streams. */
+    bool is_unauthorized; /* The denial is that of authorization, not of admission. */
     struct bytes verb, subresource, group, resource, namespace, name;
     struct bytes path;        /* For a non-resource request. */
     struct bytes annotations; /* From admission: a packed map; empty: none. */

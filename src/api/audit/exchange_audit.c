@@ -2,6 +2,7 @@
 #include "api/audit/exchange_audit.h"
 
 #include "base/auto.h"
+#include "base/pack.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
@@ -19,10 +20,28 @@ static struct bytes kept_header(const struct exchange *exchange, const char *nam
     return value.size <= ORIGIN_TEXT_MAX && utf8_is_valid(value) ? value : bytes_of(NULL, 0);
 }
 
+/* The request URI as an origin has it; empty if it cannot be kept. A long query is left out. */
+static struct bytes pack_uri(const struct exchange *exchange, struct buffer *out)
+{
+    struct bytes uri = exchange->head.target, query = uri;
+    struct pack_writer writer;
+
+    if (uri.size > ORIGIN_TEXT_MAX) {
+        (void)text_next(&query, '?', &uri);
+    }
+    if (uri.size == 0 || uri.size > ORIGIN_TEXT_MAX || !utf8_is_valid(uri)) {
+        return bytes_of(NULL, 0);
+    }
+    pack_writer_init(&writer, out);
+    pack_write_str(&writer, uri);
+    return pack_writer_result(&writer) == ERR_OK ? buffer_bytes(out) : bytes_of(NULL, 0);
+}
+
 bool exchange_audit_origin(struct exchange *exchange)
 {
     AUTO(buffer_deinit) struct buffer admitted = {.size_max = COMMAND_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
+    AUTO(buffer_deinit) struct buffer uri = {.size_max = 2 * ORIGIN_TEXT_MAX};
     const struct route *route = &exchange->route;
     struct buffer *command = &exchange->command;
     struct bytes operations = bytes_of(command->base + SALT_SIZE, command->size - SALT_SIZE);
@@ -47,6 +66,7 @@ bool exchange_audit_origin(struct exchange *exchange)
     if (webhook_record_encode(&exchange->admission, NULL, &admitted) == ERR_OK) {
         origin.admitted = buffer_bytes(&admitted);
     }
+    origin.audit = pack_uri(exchange, &uri);
     return origin_encode(&origin, operations, command) == ERR_OK;
 }
 
@@ -103,6 +123,8 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         (code == 401 || code == 403 || exchange->admission.is_denied) && is_known(&exchange->actor);
     struct audit_sight sight = {.actor = &exchange->actor,
         .refused = is_refused ? code : 0,
+        .code = is_refused || code == 200 ? 0 : code,
+        .is_unauthorized = exchange->is_unauthorized,
         .verb = bytes_of_string(route_verb_name(route->verb))};
 
     /* The entry of a write has its annotations itself, and without one nothing was pruned. */

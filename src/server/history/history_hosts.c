@@ -78,6 +78,12 @@ enum err history_hosts_open(
         .replica = options->replica,
         .target = options->witness,
         .entries = options->witness_entries};
+    const struct audit_shipper_options audit = {.env = options->env,
+        .dir = options->dir,
+        .store = options->store,
+        .replica = options->replica,
+        .machine = options->machine,
+        .past_read = hosts->past_read};
     enum err err = open_snapshots(hosts, options);
 
     if (err == ERR_OK) {
@@ -90,6 +96,9 @@ enum err history_hosts_open(
     if (err == ERR_OK && witness.target != NULL) {
         witness.prover = hosts->prover;
         err = witness_keeper_create(&witness, &hosts->witness);
+    }
+    if (err == ERR_OK && options->audit != NULL) {
+        err = audit_host_create(&audit, options->audit, &hosts->audit, error);
     }
     return err == ERR_OK || error->code != ERR_OK
                ? err
@@ -115,6 +124,7 @@ void history_hosts_close(struct history_hosts *hosts)
     snapshot_writer_host_close(hosts->snapshot_writer);
     log_indexer_host_close(hosts->log_indexer);
     witness_keeper_close(hosts->witness);
+    audit_host_close(hosts->audit);
     prover_host_close(hosts->prover);
     if (hosts->past_read != NULL) {
         past_host_stop(hosts->past_read);
@@ -128,6 +138,7 @@ void history_hosts_deinit(struct history_hosts *hosts)
     record_writer_deinit(&hosts->writer);
     log_indexer_host_destroy(&hosts->log_indexer);
     witness_keeper_destroy(&hosts->witness);
+    audit_host_destroy(&hosts->audit);
     prover_host_destroy(&hosts->prover);
     past_host_destroy(&hosts->past_read);
 }

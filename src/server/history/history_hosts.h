@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Groups a server's background history services: point-in-time reads, writing historical snapshots,
- * Merkle proofs of the log, and sending checkpoints to a transparency-log witness.
+ * Merkle proofs of the log, sending checkpoints to a transparency-log witness, and delivering audit
+ * events.
  *
  * Owner    the caller's storage; closed before the store, deinit after it.
  * Thread   loop thread.
@@ -9,6 +10,7 @@
 #ifndef SERVER_HISTORY_HISTORY_HOSTS_H
 #define SERVER_HISTORY_HISTORY_HOSTS_H
 
+#include "server/audit/audit_host.h"
 #include "server/history/log_indexer_host.h"
 #include "server/history/past_host.h"
 #include "server/history/snapshot_fetcher.h"
@@ -26,6 +28,7 @@ struct history_hosts {
     struct snapshot_fetcher *fetcher;
     struct prover_host *prover;
     struct witness_keeper *witness; /* NULL: no witness is configured. */
+    struct audit_host *audit;       /* NULL: no audit sink is configured. */
     struct record_writer writer;    /* Writes state-hash records. */
     struct purger *purger;
 };
@@ -41,6 +44,8 @@ struct history_hosts_options {
     const uint8_t *cluster_id; /* 16 bytes. */
     const char *witness;       /* As in witness_keeper_options; NULL: none. */
     uint64_t witness_entries;
+    const char *dir;                    /* The data directory. */
+    const struct audit_settings *audit; /* NULL: there is no sink. */
 };
 
 /* ERR_NO_MEMORY, ERR_TOO_MANY, and errors as prover_host_create(). */

@@ -45,6 +45,11 @@ static void fill(struct status_record *record)
     record->journal_size = 15;
     record->journal_used = 16;
     record->is_full = true;
+    record->audit.is_enabled = true;
+    record->audit.index = 17;
+    record->audit.lag_ms = 18;
+    record->audit.lost_entries = 19;
+    snprintf(record->audit.failure, sizeof record->audit.failure, "file: full");
 }
 
 static void a_status_is_what_was_encoded(void **cmocka_state)

@@ -223,6 +223,24 @@ static void what_is_left_begins_where_it_can_be_played_from(void **cmocka_state)
     archive_lmdb_ops.close(&archive);
 }
 
+static void held_entries_stay_with_the_state_before_them(void **cmocka_state)
+{
+    struct archive *archive = open_archive(*cmocka_state);
+    struct store_archiver_bounds bounds = {
+        .image_index = 3000, .bytes_max = 1, .hold = 2000, .is_replayable = true};
+    uint64_t base = 0;
+
+    append(archive, 3000);
+    shelve(archive, 1000);
+    shelve(archive, 2000);
+    assert_true(trim_within(archive, &bounds) <= 1001);
+    assert_int_equal(archive_lmdb_ops.shelf_next(archive, 0, &base), ERR_OK);
+    assert_int_equal(base, 1000);
+    bounds.hold = 2001;
+    assert_true(trim_within(archive, &bounds) > 1001);
+    archive_lmdb_ops.close(&archive);
+}
+
 static void nothing_behind_the_image_is_dropped(void **cmocka_state)
 {
     struct store_rig *rig = *cmocka_state;
@@ -388,6 +406,7 @@ int main(void)
         TEST(an_archive_that_fails_stops_the_store),
         TEST(entries_older_than_retention_leave_and_no_others),
         TEST(what_is_left_begins_where_it_can_be_played_from),
+        TEST(held_entries_stay_with_the_state_before_them),
         TEST(nothing_behind_the_image_is_dropped),
         TEST(a_bound_on_bytes_is_kept),
         TEST(a_store_trims_by_itself),

@@ -97,6 +97,9 @@ static void the_golden_bodies_of_kind_5_are_decoded_and_written_for_ever(void **
     (void)cmocka_state;
     assert_is_golden(TESTS_DIR "/golden/body-5-request.bin", &request);
     assert_is_golden(TESTS_DIR "/golden/body-5-look.bin", &look);
+    request.audit = bytes_of_string("\xd9\x2c/api/v1/namespaces/default/pods/web/eviction");
+    assert_is_golden(TESTS_DIR "/golden/body-5-uri.bin", &request);
+    request.audit = bytes_of(NULL, 0);
     request.back = 4703;
     assert_is_golden(TESTS_DIR "/golden/body-5-back.bin", &request);
     /* A key that an operation has is written as its place. */

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/audit/audit_export.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "cli/audit/audit_flags.h"
+#include "cli/data_log.h"
+#include "cli/history/console_log.h"
+#include "history/audit/audit_reader.h"
+
+static void batch_deinit(struct audit_batch *batch)
+{
+    buffer_deinit(&batch->lines);
+}
+
+/* Print the events of the entries after `after`. A reader that has gone is no failure. */
+static enum err print_events(
+    struct audit_reader *reader, const struct past_log *log, uint64_t after, struct error *error)
+{
+    AUTO(batch_deinit) struct audit_batch batch = {.lines.size_max = AUDIT_EVENT_OUTPUT_MAX};
+
+    while (after < log->last_index) {
+        enum err err = audit_reader_read(reader, log, after, &batch);
+
+        if (err != ERR_OK || batch.last == after) {
+            return error_set(error, err != ERR_OK ? err : ERR_NOT_FOUND,
+                "cannot read the entries after %" PRIu64 ": %s", after,
+                err_text(err != ERR_OK ? err : ERR_NOT_FOUND));
+        }
+        if (batch.lines.size > 0 &&
+            (printf("%.*s", TEXT_OF(batch.lines)) < 0 || fflush(stdout) != 0)) {
+            return errno == EPIPE ? ERR_OK
+                                  : error_set(error, ERR_IO, "cannot write to standard output");
+        }
+        after = batch.last;
+    }
+    return ERR_OK;
+}
+
+/* `log` ends with its last_index. */
+static enum err print_range(const struct arguments *arguments, struct audit_reader *reader,
+    struct past_log log, struct error *error)
+{
+    uint64_t after = arguments->from != 0 ? arguments->from - 1 : 0, base;
+    enum err err = replay_find_base(&log, &base);
+
+    if (err != ERR_OK) {
+        return error_set(error, err, "cannot read the log: %s", err_text(err));
+    }
+    if (arguments->last != 0 && arguments->last < log.last_index) {
+        after = log.last_index - arguments->last;
+    }
+    if (arguments->to != 0 && arguments->to <= base) {
+        return error_set(error, ERR_GONE,
+            "entry %" PRIu64 " is no longer retained: the oldest is %" PRIu64, arguments->to,
+            base + 1);
+    }
+    if (arguments->from != 0 && after < base) {
+        fprintf(stderr, "reckon log export: entries before %" PRIu64 " are no longer retained\n",
+            base + 1);
+    }
+    if (arguments->to != 0 && arguments->to < log.last_index) {
+        log.last_index = arguments->to;
+    }
+    return print_events(reader, &log, after > base ? after : base, error);
+}
+
+static enum exit_code export_offline(
+    struct env *env, const struct arguments *arguments, struct audit_reader *reader)
+{
+    AUTO(data_log_close) struct data_log data_log = {0};
+    struct error error = {0};
+    enum err err;
+
+    if (arguments->data == NULL) {
+        fprintf(stderr, "reckon log export: --offline requires --data\n");
+        return EXIT_CODE_USAGE;
+    }
+    err = data_log_open(env, arguments->data, &data_log, &error);
+    if (err == ERR_OK) {
+        struct past_log log = data_log_read_past(&data_log);
+
+        log.last_index = data_log_last(&data_log);
+        reader->uncommitted = data_log.mark.index + 1;
+        err = print_range(arguments, reader, log, &error);
+    }
+    if (err == ERR_OK) {
+        return EXIT_CODE_OK;
+    }
+    fprintf(stderr, "reckon log export: %s\n", error.code != ERR_OK ? error.text : err_text(err));
+    return err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+}
+
+static enum exit_code export_live(const struct arguments *arguments, struct audit_reader *reader)
+{
+    AUTO(console_close) struct console console = {0};
+    AUTO(console_log_close) struct console_log log = {0};
+    struct error error = {0};
+    enum err err = console_open(&console, arguments, &error);
+
+    if (err == ERR_OK) {
+        err = console_log_open(&console, &log, &error);
+    }
+    if (err == ERR_OK) {
+        err = print_range(arguments, reader, log.log, &error);
+    }
+    return err == ERR_OK ? EXIT_CODE_OK : console_fail(&console, "log export", &error);
+}
+
+enum exit_code audit_export_run(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(audit_flags_deinit) struct audit_flags flags = {0};
+    AUTO(audit_reader_deinit) struct audit_reader reader = {.policy = &flags.settings.policy};
+    struct error error = {0};
+
+    if (env_posix_create(&env) != ERR_OK) {
+        fprintf(stderr, "reckon log export: out of memory\n");
+        return EXIT_CODE_FAILED;
+    }
+    if (audit_flags_load(&flags, env, arguments, &error) != ERR_OK) {
+        fprintf(stderr, "reckon log export: %s\n", error.text);
+        return EXIT_CODE_USAGE;
+    }
+    return arguments->offline ? export_offline(env, arguments, &reader)
+                              : export_live(arguments, &reader);
+}

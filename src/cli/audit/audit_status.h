@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Describes the delivery of audit events for `reckon status` and `reckon doctor`.
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef CLI_AUDIT_AUDIT_STATUS_H
+#define CLI_AUDIT_AUDIT_STATUS_H
+
+#include "cli/doctor_machine_linux.h"
+#include "log/status_pack.h"
+
+#define AUDIT_STATUS_LAG_MS                                                                        \
+    60000 /* From this age of an undelivered entry on, a sink is behind.                           \
+           */
+
+/* "none", "good", "behind", "failing" or "lost". */
+const char *audit_status_name(const struct status_audit *status);
+
+/* For a server that has a sink. */
+struct doctor_finding audit_status_finding(const struct status_audit *status);
+
+#endif

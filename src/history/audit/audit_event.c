@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/audit/audit_event.h"
+
+#include <inttypes.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/doc_msgpack.h"
+#include "base/pack.h"
+#include "base/text.h"
+#include "history/audit/audit_event_impl.h"
+#include "history/replay/command_body.h"
+#include "history/replay/marker.h"
+#include "log/purge.h"
+
+static struct bytes unsalted_body(const struct archive_entry *stored)
+{
+    struct bytes body = stored->entry.body;
+
+    return body.size < ENTRY_SALT_SIZE
+               ? bytes_of(NULL, 0)
+               : bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE);
+}
+
+/* A map that cannot be read is null. */
+static struct doc decode_map(struct audit_source *source, struct bytes packed)
+{
+    struct doc map;
+    enum err err = packed.size == 0 ? ERR_NOT_FOUND
+                                    : doc_msgpack_decode(packed, source->tree.arena, &map, NULL);
+
+    if (err == ERR_NO_MEMORY) {
+        source->tree.err = err;
+    }
+    return err == ERR_OK && map.type == DOC_OBJECT ? map : doc_null();
+}
+
+/* A UserInfo. `details` is as in an origin (docs/internals/formats/body.md), or NULL. */
+static struct doc user_info(
+    struct tree *tree, struct bytes name, const struct doc *groups, const struct doc *details)
+{
+    struct doc user = doc_object();
+
+    tree_set_some(tree, &user, "username", name);
+    tree_set_some(tree, &user, "uid", tree_text(details, "uid"));
+    if (tree_count(groups) > 0 && groups->type == DOC_ARRAY) {
+        tree_set(tree, &user, "groups", *groups);
+    }
+    if (tree_count(tree_at(details, "extra")) > 0) {
+        tree_set(tree, &user, "extra", *tree_at(details, "extra"));
+    }
+    return user;
+}
+
+/* The header names the impersonated user, and its credential is "METHOD as IMPERSONATOR". */
+static struct bytes impersonator_name(const struct actor *actor)
+{
+    struct bytes name = actor->credential, word;
+
+    (void)text_next(&name, ' ', &word);
+    (void)text_next(&name, ' ', &word);
+    return name;
+}
+
+static void read_users(struct audit_source *source, const struct doc *details)
+{
+    const struct actor *actor = &source->entry->header->actor;
+    struct tree *tree = &source->tree;
+    struct doc groups = doc_array();
+
+    for (uint32_t i = 0; i < actor->groups_count; i++) {
+        tree_append(tree, &groups, doc_string(actor->groups[i]));
+    }
+    source->user = user_info(tree, actor->user, &groups, details);
+    if (text_is(actor->method, "impersonation")) {
+        details = tree_at(details, "impersonator");
+        source->impersonated = source->user;
+        source->user = user_info(tree,
+            details != NULL ? tree_text(details, "username") : impersonator_name(actor),
+            tree_at(details, "groups"), details);
+    }
+    source->issuer = tree_text(details, "issuer");
+    source->subject = tree_text(details, "subject");
+}
+
+/* Leave the origin zeroed if the entry has none, or was purged. */
+static void read_origin(struct audit_source *source, const struct command_body *body)
+{
+    struct command_reader reader;
+    struct pack_reader uri;
+    struct operation operation;
+
+    if (!body->has_origin) {
+        return;
+    }
+    command_body_read(body, &reader);
+    while (command_reader_next(&reader, &operation)) {
+    }
+    if (command_reader_end(&reader) != ERR_OK ||
+        origin_decode(reader.origin, &source->origin) != ERR_OK) {
+        return;
+    }
+    pack_reader_init(&uri, source->origin.audit);
+    source->uri = pack_read_str(&uri, ORIGIN_TEXT_MAX);
+    source->annotations = decode_map(source, source->origin.annotations);
+}
+
+static enum err write_changes(struct audit_source *source)
+{
+    AUTO(command_body_deinit) struct command_body body = {0};
+    struct doc details;
+
+    command_body_open_entry(&body, source->entry->header->kind, source->entry->stored);
+    read_origin(source, &body);
+    details = decode_map(source, source->origin.user);
+    read_users(source, &details);
+    return source->tree.err == ERR_OK ? audit_event_write_changes(source) : source->tree.err;
+}
+
+static enum err write_access(struct audit_source *source)
+{
+    struct pack_reader reader;
+    struct doc record;
+
+    pack_reader_init(&reader, unsalted_body(source->entry->stored));
+    pack_read_array_of(&reader, 0);
+    record = decode_map(source, pack_read_value(&reader));
+    if (record.type != DOC_OBJECT) {
+        return source->tree.err; /* It was purged. */
+    }
+    if (tree_at(&record, "annotations") != NULL) {
+        source->annotations = *tree_at(&record, "annotations");
+    }
+    read_users(source, tree_at(&record, "user"));
+    return audit_event_write_access(source, &record);
+}
+
+/* One event for each entry whose body is erased. */
+static enum err write_purge(struct audit_source *source)
+{
+    const struct audit_entry *entry = source->entry;
+    struct purge purge;
+    enum err err = ERR_OK;
+
+    if (purge_decode(unsalted_body(entry->stored), entry->header->kind == COMMAND_REDACTION,
+            &purge) != ERR_OK) {
+        return ERR_OK; /* It had no effect. */
+    }
+    read_users(source, NULL);
+    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
+        struct audit_draft draft = {.position = i,
+            .is_name_in_uri = true,
+            .name = text_format(source->tree.arena, "%" PRIu64, purge.indices[i]),
+            .version = bytes_of_string("v1"),
+            .status = audit_draft_status(&source->tree, 200),
+            .request = {.verb = bytes_of_string("delete"),
+                .group = bytes_of_string("reckon.dev"),
+                .resource = bytes_of_string("logentries")}};
+
+        if (audit_draft_select(source, &draft)) {
+            err = audit_draft_write(source, &draft);
+        }
+    }
+    return err;
+}
+
+enum err audit_event_write(
+    const struct audit_policy *policy, const struct audit_entry *entry, struct buffer *out)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = AUDIT_ARENA_MAX};
+    struct audit_source source = {
+        .policy = policy, .entry = entry, .hash = merkle_leaf(&entry->stored->entry), .out = out};
+    uint32_t kind = entry->header->kind;
+
+    tree_init(&source.tree, &arena);
+    if (kind == COMMAND_ACCESS) {
+        return write_access(&source);
+    }
+    if (kind == COMMAND_PURGE || kind == COMMAND_REDACTION) {
+        return write_purge(&source);
+    }
+    return entry->changes->count > 0 ? write_changes(&source) : ERR_OK;
+}
+
+enum err audit_event_write_gap(uint64_t first, uint64_t last, uint64_t now_ms, struct buffer *out)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = AUDIT_ARENA_MAX};
+    struct doc event = doc_object(), user = doc_object(), annotations = doc_object(), status;
+    struct bytes range = text_format(&arena, "%" PRIu64 "-%" PRIu64, first, last);
+    struct tree tree;
+
+    tree_init(&tree, &arena);
+    status = audit_draft_status(&tree, 410);
+    tree_set(&tree, &status, "reason", doc_text("Gone"));
+    tree_set(&tree, &status, "message",
+        tree_format(&tree, "the audit events of log entries %.*s are lost", TEXT_OF(range)));
+    tree_set(&tree, &user, "username", doc_text(MARKER_SERVER));
+    tree_set_some(&tree, &annotations, "reckon.dev/lost-entries", range);
+    tree_set(&tree, &event, "kind", doc_text("Event"));
+    tree_set(&tree, &event, "apiVersion", doc_text("audit.k8s.io/v1"));
+    tree_set(&tree, &event, "level", doc_text("Metadata"));
+    tree_set(&tree, &event, "auditID", audit_draft_id(&tree, range, 0));
+    tree_set(&tree, &event, "stage", doc_text("ResponseComplete"));
+    tree_set(&tree, &event, "requestURI", doc_text("/apis/reckon.dev/v1/logentries"));
+    tree_set(&tree, &event, "verb", doc_text("list"));
+    tree_set(&tree, &event, "user", user);
+    tree_set(&tree, &event, "responseStatus", status);
+    tree_set(&tree, &event, "requestReceivedTimestamp", audit_draft_time(&tree, now_ms));
+    tree_set(&tree, &event, "stageTimestamp", audit_draft_time(&tree, now_ms));
+    tree_set(&tree, &event, "annotations", annotations);
+    return tree.err == ERR_OK ? audit_draft_append(&event, out) : tree.err;
+}
+
+enum err audit_event_truncate(struct bytes line, struct buffer *out)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = AUDIT_ARENA_MAX};
+    struct doc event, *annotations;
+    struct tree tree;
+    bool has_request, has_response;
+    enum err err = doc_json_decode(line, &arena, &event, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    tree_init(&tree, &arena);
+    event = tree_shallow(&tree, &event);
+    has_request = doc_object_remove(&event, bytes_of_string("requestObject"));
+    has_response = doc_object_remove(&event, bytes_of_string("responseObject"));
+    if (!has_request && !has_response) {
+        return ERR_NOT_FOUND;
+    }
+    annotations = tree_object_in(&tree, &event, "annotations");
+    if (annotations != NULL) {
+        tree_set(&tree, annotations, AUDIT_TRUNCATED, doc_text("true"));
+    }
+    return tree.err == ERR_OK ? audit_draft_append(&event, out) : tree.err;
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Turns log entries into Events of audit.k8s.io/v1, one line of JSON each.
+ *
+ * An entry yields one event per changed object, or one for an access record or a purge.
+ * docs/history/audit-events.md describes the fields.
+ *
+ * Thread   any but the core thread (state/registry/type_registry.h): pure functions.
+ * Limit    once the output exceeds AUDIT_EVENT_BODIES_MAX, further events carry no objects.
+ * Promise  an event has the same auditID on every server, and never the values of a Secret.
+ */
+#ifndef HISTORY_AUDIT_AUDIT_EVENT_H
+#define HISTORY_AUDIT_AUDIT_EVENT_H
+
+#include "history/audit/audit_policy.h"
+#include "log/archive.h"
+#include "log/entry.h"
+#include "state/change.h"
+#include "state/view.h"
+
+#define AUDIT_EVENT_BODIES_MAX (64u << 20)
+#define AUDIT_EVENT_OUTPUT_MAX (1u << 30) /* A bound for the output that any entry fits in. */
+
+/* The resource in the group reckon.dev that holds delivery cursors. It yields no events. */
+#define AUDIT_CURSORS "auditcursors"
+
+/* A command that was not rejected, and what it did. */
+struct audit_entry {
+    const struct archive_entry *stored;
+    const struct entry_header *header;
+    const struct change_list *changes;
+    const struct view *view; /* The state after it. */
+    bool may_be_uncommitted;
+};
+
+/* Append the events that `policy` selects. ERR_NO_MEMORY, ERR_TOO_BIG: `out` then ends anywhere. */
+MUST_USE enum err audit_event_write(
+    const struct audit_policy *policy, const struct audit_entry *entry, struct buffer *out);
+
+/* Append an event that reports the entries from `first` to `last` as lost. Errors as above. */
+MUST_USE enum err audit_event_write_gap(
+    uint64_t first, uint64_t last, uint64_t now_ms, struct buffer *out);
+
+/* Append the event in `line` without its objects, marked as truncated. ERR_NOT_FOUND: it has none;
+ * other errors as doc_json_decode(). */
+MUST_USE enum err audit_event_truncate(struct bytes line, struct buffer *out);
+
+#endif

@@ -1,0 +1,424 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Audit events for the objects that an entry changed. */
+#include "history/audit/audit_event_impl.h"
+
+#include <inttypes.h>
+
+#include "base/pack.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "state/level.h"
+#include "state/object_doc.h"
+#include "state/registry/type_registry.h"
+#include "writer/secret.h"
+
+#define REDACTED "REDACTED" /* Valid base64, like the values that it replaces. */
+
+/* The API request of an entry. Its other changes are side effects. */
+struct target {
+    struct bytes uri; /* Empty: it was not recorded. */
+    struct bytes group, version;
+    struct bytes resource; /* Empty: the entry has no request for a resource. */
+};
+
+/* -- The request ------------------------------------------------------------------------------- */
+
+static struct bytes next_segment(struct bytes *path)
+{
+    struct bytes segment = {0};
+
+    (void)text_next(path, '/', &segment);
+    return segment;
+}
+
+static void read_path(struct bytes subresource, struct target *target)
+{
+    struct bytes query = target->uri, path = {0}, prefix, nested;
+
+    (void)text_next(&query, '?', &path);
+    (void)next_segment(&path);
+    prefix = next_segment(&path);
+    if (!text_is(prefix, "api") && !text_is(prefix, "apis")) {
+        return;
+    }
+    target->group = text_is(prefix, "apis") ? next_segment(&path) : bytes_of_string("");
+    target->version = next_segment(&path);
+    target->resource = next_segment(&path);
+    (void)next_segment(&path);
+    nested = next_segment(&path);
+    if (text_is(target->resource, "namespaces") && nested.size > 0 &&
+        (path.size > 0 || !bytes_are_equal(nested, subresource))) {
+        target->resource = nested;
+    }
+}
+
+static struct target find_target(const struct audit_source *source)
+{
+    const struct origin *origin = &source->origin;
+    struct target target = {.uri = source->uri};
+    struct object_key key;
+
+    if (!origin->has_request || origin->back != 0) {
+        return target;
+    }
+    read_path(origin->request.subresource, &target);
+    if (target.resource.size > 0) {
+        return target;
+    }
+    /* Releases before 0.4.0 recorded no URI. An eviction changes its budget first. */
+    if (text_is(origin->request.subresource, "eviction")) {
+        target.resource = bytes_of_string("pods");
+    } else if (object_key_decode(change_key(&source->entry->changes->items[0]), &key) == ERR_OK) {
+        target.resource = key.resource;
+    }
+    return target;
+}
+
+/* The packed value of a top-level field; empty if it is absent. */
+static struct bytes packed_field(const struct object *object, const char *name)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_body(object));
+    return pack_enter(&reader, name) ? pack_read_value(&reader) : bytes_of(NULL, 0);
+}
+
+static bool has_changed(const struct change *change, const char *name)
+{
+    return !bytes_are_equal(packed_field(change->before, name), packed_field(change->after, name));
+}
+
+static bool is_terminating(const struct object *object)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_body(object));
+    return pack_enter(&reader, "metadata") && pack_enter(&reader, "deletionTimestamp");
+}
+
+/* Controllers and nodes record no request: name the one that would have made the change. */
+static void infer_request(const struct change *change, struct audit_request *request)
+{
+    if (change->before == NULL) {
+        request->verb = bytes_of_string("create");
+    } else if (change->after == NULL ||
+               (is_terminating(change->after) && !is_terminating(change->before))) {
+        request->verb = bytes_of_string("delete");
+    } else {
+        request->verb = bytes_of_string("update");
+        if (has_changed(change, "status") && !has_changed(change, "spec")) {
+            request->subresource = bytes_of_string("status");
+        }
+    }
+}
+
+/* -- The objects ------------------------------------------------------------------------------- */
+
+/* A copy of an object without these fields of its metadata; NULL ends the list. */
+static struct doc without_metadata(
+    struct tree *tree, const struct doc *object, const char *const *names)
+{
+    struct doc copy = tree_shallow(tree, object);
+    struct doc metadata = tree_shallow(tree, tree_at(object, "metadata"));
+
+    for (; *names != NULL; names++) {
+        (void)doc_object_remove(&metadata, bytes_of_string(*names));
+    }
+    tree_set(tree, &copy, "metadata", metadata);
+    return copy;
+}
+
+struct patch_frame {
+    const struct doc *before, *after;
+    struct doc patch;
+    uint32_t next; /* Member of `after`. */
+};
+
+static void add_removals(struct tree *tree, struct patch_frame *frame)
+{
+    for (uint32_t i = 0; i < frame->before->count; i++) {
+        struct bytes key = doc_key(&frame->before->members[i]);
+
+        if (doc_get(frame->after, key) == NULL) {
+            tree_set_bytes(tree, &frame->patch, key, doc_null());
+        }
+    }
+}
+
+/* The JSON merge patch (RFC 7386) from one object to another. */
+static struct doc merge_patch(struct tree *tree, const struct doc *before, const struct doc *after)
+{
+    struct patch_frame stack[DOC_DEPTH_MAX + 1];
+    struct patch_frame *frame = stack;
+
+    *frame = (struct patch_frame){.before = before, .after = after, .patch = doc_object()};
+    for (;;) {
+        const struct doc_member *member;
+        const struct doc *old;
+
+        if (frame->next == frame->after->count) {
+            add_removals(tree, frame);
+            if (frame == stack) {
+                return frame->patch;
+            }
+            frame--;
+            member = &frame->after->members[frame->next - 1];
+            if (frame[1].patch.count > 0) {
+                tree_set_bytes(tree, &frame->patch, doc_key(member), frame[1].patch);
+            }
+            continue;
+        }
+        member = &frame->after->members[frame->next++];
+        old = doc_get(frame->before, doc_key(member));
+        if (old != NULL && old->type == DOC_OBJECT && member->value.type == DOC_OBJECT) {
+            *++frame =
+                (struct patch_frame){.before = old, .after = &member->value, .patch = doc_object()};
+        } else if (!doc_is_equal(old, &member->value)) {
+            tree_set_bytes(tree, &frame->patch, doc_key(member), member->value);
+        }
+    }
+}
+
+/* Replace a value unless it is absent, or null, which removes it in a patch. */
+static void redact_value(struct doc *value)
+{
+    if (value != NULL && value->type != DOC_NULL) {
+        *value = doc_text(REDACTED);
+    }
+}
+
+/* Make the member `key` of an unshared map an unshared map; NULL if it is no map. */
+static struct doc *unshare(struct tree *tree, struct doc *map, const char *key)
+{
+    struct doc *member = map != NULL ? tree_member(map, key) : NULL;
+
+    if (member == NULL || member->type != DOC_OBJECT) {
+        return NULL;
+    }
+    *member = tree_shallow(tree, member);
+    return tree->err == ERR_OK ? member : NULL;
+}
+
+/* Hide what writer/secret.h encrypts, in a Secret or in a patch of one. */
+static void redact_secret(struct tree *tree, struct doc *secret)
+{
+    struct doc *data, *annotations;
+
+    if (secret->type != DOC_OBJECT) {
+        return;
+    }
+    *secret = tree_shallow(tree, secret);
+    if (tree->err != ERR_OK) {
+        return;
+    }
+    data = unshare(tree, secret, "data");
+    for (uint32_t i = 0; i < tree_count(data); i++) {
+        redact_value(&data->members[i].value);
+    }
+    annotations = unshare(tree, unshare(tree, secret, "metadata"), "annotations");
+    if (annotations != NULL) {
+        redact_value(tree_member(annotations, "kubectl.kubernetes.io/last-applied-configuration"));
+    }
+}
+
+/* The log has the result of a request, not its body: derive one that has the same effect. */
+static enum err derive_request(struct tree *tree, const struct change *change,
+    const struct schema_kind *kind, const struct doc *object, struct audit_draft *draft)
+{
+    static const char *const assigned[] = {
+        "uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", NULL};
+    struct doc before, after = without_metadata(tree, object, assigned);
+    enum err err;
+
+    if (text_begins(draft->request.verb, "delete")) {
+        return ERR_OK;
+    }
+    if (!text_is(draft->request.verb, "patch") || change->before == NULL || change->after == NULL) {
+        draft->request_object = after;
+        return ERR_OK;
+    }
+    err = object_doc_of(
+        change->before, kind, OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &before);
+    if (err != ERR_OK) {
+        return err;
+    }
+    before = without_metadata(tree, &before, assigned);
+    if (tree->err == ERR_OK) {
+        draft->request_object = merge_patch(tree, &before, &after);
+    }
+    return tree->err;
+}
+
+static struct doc typed_status(struct tree *tree, const struct doc *status)
+{
+    struct doc typed = tree_shallow(tree, status);
+
+    (void)doc_object_remove(&typed, bytes_of_string("code"));
+    tree_set(tree, &typed, "kind", doc_text("Status"));
+    tree_set(tree, &typed, "apiVersion", doc_text("v1"));
+    return typed;
+}
+
+static enum err add_objects(struct tree *tree, const struct change *change,
+    const struct schema_kind *kind, struct audit_draft *draft)
+{
+    static const char *const managed[] = {"managedFields", NULL};
+    struct doc object;
+    enum err err = object_doc_of(change->after != NULL ? change->after : change->before, kind,
+        OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &object);
+
+    if (err == ERR_OK) {
+        err = derive_request(tree, change, kind, &object, draft);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (draft->verdict.level == AUDIT_REQUEST_RESPONSE) {
+        draft->response_object =
+            tree_at(&draft->status, "details") != NULL ? typed_status(tree, &draft->status)
+            : draft->verdict.omits_managed_fields      ? without_metadata(tree, &object, managed)
+                                                       : object;
+    }
+    if (secret_has(kind)) {
+        redact_secret(tree, &draft->request_object);
+        redact_secret(tree, &draft->response_object);
+    }
+    return tree->err;
+}
+
+/* -- The event --------------------------------------------------------------------------------- */
+
+static struct doc uid_of(struct tree *tree, const struct object *object)
+{
+    char text[UUID_TEXT_SIZE + 1];
+
+    uuid_write(object_uid(object), text);
+    return tree_copy_text(tree, bytes_of_string(text));
+}
+
+static void add_response(struct tree *tree, const struct change *change,
+    const struct schema_kind *kind, struct audit_draft *draft)
+{
+    const struct audit_request *request = &draft->request;
+    struct doc details = doc_object();
+
+    draft->status = audit_draft_status(
+        tree, change->before == NULL || text_is(request->verb, "create") ? 201 : 200);
+    if (change->before != NULL && text_is(request->verb, "update")) {
+        draft->uid = uid_of(tree, change->before);
+        draft->resource_version = tree_format(tree, "%" PRIu64, object_revision(change->before));
+    }
+    if (text_is(request->subresource, "binding") || text_is(request->subresource, "eviction")) {
+        tree_set(tree, &draft->status, "status", doc_text("Success"));
+    }
+    if (change->after == NULL && text_is(request->verb, "delete") && kind != NULL &&
+        !kind->is_returned) {
+        tree_set_some(tree, &details, "name", draft->name);
+        tree_set_some(tree, &details, "group", request->group);
+        tree_set_some(tree, &details, "kind", request->resource);
+        tree_set(tree, &details, "uid", uid_of(tree, change->before));
+        tree_set(tree, &draft->status, "status", doc_text("Success"));
+        tree_set(tree, &draft->status, "details", details);
+    }
+}
+
+static struct audit_draft begin_draft(const struct audit_source *source,
+    const struct target *target, const struct change *change, const struct object_key *key)
+{
+    struct audit_draft draft = {.name = key->name,
+        .position = (uint32_t)(change->revision - source->entry->stored->revision),
+        .request = {.group = key->group, .resource = key->resource, .namespace = key->namespace}};
+    struct audit_request *request = &draft.request;
+
+    if (!bytes_are_equal(key->resource, target->resource)) {
+        infer_request(change, request);
+    } else {
+        request->verb = source->origin.request.verb;
+        request->subresource = source->origin.request.subresource;
+        if (target->version.size > 0) {
+            request->group = target->group;
+            draft.version = target->version;
+            draft.uri = target->uri;
+        }
+    }
+    draft.is_name_in_uri =
+        request->subresource.size > 0 ||
+        (!text_is(request->verb, "create") && !text_is(request->verb, "deletecollection"));
+    return draft;
+}
+
+/* Objects that the API does not serve, such as join tokens and keys, appear without their data. */
+static enum err write_draft(struct audit_source *source, const struct change *change,
+    const struct object_key *key, struct audit_draft draft, bool is_truncated)
+{
+    const struct schema_kind *kind = registry_kind_of(source->entry->view, key);
+    struct tree *tree = &source->tree;
+    enum err err = ERR_OK;
+
+    if (draft.version.size == 0) {
+        draft.version = bytes_of_string(kind != NULL ? kind->version : "v1");
+    }
+    add_response(tree, change, kind, &draft);
+    audit_draft_annotate(source, &draft, "authorization.k8s.io/decision", bytes_of_string("allow"));
+    tree_set(tree, &draft.annotations, "reckon.dev/revision",
+        tree_format(tree, "%" PRIu64, change->revision));
+    if (draft.uri.size == 0) {
+        audit_draft_annotate(source, &draft, "reckon.dev/part-of", source->uri);
+    }
+    if (source->origin.back != 0) {
+        tree_set(tree, &draft.annotations, "reckon.dev/rollback-to",
+            tree_format(tree, "%" PRIu64, source->origin.back));
+    }
+    if (kind != NULL && draft.verdict.level >= AUDIT_REQUEST) {
+        if (is_truncated) {
+            tree_set(tree, &draft.annotations, AUDIT_TRUNCATED, doc_text("true"));
+        } else {
+            err = add_objects(tree, change, kind, &draft);
+        }
+    }
+    return err == ERR_OK ? audit_draft_write(source, &draft) : err;
+}
+
+static bool is_bookkeeping(const struct object_key *key)
+{
+    return text_is(key->group, LEVEL_GROUP) &&
+           (text_is(key->resource, AUDIT_CURSORS) || text_is(key->resource, "epochs"));
+}
+
+static enum err write_change(
+    struct audit_source *source, const struct target *target, const struct change *change)
+{
+    struct arena_mark mark = arena_mark(source->tree.arena);
+    bool is_truncated = source->out->size > AUDIT_EVENT_BODIES_MAX;
+    struct audit_draft draft;
+    struct object_key key;
+    enum err err;
+
+    if (object_key_decode(change_key(change), &key) != ERR_OK || is_bookkeeping(&key)) {
+        return ERR_OK;
+    }
+    draft = begin_draft(source, target, change, &key);
+    if (!audit_draft_select(source, &draft)) {
+        return ERR_OK;
+    }
+    err = write_draft(source, change, &key, draft, is_truncated);
+    if (err != ERR_OK && err != ERR_NO_MEMORY) { /* An object that JSON cannot express. */
+        arena_release(source->tree.arena, mark);
+        tree_init(&source->tree, source->tree.arena);
+        err = write_draft(source, change, &key, draft, true);
+    }
+    arena_release(source->tree.arena, mark);
+    return err;
+}
+
+enum err audit_event_write_changes(struct audit_source *source)
+{
+    const struct change_list *changes = source->entry->changes;
+    const struct target target = find_target(source);
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < changes->count; i++) {
+        err = write_change(source, &target, &changes->items[i]);
+    }
+    return err;
+}

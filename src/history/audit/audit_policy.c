@@ -1,0 +1,441 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/audit/audit_policy.h"
+
+#include <stdio.h>
+
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "schema/config/config_shape.h"
+#include "schema/tree.h"
+
+enum { WARNING_SIZE = 400, RULES_NAMED_MAX = 8 };
+
+static const char *const levels[] = {"None", "Metadata", "Request", "RequestResponse", NULL};
+
+/* The position of `text` in a list that NULL ends; -1 if it is not there. */
+static int find_word(const char *const *words, struct bytes text)
+{
+    for (int i = 0; words[i] != NULL; i++) {
+        if (text_is(text, words[i])) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static const struct doc *list_of(const struct doc *map, const char *key)
+{
+    return doc_get(map, bytes_of_string(key));
+}
+
+static bool has_text(const struct doc *list, struct bytes text)
+{
+    const struct doc wanted = doc_string(text);
+
+    return tree_count(list) > 0 && tree_has(list, &wanted);
+}
+
+static bool has_word(const struct doc *list, const char *word)
+{
+    return has_text(list, bytes_of_string(word));
+}
+
+/* -- Validation -------------------------------------------------------------------------------- */
+
+/* Check the shape of a map, in which all lists but `nested` are lists of strings. */
+static enum err check_map(
+    const struct doc *map, const struct config_key *keys, const char *nested, struct error *error)
+{
+    enum err err = config_shape_check(map, keys, AUDIT_POLICY_LIST_MAX, error);
+
+    for (const struct config_key *key = keys; err == ERR_OK && key->name != NULL; key++) {
+        const struct doc *list = list_of(map, key->name);
+
+        if (key->type != DOC_ARRAY || strcmp(key->name, nested) == 0) {
+            continue;
+        }
+        for (uint32_t i = 0; i < tree_count(list); i++) {
+            if (list->elements[i].type != DOC_STRING) {
+                return error_set(error, ERR_INVALID, "%s[%u]: expected a string", key->name, i);
+            }
+        }
+    }
+    return err;
+}
+
+static enum err check_stages(const struct doc *map, struct error *error)
+{
+    static const char *const stages[] = {
+        "RequestReceived", "ResponseStarted", "ResponseComplete", "Panic", NULL};
+    const struct doc *list = list_of(map, "omitStages");
+
+    for (uint32_t i = 0; i < tree_count(list); i++) {
+        if (find_word(stages, doc_bytes(&list->elements[i])) < 0) {
+            return error_set(error, ERR_INVALID,
+                "omitStages[%u]: expected RequestReceived, ResponseStarted, ResponseComplete or "
+                "Panic",
+                i);
+        }
+    }
+    return ERR_OK;
+}
+
+static bool is_group_name(struct bytes name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        if (name.base[i] == 0 ||
+            strchr("abcdefghijklmnopqrstuvwxyz0123456789.-", name.base[i]) == NULL) {
+            return text_is(name, "*");
+        }
+    }
+    return true;
+}
+
+static enum err check_resources(const struct doc *item, struct error *error)
+{
+    static const struct config_key keys[] = {
+        {"group", DOC_STRING}, {"resources", DOC_ARRAY}, {"resourceNames", DOC_ARRAY}, {0}};
+    enum err err = check_map(item, keys, "", error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!is_group_name(tree_text(item, "group"))) {
+        return error_set(error, ERR_INVALID, "group: expected an API group without a version");
+    }
+    if (tree_count(list_of(item, "resourceNames")) > 0 &&
+        tree_count(list_of(item, "resources")) == 0) {
+        return error_set(error, ERR_INVALID, "resourceNames: requires at least one resource");
+    }
+    return ERR_OK;
+}
+
+static bool selects_resources(const struct doc *rule)
+{
+    return tree_count(list_of(rule, "resources")) + tree_count(list_of(rule, "namespaces")) > 0;
+}
+
+static enum err check_urls(const struct doc *rule, struct error *error)
+{
+    const struct doc *urls = list_of(rule, "nonResourceURLs");
+
+    if (tree_count(urls) > 0 && selects_resources(rule)) {
+        return error_set(
+            error, ERR_INVALID, "nonResourceURLs: cannot be combined with resources or namespaces");
+    }
+    for (uint32_t i = 0; i < tree_count(urls); i++) {
+        struct bytes url = doc_bytes(&urls->elements[i]);
+
+        if (!text_is(url, "*") &&
+            (!text_begins(url, "/") || memchr(url.base, '*', url.size - 1) != NULL)) {
+            return error_set(error, ERR_INVALID,
+                "nonResourceURLs[%u]: must begin with /, and may have * only at the end", i);
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err check_rule(const struct doc *rule, struct error *error)
+{
+    static const struct config_key keys[] = {{"level", DOC_STRING}, {"users", DOC_ARRAY},
+        {"userGroups", DOC_ARRAY}, {"verbs", DOC_ARRAY}, {"resources", DOC_ARRAY},
+        {"namespaces", DOC_ARRAY}, {"nonResourceURLs", DOC_ARRAY}, {"omitStages", DOC_ARRAY},
+        {"omitManagedFields", DOC_BOOL}, {0}};
+    const struct doc *resources = list_of(rule, "resources");
+    enum err err = check_map(rule, keys, "resources", error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (find_word(levels, tree_text(rule, "level")) < 0) {
+        return error_set(
+            error, ERR_INVALID, "level: expected None, Metadata, Request or RequestResponse");
+    }
+    for (uint32_t i = 0; i < tree_count(resources); i++) {
+        err = check_resources(&resources->elements[i], error);
+        if (err != ERR_OK) {
+            error_prefix(error, "resources[%u]", i);
+            return err;
+        }
+    }
+    err = check_stages(rule, error);
+    return err == ERR_OK ? check_urls(rule, error) : err;
+}
+
+static enum err check_policy(const struct doc *policy, struct error *error)
+{
+    static const struct config_key keys[] = {{"apiVersion", DOC_STRING}, {"kind", DOC_STRING},
+        {"metadata", DOC_OBJECT}, {"rules", DOC_ARRAY}, {"omitStages", DOC_ARRAY},
+        {"omitManagedFields", DOC_BOOL}, {0}};
+    const struct doc *rules = list_of(policy, "rules");
+    enum err err;
+
+    if (!text_is(tree_text(policy, "apiVersion"), "audit.k8s.io/v1") ||
+        !text_is(tree_text(policy, "kind"), "Policy")) {
+        return error_set(error, ERR_INVALID, "expected apiVersion audit.k8s.io/v1 and kind Policy");
+    }
+    err = check_map(policy, keys, "rules", error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (tree_count(rules) == 0) {
+        return error_set(error, ERR_INVALID, "rules: at least one rule is required");
+    }
+    for (uint32_t i = 0; i < rules->count; i++) {
+        err = check_rule(&rules->elements[i], error);
+        if (err != ERR_OK) {
+            error_prefix(error, "rules[%u]", i);
+            return err;
+        }
+    }
+    return check_stages(policy, error);
+}
+
+enum err audit_policy_decode(
+    struct bytes text, struct arena *arena, struct audit_policy *out_policy, struct error *error)
+{
+    struct doc doc;
+    enum err err = doc_yaml_decode(text, arena, &doc, error);
+
+    if (err == ERR_OK) {
+        err = check_policy(&doc, error);
+    }
+    if (err == ERR_OK) {
+        out_policy->doc = doc;
+    }
+    return err;
+}
+
+/* -- Matching ---------------------------------------------------------------------------------- */
+
+/* An empty list matches everything. */
+static bool allows(const struct doc *map, const char *key, struct bytes text)
+{
+    const struct doc *list = list_of(map, key);
+
+    return tree_count(list) == 0 || has_text(list, text);
+}
+
+static bool allows_groups(const struct doc *rule, const struct doc *groups)
+{
+    const struct doc *wanted = list_of(rule, "userGroups");
+
+    for (uint32_t i = 0; i < tree_count(wanted); i++) {
+        if (has_text(groups, doc_bytes(&wanted->elements[i]))) {
+            return true;
+        }
+    }
+    return tree_count(wanted) == 0;
+}
+
+/* A pattern is a resource, or a resource and a subresource. Either part may be an asterisk. */
+static bool matches_pattern(struct bytes pattern, const struct audit_request *request)
+{
+    struct bytes subresource = pattern, resource;
+
+    if (!text_next(&subresource, '/', &resource)) {
+        return false;
+    }
+    if (text_is(resource, "*")) {
+        return pattern.size == 1 ||
+               (subresource.size > 0 && bytes_are_equal(subresource, request->subresource));
+    }
+    return bytes_are_equal(resource, request->resource) &&
+           (text_is(subresource, "*") || bytes_are_equal(subresource, request->subresource));
+}
+
+static bool matches_item(const struct doc *item, const struct audit_request *request)
+{
+    const struct doc *patterns = list_of(item, "resources");
+    struct bytes group = tree_text(item, "group");
+
+    if ((!text_is(group, "*") && !bytes_are_equal(group, request->group)) ||
+        !allows(item, "resourceNames", request->name)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < tree_count(patterns); i++) {
+        if (matches_pattern(doc_bytes(&patterns->elements[i]), request)) {
+            return true;
+        }
+    }
+    return tree_count(patterns) == 0;
+}
+
+static bool matches_resource(const struct doc *rule, const struct audit_request *request)
+{
+    const struct doc *items = list_of(rule, "resources");
+
+    if (request->resource.size == 0 || !allows(rule, "namespaces", request->namespace)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        if (matches_item(&items->elements[i], request)) {
+            return true;
+        }
+    }
+    return tree_count(items) == 0;
+}
+
+static bool matches_path(const struct doc *rule, const struct audit_request *request)
+{
+    const struct doc *urls = list_of(rule, "nonResourceURLs");
+
+    for (uint32_t i = 0; request->resource.size == 0 && i < tree_count(urls); i++) {
+        struct bytes url = doc_bytes(&urls->elements[i]), path = request->path;
+
+        if (url.base[url.size - 1] == '*') {
+            url.size--;
+            path.size = path.size < url.size ? path.size : url.size;
+        }
+        if (bytes_are_equal(url, path)) {
+            return true;
+        }
+    }
+    return tree_count(urls) == 0;
+}
+
+static bool matches(const struct doc *rule, const struct audit_request *request)
+{
+    return allows(rule, "users", request->user) && allows(rule, "verbs", request->verb) &&
+           allows_groups(rule, request->groups) &&
+           (selects_resources(rule) ? matches_resource(rule, request)
+                                    : matches_path(rule, request));
+}
+
+static bool omits(const struct audit_policy *policy, const struct doc *rule, const char *stage)
+{
+    return has_word(list_of(&policy->doc, "omitStages"), stage) ||
+           has_word(list_of(rule, "omitStages"), stage);
+}
+
+struct audit_verdict audit_policy_evaluate(
+    const struct audit_policy *policy, const struct audit_request *request)
+{
+    const struct doc *rules = list_of(&policy->doc, "rules");
+
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
+        const struct doc *rule = &rules->elements[i];
+
+        if (matches(rule, request)) {
+            return (struct audit_verdict){
+                .level = (enum audit_level)find_word(levels, tree_text(rule, "level")),
+                .omits_started = omits(policy, rule, "ResponseStarted"),
+                .omits_complete = omits(policy, rule, "ResponseComplete"),
+                .omits_managed_fields =
+                    tree_is_true(tree_at(rule, "omitManagedFields") != NULL ? rule : &policy->doc,
+                        "omitManagedFields")};
+        }
+    }
+    return (struct audit_verdict){.level = rules == NULL ? AUDIT_METADATA : AUDIT_NONE};
+}
+
+/* -- Warnings ---------------------------------------------------------------------------------- */
+
+/* Count the resource patterns of a rule that are among `words`, and all of them in `out_total`.
+ * A whole group counts as one pattern. */
+static uint32_t count_patterns(
+    const struct doc *rule, const char *const *words, uint32_t *out_total)
+{
+    const struct doc *items = list_of(rule, "resources");
+    uint32_t count = 0;
+
+    *out_total = 0;
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        const struct doc *patterns = list_of(&items->elements[i], "resources");
+
+        *out_total += tree_count(patterns) > 0 ? patterns->count : 1;
+        for (uint32_t k = 0; k < tree_count(patterns); k++) {
+            count += find_word(words, doc_bytes(&patterns->elements[k])) >= 0;
+        }
+    }
+    return count;
+}
+
+static bool asks_for_reads(const struct audit_policy *policy, const struct doc *rule)
+{
+    static const char *const recorded[] = {"pods/exec", "pods/attach", "pods/portforward", NULL};
+    const struct doc *verbs = list_of(rule, "verbs");
+    uint32_t total;
+
+    (void)policy;
+    return (tree_count(verbs) == 0 || has_word(verbs, "get") || has_word(verbs, "list") ||
+               has_word(verbs, "watch")) &&
+           (count_patterns(rule, recorded, &total) < total || total == 0);
+}
+
+static bool asks_for_unstored(const struct audit_policy *policy, const struct doc *rule)
+{
+    static const char *const unstored[] = {"serviceaccounts/token", "tokenreviews",
+        "subjectaccessreviews", "localsubjectaccessreviews", "selfsubjectaccessreviews",
+        "selfsubjectrulesreviews", "selfsubjectreviews", "pods/proxy", "services/proxy",
+        "nodes/proxy", "*/proxy", NULL};
+    const struct doc *items = list_of(rule, "resources");
+    uint32_t total;
+
+    (void)policy;
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        struct bytes group = tree_text(&items->elements[i], "group");
+
+        if (text_is(group, "authentication.k8s.io") || text_is(group, "authorization.k8s.io")) {
+            return true;
+        }
+    }
+    return count_patterns(rule, unstored, &total) > 0;
+}
+
+static bool asks_for_receipt(const struct audit_policy *policy, const struct doc *rule)
+{
+    return !omits(policy, rule, "RequestReceived");
+}
+
+/* Write the positions of the rules for which `asks` holds; false if there are none. */
+static bool name_rules(const struct audit_policy *policy,
+    bool (*asks)(const struct audit_policy *policy, const struct doc *rule), char *out, size_t size)
+{
+    const struct doc *rules = list_of(&policy->doc, "rules");
+    unsigned count = 0;
+    size_t used = 0;
+
+    for (uint32_t i = 0; i < tree_count(rules) && count <= RULES_NAMED_MAX; i++) {
+        const struct doc *rule = &rules->elements[i];
+
+        if (text_is(tree_text(rule, "level"), "None") || !asks(policy, rule)) {
+            continue;
+        }
+        used += (size_t)(count == RULES_NAMED_MAX ? snprintf(out + used, size - used, " and more")
+                                                  : snprintf(out + used, size - used, "%srules[%u]",
+                                                        count > 0 ? ", " : "", i));
+        count++;
+    }
+    return count > 0;
+}
+
+void audit_policy_warn(
+    const struct audit_policy *policy, void (*on_warning)(void *data, const char *text), void *data)
+{
+    static const struct {
+        bool (*asks)(const struct audit_policy *policy, const struct doc *rule);
+        const char *text;
+    } gaps[] = {
+        {asks_for_reads, "reads are not recorded, except denied ones and reads of Secrets by users "
+                         "other than service accounts and nodes"},
+        {asks_for_unstored,
+            "token requests, reviews and proxy requests are not recorded unless they are denied"},
+        {asks_for_receipt,
+            "there are no events of the stage RequestReceived; add it to omitStages"},
+    };
+
+    for (size_t i = 0; i < sizeof gaps / sizeof gaps[0]; i++) {
+        char rules[WARNING_SIZE / 2], text[WARNING_SIZE];
+
+        if (name_rules(policy, gaps[i].asks, rules, sizeof rules)) {
+            (void)snprintf(text, sizeof text, "%s: %s", rules, gaps[i].text);
+            on_warning(data, text);
+        }
+    }
+}
+
+const char *audit_level_name(enum audit_level level)
+{
+    return levels[level];
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/audit/audit_reader.h"
+
+#include "base/auto.h"
+
+struct reading {
+    struct audit_reader *reader;
+    const struct past_log *log;
+    uint64_t after;
+    struct audit_batch *batch;
+    struct change_list changes;
+    bool is_full;
+};
+
+void audit_reader_deinit(struct audit_reader *reader)
+{
+    replay_destroy(&reader->replay);
+}
+
+static enum err write_events(
+    struct reading *reading, const struct archive_entry *stored, const struct entry_header *header)
+{
+    const struct audit_reader *reader = reading->reader;
+    AUTO(view_release) struct view *view = replay_view(reader->replay);
+    const struct audit_entry entry = {.stored = stored,
+        .header = header,
+        .changes = &reading->changes,
+        .view = view,
+        .may_be_uncommitted = reader->uncommitted != 0 && stored->index >= reader->uncommitted};
+
+    return audit_event_write(reader->policy, &entry, &reading->batch->lines);
+}
+
+static enum err on_entry_read(void *data, const struct archive_entry *entry)
+{
+    struct reading *reading = data;
+    struct audit_batch *batch = reading->batch;
+    struct replay_step step;
+    enum err err =
+        replay_apply(reading->reader->replay, reading->log, entry, &reading->changes, &step);
+
+    if (err != ERR_OK || entry->index <= reading->after) {
+        return err;
+    }
+    batch->last = entry->index;
+    if (entry->entry.type == ENTRY_COMMAND) {
+        batch->time_ms = batch->time_ms != 0 ? batch->time_ms : step.header.time_ms;
+        err = step.outcome == ERR_OK ? write_events(reading, entry, &step.header) : ERR_OK;
+    }
+    reading->is_full = err == ERR_OK && batch->lines.size >= AUDIT_READER_BATCH_SIZE;
+    return reading->is_full ? ERR_CANCELED : err;
+}
+
+enum err audit_reader_read(struct audit_reader *reader, const struct past_log *log, uint64_t after,
+    struct audit_batch *batch)
+{
+    struct reading reading = {.reader = reader, .log = log, .after = after, .batch = batch};
+    enum err err = ERR_OK;
+
+    batch->last = after;
+    batch->time_ms = 0;
+    buffer_clear(&batch->lines);
+    if (reader->replay == NULL || replay_index(reader->replay) != after) {
+        audit_reader_deinit(reader);
+        err = replay_begin(log, after, &reader->replay);
+    }
+    if (err == ERR_OK) {
+        err = past_log_read_to(log, replay_index(reader->replay) + 1,
+            after + AUDIT_READER_BATCH_ENTRIES, on_entry_read, &reading);
+    }
+    change_list_deinit(&reading.changes);
+    if (err != ERR_OK && !reading.is_full) {
+        audit_reader_deinit(reader);
+        return err;
+    }
+    return ERR_OK;
+}

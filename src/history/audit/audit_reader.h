@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reads the log as audit events (audit_event.h), batch by batch.
+ *
+ * An entry does not store whether it took effect, and may hold only a delta. The reader therefore
+ * replays the log, and keeps the replayed state between batches.
+ *
+ * Owner    the caller's storage: set the public fields and zero the rest; deinit.
+ * Thread   one at a time, any that may read the log; never the loop thread of a server.
+ * Limit    one copy of the state in memory. A batch ends with the entry at which it reaches
+ *          AUDIT_READER_BATCH_SIZE bytes or AUDIT_READER_BATCH_ENTRIES entries.
+ */
+#ifndef HISTORY_AUDIT_AUDIT_READER_H
+#define HISTORY_AUDIT_AUDIT_READER_H
+
+#include "history/audit/audit_event.h"
+#include "history/replay/replay.h"
+
+#define AUDIT_READER_BATCH_SIZE (1u << 20)
+#define AUDIT_READER_BATCH_ENTRIES 4096u
+
+struct audit_reader {
+    const struct audit_policy *policy;
+    uint64_t uncommitted;  /* The first entry that may be uncommitted; 0: none is. */
+    struct replay *replay; /* Private. */
+};
+
+struct audit_batch {
+    uint64_t last;       /* The last entry that was read. */
+    uint64_t time_ms;    /* Of the first command that was read; 0: there was none. */
+    struct buffer lines; /* The caller's, with the bound AUDIT_EVENT_OUTPUT_MAX. */
+};
+
+/* Free the replayed state. The reader can be used again. */
+void audit_reader_deinit(struct audit_reader *reader);
+
+/*
+ * Replace `batch` with the events of the next entries after entry `after`. At the end of the log,
+ * batch->last is `after`. ERR_GONE: the log cannot be replayed from there (replay_find_base()).
+ * Other errors as past_log_read() and replay_apply().
+ */
+MUST_USE enum err audit_reader_read(struct audit_reader *reader, const struct past_log *log,
+    uint64_t after, struct audit_batch *batch);
+
+#endif

@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/audit/audit_kubeconfig.h"
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "schema/config/config_shape.h"
+#include "schema/tree.h"
+#include "server/data_dir.h"
+
+enum { ITEMS_MAX = 1000 };
+
+/* -- Decoding ---------------------------------------------------------------------------------- */
+
+/* The item with this name in the list `key`; with an empty name, the list's only item. */
+static const struct doc *find_item(const struct doc *config, const char *key, struct bytes name)
+{
+    const struct doc *list = doc_get(config, bytes_of_string(key));
+
+    for (uint32_t i = 0; i < tree_count(list) && list->type == DOC_ARRAY; i++) {
+        if (bytes_are_equal(tree_text(&list->elements[i], "name"), name) ||
+            (name.size == 0 && list->count == 1)) {
+            return &list->elements[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err keep(struct arena *arena, struct bytes bytes, struct bytes *out_copy)
+{
+    const uint8_t *copy = arena_copy(arena, bytes);
+
+    *out_copy = bytes_of(copy, copy != NULL ? bytes.size : 0);
+    return copy != NULL ? ERR_OK : arena_refusal(arena, bytes.size);
+}
+
+/* The field `key` names a file, and KEY-data has its content in base64. */
+static enum err decode_pem(const struct doc *map, const char *key, struct arena *arena,
+    struct audit_kubeconfig_value *out_value, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer data = {.size_max = AUDIT_KUBECONFIG_SIZE_MAX};
+    const struct doc *encoded = doc_get(map, text_format(arena, "%s-data", key));
+
+    out_value->file = tree_text(map, key);
+    if (encoded == NULL || encoded->type != DOC_STRING || encoded->count == 0) {
+        return ERR_OK;
+    }
+    if (out_value->file.size > 0) {
+        return error_set(error, ERR_INVALID, "%s and %s-data are mutually exclusive", key, key);
+    }
+    if (base64_decode(doc_bytes(encoded), &data) != ERR_OK ||
+        keep(arena, buffer_bytes(&data), &out_value->data) != ERR_OK) {
+        return error_set(error, ERR_INVALID, "%s-data: expected base64", key);
+    }
+    return ERR_OK;
+}
+
+static bool is_given(const struct audit_kubeconfig_value *value)
+{
+    return value->data.size + value->file.size > 0;
+}
+
+static enum err decode_cluster(const struct doc *cluster, struct arena *arena,
+    struct audit_kubeconfig *config, struct error *error)
+{
+    static const struct config_key keys[] = {{"server", DOC_STRING}, {"proxy-url", DOC_STRING},
+        {"certificate-authority", DOC_STRING}, {"certificate-authority-data", DOC_STRING},
+        {"insecure-skip-tls-verify", DOC_BOOL}, {"disable-compression", DOC_BOOL},
+        {"extensions", DOC_ARRAY}, {0}};
+    enum err err = config_shape_check(cluster, keys, ITEMS_MAX, error);
+
+    config->server = tree_text(cluster, "server");
+    config->proxy = tree_text(cluster, "proxy-url");
+    config->skips_verification = tree_is_true(cluster, "insecure-skip-tls-verify");
+    if (err == ERR_OK) {
+        err = decode_pem(cluster, "certificate-authority", arena, &config->authority, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!text_begins(config->server, "https://") && !text_begins(config->server, "http://")) {
+        return error_set(error, ERR_INVALID, "server: expected an https:// or http:// URL");
+    }
+    if (config->skips_verification && is_given(&config->authority)) {
+        return error_set(error, ERR_INVALID,
+            "insecure-skip-tls-verify and certificate-authority are mutually exclusive");
+    }
+    return ERR_OK;
+}
+
+static enum err decode_user(const struct doc *user, struct arena *arena,
+    struct audit_kubeconfig *config, struct error *error)
+{
+    static const struct config_key keys[] = {{"client-certificate", DOC_STRING},
+        {"client-certificate-data", DOC_STRING}, {"client-key", DOC_STRING},
+        {"client-key-data", DOC_STRING}, {"token", DOC_STRING}, {"tokenFile", DOC_STRING},
+        {"username", DOC_STRING}, {"password", DOC_STRING}, {"extensions", DOC_ARRAY}, {0}};
+    enum err err = config_shape_check(user, keys, ITEMS_MAX, error);
+
+    config->token.data = tree_text(user, "token");
+    config->token.file = tree_text(user, "tokenFile");
+    config->username = tree_text(user, "username");
+    config->password = tree_text(user, "password");
+    if (err == ERR_OK) {
+        err = decode_pem(user, "client-certificate", arena, &config->certificate, error);
+    }
+    if (err == ERR_OK) {
+        err = decode_pem(user, "client-key", arena, &config->key, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (is_given(&config->certificate) != is_given(&config->key)) {
+        return error_set(error, ERR_INVALID, "client-certificate and client-key need each other");
+    }
+    if (is_given(&config->token) && config->username.size > 0) {
+        return error_set(error, ERR_INVALID, "token and username are mutually exclusive");
+    }
+    return ERR_OK;
+}
+
+static enum err decode_context(const struct doc *doc, struct arena *arena,
+    struct audit_kubeconfig *config, struct error *error)
+{
+    struct bytes name = tree_text(doc, "current-context");
+    const struct doc *context = tree_at(find_item(doc, "contexts", name), "context");
+    const struct doc *cluster = find_item(doc, "clusters", tree_text(context, "cluster"));
+    struct bytes user_name = tree_text(context, "user");
+    const struct doc *user =
+        context != NULL && user_name.size == 0 ? NULL : find_item(doc, "users", user_name);
+    enum err err;
+
+    if (context == NULL && name.size > 0) {
+        return error_set(error, ERR_INVALID, "there is no context \"%.*s\"", TEXT_OF(name));
+    }
+    if (cluster == NULL) {
+        return error_set(error, ERR_INVALID,
+            "expected a kubeconfig whose current-context names one of its clusters");
+    }
+    if (user == NULL && user_name.size > 0) {
+        return error_set(error, ERR_INVALID, "there is no user \"%.*s\"", TEXT_OF(user_name));
+    }
+    err = decode_cluster(tree_at(cluster, "cluster"), arena, config, error);
+    if (err != ERR_OK) {
+        error_prefix(error, "cluster");
+        return err;
+    }
+    err = decode_user(tree_at(user, "user"), arena, config, error);
+    if (err != ERR_OK) {
+        error_prefix(error, "user");
+    }
+    return err;
+}
+
+enum err audit_kubeconfig_decode(struct bytes text, struct arena *arena,
+    struct audit_kubeconfig *out_config, struct error *error)
+{
+    struct audit_kubeconfig config = {0};
+    struct doc doc;
+    enum err err = doc_yaml_decode(text, arena, &doc, error);
+
+    if (err == ERR_OK) {
+        err = decode_context(&doc, arena, &config, error);
+    }
+    if (err == ERR_OK) {
+        *out_config = config;
+    }
+    return err;
+}
+
+/* -- Files ------------------------------------------------------------------------------------- */
+
+struct loading {
+    struct env *env;
+    struct arena *arena;
+    struct bytes dir; /* Of the kubeconfig, with its last slash; empty: the working directory. */
+};
+
+static enum err load_value(
+    const struct loading *loading, struct audit_kubeconfig_value *value, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = AUDIT_KUBECONFIG_SIZE_MAX};
+    struct bytes dir = text_begins(value->file, "/") ? bytes_of_string("") : loading->dir;
+    struct bytes path;
+    enum err err;
+
+    if (value->file.size == 0) {
+        return ERR_OK;
+    }
+    path = text_format(loading->arena, "%.*s%.*s", TEXT_OF(dir), TEXT_OF(value->file));
+    err = path.size == 0
+              ? ERR_NO_MEMORY
+              : data_dir_read_path(loading->env, (const char *)path.base, &content, error);
+    if (err == ERR_OK && content.size == 0) {
+        return error_set(error, ERR_INVALID, "%.*s is empty", TEXT_OF(path));
+    }
+    if (err == ERR_OK) {
+        err = keep(loading->arena, buffer_bytes(&content), &value->data);
+    }
+    return err == ERR_NO_MEMORY ? error_set(error, err, "out of memory") : err;
+}
+
+static enum err load_pem(const struct loading *loading, const char *name,
+    struct audit_kubeconfig_value *value, struct error *error)
+{
+    static const char mark[] = "-----BEGIN ";
+    enum err err = load_value(loading, value, error);
+
+    if (err == ERR_OK && value->data.size > 0 &&
+        memmem(value->data.base, value->data.size, mark, sizeof mark - 1) == NULL) {
+        return error_set(error, ERR_INVALID, "%s: expected PEM", name);
+    }
+    return err;
+}
+
+static enum err load_token(
+    const struct loading *loading, struct audit_kubeconfig_value *value, struct error *error)
+{
+    struct bytes *token = &value->data;
+    enum err err = load_value(loading, value, error);
+
+    if (text_begins(*token, "\xef\xbb\xbf")) {
+        *token = bytes_of(token->base + 3, token->size - 3);
+    }
+    while (token->size > 0 && token->base[token->size - 1] <= ' ') {
+        token->size--;
+    }
+    for (size_t i = 0; err == ERR_OK && i < token->size; i++) {
+        if (token->base[i] < ' ' || token->base[i] > '~') {
+            return error_set(error, ERR_INVALID, "token: expected one line of ASCII");
+        }
+    }
+    return err;
+}
+
+enum err audit_kubeconfig_load(struct env *env, const char *path, struct arena *arena,
+    struct audit_kubeconfig *out_config, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = AUDIT_KUBECONFIG_SIZE_MAX};
+    const char *slash = strrchr(path, '/');
+    const struct loading loading = {.env = env,
+        .arena = arena,
+        .dir = bytes_of(path, slash != NULL ? (size_t)(slash - path) + 1 : 0)};
+    struct audit_kubeconfig config;
+    enum err err = data_dir_read_path(env, path, &text, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = audit_kubeconfig_decode(buffer_bytes(&text), arena, &config, error);
+    if (err == ERR_OK) {
+        err = load_pem(&loading, "certificate-authority", &config.authority, error);
+    }
+    if (err == ERR_OK) {
+        err = load_pem(&loading, "client-certificate", &config.certificate, error);
+    }
+    if (err == ERR_OK) {
+        err = load_pem(&loading, "client-key", &config.key, error);
+    }
+    if (err == ERR_OK) {
+        err = load_token(&loading, &config.token, error);
+    }
+    if (err != ERR_OK) {
+        error_prefix(error, "%s", path);
+        return err;
+    }
+    *out_config = config;
+    return ERR_OK;
+}
