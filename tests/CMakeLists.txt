@@ -86,6 +86,7 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
         set(labels unit)
         set(load ${computes})
         if(name MATCHES "^cli/(history/)?(.*_command|admin_api|console.*|data_log|main)$" OR
+                name MATCHES "^(cli/recovery/point_restore|server/backup/backup_shipper)$" OR
                 name MATCHES "^agent/runtime/(runtime_oci|engine_linux_container)$")
             list(APPEND labels e2e) # With real servers, each a process of its own; containers.
             set(load ${waits})

@@ -188,8 +188,12 @@ static enum err read_backup(struct env *env, const struct arguments *arguments,
         return err;
     }
     options->backup = settings;
-    err = options->is_fork ? error_set(error, ERR_INVALID, "forks are not backed up")
-                           : backup_store_open(env, &settings->store, NULL, &store, error);
+    if (options->is_fork) {
+        err = error_set(error, ERR_INVALID, "forks are not backed up");
+    } else if (env_posix_has_journal()) {
+        err = backup_flags_check_sandbox(arguments->backup_to, error);
+    }
+    err = err == ERR_OK ? backup_store_open(env, &settings->store, NULL, &store, error) : err;
     error_prefix(error, "--backup-to");
     return err;
 }

@@ -45,8 +45,9 @@ e2e_test(crun crun)
 e2e_test(fork fork)
 # The page of `reckon browse`, in a browser.
 e2e_test(browse browse)
-# Servers without nodes: full disks, the state quota, and `reckon recover` after a crash under load.
-foreach(name full_disk state_quota recover)
+# Servers without nodes: full disks, the state quota, `reckon recover` after a crash under load, and
+# history from a continuous backup.
+foreach(name full_disk state_quota recover backup_history)
     e2e_test(${name} ${name})
 endforeach()
 e2e_test(custom_resources custom/custom_resources)

@@ -136,7 +136,8 @@ def check_restored(group, good, mistake):
             1, "GET", CONFIGMAPS + "?watch=1&timeoutSeconds=5&resourceVersion=%d" % revision)[1],
             "a watch from before the restore expires")
     group.start(2, "--join", group.run(1, "member", "add").stdout.strip())
-    wait_for("another server votes", lambda: group.run(1, "member", "list").stdout.count("voter") == 2)
+    wait_for("another server votes",
+             lambda: group.run(1, "member", "list").stdout.count("voter") == 2)
     group.run(1, "log", "verify", "--decisions")
     wait_until_shipped(group, 2)
 

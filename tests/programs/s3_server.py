@@ -29,7 +29,7 @@ ACCESS_KEY = "tester"
 SECRET_KEY = "a/secret+key:with=signs"
 REGION = "eu-test-1"
 PATIENCE_S = 120
-SLOW_DOWN = (503, b"<Error><Code>SlowDown</Code><Message>Reduce your request rate</Message></Error>")
+SLOW_DOWN = (503, b"<Error><Code>SlowDown</Code><Message>Send fewer requests</Message></Error>")
 RESET = (0, b"")
 
 
@@ -66,7 +66,7 @@ class Proxy(http.server.ThreadingHTTPServer):
 
 
 class S3Server:
-    """`flags` select this server. `fault(method, path)` may return a status and a body in its place.
+    """`flags` select this server. `fault(method, path)` may return a status and a body instead.
 
     The proxy listens on `host`, with TLS if `tls` is a certificate's and a key's path.
     """
@@ -82,8 +82,9 @@ class S3Server:
         self.proxy.owner = self
         self.endpoint = "%s://%s:%d" % ("https" if tls else "http", host, self.proxy.server_port)
         self.credentials = self.folder / "s3-credentials"
-        self.credentials.write_text("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
-                                    % (ACCESS_KEY, SECRET_KEY))
+        self.credentials.write_text(
+            "[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
+            % (ACCESS_KEY, SECRET_KEY))
         self.flags = ["--backup-s3-endpoint", self.endpoint, "--backup-s3-region", REGION,
                       "--backup-s3-credentials", str(self.credentials)]
         if tls:
@@ -148,8 +149,9 @@ class S3Server:
         for part in [*scope, "\n".join(["AWS4-HMAC-SHA256", now, "/".join(scope),
                                         hashlib.sha256(canonical.encode()).hexdigest()])]:
             signature = hmac.digest(signature, part.encode(), "sha256")
-        headers["authorization"] = "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s" % (
-            "/".join([ACCESS_KEY, *scope]), ";".join(headers), signature.hex())
+        headers["authorization"] = (
+            "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s"
+            % ("/".join([ACCESS_KEY, *scope]), ";".join(headers), signature.hex()))
         return self.send(method, path + (text and "?" + text), body, headers)
 
     def keys(self, prefix):

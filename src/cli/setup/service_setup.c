@@ -2,6 +2,7 @@
 #include "cli/setup/service_setup.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/auto.h"
@@ -10,6 +11,8 @@
 #include "cli/settings.h"
 #include "cli/setup/config_edit.h"
 #include "server/data_dir.h"
+
+#define DROP_IN_DIR "/etc/systemd/system/reckon-%s.service.d"
 
 enum { ARENA_MAX = 4 << 20, UNIT_SIZE = 32 };
 
@@ -138,6 +141,28 @@ static enum err systemctl(
     const char *const args[] = {"systemctl", verb, "--quiet", unit, NULL};
 
     return service_setup_run(setup->env, args, NULL, error);
+}
+
+enum err service_setup_allow_writing(
+    const struct service_setup *setup, const char *name, const char *path, struct error *error)
+{
+    const char *const reload[] = {"systemctl", "daemon-reload", NULL};
+    char real[PATH_MAX], file[PATH_MAX], text[2 * PATH_MAX];
+    enum err err = env_dir_make(setup->env, path);
+
+    if ((err != ERR_OK && err != ERR_EXISTS) || realpath(path, real) == NULL) {
+        return error_set(error, ERR_IO, "cannot create %s: %s", path, err_text(err));
+    }
+    if (strpbrk(real, "\"\\%\n") != NULL) {
+        return error_set(error, ERR_INVALID, "%s: the path has one of \" \\ %% or a newline", path);
+    }
+    snprintf(file, sizeof file, DROP_IN_DIR, setup->subcommand->words);
+    (void)!env_dir_make(setup->env, file);
+    snprintf(file, sizeof file, DROP_IN_DIR "/%s.conf", setup->subcommand->words, name);
+    /* With "-", the service also starts while the directory is missing. */
+    snprintf(text, sizeof text, "[Service]\nReadWritePaths=\"-%s\"\n", real);
+    err = data_dir_write_path(setup->env, file, bytes_of_string(text), error);
+    return err == ERR_OK ? service_setup_run(setup->env, reload, NULL, error) : err;
 }
 
 /* The service is stopped first: systemd would restart it, and a server with the former settings

@@ -43,6 +43,10 @@ MUST_USE enum err service_setup_set(
 MUST_USE enum err service_setup_set_token(
     struct service_setup *setup, const char *token, struct error *error);
 
+/* Create the directory `path`, and let the service write to it by the systemd drop-in `name`. */
+MUST_USE enum err service_setup_allow_writing(
+    const struct service_setup *setup, const char *name, const char *path, struct error *error);
+
 /* Write the file, start or restart the service, wait until it is ready, and enable it. A failure
  * prints the end of the service's journal. */
 MUST_USE enum err service_setup_start(struct service_setup *setup, struct error *error);

@@ -11,6 +11,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/join_token.h"
+#include "cli/recovery/backup_flags.h"
 #include "cli/setup/service_setup.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
@@ -142,10 +143,27 @@ static enum err set_listen(struct setup *setup, struct error *error)
     return service_setup_set(&setup->server, FLAG_listen, address, error);
 }
 
+static enum err allow_backup(const struct setup *setup, struct error *error)
+{
+    const char *url = setup->arguments->backup_to;
+    enum err err;
+
+    if (url == NULL || strstr(url, "://") != NULL) {
+        return ERR_OK;
+    }
+    err = backup_flags_check_sandbox(url, error);
+    err = err == ERR_OK ? service_setup_allow_writing(&setup->server, "backup", url, error) : err;
+    error_prefix(error, "--backup-to");
+    return err;
+}
+
 static enum err start_server(struct setup *setup, struct error *error)
 {
     enum err err = set_listen(setup, error);
 
+    if (err == ERR_OK) {
+        err = allow_backup(setup, error);
+    }
     if (err == ERR_OK) {
         err = copy_flags(setup->arguments, &setup->server, error);
     }

@@ -45,7 +45,9 @@ struct backup_log {
     bool has_timeline;       /* The timeline's object was uploaded. */
     struct backup_name name; /* Of the upload, */
     uint64_t first_ms;       /* the time of its oldest new entry, */
-    bool has_purge;          /* and whether a new entry erases data or was erased. */
+    bool has_purge;          /* and whether a new entry erases data. */
+    uint64_t erased;         /* Its last entry whose changes were erased; 0: none. */
+    uint64_t covered;        /* The newest snapshot's entry when the upload started. */
 };
 
 struct backup_snapshots {
@@ -55,9 +57,10 @@ struct backup_snapshots {
     struct buffer objects;   /* u32 size and bytes of each part, then of the snapshot object. */
     size_t offset;           /* Of the next one to upload, */
     uint64_t position;       /* and its number. */
-    uint64_t cleanup_ms;     /* When retention runs next. */
-    uint64_t expected;       /* The entry that the destination must reach then, */
-    bool is_intact;          /* and whether it does. */
+    uint64_t copied_ms;
+    uint64_t cleanup_ms; /* When retention runs next. */
+    uint64_t expected;   /* The entry that the destination must reach then, */
+    bool is_intact;      /* and whether it does. */
 };
 
 struct backup_shipper {

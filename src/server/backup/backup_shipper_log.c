@@ -59,8 +59,9 @@ static enum err note_entry(void *data, const struct archive_entry *entry)
     log->name.time_ms = header.time_ms > log->name.time_ms ? header.time_ms : log->name.time_ms;
     if (entry->index > log->stored) {
         log->first_ms = log->first_ms != 0 ? log->first_ms : header.time_ms;
-        log->has_purge = log->has_purge || entry->is_purged || header.kind == COMMAND_PURGE ||
-                         header.kind == COMMAND_REDACTION;
+        log->erased = entry->is_purged && entry->operations > 0 ? entry->index : log->erased;
+        log->has_purge =
+            log->has_purge || header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION;
     }
     return ERR_OK;
 }
@@ -87,11 +88,14 @@ static void upload(struct env_job *job)
     enum err err;
 
     log->name = (struct backup_name){.kind = BACKUP_LOG, .timeline = shipper->timeline.timeline};
-    log->first_ms = 0;
+    log->first_ms = log->erased = 0;
     log->has_purge = false;
     err = log_cursor_decode_all(entries, note_entry, shipper);
     if (log->name.time_ms == 0) {
         log->name.time_ms = env_wall_ms(shipper->options.env);
+    }
+    if (err == ERR_OK && log->erased > log->covered) {
+        err = ERR_PENDING;
     }
     if (err == ERR_OK && !log->has_timeline) {
         err = put(shipper, &shipper->timeline, bytes_of_string(""));
@@ -102,7 +106,8 @@ static void upload(struct env_job *job)
 
 static void read_entries(struct backup_shipper *shipper);
 
-/* A purged entry cannot be replayed, so a restore needs a snapshot after it. */
+/* An erased entry cannot be replayed, so it waits for a snapshot after it. An entry that erases
+ * data is followed by a snapshot, so that a restore need not replay that data. */
 static void on_uploaded(struct env_job *job)
 {
     struct backup_shipper *shipper = shipper_of(job);
@@ -110,7 +115,13 @@ static void on_uploaded(struct env_job *job)
     bool was_full = log->entries.size >= BACKUP_PIECE_SIZE;
     uint64_t applied;
 
-    if (!backup_task_finish(shipper, &log->task, log->task.result)) {
+    if (log->task.result == ERR_PENDING) {
+        log->task.is_busy = false;
+        shipper->snapshot_wanted =
+            log->erased > shipper->snapshot_wanted ? log->erased : shipper->snapshot_wanted;
+    }
+    if (log->task.result == ERR_PENDING ||
+        !backup_task_finish(shipper, &log->task, log->task.result)) {
         shipper->behind_ms = log->first_ms != 0 ? log->first_ms : shipper->behind_ms;
         return;
     }
@@ -137,6 +148,7 @@ static void start_upload(struct backup_shipper *shipper)
     log->opened_ms = log->sent == 0 ? now_ms : log->opened_ms;
     log->is_closing = log->entries.size >= BACKUP_PIECE_SIZE ||
                       now_ms - log->opened_ms >= backup_shipper_period_ms(shipper);
+    log->covered = shipper->snapshot_index;
     log->task.next_ms = now_ms + UPLOAD_MS;
     backup_task_submit(&log->task, upload, on_uploaded);
 }

@@ -13,6 +13,11 @@
 #include "base/trace.h"
 #include "security/pki.h"
 
+enum {
+    CLEANUP_RETRY_MS = 60000, /* After a lasting error, such as a missing permission. */
+    LOG_WAIT_MS = 3000        /* A snapshot that overtakes the log would look like a gap. */
+};
+
 static struct backup_shipper *shipper_of(struct env_job *job)
 {
     return LIST_ITEM(job, struct backup_shipper, snapshots.task.job);
@@ -117,6 +122,10 @@ static void on_copied(struct store_job *job, enum err result)
     snapshots->task.is_busy = false;
     snapshots->offset = 0;
     snapshots->position = 0;
+    snapshots->copied_ms = env_now_ms(shipper->options.env);
+    if (shipper->log.task.failure.code == ERR_OK) {
+        shipper->log.task.next_ms = 0;
+    }
     if (result != ERR_OK) {
         buffer_deinit(&snapshots->objects);
     }
@@ -200,12 +209,14 @@ static void on_cleaned_up(struct env_job *job)
 {
     struct backup_shipper *shipper = shipper_of(job);
     struct backup_snapshots *snapshots = &shipper->snapshots;
+    enum err result = snapshots->task.result;
+    uint64_t delay_ms = backup_shipper_period_ms(shipper);
 
-    if (!backup_task_finish(shipper, &snapshots->task, snapshots->task.result)) {
-        return;
+    if (result != ERR_OK && delay_ms > CLEANUP_RETRY_MS) {
+        delay_ms = result == ERR_UNAVAILABLE ? 0 : CLEANUP_RETRY_MS;
     }
-    snapshots->cleanup_ms = env_now_ms(shipper->options.env) + backup_shipper_period_ms(shipper);
-    if (!snapshots->is_intact) {
+    snapshots->cleanup_ms = env_now_ms(shipper->options.env) + delay_ms;
+    if (backup_task_finish(shipper, &snapshots->task, result) && !snapshots->is_intact) {
         trace(TRACE_ERROR, "backup", "objects are missing from %s; uploading a new snapshot",
             snapshots->task.store->options.url);
         shipper->snapshot_index = 0;
@@ -227,7 +238,10 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
         shipper->snapshot_wanted = status->applied_index;
     }
     if (snapshots->objects.size > 0) {
-        backup_task_submit(&snapshots->task, upload, on_uploaded);
+        if (shipper->shipped >= snapshots->name.index ||
+            env_now_ms(env) - snapshots->copied_ms >= LOG_WAIT_MS) {
+            backup_task_submit(&snapshots->task, upload, on_uploaded);
+        }
     } else if (shipper->snapshot_wanted <= shipper->snapshot_index) {
         if (env_now_ms(env) >= snapshots->cleanup_ms) {
             snapshots->expected = shipper->shipped;

@@ -3,8 +3,6 @@
  * An S3 bucket, addressed by path. libcurl signs the requests (Signature Version 4). Version 7.88
  * neither sorts nor escapes the query and does not add x-amz-content-sha256, so that is done here.
  */
-#include "server/backup/backup_store.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,6 +11,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "security/pki.h"
+#include "server/backup/backup_store.h"
 #include "server/backup/s3_text.h"
 #include "server/data_dir.h"
 

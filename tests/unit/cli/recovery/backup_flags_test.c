@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/backup_flags.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+static void durations_have_a_unit_and_need_a_destination(void **cmocka_state)
+{
+    static const char *const wrong[] = {"7", "0s", "-1d", "1w", "36501d"};
+    struct arguments arguments = {.backup_retention = "7d"};
+    struct backup_settings settings;
+    struct error error = {0};
+
+    (void)cmocka_state;
+    assert_int_equal(backup_flags_server(&arguments, &settings, &error), ERR_INVALID);
+    assert_string_equal(error.text, "--backup-retention needs --backup-to");
+    arguments.backup_to = "/mnt/backup";
+    assert_int_equal(backup_flags_server(&arguments, &settings, NULL), ERR_OK);
+    assert_int_equal(settings.retention_ms, 7 * settings.snapshot_ms);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        arguments.backup_retention = wrong[i];
+        assert_int_equal(backup_flags_server(&arguments, &settings, NULL), ERR_INVALID);
+    }
+    arguments.backup_s3_region = "a";
+    assert_int_equal(backup_flags_server(&arguments, &settings, &error), ERR_INVALID);
+    assert_non_null(strstr(error.text, "--backup-s3-region"));
+}
+
+static void an_age_needs_no_sign(void **cmocka_state)
+{
+    struct when when;
+
+    (void)cmocka_state;
+    assert_int_equal(backup_flags_when("--since", "2s", 5000, &when, NULL), ERR_OK);
+    assert_true(when.revision == 0 && when.time_ms == 3000);
+    assert_int_equal(backup_flags_when("--to", "2", 5000, &when, NULL), ERR_OK);
+    assert_int_equal(when.revision, 2);
+    assert_int_equal(backup_flags_when("--to", "noon", 5000, &when, NULL), ERR_INVALID);
+}
+
+static void the_sandbox_hides_some_directories(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(backup_flags_check_sandbox("/tmp", NULL), ERR_INVALID);
+    assert_int_equal(backup_flags_check_sandbox("/root/backup", NULL), ERR_INVALID);
+    assert_int_equal(backup_flags_check_sandbox("/homes/backup", NULL), ERR_OK);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(durations_have_a_unit_and_need_a_destination),
+        cmocka_unit_test(an_age_needs_no_sign),
+        cmocka_unit_test(the_sandbox_hides_some_directories),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

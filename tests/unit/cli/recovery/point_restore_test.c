@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/recovery/point_restore.h"
+
+#include <inttypes.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "support/backup_rig.h"
+
+static struct backup_rig rig;
+
+static int setup(void **state)
+{
+    (void)state;
+    backup_rig_init(&rig, RECKON);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    backup_rig_deinit(&rig);
+    return 0;
+}
+
+#define RUN(...) reckon_rig_run(&rig.reckon, __VA_ARGS__, NULL)
+#define DATA(number) "--data", rig.reckon.servers[number].data
+
+static void start_restored(int number)
+{
+    snprintf(rig.reckon.servers[number].address, sizeof rig.reckon.servers[number].address,
+        "%.200s", rig.reckon.servers[1].address);
+    assert_int_equal(reckon_rig_start(&rig.reckon, number, NULL, NULL), RECKON_RIG_SERVING);
+}
+
+/* Whether `text` is in a body of the stopped server's log. */
+static bool has_in_log(int number, const char *text)
+{
+    assert_int_equal(RUN("log", "show", "--offline", "--bodies", DATA(number)), 0);
+    return strstr(rig.reckon.out, text) != NULL;
+}
+
+/* Write a password, replace it, and erase its entry. Returns a revision in between. */
+static uint64_t write_and_erase(bool is_shipped)
+{
+    uint64_t revision = backup_rig_put(&rig, 1, "login", "hunter2");
+    char index[ARGUMENTS_NUMBER_SIZE];
+    const char *line;
+
+    assert_int_equal(RUN("log", "show", "--json", "--bodies", DATA(1)), 0);
+    line = strstr(rig.reckon.out, "hunter2");
+    assert_non_null(line);
+    while (line[-1] != '\n') {
+        line--;
+    }
+    assert_int_equal(sscanf(line, "{\"index\":%20[0-9]", index), 1);
+    (void)backup_rig_put(&rig, 1, "login", "gone");
+    if (is_shipped) {
+        backup_rig_await(&rig, 1);
+    }
+    assert_int_equal(RUN("log", "purge", index, "--yes", DATA(1)), 0);
+    do {
+        assert_int_equal(RUN("log", "show", "--bodies", "--from", index, DATA(1)), 0);
+    } while (strstr(rig.reckon.out, "hunter2") != NULL);
+    return revision;
+}
+
+static void erased_data_returns_only_before_the_erasure(void **cmocka_state)
+{
+    char revision[ARGUMENTS_NUMBER_SIZE];
+
+    (void)cmocka_state;
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    snprintf(revision, sizeof revision, "%" PRIu64, write_and_erase(true));
+    reckon_rig_wait(&rig.reckon, "\"snapshots\":2", "backup", "list", rig.url, "--json", NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(backup_rig_restore(&rig, 2, NULL, NULL), 0);
+    assert_false(has_in_log(2, "hunter2"));
+    assert_int_equal(backup_rig_restore(&rig, 3, "--to", revision), 0);
+    assert_true(has_in_log(3, "hunter2"));
+}
+
+static void an_entry_that_was_erased_first_is_not_replayed(void **cmocka_state)
+{
+    char revision[ARGUMENTS_NUMBER_SIZE];
+
+    (void)cmocka_state;
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    assert_int_equal(reckon_rig_start(&rig.reckon, 1, NULL, NULL), RECKON_RIG_SERVING);
+    snprintf(revision, sizeof revision, "%" PRIu64, write_and_erase(false));
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGKILL), -1);
+    assert_int_equal(backup_rig_restore(&rig, 2, "--to", revision), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.reckon.err, "was erased before it was backed up"));
+    assert_int_equal(backup_rig_restore(&rig, 2, NULL, NULL), 0);
+    start_restored(2);
+    assert_true(backup_rig_has(&rig, 2, "login"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            erased_data_returns_only_before_the_erasure, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_entry_that_was_erased_first_is_not_replayed, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

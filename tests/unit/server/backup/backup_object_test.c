@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/backup/backup_object.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+
+#define NAME "log_2-9f3a01bc_000000000020_11_35_1790000000000_00000000000000ff"
+
+static void only_canonical_names_are_read(void **cmocka_state)
+{
+    static const char *const others[] = {"", "log", (NAME "_"), (NAME ".tmp"), ("x" NAME),
+        "log_2-9f3a01bc_20_11_35_1790000000000_00000000000000ff",
+        "log_2-9f3a01bc_000000000020_21_35_1790000000000_00000000000000ff",
+        "log_0-9f3a01bc_000000000020_11_35_1790000000000_00000000000000ff"};
+    struct backup_name name;
+
+    (void)cmocka_state;
+    assert_int_equal(backup_name_parse(bytes_of_string(NAME), &name), ERR_OK);
+    assert_true(name.kind == BACKUP_LOG && name.timeline == UINT64_C(0x29f3a01bc));
+    assert_true(name.index == 20 && name.number == 11 && name.revision == 35 && name.link == 255);
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        assert_int_equal(backup_name_parse(bytes_of_string(others[i]), &name), ERR_MALFORMED);
+    }
+}
+
+static void an_object_opens_only_unchanged_and_under_its_name(void **cmocka_state)
+{
+    static const uint8_t secret[SEAL_SECRET_SIZE] = {1, 2, 3}, zeros[4096];
+    AUTO(seal_key_destroy) struct seal_key *key = NULL;
+    AUTO(seal_key_destroy) struct seal_key *saved = NULL;
+    AUTO(buffer_deinit) struct buffer text = {.size_max = BACKUP_OBJECT_MAX};
+    AUTO(buffer_deinit) struct buffer object = {.size_max = BACKUP_OBJECT_MAX};
+    AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
+    const struct backup_name name = {.index = 1}, other = {.index = 2};
+
+    (void)cmocka_state;
+    assert_int_equal(seal_key_create(secret, secret, &key), ERR_OK);
+    assert_int_equal(buffer_append(&text, "\xef\xbb\xbf", 3), ERR_OK);
+    assert_int_equal(backup_key_encode(key, &text), ERR_OK);
+    assert_int_equal(buffer_append(&text, "\r\n", 2), ERR_OK);
+    assert_int_equal(backup_key_decode(bytes_of(text.base, 40), &saved, NULL), ERR_MALFORMED);
+    assert_int_equal(backup_key_decode(buffer_bytes(&text), &saved, NULL), ERR_OK);
+    assert_int_equal(
+        backup_object_encode(key, &name, bytes_of(zeros, sizeof zeros), &object), ERR_OK);
+    assert_true(object.size < sizeof zeros / 10);
+    assert_int_equal(backup_object_decode(saved, &name, buffer_bytes(&object), &content), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&content), bytes_of(zeros, sizeof zeros)));
+    assert_int_equal(
+        backup_object_decode(key, &other, buffer_bytes(&object), &content), ERR_CORRUPT);
+    for (size_t i = 0; i < object.size; i++) {
+        object.base[i] ^= 1;
+        assert_int_equal(
+            backup_object_decode(key, &name, buffer_bytes(&object), &content), ERR_CORRUPT);
+        object.base[i] ^= 1;
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_canonical_names_are_read),
+        cmocka_unit_test(an_object_opens_only_unchanged_and_under_its_name),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/backup/backup_shipper.h"
+
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "support/backup_rig.h"
+
+static struct backup_rig rig;
+
+static int setup(void **state)
+{
+    (void)state;
+    backup_rig_init(&rig, RECKON);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    backup_rig_deinit(&rig);
+    return 0;
+}
+
+#define RUN(...) reckon_rig_run(&rig.reckon, __VA_ARGS__, NULL)
+#define DATA(number) "--data", rig.reckon.servers[number].data
+
+static void start_restored(int number)
+{
+    snprintf(rig.reckon.servers[number].address, sizeof rig.reckon.servers[number].address,
+        "%.200s", rig.reckon.servers[1].address);
+    assert_int_equal(reckon_rig_start(&rig.reckon, number, NULL, NULL), RECKON_RIG_SERVING);
+}
+
+enum { PATIENCE_S = 120 };
+
+static void await_objects(const char *prefix, size_t count_min, size_t count_max)
+{
+    time_t deadline = time(NULL) + PATIENCE_S;
+    size_t count;
+
+    while ((count = backup_rig_find(&rig, prefix, NULL)) < count_min || count > count_max) {
+        assert_true(time(NULL) < deadline);
+        assert_int_equal(RUN("status", DATA(1)), 0);
+    }
+}
+
+static void large_states_are_split_and_old_objects_expire(void **cmocka_state)
+{
+    static char text[1 << 20];
+    char name[16], first[BACKUP_RIG_PATH_SIZE];
+
+    (void)cmocka_state;
+    assert_int_equal(reckon_rig_start(&rig.reckon, 1, NULL, NULL), RECKON_RIG_SERVING);
+    memset(text, 'x', sizeof text - 1);
+    for (int i = 0; i < 10; i++) {
+        snprintf(name, sizeof name, "%d", i);
+        (void)backup_rig_put(&rig, 1, name, text);
+    }
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(backup_rig_find(&rig, "part_", NULL), 2);
+    assert_true(backup_rig_find(&rig, "log_", first) >= 2);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    assert_int_equal(reckon_rig_start(&rig.reckon, 1, NULL, "--backup-to", rig.url,
+                         "--backup-retention", "1s", "--backup-snapshot-interval", "1s", NULL),
+        RECKON_RIG_SERVING);
+    (void)backup_rig_put(&rig, 1, "last", "");
+    backup_rig_await(&rig, 1);
+    await_objects(strrchr(first, '/') + 1, 0, 0);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    assert_int_equal(backup_rig_restore(&rig, 2, "--to", "2"), EXIT_CODE_FAILED);
+    assert_int_equal(backup_rig_restore(&rig, 2, NULL, NULL), 0);
+    start_restored(2);
+    assert_true(backup_rig_has(&rig, 2, "9") && backup_rig_has(&rig, 2, "last"));
+}
+
+static void a_disk_that_was_rolled_back_starts_a_timeline(void **cmocka_state)
+{
+    char command[512];
+
+    (void)cmocka_state;
+    backup_rig_start(&rig, 1, NULL, NULL);
+    backup_rig_await(&rig, 1);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    snprintf(command, sizeof command, "cp -a %s %s", rig.reckon.servers[1].data,
+        rig.reckon.servers[2].data);
+    assert_int_equal(system(command), 0); /* NOLINT(cert-env33-c) */
+    backup_rig_start(&rig, 1, NULL, NULL);
+    (void)backup_rig_put(&rig, 1, "lost", "");
+    backup_rig_await(&rig, 1);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 1, SIGTERM), 0);
+    start_restored(2);
+    for (int i = 0; i < 8; i++) { /* Longer than the backup, so that only the chain differs. */
+        (void)backup_rig_put(&rig, 2, "kept", "");
+    }
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 2, SIGTERM), 0);
+    backup_rig_start(&rig, 2, NULL, NULL);
+    backup_rig_await(&rig, 2);
+    assert_int_equal(reckon_rig_stop(&rig.reckon, 2, SIGTERM), 0);
+    assert_int_equal(backup_rig_find(&rig, "timeline_", NULL), 2);
+    assert_int_equal(RUN("backup", "verify", rig.url, "--backup-key", rig.key), 0);
+    assert_int_equal(backup_rig_restore(&rig, 3, "--timeline", "1-00000000"), 0);
+    start_restored(3);
+    assert_true(backup_rig_has(&rig, 3, "lost") && !backup_rig_has(&rig, 3, "kept"));
+}
+
+static void a_deleted_snapshot_is_replaced(void **cmocka_state)
+{
+    char path[BACKUP_RIG_PATH_SIZE];
+
+    (void)cmocka_state;
+    backup_rig_start(&rig, 1, "--backup-snapshot-interval", "1s");
+    backup_rig_await(&rig, 1);
+    while (backup_rig_find(&rig, "snapshot_", path) > 0) {
+        assert_int_equal(unlink(path), 0);
+    }
+    await_objects("snapshot_", 1, SIZE_MAX);
+    assert_int_equal(backup_rig_restore(&rig, 2, NULL, NULL), 0);
+}
+
+static void wrong_settings_create_no_cluster(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_int_equal(
+        reckon_rig_start(&rig.reckon, 1, NULL, "--backup-to", "ftp://a", NULL), EXIT_CODE_USAGE);
+    assert_int_not_equal(access(rig.reckon.servers[1].data, F_OK), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            large_states_are_split_and_old_objects_expire, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_disk_that_was_rolled_back_starts_a_timeline, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_deleted_snapshot_is_replaced, setup, teardown),
+        cmocka_unit_test_setup_teardown(wrong_settings_create_no_cluster, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
