@@ -137,6 +137,16 @@ foreach(source ${fuzz_sources})
 endforeach()
 
 # Each further kind of test brings its own list.
+# A script that imports Debian's Python modules asks for Debian's interpreter in its first line.
+function(python_of script out)
+    file(STRINGS ${script} first LIMIT_COUNT 1)
+    if(first STREQUAL "#!/usr/bin/python3")
+        set(${out} /usr/bin/python3 PARENT_SCOPE)
+    else()
+        set(${out} ${Python3_EXECUTABLE} PARENT_SCOPE)
+    endif()
+endfunction()
+
 foreach(part tidy lint raft sim power nemesis e2e history docs twin programs)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})

@@ -59,21 +59,26 @@ static struct doc private_claims(struct tree *tree, const struct account_token *
     return object;
 }
 
-enum err account_token_write(const struct jwt_key *key, const struct account_token *token,
+enum err account_token_write(const struct account_keys *keys, const struct account_token *token,
     struct arena *arena, struct buffer *out_text)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
     struct tree tree;
     struct doc claims = doc_object();
+    /* `issued` has whole seconds, and a key that starts at once must be used at once. */
+    unsigned signing = account_keys_signing(keys, 1000 * (uint64_t)token->issued + 999);
     enum err err;
 
+    if (keys->count == 0) {
+        return ERR_UNAVAILABLE;
+    }
     tree_init(&tree, arena);
     tree_set(&tree, &claims, "aud", token->audiences);
     if (token->expires != 0) {
         tree_set(&tree, &claims, "exp", doc_int(token->expires));
     }
     tree_set(&tree, &claims, "iat", doc_int(token->issued));
-    tree_set(&tree, &claims, "iss", doc_text(ACCOUNT_TOKEN_ISSUER));
+    tree_set(&tree, &claims, "iss", keys->issuers.elements[0]);
     tree_set(&tree, &claims, "jti", doc_string(token->id));
     tree_set(&tree, &claims, "kubernetes.io", private_claims(&tree, token));
     tree_set(&tree, &claims, "nbf", doc_int(token->issued));
@@ -85,7 +90,7 @@ enum err account_token_write(const struct jwt_key *key, const struct account_tok
     }
     buffer_init(&text, CLAIMS_MAX);
     err = doc_json_encode(&claims, DOC_JSON_COMPACT, &text);
-    return err == ERR_OK ? jwt_sign(key, buffer_bytes(&text), out_text) : err;
+    return err == ERR_OK ? jwt_sign(keys->items[signing].key, buffer_bytes(&text), out_text) : err;
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */
@@ -106,19 +111,22 @@ struct bytes account_token_uid_of(const struct view *view, const char *resource,
 }
 
 /* The claims as JSON: from the cache, or from the token where its signature is right. */
-static enum err find_claims(const struct jwt_key *key, struct account_token_cache *cache,
+static enum err find_claims(const struct account_keys *keys, struct account_token_cache *cache,
     struct bytes text, struct bytes *out_claims)
 {
     struct account_token_slot *slot;
     struct buffer claims;
     uint8_t hash[SHA256_SIZE];
-    enum err err;
+    enum err err = ERR_UNAUTHORIZED;
 
     sha256_of(text, hash);
     slot = &cache->slots[hash[0] % ACCOUNT_TOKEN_CACHE];
     if (slot->claims.size == 0 || memcmp(slot->hash, hash, sizeof hash) != 0) {
         buffer_init(&claims, CLAIMS_MAX);
-        err = jwt_verify(key, text, &claims);
+        for (unsigned i = keys->count; i-- > 0 && err == ERR_UNAUTHORIZED;) {
+            buffer_clear(&claims);
+            err = jwt_verify(keys->items[i].key, text, &claims);
+        }
         if (err != ERR_OK) {
             buffer_deinit(&claims);
             return err;
@@ -131,10 +139,13 @@ static enum err find_claims(const struct jwt_key *key, struct account_token_cach
     return ERR_OK;
 }
 
-static bool has_audience(const struct doc *audiences, struct bytes audience)
+static bool has_audience(
+    const struct account_keys *keys, const struct doc *audiences, struct bytes audience)
 {
     for (uint32_t i = 0; i < tree_count(audiences); i++) {
-        if (bytes_are_equal(doc_bytes(&audiences->elements[i]), audience)) {
+        struct bytes one = doc_bytes(&audiences->elements[i]);
+
+        if (audience.size == 0 ? account_keys_accepts(keys, one) : bytes_are_equal(one, audience)) {
             return true;
         }
     }
@@ -184,7 +195,7 @@ static bool read_bound(struct account_token *token, const struct doc *claims,
     return true;
 }
 
-enum err account_token_read(const struct jwt_key *key, struct account_token_cache *cache,
+enum err account_token_read(const struct account_keys *keys, struct account_token_cache *cache,
     struct bytes text, struct bytes audience, const struct view *view, int64_t now,
     struct arena *arena, struct account_token *out_token)
 {
@@ -193,7 +204,7 @@ enum err account_token_read(const struct jwt_key *key, struct account_token_cach
     const struct doc *account;
     struct bytes json;
     struct doc claims;
-    enum err err = find_claims(key, cache, text, &json);
+    enum err err = find_claims(keys, cache, text, &json);
 
     if (err == ERR_OK) {
         err = doc_json_decode(json, arena, &claims, NULL);
@@ -212,10 +223,10 @@ enum err account_token_read(const struct jwt_key *key, struct account_token_cach
     if (doc_get(&claims, bytes_of_string("aud")) != NULL) {
         token.audiences = *doc_get(&claims, bytes_of_string("aud"));
     }
-    if (!text_is(tree_text(&claims, "iss"), ACCOUNT_TOKEN_ISSUER) ||
+    if (!account_keys_accepts(keys, tree_text(&claims, "iss")) ||
         (token.expires != 0 && token.expires <= now) ||
         tree_int(&claims, "nbf") > now + CLOCK_SLACK_S ||
-        !has_audience(&token.audiences, audience) ||
+        !has_audience(keys, &token.audiences, audience) ||
         !is_there(view, "serviceaccounts", token.namespace, token.name, token.uid, arena) ||
         !(token.expires == 0 ? read_keeper(&token, private)
                              : read_bound(&token, private, view, arena))) {

@@ -14,12 +14,11 @@
 #ifndef API_ACCOUNT_TOKEN_H
 #define API_ACCOUNT_TOKEN_H
 
+#include "api/identity/account_keys.h"
 #include "base/sha256.h"
 #include "schema/tree.h"
-#include "security/jwt.h"
 #include "state/view.h"
 
-#define ACCOUNT_TOKEN_ISSUER "https://kubernetes.default.svc"
 #define ACCOUNT_TOKEN_CACHE 256
 #define ACCOUNT_TOKEN_SECONDS_MIN 600
 #define ACCOUNT_TOKEN_SECONDS_MAX (INT64_C(1) << 32)
@@ -47,18 +46,19 @@ struct account_token_cache {
     } slots[ACCOUNT_TOKEN_CACHE];
 };
 
-/* Accepts a zeroed cache. */
+/* Leaves it empty and usable. Accepts a zeroed cache. */
 void account_token_cache_deinit(struct account_token_cache *cache);
 
-/* Append the signed text. ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err account_token_write(const struct jwt_key *key, const struct account_token *token,
-    struct arena *arena, struct buffer *out_text);
+/* Append the signed text. ERR_UNAVAILABLE without a key; ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err account_token_write(const struct account_keys *keys,
+    const struct account_token *token, struct arena *arena, struct buffer *out_text);
 
-/* Read a token that is good for `audience` at `now` in the state `view`. ERR_UNAUTHORIZED,
+/* Read a token that is good for `audience` at `now` in the state `view`. An empty audience is
+ * any of the API's. The cache must be emptied when the keys change. ERR_UNAUTHORIZED,
  * ERR_NO_MEMORY. */
-MUST_USE enum err account_token_read(const struct jwt_key *key, struct account_token_cache *cache,
-    struct bytes text, struct bytes audience, const struct view *view, int64_t now,
-    struct arena *arena, struct account_token *out_token);
+MUST_USE enum err account_token_read(const struct account_keys *keys,
+    struct account_token_cache *cache, struct bytes text, struct bytes audience,
+    const struct view *view, int64_t now, struct arena *arena, struct account_token *out_token);
 
 /* The uid of an object, as text; empty where it is not there. */
 struct bytes account_token_uid_of(const struct view *view, const char *resource,

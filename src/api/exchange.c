@@ -8,6 +8,7 @@
 #include "api/exchange_registered.h"
 #include "api/exchange_special.h"
 #include "api/history/exchange_backtest.h"
+#include "api/identity/exchange_identity.h"
 #include "api/registered/registered_discovery.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/check.h"
@@ -296,11 +297,16 @@ static void on_routed(struct exchange *exchange)
     exchange_fairness_enter(exchange, authorize);
 }
 
-static void authenticate_and_dispatch(struct exchange *exchange)
+static void on_token_verified(struct exchange *exchange)
 {
     if (exchange_authenticate(exchange)) {
         exchange_custom_catch_up(exchange, on_routed);
     }
+}
+
+static void authenticate_and_dispatch(struct exchange *exchange)
+{
+    exchange_verify_token(exchange, exchange_bearer_token(exchange), on_token_verified);
 }
 
 void exchange_start(struct exchange *exchange)
@@ -432,6 +438,7 @@ void exchange_shared_deinit(struct exchange_shared *shared)
     rights_deinit(&shared->rights);
     seal_keys_deinit(&shared->seal_keys);
     account_token_cache_deinit(&shared->tokens);
+    account_keys_deinit(&shared->account_keys);
     feed_window_deinit(&shared->window);
 }
 

@@ -64,8 +64,10 @@ struct exchange_shared {
     struct list rollbacks; /* Of struct rollback_slot. */
     struct openapi_store openapi;
     struct rights rights;
-    const struct jwt_key *token_key; /* Of service accounts' tokens; NULL: there are none. */
-    struct signer *signer;           /* Of certificates that are asked for; NULL: there is none. */
+    const struct jwt_key *token_key;     /* Derived, for service accounts; NULL: there are none. */
+    struct account_keys account_keys;    /* Read through exchange_account_keys(). */
+    struct authenticator *authenticator; /* Of identity providers' tokens; NULL: there are none. */
+    struct signer *signer; /* Of certificates that are asked for; NULL: there is none. */
     struct account_token_cache tokens;
     struct seal_keys seal_keys;            /* With which Secrets are sealed. */
     const struct user_tokens *user_tokens; /* Of the server's file; NULL: there are none. */

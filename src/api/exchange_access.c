@@ -6,10 +6,13 @@
 #include "api/exchange_registered.h"
 #include "api/exchange_secret.h"
 #include "api/front_actor.h"
+#include "api/identity/exchange_identity.h"
 #include "api/node_rights.h"
 #include "api/revocation.h"
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/check.h"
+#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
@@ -65,8 +68,7 @@ static void read_account(
     out_user->groups[1] =
         text_format(arena, "system:serviceaccounts:%.*s", TEXT_OF(token->namespace));
     out_user->groups[2] = bytes_of_string("system:authenticated");
-    add_extra(&tree, &out_user->extra,
-        bytes_of_string("authentication.kubernetes.io/credential-id"),
+    add_extra(&tree, &out_user->extra, bytes_of_string(CREDENTIAL_EXTRA_KEY),
         text_format(arena, "JTI=%.*s", TEXT_OF(token->id)));
     if (token->node_name.size > 0) {
         add_extra(&tree, &out_user->extra,
@@ -101,6 +103,31 @@ static void read_listed(
     out_user->groups[out_user->groups_count++] = bytes_of_string("system:authenticated");
 }
 
+/* A user whom an identity provider vouches for. */
+static void read_verified(
+    struct arena *arena, struct bytes token, const struct doc *user, struct exchange_user *out_user)
+{
+    const struct doc *groups = tree_at(user, "groups");
+    const struct doc authenticated = doc_text("system:authenticated");
+    const struct doc unauthenticated = doc_text("system:unauthenticated");
+    char id[CREDENTIAL_ID_MAX + 1];
+
+    credential_name_bearer(token, id);
+    *out_user = (struct exchange_user){.name = tree_text(user, "username"),
+        .uid = tree_text(user, "uid"),
+        .extra = *tree_at(user, "extra"),
+        .credential = text_format(arena, "%s", id),
+        .issuer = tree_text(user, "issuer"),
+        .subject = tree_text(user, "subject")};
+    CHECK(groups->count < CORE_GROUPS_MAX);
+    for (uint32_t i = 0; i < groups->count; i++) {
+        out_user->groups[out_user->groups_count++] = doc_bytes(&groups->elements[i]);
+    }
+    if (!tree_has(groups, &authenticated) && !tree_has(groups, &unauthenticated)) {
+        out_user->groups[out_user->groups_count++] = doc_bytes(&authenticated);
+    }
+}
+
 static enum err judge_credential(
     const struct exchange_shared *shared, const struct exchange_user *user)
 {
@@ -132,19 +159,27 @@ enum err exchange_read_token(struct exchange *exchange, struct bytes text, struc
 {
     struct exchange_shared *shared = exchange->shared;
     const struct user_token *listed = user_tokens_find(shared->user_tokens, text);
+    const struct doc *verified = exchange_verified_user(exchange, text);
+    const struct account_keys *keys = exchange_account_keys(exchange);
+    bool is_for_api = audience.size == 0 || text_is(audience, ACCOUNT_TOKEN_ISSUER) ||
+                      account_keys_accepts(keys, audience);
     struct account_token token;
     enum err err;
 
-    /* A listed token is for this API alone. */
-    if (listed != NULL && text_is(audience, ACCOUNT_TOKEN_ISSUER)) {
+    /* The tokens of users are for this API alone. */
+    if (listed != NULL && is_for_api) {
         read_listed(&exchange->arena, listed, out_user);
+        return judge_credential(shared, out_user);
+    }
+    if (verified != NULL && is_for_api) {
+        read_verified(&exchange->arena, text, verified, out_user);
         return judge_credential(shared, out_user);
     }
     if (listed != NULL || shared->token_key == NULL) {
         return ERR_UNAUTHORIZED;
     }
-    err = account_token_read(shared->token_key, &shared->tokens, text, audience,
-        shared->window.view, (int64_t)(env_wall_ms(shared->env) / 1000), &exchange->arena, &token);
+    err = account_token_read(keys, &shared->tokens, text, audience, shared->window.view,
+        (int64_t)(env_wall_ms(shared->env) / 1000), &exchange->arena, &token);
     if (err == ERR_OK && token.expires == 0 && !is_kept_token(exchange, &token, text)) {
         err = ERR_UNAUTHORIZED;
     }
@@ -155,43 +190,98 @@ enum err exchange_read_token(struct exchange *exchange, struct bytes text, struc
     return err;
 }
 
-/* The token that the client shows; false where there is none. */
-static bool find_token(struct exchange *exchange, struct bytes *out_token)
+struct bytes exchange_bearer_token(struct exchange *exchange)
 {
     struct bytes header = http_head_value(&exchange->head, "authorization");
     struct bytes scheme;
 
-    if (text_next(&header, ' ', &scheme) && text_is_alike(scheme, "bearer")) {
-        *out_token = text_trim(header);
-        return true;
+    if (text_is(exchange->actor.method, "certificate")) {
+        return bytes_of(NULL, 0);
     }
-    *out_token =
-        exchange_wants_upgrade(exchange) ? exchange_socket_token(exchange) : bytes_of(NULL, 0);
-    return out_token->size > 0;
+    if (text_next(&header, ' ', &scheme) && text_is_alike(scheme, "bearer")) {
+        return text_trim(header);
+    }
+    return exchange_wants_upgrade(exchange) ? exchange_socket_token(exchange) : bytes_of(NULL, 0);
 }
 
-/* A certificate comes before a token. */
-static bool take_token(struct exchange *exchange)
+/* Even an empty one: it fails, where no token at all is anonymous. */
+static bool shows_token(struct exchange *exchange, struct bytes token)
 {
-    struct bytes audience = bytes_of_string(ACCOUNT_TOKEN_ISSUER);
-    struct exchange_user user = {0};
-    struct bytes token;
+    struct bytes header = http_head_value(&exchange->head, "authorization");
+    struct bytes scheme;
 
-    if (text_is(exchange->actor.method, "certificate") || !find_token(exchange, &token)) {
+    return token.size > 0 ||
+           (!text_is(exchange->actor.method, "certificate") && text_next(&header, ' ', &scheme) &&
+               text_is_alike(scheme, "bearer"));
+}
+
+/* -- What the log records of a user (the origin's `user` in docs/internals/formats/body.md) ------
+ */
+
+static struct doc details_of(struct tree *tree, struct bytes uid, const struct doc *extra)
+{
+    struct doc details = doc_object();
+
+    tree_set_some(tree, &details, "uid", uid);
+    if (tree_count(extra) > 0) {
+        tree_set(tree, &details, "extra", *extra);
+    }
+    return details;
+}
+
+static bool set_details(
+    struct exchange *exchange, const struct tree *tree, const struct doc *details)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = CORE_DETAILS_MAX};
+    const uint8_t *copy = NULL;
+
+    if (tree->err == ERR_OK && details->count == 0) {
         return true;
     }
-    if (exchange_read_token(exchange, token, audience, &user) != ERR_OK) {
-        if (user.name.size > 0) { /* It was revoked. */
-            exchange->actor.user = user.name;
-            exchange->actor.credential = user.credential;
-        }
+    if (tree->err == ERR_OK && doc_msgpack_encode(details, DOC_WALK_CANONICAL, &packed) == ERR_OK) {
+        copy = arena_copy(&exchange->arena, buffer_bytes(&packed));
+    }
+    if (copy == NULL) {
+        exchange_fail(
+            exchange, failure_bad(&exchange->arena,
+                          "the user's attributes are not UTF-8, or are larger than %u bytes",
+                          CORE_DETAILS_MAX));
+        return false;
+    }
+    exchange->actor.details = bytes_of(copy, packed.size);
+    return true;
+}
+
+static bool take_token(struct exchange *exchange)
+{
+    struct bytes token = exchange_bearer_token(exchange);
+    struct exchange_user user = {0};
+    struct doc details;
+    struct tree tree;
+    enum err err;
+
+    if (!shows_token(exchange, token)) {
+        return true;
+    }
+    err = exchange_read_token(exchange, token, bytes_of(NULL, 0), &user);
+    if (user.name.size == 0) {
         return fail_unauthorized(exchange);
     }
+    tree_init(&tree, &exchange->arena);
+    details = details_of(&tree, user.uid, &user.extra);
+    tree_set_some(&tree, &details, "issuer", user.issuer);
+    tree_set_some(&tree, &details, "subject", user.subject);
+    if (!set_details(exchange, &tree, &details)) {
+        return false;
+    }
     exchange->actor.user = user.name;
+    exchange->actor.credential = user.credential;
+    if (err != ERR_OK) { /* It was revoked. */
+        return fail_unauthorized(exchange);
+    }
     exchange->actor.groups_count = user.groups_count;
     memcpy(exchange->actor.groups, user.groups, sizeof user.groups);
-    exchange->actor.method = bytes_of_string("token");
-    exchange->actor.credential = user.credential;
+    exchange->actor.method = bytes_of_string(user.issuer.size > 0 ? "oidc" : "token");
     exchange->user_uid = user.uid;
     exchange->user_extra = user.extra;
     return true;
@@ -348,6 +438,27 @@ static bool may_wear(struct exchange *exchange, const struct guise *guise)
     return true;
 }
 
+/* Before the actor becomes the guise. */
+static bool record_impersonator(struct exchange *exchange, const struct guise *guise)
+{
+    const struct core_actor *actor = &exchange->actor;
+    struct doc impersonator = doc_object(), groups = doc_array(), details;
+    struct tree tree;
+
+    tree_init(&tree, &exchange->arena);
+    if (actor->details.size > 0) {
+        tree.err = doc_msgpack_decode(actor->details, &exchange->arena, &impersonator, NULL);
+    }
+    for (unsigned i = 0; i < actor->groups_count; i++) {
+        tree_append(&tree, &groups, doc_string(actor->groups[i]));
+    }
+    tree_set(&tree, &impersonator, "username", doc_string(actor->user));
+    tree_set(&tree, &impersonator, "groups", groups);
+    details = details_of(&tree, guise->uid, &guise->extra);
+    tree_set(&tree, &details, "impersonator", impersonator);
+    return set_details(exchange, &tree, &details);
+}
+
 static bool impersonate(struct exchange *exchange)
 {
     struct core_actor *actor = &exchange->actor;
@@ -362,7 +473,7 @@ static bool impersonate(struct exchange *exchange)
     if (guise.user.size == 0) {
         return true;
     }
-    if (!may_wear(exchange, &guise)) {
+    if (!may_wear(exchange, &guise) || !record_impersonator(exchange, &guise)) {
         return false;
     }
     actor->credential =

@@ -17,9 +17,13 @@ struct exchange_user {
     struct bytes uid;
     struct bytes groups[CORE_GROUPS_MAX];
     unsigned groups_count;
-    struct doc extra;        /* An object of lists. */
-    struct bytes credential; /* The token's id (security/credential.h). */
+    struct doc extra;             /* An object of lists. */
+    struct bytes credential;      /* The token's id (security/credential.h). */
+    struct bytes issuer, subject; /* Of an identity provider's token; else empty. */
 };
+
+/* The token that authenticates the request; empty if there is none, or there is a certificate. */
+struct bytes exchange_bearer_token(struct exchange *exchange);
 
 /* Take a bearer token where there is no certificate, and act as somebody else where that is asked
  * for and allowed. False: it failed, and the failure was answered. */
@@ -46,7 +50,9 @@ void exchange_forbid(struct exchange *exchange, const struct rbac_action *action
 /* The actor, as RBAC sees it. */
 struct rbac_user exchange_rbac_user(const struct exchange *exchange);
 
-/* The user of a token that is good here and now for `audience`. ERR_UNAUTHORIZED, ERR_NO_MEMORY. */
+/* The user of a token that is good here and now for `audience`, or for the API if that is empty.
+ * An identity provider's must have passed exchange_verify_token(). ERR_UNAUTHORIZED, ERR_NO_MEMORY.
+ */
 MUST_USE enum err exchange_read_token(struct exchange *exchange, struct bytes text,
     struct bytes audience, struct exchange_user *out_user);
 

@@ -3,6 +3,7 @@
 
 #include "api/answer.h"
 #include "api/exchange_secret.h"
+#include "api/identity/exchange_identity.h"
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
@@ -52,6 +53,7 @@ static struct bytes certificate_of(struct exchange *exchange)
 static void set_token(struct exchange *exchange, struct tree *tree, struct account_token *token)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = JWT_TEXT_MAX};
+    const struct account_keys *keys = exchange_account_keys(exchange);
     uint8_t id[UUID_SIZE];
     char id_text[UUID_TEXT_SIZE + 1];
 
@@ -59,11 +61,9 @@ static void set_token(struct exchange *exchange, struct tree *tree, struct accou
     uuid_write(id, id_text);
     token->id = bytes_of_string(id_text);
     token->issued = (int64_t)(exchange_write_time_ms(exchange) / 1000);
-    token->audiences = doc_array();
-    tree_append(tree, &token->audiences, doc_text(ACCOUNT_TOKEN_ISSUER));
+    token->audiences = keys->issuers;
     if (tree->err == ERR_OK) {
-        tree->err =
-            account_token_write(exchange->shared->token_key, token, &exchange->arena, &text);
+        tree->err = account_token_write(keys, token, &exchange->arena, &text);
     }
     if (tree->err == ERR_OK) {
         tree->err = exchange_repeat_signature(exchange,

@@ -4,9 +4,11 @@
 #include "api/exchange_write_impl.h"
 
 #include "api/answer.h"
+#include "api/identity/exchange_identity.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/utf8.h"
 #include "schema/cluster/access_review.h"
 
 enum {
@@ -99,15 +101,48 @@ void exchange_review_self(struct exchange *exchange)
     answer_review(exchange, &tree, status);
 }
 
-void exchange_review_token(struct exchange *exchange)
+static void on_token_verified(struct exchange *exchange)
 {
     struct doc status = doc_object();
     struct doc good = doc_array();
     const struct doc *audiences;
     struct exchange_user user;
     struct doc defaults = doc_array();
-    struct bytes text;
+    struct bytes text = answer_text_at(&exchange->doc, "spec", "token");
+    const char *rejection = exchange_token_rejection(exchange, text);
     struct tree tree;
+
+    tree_init(&tree, &exchange->arena);
+    if (exchange_account_keys(exchange)->accepted.count == 0) {
+        tree_append(&tree, &defaults, doc_text(ACCOUNT_TOKEN_ISSUER));
+    } else {
+        tree.err = doc_copy(&exchange_account_keys(exchange)->accepted, tree.arena, &defaults);
+    }
+    audiences = tree_at(&exchange->doc, "spec.audiences");
+    audiences = tree_count(audiences) == 0 ? &defaults : audiences;
+    for (uint32_t i = 0; i < tree_count(audiences); i++) {
+        struct bytes audience = doc_bytes(&audiences->elements[i]);
+        if (audience.size > 0 && exchange_read_token(exchange, text, audience, &user) == ERR_OK) {
+            tree_append(&tree, &good, audiences->elements[i]);
+        }
+    }
+    if (good.count == 0) {
+        tree_set(&tree, &status, "user", doc_object());
+        tree_set(&tree, &status, "error",
+            tree_format(&tree, "invalid bearer token%s%.*s", rejection[0] != '\0' ? ": " : "",
+                (int)utf8_valid_size(bytes_of_string(rejection)), rejection));
+    } else {
+        tree_set(&tree, &status, "authenticated", doc_bool(true));
+        tree_set(&tree, &status, "user",
+            user_info(&tree, user.name, user.uid, user.groups, user.groups_count, &user.extra));
+        tree_set(&tree, &status, "audiences", good);
+    }
+    answer_review(exchange, &tree, status);
+}
+
+void exchange_review_token(struct exchange *exchange)
+{
+    struct bytes text;
 
     if (!read_review(exchange)) {
         return;
@@ -118,26 +153,7 @@ void exchange_review_token(struct exchange *exchange)
             failure_bad(&exchange->arena, "token is required for TokenReview in authentication"));
         return;
     }
-    tree_init(&tree, &exchange->arena);
-    tree_append(&tree, &defaults, doc_text(ACCOUNT_TOKEN_ISSUER));
-    audiences = tree_at(&exchange->doc, "spec.audiences");
-    audiences = tree_count(audiences) == 0 ? &defaults : audiences;
-    for (uint32_t i = 0; i < tree_count(audiences); i++) {
-        struct bytes audience = doc_bytes(&audiences->elements[i]);
-        if (exchange_read_token(exchange, text, audience, &user) == ERR_OK) {
-            tree_append(&tree, &good, audiences->elements[i]);
-        }
-    }
-    if (good.count == 0) {
-        tree_set(&tree, &status, "user", doc_object());
-        tree_set(&tree, &status, "error", doc_text("invalid bearer token"));
-    } else {
-        tree_set(&tree, &status, "authenticated", doc_bool(true));
-        tree_set(&tree, &status, "user",
-            user_info(&tree, user.name, user.uid, user.groups, user.groups_count, &user.extra));
-        tree_set(&tree, &status, "audiences", good);
-    }
-    answer_review(exchange, &tree, status);
+    exchange_verify_token(exchange, text, on_token_verified);
 }
 
 /* -- What ---------------------------------------------------------------------------------------

@@ -5,6 +5,7 @@
 
 #include "api/admission/exchange_admission.h"
 #include "api/answer.h"
+#include "api/identity/exchange_identity.h"
 #include "api/node_rights.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -213,7 +214,7 @@ static void answer_token(struct exchange *exchange, const struct account_token *
     }
 
     buffer_init(&text, JWT_TEXT_MAX);
-    err = account_token_write(exchange->shared->token_key, token, &exchange->arena, &text);
+    err = account_token_write(exchange_account_keys(exchange), token, &exchange->arena, &text);
     if (err != ERR_OK) {
         exchange_fail_err(exchange, err);
         return;
@@ -245,13 +246,13 @@ static void answer_token(struct exchange *exchange, const struct account_token *
 
 /* The token that admission mounts into every pod is valid for a year, because some programs read it
  * only once. The node is told the requested expiry and still replaces it every hour. */
-static void extend_projected(struct account_token *token)
+static void extend_projected(const struct account_keys *keys, struct account_token *token)
 {
     enum { PROJECTED_S = 3607, EXTENDED_S = 365 * 24 * 3600 };
 
     if (token->bound != NULL && strcmp(token->bound, "pod") == 0 &&
-        token->expires - token->issued == PROJECTED_S && token->audiences.count == 1 &&
-        text_is(doc_bytes(&token->audiences.elements[0]), ACCOUNT_TOKEN_ISSUER)) {
+        token->expires - token->issued == PROJECTED_S &&
+        doc_is_equal(&token->audiences, &keys->issuers)) {
         token->warn_after = token->expires;
         token->expires = token->issued + EXTENDED_S;
     }
@@ -288,13 +289,14 @@ static void on_state_read(struct exchange *exchange)
     if (tree_count(audiences) > 0) {
         token.audiences = *audiences;
     } else {
-        tree_append(&tree, &token.audiences, doc_text(ACCOUNT_TOKEN_ISSUER));
+        tree.err =
+            doc_copy(&exchange_account_keys(exchange)->issuers, tree.arena, &token.audiences);
     }
     if (tree.err != ERR_OK || token.id.size == 0) {
         exchange_fail_err(exchange, ERR_NO_MEMORY);
         return;
     }
-    extend_projected(&token);
+    extend_projected(exchange_account_keys(exchange), &token);
     answer_token(exchange, &token);
 }
 

@@ -193,6 +193,7 @@ enum err front_create_beside(
     start(front);
     front->shared.aside = first->shared.aside;
     front->shared.token_key = first->shared.token_key;
+    front->shared.authenticator = first->shared.authenticator;
     front->shared.seal_keys.base = first->shared.seal_keys.base;
     front->shared.signer = first->shared.signer;
     front->shared.user_tokens = first->shared.user_tokens;
@@ -211,6 +212,11 @@ enum err front_create_beside(
 void front_set_token_key(struct front *front, const struct jwt_key *key)
 {
     front->shared.token_key = key;
+}
+
+void front_set_authenticator(struct front *front, struct authenticator *authenticator)
+{
+    front->shared.authenticator = authenticator;
 }
 
 void front_set_seal_keys(struct front *front, const struct seal_keys *keys)

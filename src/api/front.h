@@ -49,6 +49,10 @@ MUST_USE enum err front_create_beside(
  * must outlive the front. Without one there are no tokens. */
 void front_set_token_key(struct front *front, const struct jwt_key *key);
 
+/* Before the front runs: have it verify the tokens of identity providers. It outlives the front. */
+struct authenticator;
+void front_set_authenticator(struct front *front, struct authenticator *authenticator);
+
 /* Before the front runs: with these keys, those that seal the others among them, it reads what is
  * sealed. They must outlive the front. */
 void front_set_seal_keys(struct front *front, const struct seal_keys *keys);

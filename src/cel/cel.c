@@ -93,3 +93,23 @@ bool cel_program_uses(const struct cel_program *program, size_t index)
     CHECK(index < program->variables_count);
     return program->variable_types[index] != NULL;
 }
+
+static bool selects(const struct cel_node *node, size_t index, struct bytes field)
+{
+    if ((node->kind == CEL_NODE_SELECT || node->kind == CEL_NODE_HAS) &&
+        node->children[0]->kind == CEL_NODE_VARIABLE && node->children[0]->slot == index &&
+        bytes_are_equal(node->name, field)) {
+        return true;
+    }
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (selects(node->children[i], index, field)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool cel_program_selects(const struct cel_program *program, size_t index, const char *field)
+{
+    return selects(program->root, index, bytes_of_string(field));
+}

@@ -36,8 +36,9 @@ struct cel_environment {
     /* The type of the initializer `name{...}`, of kind CEL_OBJECT, or NULL if there is none. Its
      * value is a map. May be NULL. */
     const struct cel_type *(*find_type)(struct bytes name);
-    bool has_bindings; /* The macro cel.bind(name, value, body) is available. */
-    bool is_unchecked; /* Leave type errors and unknown names to the evaluation. */
+    bool has_bindings;     /* The macro cel.bind(name, value, body) is available. */
+    bool is_unchecked;     /* Leave type errors and unknown names to the evaluation. */
+    bool has_escaped_keys; /* `a.x__dash__y` reads "x-y" of maps too. */
 };
 
 struct cel_program;
@@ -62,6 +63,9 @@ uint32_t cel_program_depth(const struct cel_program *program);
 
 /* Does the expression read variable `index`? A transition rule is one that reads `oldSelf`. */
 bool cel_program_uses(const struct cel_program *program, size_t index);
+
+/* Does it select this field of variable `index`, as in `a.field`, `a.?field` or `has(a.field)`? */
+bool cel_program_selects(const struct cel_program *program, size_t index, const char *field);
 
 struct cel_evaluation {
     /* One for each variable. NULL is optional.none() if its type is optional, else unbound. */

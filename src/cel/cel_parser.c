@@ -355,6 +355,9 @@ static struct cel_node *parse_selection(
     node->offset = offset;
     node->is_optional = is_optional;
     node->second_name = unescape(parser, node->name);
+    if (parser->compiler->environment->has_escaped_keys) {
+        node->name = node->second_name;
+    }
     return node;
 }
 

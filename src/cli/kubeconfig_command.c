@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon kubeconfig: how kubectl reaches the cluster as its administrator.
+ * reckon kubeconfig: how kubectl reaches the cluster as its administrator, or as a user.
  */
 #include <stdio.h>
 
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/doc_json.h"
 #include "cli/admin_api.h"
 #include "cli/arguments.h"
 #include "cli/console.h"
 #include "cli/host_list.h"
+#include "cli/identity/kubeconfig_user.h"
 #include "cli/private_output_linux.h"
 #include "server/data_dir.h"
 #include "state/fork.h"
@@ -48,7 +50,9 @@ static enum err read_address(
 /* What is written, and where. */
 struct config {
     char title[FORK_TITLE_MAX]; /* Of the cluster: "reckon", and of a fork what it is one of. */
-    const char *user;
+    const char *holder;         /* In the names of contexts. */
+    char user[PKI_NAME_MAX + 1 + FORK_TITLE_MAX];
+    bool is_quoted; /* YAML could read the name that a user chose as something else. */
     struct buffer *out;
 };
 
@@ -79,24 +83,38 @@ static enum err add_cluster(
                : err;
 }
 
-static enum err add_user(const struct config *config, const char *before)
+static enum err add_scalar(const struct config *config, const char *before, const char *text)
 {
+    const struct doc scalar = doc_text(text);
     enum err err = add_text(config->out, before);
 
     if (err == ERR_OK) {
-        err = add_text(config->out, config->user);
+        err = config->is_quoted ? doc_json_encode(&scalar, DOC_JSON_COMPACT, config->out)
+                                : add_text(config->out, text);
     }
     return err == ERR_OK ? add_text(config->out, "\n") : err;
 }
 
+static enum err add_context_name(const struct config *config, const char *before, size_t number)
+{
+    char text[PKI_NAME_MAX + FORK_TITLE_MAX + 32];
+
+    if (number == 1) {
+        snprintf(text, sizeof text, "%s@%s", config->holder, config->title);
+    } else {
+        snprintf(text, sizeof text, "%s@%s-%zu", config->holder, config->title, number);
+    }
+    return add_scalar(config, before, text);
+}
+
 static enum err add_context(const struct config *config, size_t number)
 {
-    enum err err = add_name(config, "- name: admin@", number, "\n  context:\n");
+    enum err err = add_context_name(config, "- name: ", number);
 
     if (err == ERR_OK) {
-        err = add_name(config, "    cluster: ", number, "\n");
+        err = add_name(config, "  context:\n    cluster: ", number, "\n");
     }
-    return err == ERR_OK ? add_user(config, "    user: ") : err;
+    return err == ERR_OK ? add_scalar(config, "    user: ", config->user) : err;
 }
 
 /* kubectl talks to one server: there is a context for each, the first one's being the current. */
@@ -113,7 +131,7 @@ static enum err write_config(const struct config *config, const struct console *
         err = add_cluster(config, console, bytes_of_string(others->items[i]), i + 2);
     }
     if (err == ERR_OK) {
-        err = add_user(config, "users:\n- name: ");
+        err = add_scalar(config, "users:\n- name: ", config->user);
     }
     if (err == ERR_OK) {
         err = add_text(out, "  user:\n");
@@ -130,7 +148,7 @@ static enum err write_config(const struct config *config, const struct console *
     for (size_t i = 0; i <= others->count && err == ERR_OK; i++) {
         err = add_context(config, i + 1);
     }
-    return err == ERR_OK ? add_name(config, "current-context: admin@", 1, "\n") : err;
+    return err == ERR_OK ? add_context_name(config, "current-context: ", 1) : err;
 }
 
 /* Where several kubeconfigs are read as one, the first user of a name is everybody's: that of a
@@ -141,12 +159,18 @@ static void name_cluster(const struct arguments *arguments, struct env *env, str
     struct fork_origin origin;
 
     snprintf(config->title, sizeof config->title, "reckon");
-    config->user = "admin";
+    snprintf(config->user, sizeof config->user, "admin");
+    config->holder = "admin";
     if (arguments->data != NULL &&
         data_dir_read(env, arguments->data, DATA_FILE_FORK, &mark, NULL) == ERR_OK &&
         fork_decode(buffer_bytes(&mark), &origin) == ERR_OK) {
         fork_title(&origin, config->title);
-        config->user = config->title;
+        snprintf(config->user, sizeof config->user, "%s", config->title);
+    }
+    if (arguments->user != NULL) {
+        snprintf(config->user, sizeof config->user, "%s@%s", arguments->user, config->title);
+        config->holder = arguments->user;
+        config->is_quoted = true;
     }
 }
 
@@ -167,6 +191,9 @@ enum exit_code run_kubeconfig(const struct arguments *arguments)
     }
     if (err == ERR_OK && arguments->others != NULL) {
         err = host_list_read(&others, bytes_of_string(arguments->others), &error);
+    }
+    if (err == ERR_OK) {
+        err = kubeconfig_user_issue(&console, &error);
     }
     if (err == ERR_OK) {
         name_cluster(arguments, console.env, &config);

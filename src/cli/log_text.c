@@ -299,6 +299,26 @@ static void add_access(struct text *text, const struct archive_entry *entry)
     add(text, "\n");
 }
 
+static void add_login(struct text *text, const struct archive_entry *entry,
+    const struct entry_header *header, const struct command_body *body)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct object_key_bytes about;
+    struct doc user = doc_null(), access;
+    struct bytes line;
+
+    if (header->kind != COMMAND_ACCESS) {
+        (void)!doc_msgpack_decode(read_origin(body, &about).user, &arena, &user, NULL);
+    } else if (decode_access(entry, &arena, &access) == ERR_OK &&
+               tree_at(&access, "user") != NULL) {
+        user = *tree_at(&access, "user");
+    }
+    line = log_text_login(&user, header->actor.credential, &arena);
+    if (line.size > 0) {
+        add(text, "  login  %.*s\n", TEXT_OF(line));
+    }
+}
+
 static void add_header(struct text *text, const struct entry_header *header)
 {
     if (text->err == ERR_OK) {
@@ -376,6 +396,7 @@ enum err log_text_human(
     add(&text, "%s%s\n", entry->is_purged ? "  (purged)" : "",
         options->is_committed ? "" : "  (not known to be committed)");
     if (entry->entry.type == ENTRY_COMMAND && !entry->is_purged && text.err == ERR_OK) {
+        add_login(&text, entry, &header, &body);
         if (command_body_is(header.kind)) {
             add_operations(&text, entry, &body, options);
         } else if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {

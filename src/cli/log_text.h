@@ -38,8 +38,11 @@ bool log_text_is_wanted(const struct archive_entry *entry, const char *user, con
 /* Append a time as RFC 3339 has it, in UTC with milliseconds. */
 MUST_USE enum err log_text_time(uint64_t time_ms, struct buffer *out);
 
+/* Name the OpenID Connect token in the details of a user; empty if they have none. */
+struct bytes log_text_login(const struct doc *user, struct bytes credential, struct arena *arena);
+
 /* Add what admission recorded in `origin` to the JSON form of its entry: "mutations" and
- * "annotations". ERR_TOO_BIG, ERR_NO_MEMORY. */
+ * "annotations"; and "user". ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err log_text_admission(
     const struct origin *origin, struct arena *arena, struct doc *entry);
 

@@ -33,7 +33,7 @@ static struct doc list_mutations(struct tree *tree, struct bytes record)
 
 enum err log_text_admission(const struct origin *origin, struct arena *arena, struct doc *entry)
 {
-    struct doc mutations, annotations;
+    struct doc mutations, annotations, user;
     struct tree tree;
 
     tree_init(&tree, arena);
@@ -44,6 +44,9 @@ enum err log_text_admission(const struct origin *origin, struct arena *arena, st
     if (origin->annotations.size > 0 &&
         doc_msgpack_decode(origin->annotations, arena, &annotations, NULL) == ERR_OK) {
         tree_set(&tree, entry, "annotations", annotations);
+    }
+    if (origin->user.size > 0 && doc_msgpack_decode(origin->user, arena, &user, NULL) == ERR_OK) {
+        tree_set(&tree, entry, "user", user);
     }
     return tree.err;
 }

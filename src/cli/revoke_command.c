@@ -8,7 +8,6 @@
 #include "api/revocation.h"
 #include "base/auto.h"
 #include "base/base64.h"
-#include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "cli/console_query.h"
@@ -52,22 +51,6 @@ static enum err read_certificate(const struct console *console, struct bytes tex
     return ERR_OK;
 }
 
-/* The id that a service account's token has among its claims; false for any other text. */
-static bool read_claim(struct bytes text, char out_id[CREDENTIAL_ID_MAX + 1])
-{
-    AUTO(buffer_deinit) struct buffer json = {0};
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct bytes head, claims;
-    struct doc doc;
-
-    buffer_init(&json, BODY_MAX);
-    arena_init(&arena, ARENA_MAX);
-    return text_next(&text, '.', &head) && text_next(&text, '.', &claims) && text.size > 0 &&
-           base64_decode_url(claims, &json) == ERR_OK &&
-           doc_json_decode(buffer_bytes(&json), &arena, &doc, NULL) == ERR_OK &&
-           credential_read(tree_text(&doc, "jti"), out_id) == ERR_OK;
-}
-
 /* Whether it can be sent as a token (RFC 6750, 2.1). */
 static bool is_token(struct bytes text)
 {
@@ -85,16 +68,14 @@ static enum err read_token(
     struct bytes text, char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
     AUTO(token_deinit) struct token token = {0};
-    uint8_t hash[SHA256_SIZE];
 
     if (!is_token(text)) {
         return error_set(error, ERR_INVALID, "not a certificate, token or kubeconfig");
     }
     if (token_decode(text, &token, NULL) == ERR_OK) {
         join_record_name_token(token.id, out_id);
-    } else if (!read_claim(text, out_id)) {
-        sha256_of(text, hash);
-        credential_name_token(hash, out_id);
+    } else {
+        credential_name_bearer(text, out_id);
     }
     return ERR_OK;
 }

@@ -22,6 +22,7 @@
 #include "security/pki.h"
 #include "security/token.h"
 #include "server/data_dir.h"
+#include "server/oidc/oidc_config.h"
 #include "server/server.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
@@ -138,10 +139,27 @@ static bool is_api_off(const struct arguments *arguments)
     return arguments->serve_api != NULL && strcmp(arguments->serve_api, "off") == 0;
 }
 
+static struct oidc_flags oidc_flags(const struct arguments *arguments)
+{
+    return (struct oidc_flags){.authentication_config = arguments->authentication_config,
+        .issuer_url = arguments->oidc_issuer_url,
+        .client_id = arguments->oidc_client_id,
+        .ca_file = arguments->oidc_ca_file,
+        .username_claim = arguments->oidc_username_claim,
+        .username_prefix = arguments->oidc_username_prefix,
+        .groups_claim = arguments->oidc_groups_claim,
+        .groups_prefix = arguments->oidc_groups_prefix,
+        .required_claim = arguments_list(&arguments->oidc_required_claim),
+        .signing_algs = arguments_list(&arguments->oidc_signing_algs)};
+}
+
 /* Prints what is wrong. */
 static bool has_valid_flags(const struct arguments *arguments)
 {
+    const struct oidc_flags oidc = oidc_flags(arguments);
     const char *problem = audit_flags_problem(arguments);
+    struct error error = {0};
+    unsigned algorithms;
 
     if (arguments->data == NULL) {
         problem = "--data is required";
@@ -149,6 +167,10 @@ static bool has_valid_flags(const struct arguments *arguments)
         problem = "--join and --token-file are mutually exclusive";
     } else if (arguments->token_auth_file != NULL && is_api_off(arguments)) {
         problem = "--token-auth-file has no effect with --api off";
+    } else if (oidc_config_is_wanted(&oidc) && is_api_off(arguments)) {
+        problem = "--authentication-config and the --oidc-* flags have no effect with --api off";
+    } else if (oidc_config_check_flags(&oidc, &algorithms, &error) != ERR_OK) {
+        problem = error.text;
     } else if (arguments->given[FLAG_tls_san] && is_api_off(arguments)) {
         problem = "--tls-san has no effect with --api off";
     } else if (arguments->manifests != NULL && is_api_off(arguments)) {
@@ -206,6 +228,12 @@ static uint64_t state_quota(const struct arguments *arguments)
                                           : memory_limit_read("") / MEMORY_PER_STATE;
 }
 
+static uint64_t retention_ms(const struct arguments *arguments)
+{
+    return DAY_MS *
+           (arguments->retention_days != 0 ? arguments->retention_days : RETENTION_DAYS_DEFAULT);
+}
+
 static struct bytes text_or_none(const char *text)
 {
     return bytes_of_string(text != NULL ? text : "");
@@ -217,6 +245,8 @@ static struct cluster_config_input cluster_flags(const struct arguments *argumen
         .domain = text_or_none(arguments->cluster_domain),
         .node_ports = text_or_none(arguments->service_node_port_range),
         .disable = bytes_of_string(arguments->disable.text),
+        .issuers = bytes_of_string(arguments->service_account_issuer.text),
+        .jwks_uri = text_or_none(arguments->service_account_jwks_uri),
         .node_mask = arguments->node_cidr_mask_size_ipv4,
         .node_mask6 = arguments->node_cidr_mask_size_ipv6};
 }
@@ -229,8 +259,7 @@ enum exit_code run_server(const struct arguments *arguments)
     struct running running = {0};
     struct backup_settings backup;
     char machine_address[HOST_TEXT_MAX];
-    uint64_t days =
-        arguments->retention_days != 0 ? arguments->retention_days : RETENTION_DAYS_DEFAULT;
+    const struct oidc_flags oidc = oidc_flags(arguments);
     struct server_options options = {.dir = arguments->data,
         .listen = arguments->listen,
         .advertise = arguments->advertise,
@@ -239,6 +268,7 @@ enum exit_code run_server(const struct arguments *arguments)
         .machine_address = machine_address,
         .has_default_api = arguments->serve_api == NULL,
         .token_auth_file = arguments->token_auth_file,
+        .oidc = oidc_config_is_wanted(&oidc) ? &oidc : NULL,
         .denies_external_ips = arguments->deny_external_ips,
         .service_cidr = arguments->service_cidr,
         .cluster = cluster_flags(arguments),
@@ -249,7 +279,7 @@ enum exit_code run_server(const struct arguments *arguments)
         .certificate_ms = arguments->certificate_minutes * 60 * 1000,
         .journal_size = arguments->journal_size << 20,
         .state_quota = state_quota(arguments),
-        .retention_ms = days * DAY_MS,
+        .retention_ms = retention_ms(arguments),
         .retention_bytes = arguments->retention_size << 20,
         .heartbeat_ms = (uint32_t)arguments->heartbeat_ms,
         .election_ms = (uint32_t)arguments->election_ms,

@@ -5,9 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/auto.h"
 #include "base/text.h"
+#include "schema/tree.h"
+#include "security/jose/jws.h"
 
-enum { TOKEN_BYTES = 16 };
+enum { TOKEN_BYTES = 16, ARENA_MAX = 4 << 20 };
 
 void credential_name_server(uint64_t server_id, char out_id[CREDENTIAL_ID_MAX + 1])
 {
@@ -18,6 +21,23 @@ void credential_name_token(const uint8_t hash[SHA256_SIZE], char out_id[CREDENTI
 {
     text_write_hex(bytes_of(hash, TOKEN_BYTES), out_id);
     out_id[2 * TOKEN_BYTES] = '\0';
+}
+
+void credential_name_bearer(struct bytes token, char out_id[CREDENTIAL_ID_MAX + 1])
+{
+    AUTO(arena_deinit) struct arena arena = {0};
+    uint8_t hash[SHA256_SIZE];
+    struct jws jws;
+
+    arena_init(&arena, ARENA_MAX);
+    if (jws_parse(token, &arena, &jws, NULL) == ERR_OK) {
+        if (credential_read(tree_text(&jws.claims, "jti"), out_id) == ERR_OK) {
+            return;
+        }
+        token = jws.input; /* Whoever has an ECDSA signature can compute a second one. */
+    }
+    sha256_of(token, hash);
+    credential_name_token(hash, out_id);
 }
 
 enum err credential_read(struct bytes text, char out_id[CREDENTIAL_ID_MAX + 1])

@@ -3,9 +3,10 @@
  * Ids of certificates and tokens: the log names them by these, and they can be revoked by them.
  *
  *   certificate             its serial number, in lower-case hexadecimal
- *   service account's token its id, the claim `jti`
- *   any other token         the first 16 bytes of its SHA-256, in lower-case hexadecimal
- *   all that a server has   `server-` and its number
+ *   JSON Web Token          the claim `jti`, as credential_read() reads it; if that fails, the
+ * first 16 bytes of the SHA-256 of what is signed, in lower-case hexadecimal any other token the
+ * first 16 bytes of its SHA-256, in lower-case hexadecimal all that a server has   `server-` and
+ * its number
  *
  * Thread   any: pure functions.
  */
@@ -16,10 +17,14 @@
 #include "security/pki_identity.h"
 
 #define CREDENTIAL_ID_MAX 63 /* Bytes of an id. */
+#define CREDENTIAL_EXTRA_KEY "authentication.kubernetes.io/credential-id"
 
 /* Write the id, ended by NUL. */
 void credential_name_server(uint64_t server_id, char out_id[CREDENTIAL_ID_MAX + 1]);
 void credential_name_token(const uint8_t hash[SHA256_SIZE], char out_id[CREDENTIAL_ID_MAX + 1]);
+
+/* The id of any bearer token but a join token. */
+void credential_name_bearer(struct bytes token, char out_id[CREDENTIAL_ID_MAX + 1]);
 
 /* An id as people write it: a serial number may have upper-case letters, a "0x" before it and
  * colons between its bytes. ERR_INVALID: it is no id. */

@@ -4,13 +4,15 @@
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/ecdsa.h>
-#include <openssl/err.h>
 #include <openssl/param_build.h>
+#include <openssl/pem.h>
+#include <openssl/rsa.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/check.h"
 #include "base/doc_json.h"
 #include "base/sha256.h"
 #include "security/derived.h"
@@ -24,14 +26,18 @@ enum {
     SIGNATURE_SIZE = 2 * SCALAR_SIZE,
     SEED_SIZE = 48, /* Wider than the group, so that the remainder is even. */
     POINT_SIZE = 1 + 2 * SCALAR_SIZE,
+    RSA_BITS = 2048,
+    RSA_SIZE = RSA_BITS / 8,
     HEADER_MAX = 1024,
     WORK_MAX = 64 << 10
 };
 
 struct jwt_key {
     EVP_PKEY *key;
-    uint8_t point[POINT_SIZE]; /* The public one: 4, and its two coordinates (SEC 1, 2.3.3). */
-    char id[44];               /* Base64url of SHA-256 over the point. */
+    enum jws_algorithm algorithm;
+    /* The RSA modulus; or the point: 4, and its two coordinates (SEC 1, 2.3.3). */
+    uint8_t public[RSA_SIZE];
+    char id[44]; /* Base64url of SHA-256 over `public`. */
 };
 
 /* -- The key ----------------------------------------------------------------------------------- */
@@ -124,13 +130,27 @@ static bool make_key(
            EVP_PKEY_fromdata(context, out_key, EVP_PKEY_KEYPAIR, params) > 0;
 }
 
+/* Name the key, which moves to `out_key` or is destroyed. */
+static enum err finish_key(struct jwt_key *key, struct jwt_key **out_key, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer id = {.size_max = sizeof key->id};
+    uint8_t hash[SHA256_SIZE];
+
+    sha256_of(bytes_of(key->public, key->algorithm == JWS_RS256 ? RSA_SIZE : POINT_SIZE), hash);
+    if (base64_encode_url(bytes_of(hash, sizeof hash), &id) != ERR_OK) {
+        jwt_key_destroy(&key);
+        return error_set(error, ERR_NO_MEMORY, "cannot name the token signing key");
+    }
+    snprintf(key->id, sizeof key->id, "%.*s", (int)id.size, (const char *)id.base);
+    *out_key = key;
+    return ERR_OK;
+}
+
 enum err jwt_key_derive(struct bytes authority, struct jwt_key **out_key, struct error *error)
 {
     AUTO(release_group) EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
     AUTO(release_bignum) BIGNUM *number = NULL;
-    AUTO(buffer_deinit) struct buffer id = {0};
     struct jwt_key *key;
-    uint8_t hash[SHA256_SIZE];
     uint8_t seed[SEED_SIZE];
     bool is_made;
     enum err err = derived_secret(authority, PURPOSE, seed, sizeof seed, error);
@@ -140,22 +160,72 @@ enum err jwt_key_derive(struct bytes authority, struct jwt_key **out_key, struct
     }
     key = calloc(1, sizeof *key);
     is_made = key != NULL && group != NULL && make_number(seed, group, &number) &&
-              make_key(group, number, &key->key, key->point);
+              make_key(group, number, &key->key, key->public);
     OPENSSL_cleanse(seed, sizeof seed);
     if (!is_made) {
         jwt_key_destroy(&key);
         return openssl_fail(error, ERR_NO_MEMORY, "cannot derive the token signing key");
     }
-    sha256_of(bytes_of(key->point, sizeof key->point), hash);
-    buffer_init(&id, sizeof key->id);
-    err = base64_encode_url(bytes_of(hash, sizeof hash), &id);
+    key->algorithm = JWS_ES256;
+    return finish_key(key, out_key, error);
+}
+
+enum err jwt_key_generate(enum jws_algorithm algorithm, struct buffer *out_pem, struct error *error)
+{
+    AUTO(openssl_key_release) EVP_PKEY *key = NULL;
+    AUTO(openssl_bio_release) BIO *bio = NULL;
+    char *pem = NULL;
+    long size;
+
+    if (algorithm == JWS_ES256) {
+        return pki_key_create(out_pem, error);
+    }
+    CHECK(algorithm == JWS_RS256);
+    key = EVP_RSA_gen(RSA_BITS);
+    bio = BIO_new(BIO_s_secmem());
+    if (key == NULL || bio == NULL ||
+        PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) <= 0) {
+        return openssl_fail(error, ERR_NO_MEMORY, "cannot generate an RSA key");
+    }
+    size = BIO_get_mem_data(bio, &pem);
+    return buffer_append(out_pem, pem, (size_t)size) == ERR_OK
+               ? ERR_OK
+               : error_set(error, ERR_TOO_BIG, "no room for an RSA key");
+}
+
+static bool read_public(struct jwt_key *key)
+{
+    AUTO(release_bignum) BIGNUM *modulus = NULL;
+    size_t size = 0;
+
+    key->algorithm = EVP_PKEY_is_a(key->key, "RSA") ? JWS_RS256 : JWS_ES256;
+    if (key->algorithm == JWS_RS256) {
+        return EVP_PKEY_get_bits(key->key) == RSA_BITS &&
+               EVP_PKEY_get_bn_param(key->key, OSSL_PKEY_PARAM_RSA_N, &modulus) > 0 &&
+               BN_bn2binpad(modulus, key->public, RSA_SIZE) == RSA_SIZE;
+    }
+    return EVP_PKEY_get_octet_string_param(
+               key->key, OSSL_PKEY_PARAM_PUB_KEY, key->public, POINT_SIZE, &size) > 0 &&
+           size == POINT_SIZE;
+}
+
+enum err jwt_key_load(struct bytes pem, struct jwt_key **out_key, struct error *error)
+{
+    struct jwt_key *key = calloc(1, sizeof *key);
+    enum err err;
+
+    if (key == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    err = openssl_key_read(pem, "the token signing key", &key->key, error);
+    if (err == ERR_OK && !read_public(key)) {
+        err = openssl_fail(error, ERR_MALFORMED, "the token signing key is of an unknown type");
+    }
     if (err != ERR_OK) {
         jwt_key_destroy(&key);
-        return error_set(error, err, "cannot derive the token signing key");
+        return err;
     }
-    snprintf(key->id, sizeof key->id, "%.*s", (int)id.size, (const char *)id.base);
-    *out_key = key;
-    return ERR_OK;
+    return finish_key(key, out_key, error);
 }
 
 void jwt_key_destroy(struct jwt_key **pointer)
@@ -174,27 +244,35 @@ const char *jwt_key_id(const struct jwt_key *key)
     return key->id;
 }
 
+enum jws_algorithm jwt_key_algorithm(const struct jwt_key *key)
+{
+    return key->algorithm;
+}
+
 /* `name` is what stands in front of the number. */
-static enum err put_number(const char *name, const uint8_t *number, struct buffer *out)
+static enum err put_number(const char *name, const uint8_t *number, size_t size, struct buffer *out)
 {
     enum err err = buffer_append(out, name, strlen(name));
 
-    return err == ERR_OK ? base64_encode_url(bytes_of(number, SCALAR_SIZE), out) : err;
+    return err == ERR_OK ? base64_encode_url(bytes_of(number, size), out) : err;
 }
 
 enum err jwt_key_publish(const struct jwt_key *key, struct buffer *out_json)
 {
+    bool is_rsa = key->algorithm == JWS_RS256;
     char text[HEADER_MAX];
     int size = snprintf(text, sizeof text,
-        "{\"use\":\"sig\",\"kty\":\"EC\",\"kid\":\"%s\",\"crv\":\"P-256\",\"alg\":\"ES256\"",
-        key->id);
+        "{\"use\":\"sig\",\"kty\":\"%s\",\"kid\":\"%s\",%s,\"alg\":\"%s\"", is_rsa ? "RSA" : "EC",
+        key->id, is_rsa ? "\"e\":\"AQAB\"" : "\"crv\":\"P-256\"",
+        jws_algorithm_name(key->algorithm));
     enum err err = buffer_append(out_json, text, (size_t)size);
 
     if (err == ERR_OK) {
-        err = put_number(",\"x\":\"", key->point + 1, out_json);
+        err = is_rsa ? put_number(",\"n\":\"", key->public, RSA_SIZE, out_json)
+                     : put_number(",\"x\":\"", key->public + 1, SCALAR_SIZE, out_json);
     }
-    if (err == ERR_OK) {
-        err = put_number("\",\"y\":\"", key->point + 1 + SCALAR_SIZE, out_json);
+    if (err == ERR_OK && !is_rsa) {
+        err = put_number("\",\"y\":\"", key->public + 1 + SCALAR_SIZE, SCALAR_SIZE, out_json);
     }
     return err == ERR_OK ? buffer_append(out_json, "\"}", 2) : err;
 }
@@ -212,23 +290,29 @@ static bool flatten(const uint8_t *der, size_t size, uint8_t out_raw[SIGNATURE_S
                SCALAR_SIZE;
 }
 
-static bool sign(const struct jwt_key *key, struct bytes text, uint8_t out_raw[SIGNATURE_SIZE])
+/* Returns the signature's size; 0 after a failure. */
+static size_t sign(const struct jwt_key *key, struct bytes text, uint8_t out_raw[RSA_SIZE])
 {
     AUTO(release_digest) EVP_MD_CTX *context = EVP_MD_CTX_new();
-    uint8_t der[SIGNATURE_SIZE + 16];
-    size_t size = sizeof der;
+    size_t size = RSA_SIZE;
 
-    return context != NULL && EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, key->key) > 0 &&
-           EVP_DigestSign(context, der, &size, text.base, text.size) > 0 &&
-           flatten(der, size, out_raw);
+    if (context == NULL || EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, key->key) <= 0 ||
+        EVP_DigestSign(context, out_raw, &size, text.base, text.size) <= 0) {
+        return 0;
+    }
+    if (key->algorithm == JWS_RS256) {
+        return size;
+    }
+    return flatten(out_raw, size, out_raw) ? SIGNATURE_SIZE : 0;
 }
 
 enum err jwt_sign(const struct jwt_key *key, struct bytes claims, struct buffer *out_text)
 {
     char header[HEADER_MAX];
-    uint8_t signature[SIGNATURE_SIZE];
-    size_t begin = out_text->size;
-    int size = snprintf(header, sizeof header, "{\"alg\":\"ES256\",\"kid\":\"%s\"}", key->id);
+    uint8_t signature[RSA_SIZE];
+    size_t begin = out_text->size, signature_size;
+    int size = snprintf(header, sizeof header, "{\"alg\":\"%s\",\"kid\":\"%s\"}",
+        jws_algorithm_name(key->algorithm), key->id);
     enum err err = base64_encode_url(bytes_of(header, (size_t)size), out_text);
 
     if (err == ERR_OK) {
@@ -240,11 +324,12 @@ enum err jwt_sign(const struct jwt_key *key, struct bytes claims, struct buffer 
     if (err != ERR_OK) {
         return err;
     }
-    if (!sign(key, bytes_of(out_text->base + begin, out_text->size - begin), signature)) {
+    signature_size = sign(key, bytes_of(out_text->base + begin, out_text->size - begin), signature);
+    if (signature_size == 0) {
         return openssl_fail(NULL, ERR_NO_MEMORY, "cannot sign a token");
     }
     err = buffer_append(out_text, ".", 1);
-    return err == ERR_OK ? base64_encode_url(bytes_of(signature, sizeof signature), out_text) : err;
+    return err == ERR_OK ? base64_encode_url(bytes_of(signature, signature_size), out_text) : err;
 }
 
 /* -- Verifying --------------------------------------------------------------------------------- */
@@ -268,40 +353,17 @@ static bool is_our_header(const struct jwt_key *key, struct bytes text)
         struct bytes value = doc.members[i].value.type == DOC_STRING
                                  ? doc_bytes(&doc.members[i].value)
                                  : bytes_of(NULL, 0);
-        bool is_right = bytes_are_equal(name, bytes_of_string("alg"))
-                            ? bytes_are_equal(value, bytes_of_string("ES256"))
-                        : bytes_are_equal(name, bytes_of_string("kid"))
-                            ? bytes_are_equal(value, bytes_of_string(key->id))
-                            : bytes_are_equal(name, bytes_of_string("typ"));
+        bool is_right =
+            bytes_are_equal(name, bytes_of_string("alg"))
+                ? bytes_are_equal(value, bytes_of_string(jws_algorithm_name(key->algorithm)))
+            : bytes_are_equal(name, bytes_of_string("kid"))
+                ? bytes_are_equal(value, bytes_of_string(key->id))
+                : bytes_are_equal(name, bytes_of_string("typ"));
         if (!is_right) {
             return false;
         }
     }
     return doc_get(&doc, bytes_of_string("alg")) != NULL;
-}
-
-static bool is_signed(const struct jwt_key *key, struct bytes text, struct bytes raw)
-{
-    AUTO(release_digest) EVP_MD_CTX *context = EVP_MD_CTX_new();
-    AUTO(release_signature) ECDSA_SIG *signature = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(raw.base, SCALAR_SIZE, NULL);
-    BIGNUM *s = BN_bin2bn(raw.base + SCALAR_SIZE, SCALAR_SIZE, NULL);
-    uint8_t der[SIGNATURE_SIZE + 16];
-    uint8_t *end = der;
-    int size;
-
-    if (signature == NULL || r == NULL || s == NULL || ECDSA_SIG_set0(signature, r, s) <= 0) {
-        BN_free(r);
-        BN_free(s);
-        return false;
-    }
-    size = i2d_ECDSA_SIG(signature, NULL);
-    if (context == NULL || size <= 0 || (size_t)size > sizeof der) {
-        return false;
-    }
-    (void)i2d_ECDSA_SIG(signature, &end);
-    return EVP_DigestVerifyInit(context, NULL, EVP_sha256(), NULL, key->key) > 0 &&
-           EVP_DigestVerify(context, der, (size_t)size, text.base, text.size) == 1;
 }
 
 /* Where the dot number `count`, from 1, stands in `text`; its size where there is none. */
@@ -326,12 +388,13 @@ enum err jwt_verify(const struct jwt_key *key, struct bytes text, struct buffer 
     if (text.size > JWT_TEXT_MAX || second >= text.size) {
         return ERR_UNAUTHORIZED;
     }
-    buffer_init(&signature, SIGNATURE_SIZE + 3);
+    buffer_init(&signature, RSA_SIZE + 3);
     err = base64_decode_url(bytes_of(text.base + second + 1, text.size - second - 1), &signature);
-    is_ours = err == ERR_OK && signature.size == SIGNATURE_SIZE &&
-              is_our_header(key, bytes_of(text.base, first)) &&
-              is_signed(key, bytes_of(text.base, second), buffer_bytes(&signature));
-    ERR_clear_error();
+    is_ours = err == ERR_OK && is_our_header(key, bytes_of(text.base, first)) &&
+              jws_is_signed(&(struct jws){.algorithm = key->algorithm,
+                                .input = bytes_of(text.base, second),
+                                .signature = buffer_bytes(&signature)},
+                  key->key);
     if (!is_ours) {
         return ERR_UNAUTHORIZED;
     }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Signed tokens of the cluster: JSON Web Tokens (RFC 7519) in compact form (RFC 7515) with ES256
- * (RFC 7518, 3.4).
+ * or RS256 (RFC 7518, 3).
  *
- * The key is derived from the authority's private key with HKDF (RFC 5869), so that every server
- * has the same one and none has to be handed round; the authority's key itself signs certificates
- * alone.
+ * A cluster's first key is derived from the authority's private key with HKDF (RFC 5869), so that
+ * every server has the same one and none has to be handed round; the authority's key itself signs
+ * certificates alone.
  *
  * Owner    the creator of a key.
  * Thread   a key does not change: any thread.
@@ -18,6 +18,7 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "security/jose/jws.h"
 
 #define JWT_TEXT_MAX (16u << 10)
 
@@ -28,11 +29,21 @@ struct jwt_key;
 MUST_USE enum err jwt_key_derive(
     struct bytes authority, struct jwt_key **out_key, struct error *error);
 
+/* Append the PEM of a new private key for JWS_ES256 or JWS_RS256. Release the buffer with
+ * pki_secret_deinit(). ERR_NO_MEMORY, ERR_TOO_BIG. */
+MUST_USE enum err jwt_key_generate(
+    enum jws_algorithm algorithm, struct buffer *out_pem, struct error *error);
+
+/* The key of such a PEM. ERR_MALFORMED, ERR_NO_MEMORY. */
+MUST_USE enum err jwt_key_load(struct bytes pem, struct jwt_key **out_key, struct error *error);
+
 /* Leaves NULL; accepts NULL inside. */
 void jwt_key_destroy(struct jwt_key **key);
 
 /* The name of the key in tokens; lives as long as the key. */
 const char *jwt_key_id(const struct jwt_key *key);
+
+enum jws_algorithm jwt_key_algorithm(const struct jwt_key *key);
 
 /* Append the public half as a JSON Web Key (RFC 7517): who has it can verify tokens. ERR_TOO_BIG,
  * ERR_NO_MEMORY. */

@@ -12,6 +12,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "security/openssl.h"
 
 static const char uri_scheme[] = "reckon://";
@@ -135,6 +136,25 @@ static enum err make_key(EVP_PKEY **out_key, struct error *error)
     }
     *out_key = key;
     return ERR_OK;
+}
+
+bool pki_has_certificate(struct bytes pem)
+{
+    struct bytes block;
+    bool has_one = false;
+
+    while (pki_next(&pem, &block)) {
+        AUTO(openssl_x509_release) X509 *x509 = NULL;
+
+        if (!text_begins(block, "-----BEGIN CERTIFICATE-----")) {
+            continue;
+        }
+        if (openssl_certificate_read(block, "the certificate", &x509, NULL) != ERR_OK) {
+            return false;
+        }
+        has_one = true;
+    }
+    return has_one;
 }
 
 enum err pki_key_create(struct buffer *out_key, struct error *error)

@@ -56,6 +56,9 @@ struct pki_authority {
  * none. */
 bool pki_next(struct bytes *rest, struct bytes *out_block);
 
+/* Whether a PEM text has a certificate, and no damaged one. Other blocks are ignored. */
+bool pki_has_certificate(struct bytes pem);
+
 /* Make a private key: PEM of PKCS #8. Release the buffer with pki_secret_deinit().
  * ERR_NO_MEMORY, ERR_TOO_BIG (the buffer's bound). */
 MUST_USE enum err pki_key_create(struct buffer *out_key, struct error *error);

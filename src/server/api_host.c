@@ -21,6 +21,7 @@
 #include "server/data_dir.h"
 #include "server/log_core.h"
 #include "server/metric_reader.h"
+#include "server/oidc/oidc_host.h"
 #include "server/seal_keeper.h"
 #include "state/fork.h"
 #include "state/level.h"
@@ -54,6 +55,7 @@ struct api_host {
     struct gate *gate;          /* Closed while `authority` is changed. */
     struct authority authority; /* As the fronts sign with it. */
     struct user_tokens *user_tokens;
+    struct oidc_host *oidc;
     struct seal_keeper *seals;
     struct log_core core;
     struct api_front fronts[FRONTS];
@@ -473,6 +475,19 @@ static enum err follow_manifests(struct api_host *host, struct error *error)
                : manifest_dir_create(host->options.manifests, &client, &host->manifests, error);
 }
 
+static enum err make_authenticators(struct api_host *host, struct error *error)
+{
+    enum err err =
+        jwt_key_derive(buffer_bytes(&host->options.authority->key), &host->token_key, error);
+
+    if (err == ERR_OK) {
+        err = read_user_tokens(host, error);
+    }
+    return err == ERR_OK && host->options.oidc != NULL
+               ? oidc_host_create(host->options.oidc, &host->oidc, error)
+               : err;
+}
+
 static enum err begin(struct api_host *host, struct error *error)
 {
     const struct tls_options stranger = {
@@ -486,10 +501,7 @@ static enum err begin(struct api_host *host, struct error *error)
         err = tls_context_create(&stranger, &host->pod_tls, error);
     }
     if (err == ERR_OK) {
-        err = jwt_key_derive(buffer_bytes(&host->options.authority->key), &host->token_key, error);
-    }
-    if (err == ERR_OK) {
-        err = read_user_tokens(host, error);
+        err = make_authenticators(host, error);
     }
     if (err == ERR_OK) {
         err = seal_keeper_create(host->options.env, host->options.dir, host->options.replica,
@@ -523,6 +535,7 @@ static enum err begin(struct api_host *host, struct error *error)
     host->signer.sign = sign;
     front_set_signer(host->fronts[0].front, &host->signer);
     front_set_user_tokens(host->fronts[0].front, host->user_tokens);
+    front_set_authenticator(host->fronts[0].front, oidc_host_authenticator(host->oidc));
     front_set_seal_keys(host->fronts[0].front, seal_keeper_roots(host->seals));
     front_set_relay_tls(host->fronts[0].front, host->node_tls, host->pod_tls);
     front_set_proxy_tls(host->fronts[0].front, host->proxy_tls);
@@ -565,6 +578,11 @@ uint64_t api_host_strangers(const struct api_host *host)
     return core_strangers(host->core.core);
 }
 
+enum err api_host_write_metrics(const struct api_host *host, struct buffer *out)
+{
+    return oidc_host_write_metrics(host->oidc, out);
+}
+
 void api_host_call_webhooks(struct api_host *host, struct front_webhook_job *job)
 {
     front_call_webhooks(host->fronts[ASIDE].front, job);
@@ -590,6 +608,7 @@ void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *
     manifest_dir_destroy(&host->manifests);
     metric_reader_destroy(&host->metrics);
     seal_keeper_close(host->seals);
+    oidc_host_close(host->oidc);
     core_close(host->core.core);
     for (unsigned i = 0; i < ASIDE; i++) {
         front_stop(host->fronts[i].front, host->options.env, on_front_stopped, host);
@@ -609,6 +628,7 @@ void api_host_destroy(struct api_host **pointer)
     for (unsigned i = 0; i < FRONTS; i++) {
         env_posix_thread_stop(&host->fronts[i].thread);
     }
+    oidc_host_destroy(&host->oidc);
     for (unsigned i = FRONTS; i-- > 0;) {
         front_destroy(&host->fronts[i].front);
         env_posix_destroy(&host->fronts[i].env);

@@ -25,14 +25,15 @@ struct api_host_options {
     const struct authority *authority;
     const char *dir; /* Data directory: for the root keys of sealed values. */
     uint64_t server_id;
-    const char *listen;          /* "host:port" of the API. */
-    const char *token_auth_file; /* With tokens of users (user_tokens.h); NULL: there is none. */
-    const char *service_cidr;    /* Where the addresses of a new cluster's Services come from; NULL:
-                                    the usual network. */
-    const char *tls_sans;        /* More names of the API, as in authority_api_names; NULL: none. */
-    const char *manifests;       /* A directory of them (manifest_dir.h); NULL: none. */
-    bool denies_external_ips;    /* Services get no new ones. */
-    const char *advertise;       /* Where the server itself is reached: one more name of it. */
+    const char *listen;            /* "host:port" of the API. */
+    const char *token_auth_file;   /* With tokens of users (user_tokens.h); NULL: there is none. */
+    const struct oidc_flags *oidc; /* Identity providers (oidc_config.h); NULL: none. */
+    const char *service_cidr; /* Where the addresses of a new cluster's Services come from; NULL:
+                                 the usual network. */
+    const char *tls_sans;     /* More names of the API, as in authority_api_names; NULL: none. */
+    const char *manifests;    /* A directory of them (manifest_dir.h); NULL: none. */
+    bool denies_external_ips; /* Services get no new ones. */
+    const char *advertise;    /* Where the server itself is reached: one more name of it. */
     /* The machine's IP address, advertised for an API on all interfaces where `advertise` is a
      * loopback address. NULL or "": it has none. */
     const char *machine_address;
@@ -51,6 +52,9 @@ const char *api_host_address(const struct api_host *host);
 
 /* How many have come with a certificate or token that is not good. */
 uint64_t api_host_strangers(const struct api_host *host);
+
+/* Append the metrics of OpenID Connect, if it is configured. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err api_host_write_metrics(const struct api_host *host, struct buffer *out);
 
 /* Show new certificates from now on; where that fails, those from before. Connections stay. */
 void api_host_renew(struct api_host *host);

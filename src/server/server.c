@@ -216,6 +216,9 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     if (err == ERR_OK) {
         err = audit_host_write_metrics(server->record.audit, out);
     }
+    if (err == ERR_OK && server->api != NULL) {
+        err = api_host_write_metrics(server->api, out);
+    }
     return err == ERR_OK && server->reactors != NULL
                ? scheduler_metrics_write(reactor_host_figures(server->reactors), out)
                : err;
@@ -449,6 +452,7 @@ static enum err make_api(struct server *server, struct error *error)
         .server_id = server->identity.server_id,
         .listen = server->options.api,
         .token_auth_file = server->options.token_auth_file,
+        .oidc = server->options.oidc,
         .denies_external_ips = server->options.denies_external_ips,
         .service_cidr = server->options.service_cidr,
         .manifests = server->options.manifests,

@@ -31,6 +31,7 @@ struct server_options {
     const char *machine_address; /* As of api_host_options. */
     bool has_default_api; /* Without `api`: serve it at port 6443 of the listen address, if free. */
     const char *token_auth_file;         /* Tokens of its users (user_tokens.h); NULL: none. */
+    const struct oidc_flags *oidc;       /* Identity providers (oidc_config.h); NULL: none. */
     bool denies_external_ips;            /* Services get no new ones. */
     const char *service_cidr;            /* Of a new cluster; NULL: the usual one. */
     struct cluster_config_input cluster; /* Cluster-wide flags. */

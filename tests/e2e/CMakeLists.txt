@@ -6,8 +6,9 @@ endif()
 
 # The test `name` is SCRIPT_test.py with the further arguments.
 function(e2e_test name script)
+    python_of(${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py python)
     add_test(NAME e2e/${name}
-        COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py
             $<TARGET_FILE:reckon> ${ARGN})
     set_tests_properties(e2e/${name} PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77
         ENVIRONMENT "${sanitizer_environment}")
@@ -58,6 +59,7 @@ e2e_test(conversion_webhooks webhooks/conversion_webhooks)
 e2e_test(tunnel webhooks/tunnel)
 e2e_test(admission_policies policies/admission_policies)
 e2e_test(backtest policies/backtest)
+e2e_test(signing_keys identity/signing_keys)
 e2e_test(packaged host/packaged)
 e2e_test(two_nodes host/two_nodes)
 e2e_test(settings setup/settings)

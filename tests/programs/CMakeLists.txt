@@ -7,7 +7,8 @@ endif()
 file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 foreach(script ${scripts})
     string(REGEX REPLACE "_test\\.py$" "" name ${script})
-    add_test(NAME programs/${name} COMMAND ${Python3_EXECUTABLE} -B
+    python_of(${CMAKE_CURRENT_SOURCE_DIR}/${script} python)
+    add_test(NAME programs/${name} COMMAND ${python} -B
         ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:reckon>)
     set_tests_properties(programs/${name} PROPERTIES LABELS programs ${computes}
         SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}")

@@ -17,6 +17,7 @@ PACKAGES = {
     "kube-proxy": ["kubernetes-node>=1.34,<2"],
     "kubernetes": ["kubernetes-server>=1.34,<2", "etcd>=3.4,<4"],
     "minio": ["minio-server>=2025"],
+    "nodejs": ["nodejs>=20,<23"],
     "opa": ["opa>=1.17,<2"],
     "opentofu": ["opentofu>=1.10,<2", "terraform-provider-kubernetes>=3,<4"],
     "traefik": ["traefik>=3.7,<4"],

@@ -50,7 +50,7 @@ MAY_INCLUDE = {
                 "controllers/reconcile", "controllers/crew", "controllers/lookup",
                 "controllers/pod_facts", "controllers/reaction", "controllers/seeded_random",
                 "controllers/volume/volume_claim"],
-    "server": ["base", "schema", "security", "log", "state", "writer", "api", "controllers",
+    "server": ["base", "schema", "cel", "security", "log", "state", "writer", "api", "controllers",
                "history"],
     "cli": ["base", "schema", "security", "log", "state", "writer", "api", "controllers",
             "agent", "server", "history"],

@@ -10,9 +10,11 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
+#include "base/shown_text.h"
 #include "base/text.h"
 #include "cli/admin_api.h"
 #include "cli/history/kubectl_call.h"
+#include "cli/log_text.h"
 #include "cli/shown_print.h"
 
 enum { ARENA_MAX = 1 << 30, PATH_MAX_SIZE = 64 << 10, FIELDS_MAX = 8, LAST = 100 };
@@ -149,10 +151,21 @@ static enum err find_patch(
                      "the object was created or deleted, which a patch cannot express");
 }
 
+static enum err append_logins(const struct doc *logins, struct buffer *out)
+{
+    enum err err = logins->count > 0 ? append(out, "\n") : ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < logins->count; i++) {
+        err = shown_text_append(doc_key(&logins->members[i]), false, out);
+        err = err == ERR_OK ? append(out, "\n") : err;
+    }
+    return err;
+}
+
 static enum err write_answer(struct asking *asking, const struct doc *answer,
     history_write_fn on_answered, struct buffer *out)
 {
-    struct history_writing writing = {.arguments = asking->arguments};
+    struct history_writing writing = {.arguments = asking->arguments, .logins = doc_object()};
     enum err err = ERR_OK;
 
     if (is_form(asking->arguments, "json-patch")) {
@@ -173,7 +186,7 @@ static enum err write_answer(struct asking *asking, const struct doc *answer,
     on_answered(&writing, answer);
     err = writing.tree.err == ERR_OK ? text_table_write(&writing.table, out) : writing.tree.err;
     text_table_deinit(&writing.table);
-    return err;
+    return err == ERR_OK ? append_logins(&writing.logins, out) : err;
 }
 
 /* A plan is for clusters with the same past: those know this namespace by its uid. */
@@ -267,7 +280,14 @@ void history_command_add_who(struct history_writing *writing, const struct doc *
     const struct doc *because = doc_get(who, bytes_of_string("because"));
     const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
     struct bytes reactor = tree_text(who, "reactor");
+    struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
 
+    if (login.size > 0) {
+        tree_set_bytes(&writing->tree, &writing->logins,
+            text_format(
+                writing->tree.arena, "%.*s: %.*s", TEXT_OF(tree_text(who, "user")), TEXT_OF(login)),
+            doc_null());
+    }
     text_table_add(&writing->table, reactor.size > 0 ? reactor : tree_text(who, "user"));
     if (tree_text(who, rule).size > 0) {
         text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));

@@ -17,6 +17,7 @@ struct history_writing {
     const struct arguments *arguments;
     struct tree tree;        /* For generated strings. */
     struct text_table table; /* What is printed. */
+    struct doc logins; /* Its keys are the lines that name the OpenID Connect tokens of authors. */
 };
 
 typedef void (*history_write_fn)(struct history_writing *writing, const struct doc *answer);

@@ -81,6 +81,22 @@ static void set_text(struct tree *tree, struct doc *who, const char *key, struct
     }
 }
 
+/* Of an identity provider's token; that of the impersonator, if there was one. */
+static void set_login(struct tree *tree, const struct origin *origin, struct doc *who)
+{
+    const struct doc *user;
+    struct doc details;
+
+    if (origin == NULL || origin->user.size == 0 ||
+        doc_msgpack_decode(origin->user, tree->arena, &details, NULL) != ERR_OK) {
+        return;
+    }
+    user = tree_at(&details, "impersonator");
+    user = user != NULL ? user : &details;
+    set_text(tree, who, "issuer", tree_text(user, "issuer"));
+    set_text(tree, who, "subject", tree_text(user, "subject"));
+}
+
 struct doc query_who(
     const struct history_query *history_query, struct tree *tree, const struct past_change *change)
 {
@@ -116,6 +132,7 @@ struct doc query_who(
         set_text(tree, &who, "address", actor->source);
         set_text(tree, &who, "credential", actor->credential);
         set_text(tree, &who, "agent", actor->agent);
+        set_login(tree, change->origin, &who);
     }
     return who;
 }

@@ -4,9 +4,11 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "schema/syntax.h"
+#include "schema/webhook/webhook_config.h"
 
-enum { NODE_MASK_MIN = 16, NODE_MASK_MAX = 30, SHOWN_MAX = 128 };
+enum { NODE_MASK_MIN = 16, NODE_MASK_MAX = 30, SHOWN_MAX = 128, ISSUERS_MAX = 8 };
 
 #define SHOWN(text)                                                                                \
     (int)((text).size < SHOWN_MAX ? (text).size : SHOWN_MAX), (const char *)(text).base
@@ -100,6 +102,30 @@ static enum err read_disable(struct cluster_config *config, struct bytes text, s
     return ERR_OK;
 }
 
+/* "none" restores the default. */
+static enum err read_urls(const char *flag, struct bytes text, unsigned count_max,
+    char out_urls[CLUSTER_CONFIG_URLS_MAX + 1], struct error *error)
+{
+    struct bytes rest, url;
+
+    if (text.size > CLUSTER_CONFIG_URLS_MAX || !utf8_is_valid(text)) {
+        return error_set(error, ERR_INVALID, "%s: expected at most %d bytes of UTF-8", flag,
+            CLUSTER_CONFIG_URLS_MAX);
+    }
+    text.size = text_is(text, "none") ? 0 : text.size;
+    rest = text;
+    for (unsigned count = 1; text_next(&rest, ',', &url); count++) {
+        const char *problem =
+            count > count_max ? "there are too many URLs" : webhook_url_check_https(url);
+
+        if (problem != NULL) {
+            return error_set(error, ERR_INVALID, "%s: \"%.*s\": %s", flag, SHOWN(url), problem);
+        }
+    }
+    (void)snprintf(out_urls, CLUSTER_CONFIG_URLS_MAX + 1, "%.*s", TEXT_OF(text));
+    return ERR_OK;
+}
+
 static enum err check_mask(const struct ip_network *range, uint64_t mask, unsigned least,
     unsigned most, struct error *error)
 {
@@ -148,6 +174,13 @@ enum err cluster_config_override(
     }
     if (err == ERR_OK && input->disable.size > 0) {
         err = read_disable(&next, input->disable, error);
+    }
+    if (err == ERR_OK && input->issuers.size > 0) {
+        err =
+            read_urls("--service-account-issuer", input->issuers, ISSUERS_MAX, next.issuers, error);
+    }
+    if (err == ERR_OK && input->jwks_uri.size > 0) {
+        err = read_urls("--service-account-jwks-uri", input->jwks_uri, 1, next.jwks_uri, error);
     }
     if (err == ERR_OK) {
         err = read_masks(&next, input, error);
@@ -213,7 +246,8 @@ bool cluster_config_is_equal(const struct cluster_config *a, const struct cluste
 {
     return cluster_config_check_change(a, b, NULL) == ERR_OK && a->pods.bits == b->pods.bits &&
            a->pods6.bits == b->pods6.bits && a->node_ports.first == b->node_ports.first &&
-           a->node_ports.last == b->node_ports.last && a->disabled == b->disabled;
+           a->node_ports.last == b->node_ports.last && a->disabled == b->disabled &&
+           strcmp(a->issuers, b->issuers) == 0 && strcmp(a->jwks_uri, b->jwks_uri) == 0;
 }
 
 /* -- The object -------------------------------------------------------------------------------- */
@@ -225,6 +259,8 @@ enum err cluster_config_read(
         .domain = tree_text(spec, "clusterDomain"),
         .node_ports = tree_text(spec, "serviceNodePortRange"),
         .disable = tree_text(spec, "disable"),
+        .issuers = tree_text(spec, "serviceAccountIssuer"),
+        .jwks_uri = tree_text(spec, "serviceAccountJWKSURI"),
         .node_mask = (uint64_t)tree_int(spec, "nodeCIDRMaskSizeIPv4"),
         .node_mask6 = (uint64_t)tree_int(spec, "nodeCIDRMaskSizeIPv6")};
     struct cluster_config config = cluster_config_default;
@@ -257,6 +293,10 @@ struct doc cluster_config_doc(struct tree *tree, const struct cluster_config *co
     tree_set(tree, &spec, "serviceNodePortRange",
         tree_format(tree, "%u-%u", config->node_ports.first, config->node_ports.last));
     tree_set_some(tree, &spec, "disable", disable);
+    tree_set_some(
+        tree, &spec, "serviceAccountIssuer", text_format(tree->arena, "%s", config->issuers));
+    tree_set_some(
+        tree, &spec, "serviceAccountJWKSURI", text_format(tree->arena, "%s", config->jwks_uri));
     tree_set(tree, &doc, "metadata", doc_object());
     tree_set(tree, &doc, "spec", spec);
     return doc;

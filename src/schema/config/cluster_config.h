@@ -18,6 +18,7 @@
 #define CLUSTER_CONFIG_DOMAIN "cluster.local"
 #define CLUSTER_CONFIG_DOMAIN_MAX 100   /* Leaves room for the names below it. */
 #define CLUSTER_CONFIG_NODE_BITS_MAX 16 /* A range has at most 2^16 parts for nodes. */
+#define CLUSTER_CONFIG_URLS_MAX 1023
 #define CLUSTER_CONFIG_CIDR_SIZE (2 * IP_TEXT_MAX + 10)
 
 enum cluster_component {
@@ -36,12 +37,16 @@ struct cluster_config {
     char domain[CLUSTER_CONFIG_DOMAIN_MAX + 1];
     struct port_range node_ports;
     unsigned disabled; /* Of enum cluster_component. */
+    /* Of service account tokens; "": the default. */
+    char issuers[CLUSTER_CONFIG_URLS_MAX + 1]; /* Comma-separated. */
+    char jwks_uri[CLUSTER_CONFIG_URLS_MAX + 1];
 };
 
 /* The settings as flags and the object have them; empty or 0: not set. */
 struct cluster_config_input {
     struct bytes cluster_cidr, domain, node_ports, disable;
     uint64_t node_mask, node_mask6;
+    struct bytes issuers, jwks_uri;
 };
 
 /* What a cluster has without the object. */

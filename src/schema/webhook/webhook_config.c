@@ -104,3 +104,19 @@ const char *webhook_url_split(struct bytes text, struct webhook_url *out_url)
     }
     return complaint;
 }
+
+const char *webhook_url_check_https(struct bytes text)
+{
+    struct webhook_url url;
+    const char *problem = webhook_url_split(text, &url);
+
+    if (problem != NULL) {
+        return problem;
+    }
+    if (!text_is(url.scheme, "https") || url.host.size == 0) {
+        return "expected a URL that starts with https://";
+    }
+    return url.has_user || url.query.size > 0 || url.fragment.size > 0
+               ? "the URL must not contain a user, a query or a fragment"
+               : NULL;
+}

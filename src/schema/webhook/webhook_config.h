@@ -22,4 +22,7 @@ struct webhook_url {
 /* Returns NULL, or a static text that says why `text` is not a URL. */
 const char *webhook_url_split(struct bytes text, struct webhook_url *out_url);
 
+/* The same for anything but an https URL without user, query and fragment. */
+const char *webhook_url_check_https(struct bytes text);
+
 #endif

@@ -22,6 +22,7 @@ struct fixture {
     struct arena arena;
     struct credentials authority;
     struct jwt_key *key;
+    struct account_keys keys;
     struct account_token_cache cache;
     struct state *state;
     struct view *view;
@@ -66,6 +67,8 @@ static int set_up(void **cmocka_state)
     fixture->uid[0] = 7;
     put(fixture, "serviceaccounts", "bot");
     put(fixture, "pods", "p");
+    fixture->keys.derived = fixture->key;
+    assert_true(account_keys_follow(&fixture->keys, fixture->view));
     uuid_write(fixture->uid, text);
     tree_init(&tree, &fixture->arena);
     fixture->token = (struct account_token){.namespace = bytes_of_string("one"),
@@ -87,6 +90,7 @@ static int tear_down(void **cmocka_state)
     account_token_cache_deinit(&fixture->cache);
     view_release(&fixture->view);
     state_destroy(&fixture->state);
+    account_keys_deinit(&fixture->keys);
     jwt_key_destroy(&fixture->key);
     credentials_deinit(&fixture->authority);
     arena_deinit(&fixture->arena);
@@ -101,8 +105,8 @@ static enum err check(
 
     buffer_init(&text, JWT_TEXT_MAX);
     assert_int_equal(
-        account_token_write(fixture->key, &fixture->token, &fixture->arena, &text), ERR_OK);
-    return account_token_read(fixture->key, &fixture->cache, buffer_bytes(&text),
+        account_token_write(&fixture->keys, &fixture->token, &fixture->arena, &text), ERR_OK);
+    return account_token_read(&fixture->keys, &fixture->cache, buffer_bytes(&text),
         bytes_of_string(audience), fixture->view, now, &fixture->arena, out_token);
 }
 

@@ -702,7 +702,7 @@ static void only_the_projected_token_of_a_pod_is_extended(void **cmocka_state)
         assert_int_equal(
             moment_parse(api_answer_text(&answer, "status.expirationTimestamp"), &told), ERR_OK);
         assert_int_equal(
-            account_token_read(key, &rig->front->shared.tokens,
+            account_token_read(&rig->front->shared.account_keys, &rig->front->shared.tokens,
                 api_answer_text(&answer, "status.token"), bytes_of_string(cases[i].audience),
                 rig->front->shared.window.view, told.seconds - 1, &answer.arena, &token),
             ERR_OK);

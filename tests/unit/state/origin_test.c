@@ -108,6 +108,20 @@ static void the_golden_bodies_of_kind_5_are_decoded_and_written_for_ever(void **
     assert_is_golden(TESTS_DIR "/golden/body-5-look.bin", &look);
 }
 
+static void the_details_of_a_user_come_back(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer user = {.size_max = SIZE_MAX};
+    struct origin origin = golden_request();
+
+    (void)cmocka_state;
+    origin.user =
+        packed(&user, "{'extra': {'authentication.kubernetes.io/credential-id': ['JTI=7']}, "
+                      "'issuer': 'https://login.example.org', 'subject': 'ann', 'uid': '17'}");
+    assert_is_golden(TESTS_DIR "/golden/body-5-user.bin", &origin);
+    assert_true(bytes_are_equal(decode(encode(&origin, &body)).user, origin.user));
+}
+
 static void what_was_measured_comes_back(void **cmocka_state)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = SIZE_MAX};
@@ -212,6 +226,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_golden_bodies_of_kind_5_are_decoded_and_written_for_ever),
+        cmocka_unit_test(the_details_of_a_user_come_back),
         cmocka_unit_test(what_was_measured_comes_back),
         cmocka_unit_test(a_look_comes_back_as_it_was),
         cmocka_unit_test(a_request_comes_back_as_it_was),

@@ -10,6 +10,7 @@ import { address } from "./way.js";
 function facts(who) {
   const known = [
     ["When", who.time], ["Who", actor(who)], ["From", who.address], ["With", who.reactor ? undefined : who.with],
+    ["Issuer", who.issuer], ["Subject", who.subject],
     ["Reason", who.reason], ["Because of", who.because?.revision], ["Revision", who.revision], ["Entry", who.entry],
   ];
 

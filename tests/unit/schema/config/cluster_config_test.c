@@ -25,7 +25,8 @@ static void settings_survive_their_object(void **cmocka_state)
     AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
     struct cluster_config read,
         config = with((struct cluster_config_input){TEXT("10.0.0.0/12,fd01::/56"),
-            TEXT("example.test."), TEXT("80-90"), TEXT("local-storage,dns"), 26, 72});
+            TEXT("example.test."), TEXT("80-90"), TEXT("local-storage,dns"), 26, 72,
+            TEXT("https://a/b,https://c"), TEXT("https://a/keys")});
     struct tree tree;
     struct doc doc;
 
@@ -35,6 +36,7 @@ static void settings_survive_their_object(void **cmocka_state)
     assert_int_equal(cluster_config_read(tree_at(&doc, "spec"), &read, NULL), ERR_OK);
     assert_true(cluster_config_is_equal(&read, &config));
     assert_string_equal(read.domain, "example.test");
+    assert_string_equal(read.issuers, "https://a/b,https://c");
     assert_int_equal(read.disabled, CLUSTER_COMPONENT_DNS | CLUSTER_COMPONENT_LOCAL_STORAGE);
     assert_false(cluster_config_is_equal(&read, &cluster_config_default));
 }
@@ -55,6 +57,8 @@ static void a_wrong_value_is_refused_by_name(void **cmocka_state)
         {{.node_ports = TEXT("9-65536")}, "--service-node-port-range"},
         {{.node_ports = TEXT("9-8")}, "--service-node-port-range"},
         {{.disable = TEXT("dns,traefik")}, "--disable"},
+        {{.issuers = TEXT("https://a,b")}, "--service-account-issuer"},
+        {{.jwks_uri = TEXT("https://a,https://b")}, "--service-account-jwks-uri"},
     };
 
     (void)cmocka_state;

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The keys and issuers of service account tokens, as a view has them
+ * (docs/internals/formats/signing-keys.md).
+ *
+ * Without the stored object, or with one of another CA, the only key is the derived one.
+ *
+ * Owner    the caller's storage; a zeroed struct is empty.
+ * Thread   one.
+ * Limit    ACCOUNT_KEYS_MAX keys.
+ */
+#ifndef API_IDENTITY_ACCOUNT_KEYS_H
+#define API_IDENTITY_ACCOUNT_KEYS_H
+
+#include "security/jwt.h"
+#include "security/seal.h"
+#include "state/view.h"
+
+#define ACCOUNT_TOKEN_ISSUER "https://kubernetes.default.svc"
+#define ACCOUNT_KEYS_MAX 8
+#define ACCOUNT_KEYS_BODY_MAX (64u << 10)
+
+struct account_key {
+    const struct jwt_key *key;
+    uint64_t start_ms;     /* From when on it signs, unless a later key does. */
+    struct bytes sealed;   /* Its encrypted PEM; empty for the derived key. */
+    struct jwt_key *owned; /* `key`, or NULL for the derived key. */
+};
+
+struct account_keys {
+    /* Set by the owner. Both follow from the CA's key, and outlive the struct. */
+    const struct jwt_key *derived;
+    const struct seal_key *root;
+    struct account_key items[ACCOUNT_KEYS_MAX]; /* The oldest first. */
+    unsigned count;
+    bool is_foreign; /* The stored keys are those of another CA. */
+    /* Set by account_keys_follow(): */
+    struct doc issuers;    /* A list. The first is that of new tokens. */
+    struct doc accepted;   /* The same and the default issuer; they are the API's audiences too. */
+    struct bytes jwks_uri; /* Empty: the server's own. */
+    /* Private. */
+    struct arena arena;
+    uint64_t revisions[2];
+    bool is_current;
+};
+
+/* Keeps `derived` and `root`. */
+void account_keys_deinit(struct account_keys *keys);
+
+struct object_key account_keys_object_key(void);
+
+/* Replace the keys with those of the stored `body`; empty if there is no object. After
+ * ERR_MALFORMED or ERR_NO_MEMORY there are none. */
+MUST_USE enum err account_keys_decode(struct account_keys *keys, struct bytes body);
+
+/* Append the stored form. ERR_NO_MEMORY, ERR_TOO_BIG. */
+MUST_USE enum err account_keys_encode(const struct account_keys *keys, struct buffer *out_body);
+
+/* Read keys and issuers again if they have changed in `view`; returns whether they have. */
+bool account_keys_follow(struct account_keys *keys, const struct view *view);
+
+/* Generate a key. ERR_TOO_MANY, ERR_NO_MEMORY. */
+MUST_USE enum err account_keys_add(struct account_keys *keys, enum jws_algorithm algorithm,
+    uint64_t start_ms, struct error *error);
+
+void account_keys_remove(struct account_keys *keys, unsigned place);
+
+/* The place of the key that signs at `wall_ms`: the newest that has started, else the oldest. */
+unsigned account_keys_signing(const struct account_keys *keys, uint64_t wall_ms);
+
+/* Whether `name` is among `accepted`. */
+bool account_keys_accepts(const struct account_keys *keys, struct bytes name);
+
+#endif

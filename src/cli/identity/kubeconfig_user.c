@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/identity/kubeconfig_user.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "base/utf8.h"
+#include "server/authority.h"
+
+#define TTL_MIN_MS UINT64_C(1000)
+#define TTL_MAX_MS (UINT64_C(24) * 3600 * 1000 * AUTHORITY_LIFE_DAYS)
+
+static enum err read_name(const char *flag, struct bytes name, char *out_text, struct error *error)
+{
+    bool is_valid = name.size > 0 && name.size <= PKI_NAME_MAX && utf8_is_valid(name);
+
+    for (size_t i = 0; i < name.size; i++) {
+        is_valid = is_valid && name.base[i] >= ' ' && name.base[i] != 0x7f;
+    }
+    if (!is_valid) {
+        return error_set(
+            error, ERR_INVALID, "%s: expected 1 to %d bytes of printable text", flag, PKI_NAME_MAX);
+    }
+    (void)snprintf(out_text, PKI_TEXT_MAX + 1, "%.*s", TEXT_OF(name));
+    return ERR_OK;
+}
+
+static enum err read_groups(struct bytes rest, struct pki_identity *subject, struct error *error)
+{
+    enum err err = ERR_OK;
+    struct bytes group;
+
+    while (err == ERR_OK && text_next(&rest, ',', &group)) {
+        if (subject->organizations_count == PKI_ORGANIZATIONS_MAX) {
+            return error_set(error, ERR_INVALID, "--group: a certificate has at most %d groups",
+                PKI_ORGANIZATIONS_MAX);
+        }
+        if (text_is(group, PKI_ORGANIZATION_SERVERS)) {
+            return error_set(error, ERR_INVALID, "--group: %s is reserved for servers",
+                PKI_ORGANIZATION_SERVERS);
+        }
+        err = read_name(
+            "--group", group, subject->organizations[subject->organizations_count++], error);
+    }
+    return err;
+}
+
+enum err kubeconfig_user_read(const struct arguments *arguments, struct pki_identity *out_subject,
+    uint64_t *out_ttl_ms, struct error *error)
+{
+    enum err err;
+
+    if (arguments->user == NULL) {
+        return error_set(error, ERR_INVALID, "--group and --ttl need --user");
+    }
+    if (!text_read_duration(
+            bytes_of_string(arguments->ttl != NULL ? arguments->ttl : "8h"), out_ttl_ms) ||
+        *out_ttl_ms < TTL_MIN_MS || *out_ttl_ms > TTL_MAX_MS) {
+        return error_set(error, ERR_INVALID,
+            "--ttl: expected a duration such as 30m or 8h, of at most %dh",
+            24 * AUTHORITY_LIFE_DAYS);
+    }
+    memset(out_subject, 0, sizeof *out_subject);
+    err = read_name("--user", bytes_of_string(arguments->user), out_subject->common_name, error);
+    return err == ERR_OK ? read_groups(bytes_of_string(arguments->groups.text), out_subject, error)
+                         : err;
+}
+
+static enum err sign(struct console *console, const struct pki_identity *subject, uint64_t ttl_ms,
+    struct error *error)
+{
+    AUTO(authority_deinit) struct authority authority = {0};
+    AUTO(buffer_deinit) struct buffer request = {.size_max = PKI_PEM_SIZE_MAX};
+    enum err err;
+
+    authority_init(&authority, console->cluster_id);
+    err = authority_load(console->env, console->arguments->data, &authority, error);
+    authority.life_ms = ttl_ms;
+    buffer_clear(&console->key);
+    buffer_clear(&console->certificate);
+    if (err == ERR_OK) {
+        err = pki_key_create(&console->key, error);
+    }
+    if (err == ERR_OK) {
+        err = pki_request_create(
+            buffer_bytes(&console->key), subject->common_name, NULL, &request, error);
+    }
+    return err == ERR_OK ? authority_sign_client(console->env, &authority, subject,
+                               buffer_bytes(&request), &console->certificate, error)
+                         : err;
+}
+
+enum err kubeconfig_user_issue(struct console *console, struct error *error)
+{
+    const struct arguments *arguments = console->arguments;
+    char end[TIMESTAMP_SIZE + 1];
+    struct pki_identity subject;
+    uint64_t ttl_ms = 0;
+    enum err err;
+
+    if (arguments->user == NULL && arguments->ttl == NULL && !arguments->given[FLAG_groups]) {
+        return ERR_OK;
+    }
+    err = kubeconfig_user_read(arguments, &subject, &ttl_ms, error);
+    if (err == ERR_OK && arguments->data == NULL) {
+        err = error_set(
+            error, ERR_INVALID, "--user needs the CA key: set --data to a server's data directory");
+    }
+    if (err == ERR_OK) {
+        err = sign(console, &subject, ttl_ms, error);
+    }
+    if (err == ERR_OK) {
+        err = pki_identity_read(buffer_bytes(&console->certificate), &subject, error);
+    }
+    if (err == ERR_OK) {
+        timestamp_write(subject.not_after_ms, end);
+        fprintf(stderr, "The certificate expires at %s. To revoke it: reckon revoke %s\n", end,
+            subject.serial);
+    }
+    return err;
+}

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/oidc/oidc_fetch.h"
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/ip.h"
+#include "base/text.h"
+#include "schema/tree.h"
+#include "schema/webhook/webhook_config.h"
+
+enum { ARENA_MAX = 32 << 20, REDIRECTS_MAX = 5, HTTP_OK = 200 };
+
+static size_t on_body(char *base, size_t size, size_t count, void *data)
+{
+    return buffer_append(data, base, size * count) == ERR_OK ? size * count : 0;
+}
+
+static int on_progress(void *data, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+    (void)a, (void)b, (void)c, (void)d;
+    return beacon_see(data) != 0;
+}
+
+static bool is_loopback(struct bytes text)
+{
+    enum { LOOPBACK_NETWORK = 127 };
+    struct webhook_url url;
+    struct ip ip;
+
+    return webhook_url_split(text, &url) == NULL &&
+           (text_is(url.host, "localhost") || text_is(url.host, "::1") ||
+               (ip_read(url.host, &ip) && ip.size == IP_V4_SIZE &&
+                   ip.bytes[0] == LOOPBACK_NETWORK));
+}
+
+/* False if libcurl cannot be restricted as it must be. */
+static bool prepare(struct oidc_fetch *fetch, CURL *curl, struct arena *arena)
+{
+    typeof(curl_easy_setopt) *set = fetch->lib->curl_easy_setopt;
+    struct curl_blob authority = {.data = arena_copy(arena, fetch->authority),
+        .len = fetch->authority.size,
+        .flags = CURL_BLOB_COPY};
+
+    (void)set(curl, CURLOPT_NOSIGNAL, 1L);
+    (void)set(curl, CURLOPT_USERAGENT, "reckon/" RECKON_VERSION);
+    (void)set(curl, CURLOPT_FOLLOWLOCATION, 1L);
+    (void)set(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
+    (void)set(curl, CURLOPT_TIMEOUT, (long)OIDC_FETCH_SECONDS);
+    (void)set(curl, CURLOPT_WRITEFUNCTION, on_body);
+    (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)set(curl, CURLOPT_XFERINFODATA, &fetch->stop);
+    (void)set(curl, CURLOPT_NOPROGRESS, 0L);
+    return set(curl, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
+           (authority.len == 0 || (set(curl, CURLOPT_CAINFO_BLOB, &authority) == CURLE_OK &&
+                                      set(curl, CURLOPT_CAPATH, (char *)NULL) == CURLE_OK));
+}
+
+/* `url` is terminated by a zero. */
+static enum err get(const struct libcurl *lib, CURL *curl, struct bytes url, struct buffer *body,
+    struct error *error)
+{
+    char why[CURL_ERROR_SIZE] = "";
+    long status = 0;
+    CURLcode code;
+
+    buffer_clear(body);
+    (void)lib->curl_easy_setopt(curl, CURLOPT_URL, (const char *)url.base);
+    (void)lib->curl_easy_setopt(curl, CURLOPT_PROXY, is_loopback(url) ? "" : NULL);
+    (void)lib->curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
+    (void)lib->curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
+    code = lib->curl_easy_perform(curl);
+    (void)lib->curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, (char *)NULL);
+    if (code == CURLE_WRITE_ERROR) {
+        return error_set(
+            error, ERR_TOO_BIG, "the response is larger than %zu bytes", body->size_max);
+    }
+    if (code != CURLE_OK) {
+        return error_set(
+            error, ERR_CONNECTION, "%s", why[0] != '\0' ? why : lib->curl_easy_strerror(code));
+    }
+    (void)lib->curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    return status == HTTP_OK ? ERR_OK
+                             : error_set(error, ERR_UNAVAILABLE, "HTTP status %ld", status);
+}
+
+static enum err read_discovery(const struct oidc_fetch *fetch, struct bytes json,
+    struct arena *arena, struct bytes *out_url, struct error *error)
+{
+    struct doc document;
+
+    if (doc_json_decode(json, arena, &document, NULL) != ERR_OK) {
+        return error_set(error, ERR_MALFORMED, "the response is not JSON");
+    }
+    if (!bytes_are_equal(tree_text(&document, "issuer"), fetch->issuer)) {
+        return error_set(error, ERR_INVALID, "the provider's issuer is \"%.*s\", not \"%.*s\"",
+            TEXT_OF(tree_text(&document, "issuer")), TEXT_OF(fetch->issuer));
+    }
+    if (!text_begins(tree_text(&document, "jwks_uri"), "https://")) {
+        return error_set(error, ERR_INVALID, "jwks_uri is not an https URL");
+    }
+    *out_url = text_format(arena, "%.*s", TEXT_OF(tree_text(&document, "jwks_uri")));
+    return ERR_OK;
+}
+
+static enum err download(
+    struct oidc_fetch *fetch, CURL *curl, struct jws_keys **out_keys, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
+    AUTO(arena_deinit) struct arena arena = {0};
+    struct bytes url;
+    enum err err;
+
+    arena_init(&arena, ARENA_MAX);
+    url = text_format(&arena, "%.*s", TEXT_OF(fetch->discovery_url));
+    if (!prepare(fetch, curl, &arena)) {
+        return error_set(error, ERR_UNSUPPORTED, "libcurl lacks the TLS options that are needed");
+    }
+    err = get(fetch->lib, curl, url, &body, error);
+    if (err == ERR_OK) {
+        err = read_discovery(fetch, buffer_bytes(&body), &arena, &url, error);
+    }
+    if (err == ERR_OK) {
+        err = get(fetch->lib, curl, url, &body, error);
+    }
+    if (err == ERR_OK) {
+        err = jws_keys_parse(buffer_bytes(&body), out_keys, error);
+    }
+    error_prefix(error, "%.*s", TEXT_OF(url));
+    return err;
+}
+
+enum err oidc_fetch_keys(struct oidc_fetch *fetch, struct jws_keys **out_keys, struct error *error)
+{
+    CURL *curl = fetch->lib->curl_easy_init();
+    enum err err;
+
+    if (curl == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    err = download(fetch, curl, out_keys, error);
+    fetch->lib->curl_easy_cleanup(curl);
+    return err;
+}

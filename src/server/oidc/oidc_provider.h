@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The keys of one OpenID Connect provider, and when they are downloaded again.
+ *
+ * Owner    create/destroy.
+ * Thread   loop thread. Each provider downloads on a worker of its own.
+ * Promise  one download at a time, and at least OIDC_PROVIDER_PAUSE_MS between two, whatever tokens
+ *          arrive. A failed download keeps the present keys.
+ */
+#ifndef SERVER_OIDC_OIDC_PROVIDER_H
+#define SERVER_OIDC_OIDC_PROVIDER_H
+
+#include "base/env.h"
+#include "server/oidc/oidc_config.h"
+#include "server/oidc/oidc_fetch.h"
+
+#define OIDC_PROVIDER_PAUSE_MS 2000
+#define OIDC_PROVIDER_RETRY_MS 5000
+#define OIDC_PROVIDER_REFRESH_MS 300000
+
+struct oidc_provider {
+    struct list link; /* The owner's. */
+    struct oidc_fetch fetch;
+    struct jws_keys *keys;      /* NULL until a download has succeeded. */
+    uint64_t started, finished; /* Downloads. */
+    struct error failure;       /* Of the last download; ERR_OK if it succeeded. */
+    unsigned waiting;           /* The owner's: tokens that wait for a download. */
+    /* Private. */
+    struct env *env;
+    struct arena arena;
+    struct env_worker *worker;
+    struct env_timer *timer;
+    struct env_job job;
+    struct jws_keys *next_keys;
+    struct error next_failure;
+    uint64_t finished_ms;
+    bool is_wanted;
+    void (*on_finished)(void *data);
+    void *data;
+};
+
+/* Starts the first download; `on_finished` is called after each. NULL without memory or threads. */
+struct oidc_provider *oidc_provider_create(struct env *env, const struct libcurl *lib,
+    const struct oidc_issuer *issuer, void (*on_finished)(void *data), void *data);
+
+/* End the download that is under way, start no more, and call back no more. */
+void oidc_provider_stop(struct oidc_provider *provider);
+
+/* Blocks until a download has stopped. Not from a callback. Leaves NULL; accepts NULL inside. */
+void oidc_provider_destroy(struct oidc_provider **provider);
+
+/* Whether its keys are those of `issuer`: the URLs and the CA are the same. */
+bool oidc_provider_serves(const struct oidc_provider *provider, const struct oidc_issuer *issuer);
+
+/* Start another download as early as allowed. Returns the value of `finished` after it. */
+uint64_t oidc_provider_refresh(struct oidc_provider *provider);
+
+#endif
