@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# A policy for --audit-policy-file. The server warns that two rules ask for more reads than it logs.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]

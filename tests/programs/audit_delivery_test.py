@@ -133,6 +133,9 @@ def check_leader_changes(folder):
         start = wait_for_revision(sink, write(group, 2, "first"))["annotations"]["reckon.dev/entry"]
         expect("rules[0], rules[1]: reads are not recorded" in (folder / "1.log").read_text(),
                "the policy causes a warning")
+        sink.wait_for("a controller under Kubernetes' name", lambda event: (
+            event["user"]["username"], event["annotations"].get("reckon.dev/controller")) == (
+                "system:apiserver", "flowcontrol-controller"))
         (folder / "token").write_text("second\n")
         sink.token = "second"
         wait_for_revision(sink, write(group, 3, "new-token"))

@@ -24,7 +24,7 @@ static enum err print_events(
 {
     AUTO(batch_deinit) struct audit_batch batch = {.lines.size_max = AUDIT_EVENT_OUTPUT_MAX};
 
-    while (after < log->last_index) {
+    while (after < reader->last) {
         enum err err = audit_reader_read(reader, log, after, &batch);
 
         if (err != ERR_OK || batch.last == after) {
@@ -64,9 +64,8 @@ static enum err print_range(const struct arguments *arguments, struct audit_read
         fprintf(stderr, "reckon log export: entries before %" PRIu64 " are no longer retained\n",
             base + 1);
     }
-    if (arguments->to != 0 && arguments->to < log.last_index) {
-        log.last_index = arguments->to;
-    }
+    reader->last =
+        arguments->to != 0 && arguments->to < log.last_index ? arguments->to : log.last_index;
     return print_events(reader, &log, after > base ? after : base, error);
 }
 

@@ -2,12 +2,14 @@
 #include "history/audit/audit_event.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "controllers/controller_user.h"
 #include "history/audit/audit_event_impl.h"
 #include "history/replay/command_body.h"
 #include "history/replay/marker.h"
@@ -62,6 +64,27 @@ static struct bytes impersonator_name(const struct actor *actor)
     return name;
 }
 
+/* Policies and detection rules name Kubernetes' users, such as system:kube-scheduler. */
+static void name_controller(struct audit_source *source)
+{
+    struct tree *tree = &source->tree;
+    struct doc groups = doc_array();
+    struct controller_user storage;
+    struct admission_caller caller;
+    char name[CONTROLLER_USER_MAX];
+
+    (void)snprintf(name, sizeof name, "%.*s", TEXT_OF(source->entry->header->causes.reactor));
+    caller = controller_user_init(&storage, name);
+    if (caller.user.size == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < caller.groups_count; i++) {
+        tree_append(tree, &groups, tree_copy_text(tree, caller.groups[i]));
+    }
+    tree_set(tree, &source->user, "username", tree_copy_text(tree, caller.user));
+    tree_set(tree, &source->user, "groups", groups);
+}
+
 static void read_users(struct audit_source *source, const struct doc *details)
 {
     const struct actor *actor = &source->entry->header->actor;
@@ -72,7 +95,9 @@ static void read_users(struct audit_source *source, const struct doc *details)
         tree_append(tree, &groups, doc_string(actor->groups[i]));
     }
     source->user = user_info(tree, actor->user, &groups, details);
-    if (text_is(actor->method, "impersonation")) {
+    if (text_is(actor->method, "reactor")) {
+        name_controller(source);
+    } else if (text_is(actor->method, "impersonation")) {
         details = tree_at(details, "impersonator");
         source->impersonated = source->user;
         source->user = user_info(tree,

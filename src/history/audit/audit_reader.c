@@ -55,6 +55,7 @@ enum err audit_reader_read(struct audit_reader *reader, const struct past_log *l
     struct audit_batch *batch)
 {
     struct reading reading = {.reader = reader, .log = log, .after = after, .batch = batch};
+    uint64_t last = after + AUDIT_READER_BATCH_ENTRIES;
     enum err err = ERR_OK;
 
     batch->last = after;
@@ -66,7 +67,8 @@ enum err audit_reader_read(struct audit_reader *reader, const struct past_log *l
     }
     if (err == ERR_OK) {
         err = past_log_read_to(log, replay_index(reader->replay) + 1,
-            after + AUDIT_READER_BATCH_ENTRIES, on_entry_read, &reading);
+            reader->last != 0 && reader->last < last ? reader->last : last, on_entry_read,
+            &reading);
     }
     change_list_deinit(&reading.changes);
     if (err != ERR_OK && !reading.is_full) {

@@ -22,6 +22,7 @@
 struct audit_reader {
     const struct audit_policy *policy;
     uint64_t uncommitted;  /* The first entry that may be uncommitted; 0: none is. */
+    uint64_t last;         /* Of those that yield events; 0: any. Later purges stay visible. */
     struct replay *replay; /* Private. */
 };
 

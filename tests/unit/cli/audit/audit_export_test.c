@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -59,6 +60,26 @@ static void the_export_equals_what_the_server_delivers(void **cmocka_state)
         audit_rig_count(rig.out, "\n"), audit_rig_count(rig.out, "\"reckon.dev/entry\":\"2\""));
 }
 
+static void a_range_that_ends_before_a_purge_has_the_purged_change(void **cmocka_state)
+{
+    char index[24];
+
+    (void)cmocka_state;
+    reckon_rig_start_cluster(&rig, 1);
+    audit_rig_put(&rig, 1, "purged");
+    assert_int_equal(reckon_rig_run(&rig, EXPORT, NULL), 0);
+    assert_int_equal(sscanf(strstr(strstr(rig.out, "\"purged\""), "\"reckon.dev/entry\""),
+                         "\"reckon.dev/entry\":\"%20[0-9]", index),
+        1);
+    assert_int_equal(
+        reckon_rig_run(&rig, "log", "purge", index, "--yes", "--data", rig.servers[1].data, NULL),
+        0);
+    reckon_rig_wait(&rig, "\"isPurged\":true", "log", "export", "--from", index, "--to", index,
+        "--data", rig.servers[1].data, NULL);
+    assert_int_equal(reckon_rig_run(&rig, EXPORT, "--from", index, "--to", index, NULL), 0);
+    yaml_doc_assert_text(rig.out, "\"name\":\"purged\"");
+}
+
 static void wrong_flags_are_refused(void **cmocka_state)
 {
     const char *policy = audit_rig_write(&rig, "policy", "kind: Pod");
@@ -81,6 +102,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             the_export_equals_what_the_server_delivers, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_range_that_ends_before_a_purge_has_the_purged_change, setup, teardown),
         cmocka_unit_test_setup_teardown(wrong_flags_are_refused, setup, teardown),
     };
 
