@@ -13,6 +13,7 @@ import os
 import pathlib
 import re
 import ssl
+import subprocess
 import sys
 import tempfile
 
@@ -217,9 +218,21 @@ def check_retention(folder):
         expect("were dropped before" in group.run(1, "status").stderr, "status reports the gap")
 
 
+def check_sandbox(folder):
+    """Under systemd, whose journal is the standard error, /tmp is private."""
+    with open(folder / "journal", "w+", encoding="utf-8") as journal:
+        stat = os.fstat(journal.fileno())
+        done = subprocess.run(
+            [sys.argv[1], "server", "--data", folder / "data", "--audit-log-path=/tmp/audit.log"],
+            env={**os.environ, "JOURNAL_STREAM": "%d:%d" % (stat.st_dev, stat.st_ino)},
+            stderr=journal, check=False, timeout=harness.PATIENCE_S)
+        journal.seek(0)
+        expect(done.returncode == 2 and "/var/log/reckon" in journal.read(), "the path is refused")
+
+
 def main():
     harness.enter()
-    for check in check_leader_changes, check_retention:
+    for check in check_sandbox, check_leader_changes, check_retention:
         with tempfile.TemporaryDirectory(prefix="reckon-audit-") as folder:
             check(pathlib.Path(folder))
 

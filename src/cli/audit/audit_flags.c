@@ -5,8 +5,10 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/env_posix.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "cli/recovery/backup_flags.h"
 #include "server/audit/audit_file.h"
 #include "server/audit/audit_webhook.h"
 #include "server/data_dir.h"
@@ -99,6 +101,11 @@ static enum err open_file(struct env *env, const struct arguments *arguments,
     if (is_standard_output(options.path)) {
         *out_sink = &standard_output;
         return ERR_OK;
+    }
+    /* The unit's private /tmp would take the file, and be deleted with it. */
+    if (env_posix_has_journal() && backup_flags_check_sandbox(options.path, NULL) != ERR_OK) {
+        return error_set(error, ERR_INVALID,
+            "systemd hides %s from the server; use a file in /var/log/reckon", options.path);
     }
     return audit_file_create(env, &options, out_sink, error);
 }
