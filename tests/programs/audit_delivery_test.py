@@ -68,9 +68,8 @@ def kill_leader_before_the_response(group, sink):
     """The next leader has to send the event again."""
     first = leader(group)
     sink.is_responding.clear()
-    written = write(group, first, "unconfirmed")
-    sink.wait_until("a hanging request", lambda count=sink.requests: sink.requests > count or any(
-        revision(event) == written for event in sink.events))
+    write(group, first, "unconfirmed")
+    sink.wait_until("a hanging request", lambda: sink.hanging)
     for number in range(20):
         last = write(group, first, "while-hanging-%d" % number)
     group.kill(first)
@@ -82,14 +81,15 @@ def kill_leader_before_the_response(group, sink):
 
 
 def kill_leader_during_an_outage(group, sink):
-    second = leader(group)
+    def failing_server():
+        return next((one for one in group.processes if metric(group, one, "failing") and
+                     "status 503" in group.run(one, "status").stderr), None)
+
     sink.status = 503
-    written = write(group, second, "during-outage")
-    wait_for("the failure shows", lambda: metric(group, second, "failing") == 1)
-    expect("status 503" in group.run(second, "status").stderr, "status names the failure")
+    written = write(group, leader(group), "during-outage")
+    second = wait_for("a metric and status show the failure", failing_server)
     group.kill(second)
-    third = leader(group)
-    wait_for("the next leader tries", lambda: metric(group, third, "errors_total") > 0)
+    wait_for("the next leader tries", failing_server)
     sink.status = 200
     check_proof(group, wait_for_revision(sink, written))
     return second

@@ -28,7 +28,7 @@ class AuditSink(http.server.ThreadingHTTPServer):
 
     A test may set `status` (the response; only 200 keeps the events), `token` (the bearer token
     that is required) and `size_max` (larger bodies get 413). `is_responding.clear()` makes requests
-    hang after their events were kept.
+    hang after their events were kept; `hanging` counts them.
     """
 
     def __init__(self, host="127.0.0.1", port=0, tls=None):
@@ -37,7 +37,7 @@ class AuditSink(http.server.ThreadingHTTPServer):
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = "%s://%s:%d/events" % ("https" if tls else "http", *self.server_address)
         self.events = []
-        self.requests = 0
+        self.hanging = 0
         self.status, self.token, self.size_max = 200, None, None
         self.changed = threading.Condition()
         self.is_responding = threading.Event()
@@ -66,7 +66,7 @@ class AuditSink(http.server.ThreadingHTTPServer):
                 "application/json", "audit.k8s.io/v1", "EventList"):
             status = 400
         with self.changed:
-            self.requests += 1
+            self.hanging += not self.is_responding.is_set()
             self.events += batch["items"] if status == 200 else []
             self.changed.notify_all()
         self.is_responding.wait()
