@@ -1,0 +1,186 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""reckon and kube-apiserver write the same audit events for the same requests and policy."""
+
+import contextlib
+import http.client
+import json
+import pathlib
+import re
+import ssl
+import sys
+import tempfile
+
+import harness
+from harness import expect, resource, server_group, wait_for
+
+TOKENS = "ann-token,ann,1001,system:masters\nbob-token,bob,1002,dev\n"
+POLICY = {
+    "apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"],
+    "omitManagedFields": True,
+    "rules": [
+        {"level": "None", "resources": [{"resources": ["configmaps"], "resourceNames": ["quiet"]}]},
+        {"level": "Metadata", "userGroups": ["dev"]},
+        {"level": "Metadata", "users": ["ann"], "resources": [{"resources": ["secrets"]}]},
+        {"level": "Request", "users": ["ann"], "verbs": ["patch"],
+         "resources": [{"group": "apps", "resources": ["*/scale"]}]},
+        {"level": "Metadata", "users": ["ann"],
+         "resources": [{"resources": ["pods/eviction", "pods/binding"]},
+                       {"group": "events.k8s.io"}, {"group": "apiextensions.k8s.io"}]},
+        {"level": "RequestResponse", "users": ["ann"], "namespaces": ["shop"]},
+        {"level": "Request", "users": ["ann"], "namespaces": [""]}]}
+
+CORE = "/api/v1/namespaces/shop"
+APPS = "/apis/apps/v1/namespaces/shop/deployments"
+POD_SECURITY = "pod-security.kubernetes.io/"
+MERGE = {"Content-Type": "application/merge-patch+json"}
+BOB = {"Authorization": "Bearer bob-token"}
+POD = {"containers": [{"name": "app", "image": "app.example/app:1"}],
+       "automountServiceAccountToken": False, "schedulerName": "none"}
+CRD = resource("apiextensions.k8s.io/v1", "CustomResourceDefinition", "toys.example.com", spec={
+    "group": "example.com", "scope": "Namespaced", "names": {"plural": "toys", "kind": "Toy"},
+    "versions": [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {
+        "type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
+
+# The expected status code, the method, the URI, the body and further headers.
+REQUESTS = [
+    (201, "POST", "/api/v1/namespaces", resource("v1", "Namespace", "shop"), {}),
+    (201, "POST", harness.DEFINITIONS, CRD, {}),
+    (200, "PATCH", CORE, {"metadata": {"labels": {POD_SECURITY + "audit": "restricted"}}}, MERGE),
+    (201, "POST", CORE + "/configmaps?fieldManager=test",
+     resource("v1", "ConfigMap", "a", data={"x": "1", "y": "2"}), {}),
+    (200, "PATCH", CORE + "/configmaps/a", {"data": {"x": None, "z": "3"}}, MERGE),
+    (200, "PUT", CORE + "/configmaps/a", resource("v1", "ConfigMap", "a", data={"x": "4"}), {}),
+    (200, "DELETE", CORE + "/configmaps/a", None, {}),
+    (201, "PATCH", CORE + "/configmaps/b?fieldManager=test", resource("v1", "ConfigMap", "b"),
+     {"Content-Type": "application/apply-patch+yaml"}),
+    (201, "POST", CORE + "/configmaps", resource("v1", "ConfigMap", "quiet"), {}),
+    (200, "DELETE", CORE + "/configmaps/quiet", None, {}),
+    (201, "POST", CORE + "/secrets", resource("v1", "Secret", "key", data={"a": "aGlkZGVu"}), {}),
+    (200, "GET", CORE + "/secrets/key", None, {}),
+    (200, "GET", CORE + "/secrets", None, {}),
+    (200, "DELETE", CORE + "/secrets/key", None, {}),
+    (201, "POST", APPS, harness.deployment("web", 0, {"app": "web"}), {}),
+    (200, "PATCH", APPS + "/web/scale", {"spec": {"replicas": 1}}, MERGE),
+    (201, "POST", CORE + "/serviceaccounts", resource("v1", "ServiceAccount", "app"), {}),
+    (201, "POST", CORE + "/pods",
+     resource("v1", "Pod", "one", spec={**POD, "serviceAccountName": "app"}), {}),
+    (200, "PATCH", CORE + "/pods/one/status", {"status": {"message": "hello"}}, MERGE),
+    (201, "POST", CORE + "/pods/one/binding", resource("v1", "Binding", "one", target={
+        "kind": "Node", "name": "node"}), {}),
+    (201, "POST", CORE + "/pods/one/eviction", resource("policy/v1", "Eviction", "one"), {}),
+    (201, "POST", "/apis/events.k8s.io/v1/namespaces/shop/events", resource(
+        "events.k8s.io/v1", "Event", "note", eventTime="2026-01-02T03:04:05.000000Z", type="Normal",
+        reportingController="test", reportingInstance="test", action="Test", reason="Test",
+        regarding={"namespace": "shop", "name": "one"}), {}),
+    (201, "POST", "/apis/rbac.authorization.k8s.io/v1/clusterroles", resource(
+        "rbac.authorization.k8s.io/v1", "ClusterRole", "role",
+        rules=[{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]), {}),
+    (201, "POST", "/apis/example.com/v1/namespaces/shop/toys",
+     resource("example.com/v1", "Toy", "ball", colour="red"), {}),
+    (201, "POST", CORE + "/configmaps?fieldManager=other", resource("v1", "ConfigMap", "c"),
+     {"Impersonate-User": "carol", "Impersonate-Group": "system:masters"}),
+    (403, "DELETE", APPS + "/web", None, BOB),
+    (403, "GET", "/metrics", None, BOB),
+    (403, "GET", "/api/v1/nodes", None, BOB),
+]
+TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d"
+UUID = r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+
+
+def send(port, method, uri, body, headers):
+    tls = ssl.create_default_context()
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port, context=tls)) as peer:
+        peer.request(method, uri, body and json.dumps(body), {
+            "Authorization": "Bearer ann-token", "User-Agent": "test/1",
+            "Content-Type": "application/json", **headers})
+        return peer.getresponse().status
+
+
+def collect(port, log, is_served):
+    """Send the requests, and return their events by verb and URI."""
+    for code, method, uri, body, headers in REQUESTS:
+        if uri.endswith("/toys"):
+            wait_for("the CRD is served", lambda uri=uri: is_served(uri))
+        expect(send(port, method, uri, body, headers) == code, (port, method, uri))
+
+    def read():
+        events = [json.loads(line) for line in log.read_text().split("\n")[:-1]]
+        return {(one["verb"], one["requestURI"]): one for one in events
+                if "reckon.dev/part-of" not in one["annotations"]}
+
+    wait_for("the last events are written", lambda: {
+        ("get", "/metrics"), ("list", "/api/v1/nodes"), ("delete", APPS + "/web")} <= set(read()))
+    return read()
+
+
+def normalize(event):
+    """Without the values that differ between clusters, and what the manual lists as missing."""
+    text = re.sub(UUID, "UUID", json.dumps(event))
+    text = re.sub(TIME + r"\.\d{6}Z", "MICROTIME", text)
+    text = re.sub(TIME + "Z", "TIME", text)
+    event = json.loads(re.sub(r'"resourceVersion": "\d+"', '"resourceVersion": "N"', text))
+    event["annotations"] = [event["annotations"].get(key) for key in (
+        "authorization.k8s.io/decision", POD_SECURITY + "audit-violations")]
+    if event["responseStatus"]["code"] == 403:
+        for key in "message", "details":
+            event["responseStatus"].pop(key, None)
+    if event["verb"] == "update":  # Only a client that sends them has them in Kubernetes' event.
+        for key in "uid", "resourceVersion":
+            event["objectRef"].pop(key, None)
+    return event
+
+
+def contains(whole, part):
+    """Whether `whole` has all that `part` has, except empty values."""
+    if isinstance(part, dict):
+        return all(contains((whole or {}).get(key), value) for key, value in part.items())
+    if isinstance(part, list) and part:
+        return len(whole or []) >= len(part) and all(map(contains, whole, part))
+    return whole == part or not part
+
+
+def differences(ours, theirs):
+    for key in sorted(set(ours) | set(theirs)):
+        mine, peer = ours.get(key), theirs.get(key)
+        # reckon's request object is the stored one, with defaults and the effects of admission.
+        is_whole = theirs["verb"] == "update" or theirs["responseStatus"]["code"] == 201
+        if key == "requestObject" and is_whole and mine and peer and contains(mine, peer):
+            continue
+        if mine != peer:
+            yield "%s:\n  reckon:     %s\n  Kubernetes: %s" % (key, mine, peer)
+
+
+def main():
+    harness.enter("kubernetes")
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="reckon-")))
+        (folder / "tokens.csv").write_text(TOKENS)
+        (folder / "policy.json").write_text(json.dumps(POLICY))
+        flags = ["--token-auth-file=%s/tokens.csv" % folder,
+                 "--audit-policy-file=%s/policy.json" % folder]
+
+        group = stack.enter_context(server_group.Group(
+            sys.argv[1], str(folder), *flags, "--audit-log-path=%s/reckon.jsonl" % folder))
+        group.begin(1)
+        ours = collect(6443, folder / "reckon.jsonl",
+                       lambda uri: group.ask(1, "GET", uri)[0] == 200)
+        group.kill(1)
+
+        peer = stack.enter_context(harness.Kubernetes(str(folder)))
+        peer.start_etcd()
+        peer.start_api(*flags, "--audit-log-path=%s/kubernetes.jsonl" % folder)
+        peer.wait_for_path("/readyz")
+        theirs = collect(peer.ports["api"], folder / "kubernetes.jsonl",
+                         lambda uri: peer.ask(1, "GET", uri)[0] == 200)
+
+    expect(set(ours) == set(theirs), "the same events, not %s" % (set(ours) ^ set(theirs)))
+    expect(len(ours) == len(REQUESTS) - 1, "the policy drops one request")
+    found = ["%s %s %s" % (*request, difference) for request in ours
+             for difference in differences(normalize(ours[request]), normalize(theirs[request]))]
+    expect(not found, "no differences:\n" + "\n".join(found))
+
+
+if __name__ == "__main__":
+    main()
