@@ -9,6 +9,7 @@ import argparse
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -25,6 +26,14 @@ EVENTS = "/srv/shared/events"
 PODS = ("pod/high", "pod/low", "pod/stubborn")
 SYS_ADMIN = {"capabilities": {"add": ["SYS_ADMIN"]}}
 PROFILE = "profile vm-test flags=(attach_disconnected) { file, network, capability, signal, }"
+CONTAINER = """
+mount -t sysfs none /sys
+mount -t cgroup2 none /sys/fs/cgroup
+mount -t tmpfs none /run
+ip link set lo up
+reckon up --data /srv/up --servers 1 --nodes 1 --kubeconfig /srv/up.config >up.out &
+until grep -s '^ready: ' up.out; do kill -0 $!; sleep 1; done
+"""
 
 
 def kubectl(*words, check=True, data=None):
@@ -70,7 +79,7 @@ def cgroup_of(guest, pod):
 
 
 def start_cluster(guest):
-    """As in docs/getting-started/install.md."""
+    """As in docs/getting-started/manual-setup.md."""
     guest.run("systemctl enable --now reckon-server")
     pathlib.Path("kubeconfig").write_text(
         guest.run("reckon kubeconfig --data /var/lib/reckon/server"))
@@ -104,7 +113,9 @@ def check_previous_release(guest):
 def check_installation(guest):
     guest.run("dpkg -i reckon.deb")
     assert int(guest.run("sysctl -n fs.inotify.max_user_instances")) >= 8192
-    start_cluster(guest)
+    guest.run("reckon init; reckon image import httpd.tar --data /var/lib/reckon/agent")
+    pathlib.Path("kubeconfig").write_text(guest.run("cat /etc/reckon/kubeconfig"))
+    wait_ready("node/vm")
     assert field("node/vm", ".status.addresses[0].address") == ADDRESS
 
 
@@ -176,6 +187,17 @@ def check_huge_pages(guest):
     guest.until(lambda: inside("low", "echo here") == "here", "the new agent")
 
 
+def check_reservation(guest):
+    limit = "cat /sys/fs/cgroup%s/pods/memory.max" % UNIT
+    capacity = field("node/vm", ".status.capacity.memory")
+    capacity = int(capacity[:-2]) * 1024 ** "BKMG".index(capacity[-2])
+    guest.run("echo 'system-reserved: memory=256Mi' >>/etc/reckon/agent.yaml; "
+              "systemctl restart reckon-agent")
+    assert int(guest.run(limit)) == capacity - (256 << 20)
+    guest.run("sed -i /^system-reserved/d /etc/reckon/agent.yaml; systemctl restart reckon-agent")
+    assert int(guest.run(limit)) > capacity
+
+
 def check_apparmor(guest):
     guest.run("apparmor_parser --replace", PROFILE.encode())
     contexts = {
@@ -208,6 +230,20 @@ def check_firewall_reload(guest):
                 "a Service from a pod")
     guest.until(lambda: "masquerade" in guest.run("nft list table ip reckon || true"),
                 "masquerading")
+
+
+def check_ufw(guest):
+    """With the manual's rules, and SSH for this test."""
+    manual = pathlib.Path(__file__).resolve().parents[2] / "docs/workloads/networking.md"
+    rules = [line.replace("NODES", "192.168.90.0/24")
+             for line in manual.read_text().splitlines() if re.match("ufw (route )?allow", line)]
+    try:
+        guest.run("; ".join([*rules, "ufw allow 22/tcp", "ufw --force enable"]))
+        guest.until(is_served, "the LoadBalancer")
+        guest.until(lambda: inside("low", "timeout 10 wget -qO- http://high") == "high",
+                    "a Service from a pod")
+    finally:
+        guest.run("ufw disable")
 
 
 def check_upgrade(guest):
@@ -247,6 +283,14 @@ def check_power_cut(guest):
     guest.run("reckon log verify")
 
 
+def check_up_in_container(guest):
+    """`reckon up` with the namespaces that Docker gives a privileged container."""
+    guest.run("cat >container.sh", CONTAINER.encode())
+    assert "ready: " in guest.run(
+        "systemd-run --quiet --scope -p Delegate=yes unshare --cgroup --mount --net --uts --pid "
+        "--kill-child --mount-proc sh -e container.sh")
+
+
 def check_removal(guest):
     guest.run("rm -f %s; dpkg --purge reckon" % EVENTS)
     workload.check_events(guest.run("cat " + EVENTS))
@@ -276,8 +320,8 @@ def main():
     parser.add_argument("previous", nargs="?", type=os.path.abspath)
     arguments = parser.parse_args()
     checks = [check_installation, check_workload, check_cgroups, check_resize, check_huge_pages,
-              check_apparmor, check_firewall_reload, check_upgrade, check_reboot, check_power_cut,
-              check_removal]
+              check_reservation, check_apparmor, check_firewall_reload, check_ufw, check_upgrade,
+              check_reboot, check_power_cut, check_up_in_container, check_removal]
     os.chdir(arguments.work)
     guest = Guest(arguments.image, arguments.work)
     try:
