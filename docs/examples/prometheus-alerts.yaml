@@ -1,3 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
 # Prometheus alerts for reckon's servers. They need /metrics of every server, under any job name.
 groups:
 - name: reckon
@@ -73,6 +74,37 @@ groups:
     annotations:
       summary: "The cluster CA expires in {{ $value | humanizeDuration }}. Rotate it."
 
+  - alert: ReckonBackupBehind
+    expr: max by (cluster) (reckon_backup_age_seconds) > 60
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "The backup is {{ $value | humanizeDuration }} behind. See reckon doctor."
+  - alert: ReckonBackupFailing
+    expr: max by (cluster) (reckon_backup_failing) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Shipping the backup fails. See reckon doctor.
+  - alert: ReckonBackupNotOnAllServers
+    expr: stddev by (cluster) (reckon_backup_enabled) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: Some servers lack backup-to. The backup stops while one of them leads.
+
+  - alert: ReckonAuditBehind
+    expr: max by (cluster, sink) (reckon_audit_lag_seconds) > 300
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The audit {{ $labels.sink }} is {{ $value | humanizeDuration }} behind."
+  - alert: ReckonAuditEventsLost
+    expr: max by (cluster, sink) (reckon_audit_lost_entries_total) > 0
+    labels: {severity: critical}
+    annotations:
+      summary: "The audit {{ $labels.sink }} has missed {{ $value }} entries of the log."
+
   - alert: ReckonWitnessContradicts
     expr: max by (cluster) (reckon_witness_contradicts) == 1
     labels: {severity: critical}
@@ -85,6 +117,18 @@ groups:
     annotations:
       summary: The witness does not accept checkpoints.
 
+  - alert: ReckonOIDCProviderDown
+    expr: min by (cluster, issuer) (reckon_oidc_provider_up) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "The keys of {{ $labels.issuer }} cannot be fetched."
+  - alert: ReckonAuthenticationConfigInvalid
+    expr: min by (cluster, instance) (reckon_authentication_config_valid) == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} refused its changed authentication-config."
   - alert: ReckonFailedLogins
     expr: max by (cluster, instance) (rate(reckon_api_failed_logins_total[5m])) > 1
     for: 10m

@@ -1,3 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
 # Traefik as the default Ingress controller, on ports 80 and 443 of every node.
 apiVersion: v1
 kind: Namespace

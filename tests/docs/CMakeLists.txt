@@ -24,7 +24,9 @@ foreach(procedure restore stolen-ca quorum-loss new-address damaged-server)
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
 
-add_test(NAME docs/setup COMMAND ${Python3_EXECUTABLE} -B
-    ${CMAKE_CURRENT_SOURCE_DIR}/setup_test.py $<TARGET_FILE:reckon>)
-set_tests_properties(docs/setup PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
-    ENVIRONMENT "${sanitizer_environment}")
+foreach(name setup production)
+    add_test(NAME docs/${name} COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:reckon>)
+    set_tests_properties(docs/${name} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+        ENVIRONMENT "${sanitizer_environment}")
+endforeach()

@@ -10,13 +10,14 @@ import sys
 import urllib.parse
 import urllib.request
 
+import audit_sink
 import harness
 from harness import expect, wait_for
 
 RULES = harness.HERE.parents[1] / "docs/examples/prometheus-alerts.yaml"
 MONTH_S = 30 * 86400
 
-# For each alert, series of one server that make it fire: a value per minute for two hours.
+# For each alert, series that make it fire: a value per minute for two hours.
 CAUSES = {
     "ReckonMetricsMissing": {"reckon_log_has_leader": "1"},
     "ReckonNoLeader": {"reckon_log_has_leader": "0x120"},
@@ -31,8 +32,16 @@ CAUSES = {
     "ReckonStateQuotaExceeded": {"reckon_state_quota_exceeded": "1x120"},
     "ReckonCertificateExpiring": {"reckon_certificate_end_seconds": "86400x120"},
     "ReckonCAExpiring": {"reckon_authority_end_seconds": "%dx120" % MONTH_S},
+    "ReckonBackupBehind": {"reckon_backup_age_seconds": "0+60x120"},
+    "ReckonBackupFailing": {"reckon_backup_failing": "1x120"},
+    "ReckonBackupNotOnAllServers": {'reckon_backup_enabled{job="a"}': "1x120",
+                                    'reckon_backup_enabled{job="b"}': "0x120"},
+    "ReckonAuditBehind": {"reckon_audit_lag_seconds": "0+60x120"},
+    "ReckonAuditEventsLost": {"reckon_audit_lost_entries_total": "5x120"},
     "ReckonWitnessContradicts": {"reckon_witness_contradicts": "1x120"},
     "ReckonWitnessUnreachable": {"reckon_witness_is_away": "1x120"},
+    "ReckonOIDCProviderDown": {"reckon_oidc_provider_up": "0x120"},
+    "ReckonAuthenticationConfigInvalid": {"reckon_authentication_config_valid": "0x120"},
     "ReckonFailedLogins": {"reckon_api_failed_logins_total": "0+600x120"},
     "ReckonRejectedConnections": {"reckon_strangers_refused_total": "0+600x120"},
 }
@@ -42,7 +51,7 @@ def each_alert_fires_alone(cluster):
     expect(re.findall(r"alert: (\w+)", RULES.read_text()) == list(CAUSES), "a cause for each alert")
     (cluster.folder / "tests.json").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [{
         "interval": "1m",
-        "input_series": [{"series": name + '{instance="a"}', "values": values} for name, values
+        "input_series": [{"series": name, "values": values} for name, values
                          in {"reckon_log_has_leader": "1x120", **series}.items()],
         "promql_expr_test": [{
             "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "2h",
@@ -83,13 +92,15 @@ def alerts_follow_the_cluster(cluster):
         return {one["metric"]["alertname"] for one in query("ALERTS")}
 
     wait_for("all servers are scraped", lambda: len(query("reckon_log_has_leader == 1")) == 6)
-    wait_for("a healthy cluster has no alerts", lambda: not alerts())
+    usual = {"ReckonOIDCProviderDown"}
+    wait_for("only the provider is missed", lambda: alerts() == usual)
     for name in sorted(set(re.findall(r"reckon_\w+", RULES.read_text()))):
         expect(query(name), "the servers export " + name)
     cluster.group.kill(3)
-    wait_for("one server is missed", lambda: alerts() == {"ReckonServerDown"})
+    wait_for("one server is missed", lambda: alerts() == usual | {"ReckonServerDown"})
     cluster.group.kill(2)
-    wait_for("the quorum is missed", lambda: alerts() == {"ReckonServerDown", "ReckonNoLeader"})
+    wait_for("the quorum is missed",
+             lambda: alerts() == usual | {"ReckonServerDown", "ReckonNoLeader"})
 
 
 def main():
@@ -100,9 +111,15 @@ def main():
     if not shutil.which("promtool"):
         print("not tested: tools/install test installs Prometheus")
         sys.exit(77)
-    with harness.Cluster(servers=3) as cluster:
-        each_alert_fires_alone(cluster)
-        alerts_follow_the_cluster(cluster)
+    with audit_sink.AuditSink() as sink:
+        cluster = harness.Cluster(servers=3)
+        cluster.group.flags = ("--audit-webhook-config-file",
+                               sink.write_config(cluster.folder / "sink.json"),
+                               "--oidc-issuer-url", "https://127.0.0.1:%d" % harness.free_port(),
+                               "--oidc-client-id", "reckon")
+        with cluster:
+            each_alert_fires_alone(cluster)
+            alerts_follow_the_cluster(cluster)
 
 
 if __name__ == "__main__":

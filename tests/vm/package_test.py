@@ -113,7 +113,8 @@ def check_previous_release(guest):
 def check_installation(guest):
     guest.run("dpkg -i reckon.deb")
     assert int(guest.run("sysctl -n fs.inotify.max_user_instances")) >= 8192
-    guest.run("reckon init; reckon image import httpd.tar --data /var/lib/reckon/agent")
+    guest.run("reckon init --backup-to /srv/backup --audit-log-path /var/log/reckon/audit.log; "
+              "reckon image import httpd.tar --data /var/lib/reckon/agent")
     pathlib.Path("kubeconfig").write_text(guest.run("cat /etc/reckon/kubeconfig"))
     wait_ready("node/vm")
     assert field("node/vm", ".status.addresses[0].address") == ADDRESS
@@ -127,6 +128,14 @@ def check_workload(guest):
     # The guest has no time server.
     assert [one for one in found if one["state"] != "fine" and one["name"] != "clock"] == []
     assert [one["name"] for one in found if "untested" in one["text"]] == ["pod to nodes"], found
+
+
+def check_backup_and_audit_log(guest):
+    """The server's unit lets it write to both places."""
+    guest.until(lambda: guest.ssh("grep -q /pods /var/log/reckon/audit.log").returncode == 0,
+                "audit events")
+    guest.run("reckon backup key >backup.key; "
+              "reckon backup verify /srv/backup --backup-key backup.key")
 
 
 def check_cgroups(guest):
@@ -287,8 +296,8 @@ def check_up_in_container(guest):
     """`reckon up` with the namespaces that Docker gives a privileged container."""
     guest.run("cat >container.sh", CONTAINER.encode())
     assert "ready: " in guest.run(
-        "systemd-run --quiet --scope -p Delegate=yes unshare --cgroup --mount --net --uts --pid "
-        "--kill-child --mount-proc sh -e container.sh")
+        "mkdir /sys/fs/cgroup/box; unshare --mount --net --uts --pid --kill-child --mount-proc "
+        "sh -ec 'echo 1 >/sys/fs/cgroup/box/cgroup.procs; unshare --cgroup sh -e container.sh'")
 
 
 def check_removal(guest):
@@ -319,9 +328,10 @@ def main():
         parser.add_argument(name, type=os.path.abspath)
     parser.add_argument("previous", nargs="?", type=os.path.abspath)
     arguments = parser.parse_args()
-    checks = [check_installation, check_workload, check_cgroups, check_resize, check_huge_pages,
-              check_reservation, check_apparmor, check_firewall_reload, check_ufw, check_upgrade,
-              check_reboot, check_power_cut, check_up_in_container, check_removal]
+    checks = [check_installation, check_workload, check_backup_and_audit_log, check_cgroups,
+              check_resize, check_huge_pages, check_reservation, check_apparmor,
+              check_firewall_reload, check_ufw, check_upgrade, check_reboot, check_power_cut,
+              check_up_in_container, check_removal]
     os.chdir(arguments.work)
     guest = Guest(arguments.image, arguments.work)
     try:

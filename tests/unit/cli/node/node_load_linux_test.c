@@ -24,9 +24,6 @@ static void pods_have_only_what_is_not_reserved(void **cmocka_state)
     char parent[64];
 
     (void)cmocka_state;
-    if (geteuid() != 0) {
-        skip();
-    }
     (void)snprintf(parent, sizeof parent, "reckon-load%d", (int)getpid());
     assert_int_equal(node_load_init(&load, "/", parent, &facts, &error), ERR_OK);
     node_load_read(&load, &read);
@@ -40,5 +37,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(pods_have_only_what_is_not_reserved)};
 
+    if (geteuid() != 0) {
+        fprintf(stderr, "not root: cgroups cannot be created, skipped\n");
+        return 77;
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
