@@ -59,7 +59,7 @@ static void set_token(struct exchange *exchange, struct tree *tree, struct accou
 
     uuid_make(exchange->shared->env, id);
     uuid_write(id, id_text);
-    token->id = bytes_of_string(id_text);
+    token->id = text_format(tree->arena, "%s", id_text);
     token->issued = (int64_t)(exchange_write_time_ms(exchange) / 1000);
     token->audiences = keys->issuers;
     if (tree->err == ERR_OK) {

@@ -57,7 +57,8 @@ static enum err compile(
     }
     term->source = source;
     err = cel_compile(source, &environment, &term->program, error);
-    if (err == ERR_OK && purpose != MAPPING && cel_program_type(term->program)->kind != CEL_BOOL) {
+    if (err == ERR_OK && purpose != MAPPING && cel_program_type(term->program)->kind != CEL_BOOL &&
+        cel_program_type(term->program)->kind != CEL_DYN) {
         return error_set(error, ERR_INVALID, "the expression must evaluate to bool");
     }
     return err;
@@ -100,7 +101,10 @@ static enum err read_mapping(
         err = read_choice(map, "prefix", "message", term, error);
     }
     if (err == ERR_OK && expression.size > 0) {
-        err = compile(term, expression, MAPPING, error);
+        err = tree_at(map, "prefix") == NULL
+                  ? compile(term, expression, MAPPING, error)
+                  : error_set(
+                        error, ERR_INVALID, "prefix may not be specified when expression is set");
     } else if (err == ERR_OK && is_set && has_prefix && tree_at(map, "prefix") == NULL) {
         err = error_set(error, ERR_INVALID, "prefix is required when claim is set; it may be \"\"");
     }

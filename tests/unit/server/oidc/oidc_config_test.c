@@ -32,7 +32,7 @@ static void a_wrong_field_is_refused_by_name(void **cmocka_state)
         {"issuer: {egressSelectorType: cluster}", "\"egressSelectorType\" is not supported"},
         {ISSUER, "claimMappings.username: exactly one"},
         {ISSUER ", claimMappings: {username: {claim: sub}}", "prefix is required"},
-        {ISSUER ", claimMappings: {username: {expression: '\"a\"', prefix: a}}", "prefix may not"},
+        {ISSUER ", claimMappings: {username: {expression: '\"a\"', prefix: ''}}", "prefix may not"},
         {ISSUER ", claimMappings: {username: {expression: user.uid}}", "claimMappings.username"},
         {ISSUER ", claimMappings: {username: {expression: claims.email}}", "email_verified"},
         {ISSUER ", claimMappings: {" NAME ", uid: {claim: a, prefix: b}}",
@@ -65,7 +65,7 @@ static void a_file_may_have_a_byte_order_mark_and_crlf(void **cmocka_state)
     static const char text[] =
         "\xef\xbb\xbf" HEAD "jwt:\r\n- " ISSUER "\r\n  claimMappings:\r\n"
         "    username: {expression: claims.email}\r\n  claimValidationRules:\r\n"
-        "  - expression: claims.?email_verified.orValue(true) == true\r\n";
+        "  - expression: claims.email_verified\r\n";
     AUTO(oidc_config_destroy) struct oidc_config *config = NULL;
 
     (void)cmocka_state;
