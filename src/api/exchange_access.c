@@ -234,12 +234,21 @@ static bool set_details(
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = CORE_DETAILS_MAX};
     const uint8_t *copy = NULL;
+    enum err err = tree->err;
 
-    if (tree->err == ERR_OK && details->count == 0) {
+    if (err == ERR_OK && details->count == 0) {
         return true;
     }
-    if (tree->err == ERR_OK && doc_msgpack_encode(details, DOC_WALK_CANONICAL, &packed) == ERR_OK) {
+    if (err == ERR_OK) {
+        err = doc_msgpack_encode(details, DOC_WALK_CANONICAL, &packed);
+    }
+    if (err == ERR_OK) {
         copy = arena_copy(&exchange->arena, buffer_bytes(&packed));
+        err = copy == NULL ? ERR_NO_MEMORY : ERR_OK;
+    }
+    if (err == ERR_NO_MEMORY) {
+        exchange_fail_err(exchange, err);
+        return false;
     }
     if (copy == NULL) {
         exchange_fail(

@@ -223,7 +223,8 @@ static void look_at(struct walk *walk, const struct schema_kind *kind,
         if (way.field->shape != SCHEMA_ONE) {
             uint64_t work[3] = {work_of(kind, &way, COUNT), work_of(kind, &way, 2 * COUNT),
                 work_of(kind, &way, 4 * COUNT)};
-            double growth = (double)(work[2] - work[1]) / (double)(work[1] - work[0]);
+            /* Less work is possible: a list past its limit is refused early. */
+            double growth = ((double)work[2] - (double)work[1]) / (double)(work[1] - work[0]);
 
             /* Twice as many more elements: n log n gives 2.2 times as many more, n * n 4 times. */
             if (growth > 2.5) {
