@@ -38,6 +38,8 @@ def apply(cluster, path, flags):
 def main():
     harness.enter()
     paths = sorted(harness.shared("manifests").glob("*.y*ml"))
+    # Those with fixed node ports go first, before others get theirs at random.
+    paths.sort(key=lambda path: not re.search(r"nodePort: \d", path.read_text()))
     prometheus = [one for one in harness.public_definitions()  # For kube-prometheus.yaml.
                   if one["spec"]["group"] == "monitoring.coreos.com"]
     failures = []

@@ -320,6 +320,14 @@ enum err rtnetlink_set_up(struct rtnetlink *rtnetlink, uint32_t index, struct er
     return rtnetlink_ask_send(&ask, rtnetlink, "setting a link up", error);
 }
 
+enum err rtnetlink_set_down(struct rtnetlink *rtnetlink, uint32_t index, struct error *error)
+{
+    struct rtnetlink_ask ask;
+
+    ask_link(&ask, RTM_NEWLINK, index)->ifi_change = IFF_UP;
+    return rtnetlink_ask_send(&ask, rtnetlink, "setting a link down", error);
+}
+
 enum err rtnetlink_set_master(
     struct rtnetlink *rtnetlink, uint32_t index, uint32_t master, struct error *error)
 {

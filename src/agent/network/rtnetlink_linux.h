@@ -57,6 +57,8 @@ MUST_USE enum err rtnetlink_remove(
 
 MUST_USE enum err rtnetlink_set_up(
     struct rtnetlink *rtnetlink, uint32_t index, struct error *error);
+MUST_USE enum err rtnetlink_set_down(
+    struct rtnetlink *rtnetlink, uint32_t index, struct error *error);
 
 /* Put the link on a bridge; 0 takes it off. */
 MUST_USE enum err rtnetlink_set_master(
