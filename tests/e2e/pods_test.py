@@ -54,7 +54,7 @@ def all_containers_begin_again(here):
         initContainers=[container("setup", "echo setup >> /shared/log")],
         containers=[
             container("main", "echo main >> /shared/log; test $(grep -c main /shared/log) = 2 || "
-                      "exit 88; " + WAITING, restartPolicyRules=[rule]),
+                      "exit 88; " + WAITING, restartPolicy="Always", restartPolicyRules=[rule]),
             container("helper", WAITING)])
 
     def look():
