@@ -13,9 +13,12 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import machine  # noqa: E402
+
+EARLY_S = 10  # Under `reckon up`, a first agent that ends sooner takes its node down.
 
 
 class Upgraded(machine.Machine):
@@ -61,11 +64,13 @@ def forget(here, number, network):
 def upgrade(here, old, new, path):
     here.kubectl = machine.kubectls()[-1]
     here.expect_nodes()
+    settled = time.monotonic() + EARLY_S
     here.k("apply", "-f", machine.MANIFEST)
     here.k("rollout", "status", "deployment", "--timeout=%ds" % machine.TIMEOUT_S)
     before = containers(here)
     network = {node["metadata"]["name"]: node["spec"]["podCIDR"] for node in here.get("nodes")}
     here.until(lambda: network["node2"] in routes(here, 1), "node1 knows the way to node2")
+    here.until(lambda: time.monotonic() > settled, "the nodes have settled")
 
     install(new, path)
     restart(here, "server", "server1")
