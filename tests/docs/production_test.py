@@ -32,7 +32,9 @@ SERVICE_WORKS = "[ $(kubectl exec on-host4 -- timeout 3 wget -qO- http://web) = 
 
 
 def status(server):
-    return json.loads(server.attempt("reckon status --json").stdout)
+    """Warnings, such as that about a failing audit sink, are shown but not parsed."""
+    server.attempt("reckon status --json >status.json", is_shown=True)
+    return json.loads(server.path("/root/status.json").read_text())
 
 
 def start_workload(machines, archive):
