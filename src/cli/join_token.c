@@ -13,9 +13,9 @@
 
 enum { BODY_MAX = 64 << 10 };
 
-static enum err fill_token(struct console *console, const struct arguments *arguments,
-    const struct replica_status *status, struct token *token, struct error *error)
+static enum err fill_token(struct console *console, struct token *token, struct error *error)
 {
+    const struct arguments *arguments = console->arguments;
     uint64_t hours = arguments->hours != 0 ? arguments->hours : TOKEN_HOURS_DEFAULT;
     struct pki_identity authority;
     enum err err = pki_identity_read(buffer_bytes(&console->authority), &authority, error);
@@ -27,11 +27,15 @@ static enum err fill_token(struct console *console, const struct arguments *argu
     env_random(console->env, token->id, sizeof token->id);
     env_random(console->env, token->secret, sizeof token->secret);
     token->expires_ms = env_wall_ms(console->env) + hours * HOUR_MS;
+    return ERR_OK;
+}
+
+static void add_addresses(const struct replica_status *status, struct token *token)
+{
     for (uint32_t i = 0; i < status->members_count && i < TOKEN_ADDRESSES_MAX; i++) {
         snprintf(token->addresses[i], sizeof token->addresses[i], "%s", status->members[i].address);
         token->addresses_count = i + 1;
     }
-    return ERR_OK;
 }
 
 static const char *node_of(const struct console *console)
@@ -85,15 +89,21 @@ enum err join_token_create(struct console *console, const char *resource,
     enum err err = refuse_fork(console, error);
 
     if (err == ERR_OK) {
+        err = fill_token(console, &token, error);
+    }
+    /* The write comes first: a server that has just joined knows no members until it has caught up
+     * with the log. */
+    if (err == ERR_OK) {
+        err = record_token(console, &token, resource, error);
+    }
+    if (err == ERR_OK) {
         err = console_status(console, &record, error);
     }
     if (err == ERR_OK) {
-        err = fill_token(console, console->arguments, &record.replica, &token, error);
-    }
-    if (err == ERR_OK) {
+        add_addresses(&record.replica, &token);
         err = token_encode(&token, out_text, error);
     }
-    return err == ERR_OK ? record_token(console, &token, resource, error) : err;
+    return err;
 }
 
 enum exit_code join_token_print(
