@@ -39,6 +39,7 @@ struct core {
     struct beacon disk_full; /* 1 while it is. */
     bool is_alone;           /* As of the last turn. */
     struct beacon newest;    /* The revision that has all that was acknowledged, or NOBODY_KNOWS. */
+    struct beacon leader;    /* 1 while this server is. */
     struct beacon strangers;
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
@@ -99,6 +100,8 @@ static void look_around(struct core *core)
     if (!core->is_closed && core->ops->is_disk_full != NULL) {
         beacon_show(&core->disk_full, core->ops->is_disk_full(core->data));
     }
+    beacon_show(&core->leader,
+        !core->is_closed && core->ops->is_leader != NULL && core->ops->is_leader(core->data));
     if (is_alone == core->is_alone) {
         return;
     }
@@ -175,6 +178,11 @@ bool core_is_newest(const struct core *core, uint64_t revision)
 bool core_is_disk_full(const struct core *core)
 {
     return beacon_see(&core->disk_full) != 0;
+}
+
+bool core_is_leader(const struct core *core)
+{
+    return beacon_see(&core->leader) != 0;
 }
 
 void core_count_stranger(struct core *core)

@@ -188,6 +188,8 @@ struct core_ops {
     bool (*is_alone)(void *data);
     /* Whether the server's disk is full; NULL: never. */
     bool (*is_disk_full)(void *data);
+    /* Whether the server is the leader; NULL: never. */
+    bool (*is_leader)(void *data);
     /* NULL: there is no past. */
     enum err (*past_read)(void *data, struct core_read_past *past_read);
     enum err (*catchup)(void *data, struct core_catchup *catchup);
@@ -233,6 +235,9 @@ bool core_is_newest(const struct core *core, uint64_t revision);
 
 /* Any thread: whether the server's disk was full at the end of the last turn. */
 bool core_is_disk_full(const struct core *core);
+
+/* Any thread: whether the server was the leader at the end of the last turn. */
+bool core_is_leader(const struct core *core);
 
 /* Any thread: somebody came with a certificate or token that is not good; how many did. */
 void core_count_stranger(struct core *core);

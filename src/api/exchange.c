@@ -278,7 +278,7 @@ static void authorize_node_again(struct exchange *exchange)
     }
 }
 
-static void authorize(struct exchange *exchange)
+void exchange_authorize(struct exchange *exchange)
 {
     if (exchange_is_authorized(exchange)) {
         dispatch(exchange);
@@ -294,7 +294,7 @@ static void authorize(struct exchange *exchange)
 
 static void on_routed(struct exchange *exchange)
 {
-    exchange_fairness_enter(exchange, authorize);
+    exchange_fairness_enter(exchange, exchange_authorize);
 }
 
 static void on_token_verified(struct exchange *exchange)
@@ -414,6 +414,7 @@ void exchange_shared_init(
     feed_window_init(&shared->window, view);
     list_init(&shared->watches);
     list_init(&shared->rollbacks);
+    list_init(&shared->deadlines);
     list_init(&shared->relays);
     list_init(&shared->registered);
     rights_init(&shared->rights);

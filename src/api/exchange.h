@@ -62,6 +62,7 @@ struct exchange_shared {
     unsigned waiting;      /* Exchanges that the core has to answer, and what the witness wrote. */
     struct audit *audit;   /* NULL without memory: what it would see is not noted. */
     struct list rollbacks; /* Of struct rollback_slot. */
+    struct list deadlines; /* Of the RollbackDeadlines that are being enforced. */
     struct openapi_store openapi;
     struct rights rights;
     const struct jwt_key *token_key;     /* Derived, for service accounts; NULL: there are none. */

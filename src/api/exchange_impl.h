@@ -121,6 +121,8 @@ struct exchange {
     struct exchange_telling *telling;           /* Of exchange_object_metrics.c. */
     struct fork_choice *forking;                /* Of exchange_fork.c, */
     struct image_writer *image;                 /* the state that it answers with. */
+    struct exchange_stage *stage;               /* It applies one document of /record/apply. */
+    const struct rbac *rbac; /* The roles that authorize it; NULL: the current ones. */
     struct exchange_relay relay;
     struct exchange_socket socket;
     bool is_body_fed;     /* By exchange_feed(), not in `body`. */
@@ -217,6 +219,9 @@ void exchange_write_access(struct exchange *exchange, exchange_step_fn on_step);
 void exchange_count(struct exchange *exchange);
 
 /* -- Verbs ------------------------------------------------------------------------------------- */
+
+/* Authorize a request whose actor and route are known, and run its verb. */
+void exchange_authorize(struct exchange *exchange);
 
 void exchange_discover(struct exchange *exchange);
 void exchange_answer_openapi(struct exchange *exchange);

@@ -371,6 +371,9 @@ static void on_decided(void *data, const struct reaction *reaction)
     if (!crew->is_dry_run) {
         hold_notes(task, reaction);
     }
+    for (uint32_t i = 0; crew->ops->on_event != NULL && i < reaction->events_count; i++) {
+        crew->ops->on_event(crew->data, &reaction->events[i]);
+    }
 }
 
 /* Remember what is looked at. */

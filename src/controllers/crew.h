@@ -85,6 +85,8 @@ struct crew_ops {
     /* A reactor failed on a key, which it will be given again; for diagnostics. */
     void (*on_failed)(void *data, const struct reactor *reactor, struct bytes key, const char *what,
         enum err err);
+    /* A reconcile has an Event, also in a simulation, which records none. May be NULL. */
+    void (*on_event)(void *data, const struct reactor_event *event);
 };
 
 /* `reactors` stay; at most CREW_REACTORS_MAX. ERR_NO_MEMORY. */

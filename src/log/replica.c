@@ -431,6 +431,11 @@ static void fill_members(const struct replica *replica, struct replica_status *s
     status->members_count = members->count;
 }
 
+bool replica_is_leader(const struct replica *replica)
+{
+    return replica->role == REPLICA_LEADER;
+}
+
 bool replica_is_disk_full(const struct replica *replica)
 {
     return store_is_full(replica->store);

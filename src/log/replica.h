@@ -218,6 +218,8 @@ void replica_want_image(struct replica *replica, uint64_t index);
 
 /* -- Figures --------------------------------------------------------------------------------- */
 
+bool replica_is_leader(const struct replica *replica);
+
 /* As store_is_full(). */
 bool replica_is_disk_full(const struct replica *replica);
 

@@ -149,6 +149,11 @@ static bool is_disk_full(void *data)
     return replica_is_disk_full(((struct log_core *)data)->replica);
 }
 
+static bool is_leader(void *data)
+{
+    return replica_is_leader(((struct log_core *)data)->replica);
+}
+
 static enum err past_read(void *data, struct core_read_past *asked)
 {
     const struct log_core *log_core = data;
@@ -192,6 +197,7 @@ static const struct core_ops core_ops = {.propose = propose,
     .view = view_of,
     .is_alone = is_alone,
     .is_disk_full = is_disk_full,
+    .is_leader = is_leader,
     .past_read = past_read,
     .catchup = catchup,
     .inquire = inquire,
