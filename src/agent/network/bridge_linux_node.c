@@ -223,8 +223,8 @@ static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, s
 }
 
 /* Pods without a namespace, as after a reboot, are set up when the agent starts them. */
-static enum err reconnect_pods(struct bridge *bridge, struct rtnetlink *rtnetlink,
-    const struct bridge_snapshot *snapshot, struct error *error)
+static enum err reconnect_pods(
+    struct bridge *bridge, const struct bridge_snapshot *snapshot, struct error *error)
 {
     const struct rtnetlink_link *master = bridge_snapshot_link(snapshot, bridge->bridge_name);
     struct error later;
@@ -241,11 +241,6 @@ static enum err reconnect_pods(struct bridge *bridge, struct rtnetlink *rtnetlin
         if (port != NULL && master != NULL && port->is_up && port->master == master->index &&
             port->is_hairpin && port->is_apart == bridge->are_ports_apart) {
             continue;
-        }
-        /* A port is not isolated when it is attached, so its packets would bypass the policies. If
-         * this fails, the link is gone. */
-        if (port != NULL && (master == NULL || port->master != master->index)) {
-            (void)!rtnetlink_set_down(rtnetlink, port->index, &later);
         }
         bridge_pod_path(bridge->netns_dir, record->pod_uid, path);
         err = bridge_is_pinned(path)
@@ -289,9 +284,8 @@ static enum err reconcile_links(
     }
     err = err == ERR_OK ? bridge_node_set_sysctls(bridge, error) : err;
     err = err == ERR_OK ? restore_dns(bridge, &snapshot, error) : err;
-    return err == ERR_OK && bridge->mode != BRIDGE_CNI
-               ? reconnect_pods(bridge, rtnetlink, &snapshot, error)
-               : err;
+    return err == ERR_OK && bridge->mode != BRIDGE_CNI ? reconnect_pods(bridge, &snapshot, error)
+                                                       : err;
 }
 
 /* Each part is repaired even if another one fails. */

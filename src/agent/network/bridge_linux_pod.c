@@ -286,7 +286,7 @@ static enum err add_cable(
 {
     AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
     char name[IF_NAMESIZE];
-    uint32_t index = 0;
+    struct rtnetlink_link port = {0};
     uint32_t master = 0;
     int file = -1;
     enum err err = rtnetlink_open(&rtnetlink, error);
@@ -303,18 +303,23 @@ static enum err add_cable(
         bridge_namespace_close(&file);
     }
     if (err == ERR_OK || err == ERR_EXISTS) {
-        err = rtnetlink_find(&rtnetlink, name, &index, error);
+        err = rtnetlink_find_link(&rtnetlink, name, &port, error);
+    }
+    /* A link is not isolated at the moment it is attached: its packets would bypass the policies.
+     */
+    if (err == ERR_OK && port.is_up && port.master != master) {
+        err = rtnetlink_set_down(&rtnetlink, port.index, error);
     }
     if (err == ERR_OK) {
-        err = rtnetlink_set_master(&rtnetlink, index, master, error);
+        err = rtnetlink_set_master(&rtnetlink, port.index, master, error);
     }
     if (err == ERR_OK) {
-        err = bridge_port_add(bridge, &rtnetlink, index, error);
+        err = bridge_port_add(bridge, &rtnetlink, port.index, error);
     }
     if (err == ERR_OK && bridge->pods6.base.size > 0) {
         err = introduce(&rtnetlink, bridge, record->address, master, error);
     }
-    return err == ERR_OK ? rtnetlink_set_up(&rtnetlink, index, error) : err;
+    return err == ERR_OK ? rtnetlink_set_up(&rtnetlink, port.index, error) : err;
 }
 
 enum err bridge_pod_set_up(

@@ -200,7 +200,7 @@ static enum err check_name(const char *name, struct error *error)
 
 struct finding {
     const char *name;
-    uint32_t index;
+    struct rtnetlink_link link;
 };
 
 static void match_link(void *data, const struct rtnetlink_link *link)
@@ -208,21 +208,30 @@ static void match_link(void *data, const struct rtnetlink_link *link)
     struct finding *finding = data;
 
     if (strcmp(link->name, finding->name) == 0) {
-        finding->index = link->index;
+        finding->link = *link;
     }
+}
+
+enum err rtnetlink_find_link(struct rtnetlink *rtnetlink, const char *name,
+    struct rtnetlink_link *out_link, struct error *error)
+{
+    struct finding finding = {.name = name};
+    enum err err = rtnetlink_list_links(rtnetlink, match_link, &finding, error);
+
+    *out_link = finding.link;
+    return err == ERR_OK && finding.link.index == 0
+               ? error_set(error, ERR_NOT_FOUND, "link %s does not exist", name)
+               : err;
 }
 
 enum err rtnetlink_find(
     struct rtnetlink *rtnetlink, const char *name, uint32_t *out_index, struct error *error)
 {
-    struct finding finding = {.name = name};
-    enum err err = rtnetlink_list_links(rtnetlink, match_link, &finding, error);
+    struct rtnetlink_link link;
+    enum err err = rtnetlink_find_link(rtnetlink, name, &link, error);
 
-    if (err == ERR_OK && finding.index == 0) {
-        err = error_set(error, ERR_NOT_FOUND, "link %s does not exist", name);
-    }
     if (err == ERR_OK) {
-        *out_index = finding.index;
+        *out_index = link.index;
     }
     return err;
 }

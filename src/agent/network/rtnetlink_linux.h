@@ -125,6 +125,10 @@ struct rtnetlink_link {
     struct ip local; /* Of a VXLAN link: the source address of its packets. */
 };
 
+/* ERR_NOT_FOUND. */
+MUST_USE enum err rtnetlink_find_link(struct rtnetlink *rtnetlink, const char *name,
+    struct rtnetlink_link *out_link, struct error *error);
+
 typedef void (*rtnetlink_link_fn)(void *data, const struct rtnetlink_link *link);
 typedef void (*rtnetlink_address_fn)(
     void *data, uint32_t link, const struct ip *address, uint8_t prefix);

@@ -13,6 +13,7 @@ import difflib
 import os
 import random
 import re
+import select
 import statistics
 import subprocess
 import sys
@@ -176,6 +177,30 @@ def survives_damage(here, pods, rounds):
     expect_traffic(here, pods)
 
 
+def attaches_links_while_down(here):
+    """A port is not isolated at the moment it is attached, so it must not carry packets then."""
+    port = re.search(r"^rk\w+", here.on(1, "ip -br link"), re.MULTILINE)[0]
+    right = state(here)
+    with subprocess.Popen(["nsenter", "--net", "--target", str(here.hosts[1].pid), "ip", "-o",
+                           "monitor", "link", "dev", port], stdout=subprocess.PIPE,
+                          text=True) as monitor:
+        def is_listening():
+            here.on(1, "ip link set %s alias %d" % (port, time.monotonic_ns()))
+            return select.select([monitor.stdout], [], [], 0.1)[0]
+
+        try:
+            here.until(is_listening, "ip monitor listens")
+            here.on(1, "ip link set %s alias ''" % port)
+            damage(here, "ip link set %s nomaster" % port, right)
+        finally:
+            monitor.kill()
+        events = [line for line in monitor.stdout if not line.startswith("Deleted")]
+    detached = next(place for place, line in enumerate(events) if " master " not in line)
+    attached = next(line for line in events[detached:] if " master " in line)
+    if re.search(r"[<,]UP[,>]", attached):
+        raise SystemExit("the link was attached while it was up: " + attached)
+
+
 def follows_bridge_filtering(here, pods):
     """Installing Docker turns it on."""
     for value in (1, 0) if os.path.exists(BRIDGE_FILTER) else ():
@@ -204,6 +229,7 @@ def main():
         here.expect_nodes()
         pods = start_workload(here)
         leaves_other_translations(here)
+        attaches_links_while_down(here)
         rounds = int(sys.argv[2]) if len(sys.argv) > 2 else 200
         survives_damage(here, pods, rounds // 2)
         follows_bridge_filtering(here, pods)
