@@ -60,6 +60,22 @@ static void without_a_server_the_reason_is_told(void **cmocka_state)
     assert_non_null(strstr(rig.err, "reckon token create: "));
 }
 
+/* The leader is frozen before the new server has received the log. */
+static void a_server_that_has_just_joined_waits_for_the_log(void **cmocka_state)
+{
+    (void)cmocka_state;
+    reckon_rig_start_cluster(&rig, 1);
+    assert_int_equal(
+        reckon_rig_start(&rig, 2, reckon_rig_token(&rig, 1), NULL), RECKON_RIG_SERVING);
+    assert_int_equal(kill(rig.servers[1].pid, SIGSTOP), 0);
+    assert_int_not_equal(reckon_rig_run(&rig, "token", "create", "--timeout", "1", "--data",
+                             rig.servers[2].data, NULL),
+        0);
+    assert_int_equal(kill(rig.servers[1].pid, SIGCONT), 0);
+    assert_null(strstr(rig.err, "addresses"));
+    reckon_rig_wait(&rig, "reckon1.", "token", "create", "--data", rig.servers[2].data, NULL);
+}
+
 static void no_token_is_for_a_node_that_is_called_like_the_api(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -73,6 +89,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             the_cluster_keeps_the_hash_and_not_the_secret, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_server_that_has_just_joined_waits_for_the_log, setup, teardown),
         cmocka_unit_test_setup_teardown(without_a_server_the_reason_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(
             no_token_is_for_a_node_that_is_called_like_the_api, setup, teardown),
