@@ -487,12 +487,6 @@ static void on_drained(struct session *base)
     end_if_over(session);
 }
 
-static void on_exited(struct session *session, const char *container_id)
-{
-    (void)session;
-    (void)container_id; /* What ran in it ends by itself. */
-}
-
 static void on_timer_expired(void *data)
 {
     struct command_session *session = data;
@@ -533,11 +527,8 @@ static void leave(struct session *base)
     }
 }
 
-static const struct session_ops ops = {.on_input = on_input,
-    .on_drained = on_drained,
-    .on_exited = on_exited,
-    .leave = leave,
-    .destroy = destroy};
+static const struct session_ops ops = {
+    .on_input = on_input, .on_drained = on_drained, .leave = leave, .destroy = destroy};
 
 static unsigned kinds_of(const struct node_request *request, unsigned version)
 {

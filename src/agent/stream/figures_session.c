@@ -28,21 +28,9 @@ static void send_more(struct figures_session *session)
     }
 }
 
-static void on_input(struct session *session, struct bytes chunk)
-{
-    (void)session;
-    (void)chunk; /* Nothing more is asked on this connection. */
-}
-
 static void on_drained(struct session *session)
 {
     send_more(LIST_ITEM(session, struct figures_session, session));
-}
-
-static void on_exited(struct session *session, const char *container_id)
-{
-    (void)session;
-    (void)container_id;
 }
 
 static void destroy(struct session *base)
@@ -53,11 +41,8 @@ static void destroy(struct session *base)
     free(session);
 }
 
-static const struct session_ops ops = {.on_input = on_input,
-    .on_drained = on_drained,
-    .on_exited = on_exited,
-    .leave = destroy,
-    .destroy = destroy};
+static const struct session_ops ops = {
+    .on_drained = on_drained, .leave = destroy, .destroy = destroy};
 
 enum err figures_session_create(const struct session_options *options, const char *type,
     struct buffer *text, struct session **out_session)

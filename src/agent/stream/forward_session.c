@@ -347,12 +347,6 @@ static void on_drained(struct session *base)
     }
 }
 
-static void on_exited(struct session *session, const char *container_id)
-{
-    (void)session;
-    (void)container_id; /* Its connections end with it. */
-}
-
 static void destroy(struct session *base)
 {
     struct forward_session *session = of(base);
@@ -397,11 +391,8 @@ static void on_timer_expired(void *data)
     destroy(data);
 }
 
-static const struct session_ops ops = {.on_input = on_input,
-    .on_drained = on_drained,
-    .on_exited = on_exited,
-    .leave = leave,
-    .destroy = destroy};
+static const struct session_ops ops = {
+    .on_input = on_input, .on_drained = on_drained, .leave = leave, .destroy = destroy};
 
 enum err forward_session_create(
     const struct session_options *options, struct session **out_session, struct error *error)

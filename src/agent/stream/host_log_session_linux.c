@@ -46,18 +46,6 @@ static void on_drained(struct session *base)
     }
 }
 
-static void on_input(struct session *session, struct bytes chunk)
-{
-    (void)session;
-    (void)chunk;
-}
-
-static void on_exited(struct session *session, const char *container_id)
-{
-    (void)session;
-    (void)container_id;
-}
-
 static void destroy(struct session *base)
 {
     struct log_session *session = LIST_ITEM(base, struct log_session, session);
@@ -66,11 +54,8 @@ static void destroy(struct session *base)
     free(session);
 }
 
-static const struct session_ops ops = {.on_input = on_input,
-    .on_drained = on_drained,
-    .on_exited = on_exited,
-    .leave = destroy,
-    .destroy = destroy};
+static const struct session_ops ops = {
+    .on_drained = on_drained, .leave = destroy, .destroy = destroy};
 
 /* Takes `file` on success. */
 static enum err send_file(

@@ -87,6 +87,13 @@ static void answer_health(struct node_connection *connection)
     tls_pipe_end(connection->pipe);
 }
 
+static void pass_input(struct node_connection *connection, struct bytes chunk)
+{
+    if (connection->phase == SERVING && connection->session->ops->on_input != NULL) {
+        connection->session->ops->on_input(connection->session, chunk);
+    }
+}
+
 static enum err begin_figures(
     struct node_connection *connection, const struct node_request *request, struct error *error)
 {
@@ -199,9 +206,8 @@ static void admit(struct node_connection *connection, const struct http_head *he
     err = serve(connection, head, &error);
     if (err != ERR_OK) {
         refuse(connection, &error);
-    } else if (connection->phase == SERVING && size < input.size) {
-        connection->session->ops->on_input(
-            connection->session, bytes_of(input.base + size, input.size - size));
+    } else if (size < input.size) {
+        pass_input(connection, bytes_of(input.base + size, input.size - size));
     }
 }
 
@@ -307,9 +313,7 @@ static void on_input(void *data, struct bytes chunk)
     struct error error = {0};
     enum err err;
 
-    if (connection->phase == SERVING) {
-        connection->session->ops->on_input(connection->session, chunk);
-    }
+    pass_input(connection, chunk);
     if (connection->phase != HEAD && connection->phase != ASKING) {
         return;
     }
@@ -359,7 +363,7 @@ static void on_timer_expired(void *data)
 
 void node_connection_exited(struct node_connection *connection, const char *container_id)
 {
-    if (connection->phase == SERVING) {
+    if (connection->phase == SERVING && connection->session->ops->on_exited != NULL) {
         connection->session->ops->on_exited(connection->session, container_id);
     }
 }

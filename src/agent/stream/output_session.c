@@ -78,12 +78,6 @@ static void on_ended(void *data, const struct error *error)
 
 static const struct output_reader_hooks hooks = {.on_text = on_text, .on_ended = on_ended};
 
-static void on_input(struct session *session, struct bytes chunk)
-{
-    (void)session;
-    (void)chunk; /* Nothing more is asked on this connection. */
-}
-
 static void on_drained(struct session *base)
 {
     struct output_session *session = LIST_ITEM(base, struct output_session, session);
@@ -111,11 +105,8 @@ static void destroy(struct session *base)
     free(session);
 }
 
-static const struct session_ops ops = {.on_input = on_input,
-    .on_drained = on_drained,
-    .on_exited = on_exited,
-    .leave = destroy,
-    .destroy = destroy};
+static const struct session_ops ops = {
+    .on_drained = on_drained, .on_exited = on_exited, .leave = destroy, .destroy = destroy};
 
 enum err output_session_create(
     const struct session_options *options, struct session **out_session, struct error *error)

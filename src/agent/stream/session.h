@@ -18,11 +18,11 @@
 struct session;
 
 struct session_ops {
-    /* What the client sends behind the request. */
+    /* What the client sends behind the request; NULL: it is ignored. */
     void (*on_input)(struct session *session, struct bytes chunk);
     /* The pipe takes more again. */
     void (*on_drained)(struct session *session);
-    /* A container of this node has ended. */
+    /* A container of this node has ended; may be NULL. */
     void (*on_exited)(struct session *session, const char *container_id);
     /* The connection is gone: destroy the session, at once or when what the client sent last has
      * reached its place, which may take SESSION_LEAVE_MS. */

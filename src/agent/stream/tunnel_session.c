@@ -127,12 +127,6 @@ static void on_drained(struct session *session)
 }
 
 /* The connection ends with the container that serves it. */
-static void on_exited(struct session *session, const char *container_id)
-{
-    (void)session;
-    (void)container_id;
-}
-
 static void destroy(struct session *session)
 {
     struct tunnel_session *tunnel = tunnel_of(session);
@@ -145,11 +139,8 @@ static void destroy(struct session *session)
 enum err tunnel_session_create(
     const struct session_options *options, struct session **out_session, struct error *error)
 {
-    static const struct session_ops ops = {.on_input = on_input,
-        .on_drained = on_drained,
-        .on_exited = on_exited,
-        .leave = destroy,
-        .destroy = destroy};
+    static const struct session_ops ops = {
+        .on_input = on_input, .on_drained = on_drained, .leave = destroy, .destroy = destroy};
     const struct node_request *request = options->request;
     char host[IP_TEXT_MAX], address[ENV_ADDRESS_MAX];
     struct tunnel_session *tunnel;
