@@ -511,6 +511,7 @@ static enum err create_parts(struct agent *agent)
         err = agent_devices_create(agent);
     }
     if (err == ERR_OK) {
+        node.recorder = agent->recorder;
         node.devices = device_manager_counts(agent->devices);
         err = node_create(&node, &agent->node);
     }

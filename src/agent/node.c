@@ -216,15 +216,18 @@ static void warn_of_unset_labels(const struct node *node, const struct doc *doc)
     AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     struct tree tree = {.arena = &arena};
     struct doc given = kubelet_flags_labels(&tree, node->options.flags);
+    struct bytes name = bytes_of_string(node->options.name);
+    const struct event_about about = {.kind = "Node", .name = name, .uid = name};
 
     for (uint32_t i = 0; i < given.count; i++) {
         struct bytes key = doc_key(&given.members[i]);
         const struct doc *value = doc_get(doc_lookup(doc, "metadata.labels"), key);
 
         if (value == NULL || !doc_is_equal(value, &given.members[i].value)) {
-            trace(TRACE_WARNING, "agent",
-                "--node-label %.*s is not applied, because the Node exists: use kubectl label",
-                TEXT_OF(key));
+            event_recorder_tell(node->options.recorder, &about, true, "NodeLabelNotApplied",
+                text_format(&arena,
+                    "--node-label %.*s is not applied, because the Node exists: use kubectl label",
+                    TEXT_OF(key)));
         }
     }
 }

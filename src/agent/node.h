@@ -15,6 +15,7 @@
 #define AGENT_NODE_H
 
 #include "agent/config/kubelet_flags.h"
+#include "agent/event_recorder.h"
 #include "agent/eviction/pressure.h"
 #include "api/client/api_client.h"
 #include "schema/tree.h"
@@ -35,6 +36,7 @@ struct node_options {
     int port;
     const struct host_facts *host;
     const struct kubelet_flags *flags; /* NULL: none. */
+    struct event_recorder *recorder;   /* Needed with `flags`. */
     const struct pressure *pressure;   /* As it is now. */
     const struct doc *devices;         /* The same, as of node_doc.h. */
     /* Have its status say which volumes are in use; whether the API does not know it. NULL: none

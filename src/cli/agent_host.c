@@ -329,6 +329,12 @@ static bool serves_dns(const struct agent_host *host)
     return (host->settings.cluster.disabled & CLUSTER_COMPONENT_DNS) == 0;
 }
 
+static void on_limit_failed(void *data, const char *text)
+{
+    trace(TRACE_WARNING, "agent", "cannot enforce the reservations yet: %s", text);
+    agent_warn(((struct agent_host *)data)->agent, "FailedNodeAllocatableEnforcement", text);
+}
+
 static enum err make_parts(struct agent_host *host, struct error *error)
 {
     const struct agent_host_options *from = &host->options;
@@ -366,6 +372,8 @@ static enum err make_parts(struct agent_host *host, struct error *error)
     }
     if (err == ERR_OK) {
         err = node_load_init(&host->load, from->dir, runtime.cgroup_parent, &host->facts, error);
+        host->load.on_failed = on_limit_failed;
+        host->load.data = host;
     }
     if (err == ERR_OK) {
         err = bridge_linux_create(host->env, &network, &host->network, error);

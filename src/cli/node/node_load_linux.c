@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/node/node_load_linux.h"
 
+#include <string.h>
+
 #include "agent/host/host_linux.h"
 #include "agent/runtime/cgroup_linux.h"
-#include "base/trace.h"
 
 /* 0: no limit. */
 static int64_t memory_limit(const struct host_facts *facts)
@@ -39,11 +40,9 @@ enum err node_load_init(struct node_load *load, const char *dir, const char *cgr
         return err;
     }
     err = limit(load, &failure);
-    if (err == ERR_BUSY) {
-        trace(TRACE_WARNING, "agent", "%s; the limit is set after evictions", failure.text);
-        return ERR_OK;
-    }
-    return err == ERR_OK ? ERR_OK : error_set(error, err, "--system-reserved: %s", failure.text);
+    return err == ERR_OK || err == ERR_BUSY
+               ? ERR_OK
+               : error_set(error, err, "--system-reserved: %s", failure.text);
 }
 
 void node_load_deinit(struct node_load *load)
@@ -64,7 +63,7 @@ void node_load_read(void *data, struct host_load *out_load)
 {
     struct node_load *load = data;
     const struct host_facts *facts = load->facts;
-    struct error ignored = {0}; /* node_load_init() has reported it. */
+    struct error failure = {0};
     uint64_t memory, processes;
 
     host_linux_load(load->dir, out_load);
@@ -72,8 +71,10 @@ void node_load_read(void *data, struct host_load *out_load)
     if (memory_limit(facts) == 0 && pids_limit(facts) == 0) {
         return;
     }
-    if (!load->is_limited) {
-        (void)!limit(load, &ignored);
+    if (!load->is_limited && limit(load, &failure) != ERR_OK &&
+        strcmp(failure.text, load->reported.text) != 0) {
+        load->reported = failure;
+        load->on_failed(load->data, failure.text);
     }
     cgroup_measure_all_pods(load->cgroup, &memory, &processes);
     cap(&out_load->memory, memory_limit(facts), memory);

@@ -16,6 +16,10 @@ struct node_load {
     const struct host_facts *facts;
     struct cgroup *cgroup;
     bool is_limited;
+    struct error reported;
+    /* The limit cannot be set yet; it is tried again. Set by the owner after init. */
+    void (*on_failed)(void *data, const char *text);
+    void *data;
 };
 
 /* `dir` and `facts` must stay. Errors of the cgroups. */

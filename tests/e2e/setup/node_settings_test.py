@@ -115,10 +115,18 @@ def node_is_as_its_flags_say(here):
     assert status["allocatable"]["cpu"] == "%dm" % (int(status["capacity"]["cpu"]) * 1000 - 250)
     assert kibibytes(status["allocatable"]["memory"]) == kibibytes(
         status["capacity"]["memory"]) - (512 + 200) * 1024
-    limits = [*glob.glob("/sys/fs/cgroup/memory/%s/memory.limit_in_bytes" % here.cgroup),
-              *glob.glob("/sys/fs/cgroup/%s/memory.max" % here.cgroup)]
-    with open(limits[0], encoding="ascii") as file:
-        assert int(file.read()) // 1024 == kibibytes(status["capacity"]["memory"]) - 512 * 1024
+    assert read_limit(here) == kibibytes(status["capacity"]["memory"]) - 512 * 1024
+
+
+def limit_file(here):
+    return [*glob.glob("/sys/fs/cgroup/memory/%s/memory.limit_in_bytes" % here.cgroup),
+            *glob.glob("/sys/fs/cgroup/%s/memory.max" % here.cgroup)][0]
+
+
+def read_limit(here):
+    """The memory limit of all pods, in KiB."""
+    with open(limit_file(here), encoding="ascii") as file:
+        return int(file.read()) // 1024
 
 
 def kibibytes(quantity):
@@ -138,8 +146,23 @@ def pods_are_evicted_near_their_common_limit(here):
         "sh", "-c", "dd if=/dev/zero bs=100M count=1 | sleep 600"])
     here.until(lambda: here.get("pod", "greedy")["status"].get("reason") == "Evicted",
                "the pod is evicted")
-    with open(here.node(1) + ".trace", encoding="utf-8") as file:
-        assert "--node-label late is not applied" in file.read()
+    expect_event(here, "NodeLabelNotApplied", "--node-label late")
+
+
+def a_limit_below_the_use_waits_for_evictions(here):
+    """Setting it at once would let the kernel choose what to kill."""
+    capacity = kibibytes(here.get("node", "node1")["status"]["capacity"]["memory"])
+    here.restart_agents()
+    here.until(lambda: not here.get("node", "node1")["spec"].get("taints", [])[1:], "no pressure")
+    with open(limit_file(here), "w", encoding="ascii") as file:
+        file.write(str(1 << 40))
+    here.start_pod("large", 1, image="offline.example/web:1", imagePullPolicy="Never", command=[
+        "sh", "-c", "dd if=/dev/zero bs=200M count=1 | (head -c 1; echo full; sleep 600)"])
+    here.until(lambda: "full" in here.k("logs", "large", code=None, tells=False), "it is full")
+    here.restart_agents("--system-reserved", "memory=%dKi" % (capacity - 160 * 1024))
+    expect_event(here, "FailedNodeAllocatableEnforcement", "more memory")
+    here.until(lambda: here.get("pod", "large")["status"].get("reason") == "Evicted" and
+               read_limit(here) == 160 * 1024, "the pod is evicted and the limit is set")
 
 
 def main():
@@ -153,6 +176,7 @@ def main():
         node_is_as_its_flags_say(here)
         images_come_from_everywhere(here)
         pods_are_evicted_near_their_common_limit(here)
+        a_limit_below_the_use_waits_for_evictions(here)
     return 0
 
 
