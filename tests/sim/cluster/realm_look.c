@@ -155,6 +155,22 @@ bool realm_is_serving(const struct object *pod)
     return facts.is_ready && pod_facts_is_active(&facts);
 }
 
+/* A controller deletes its pods in an entry that also changes the workload. */
+static bool changes_a_workload(const struct change_list *changes)
+{
+    static const char *const resources[] = {
+        "deployments", "replicasets", "daemonsets", "statefulsets"};
+
+    for (uint32_t i = 0; i < changes->count; i++) {
+        for (size_t k = 0; k < sizeof resources / sizeof resources[0]; k++) {
+            if (realm_is_of(changes->items[i].after, resources[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void realm_note_falls(struct realm_look *look, const struct change_list *changes)
 {
     struct realm *realm = look->realm;
@@ -170,7 +186,7 @@ void realm_note_falls(struct realm_look *look, const struct change_list *changes
             continue;
         }
         pod_facts_read(change->after, &facts);
-        if (!facts.is_terminating) {
+        if (!facts.is_terminating || !changes_a_workload(changes)) {
             struct realm_fall *fall = &realm->falls[realm->falls_next++ % REALM_FALLS_MAX];
 
             memcpy(fall->owner, owner.uid, sizeof fall->owner);

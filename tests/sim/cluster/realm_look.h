@@ -62,7 +62,7 @@ struct object *realm_next_pod(struct index_walk *walk);
 /* Whether a pod runs, is ready, and stays. */
 bool realm_is_serving(const struct object *pod);
 
-/* Note who has stopped serving by itself. */
+/* Note the pods that have stopped serving without a decision of their controller. */
 void realm_note_falls(struct realm_look *look, const struct change_list *changes);
 
 /* Pods of an owner that did so just now: whoever decided at that moment could not know. */
