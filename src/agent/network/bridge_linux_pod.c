@@ -305,8 +305,7 @@ static enum err add_cable(
     if (err == ERR_OK || err == ERR_EXISTS) {
         err = rtnetlink_find_link(&rtnetlink, name, &port, error);
     }
-    /* A link is not isolated at the moment it is attached: its packets would bypass the policies.
-     */
+    /* A link is not isolated when it is attached: its packets would bypass the policies. */
     if (err == ERR_OK && port.is_up && port.master != master) {
         err = rtnetlink_set_down(&rtnetlink, port.index, error);
     }

@@ -15,6 +15,7 @@
 
 #include <cmocka.h>
 
+#include "agent/network/bridge_linux_impl.h"
 #include "agent/network/nftables_linux.h"
 #include "agent/network/rtnetlink_linux.h"
 #include "base/auto.h"
@@ -361,21 +362,21 @@ static void what_a_failed_start_made_is_taken_back(void **cmocka_state)
 {
     struct bridge_rig *rig = *cmocka_state;
     struct rtnetlink rtnetlink = {0};
-    uint32_t index;
+    char name[IF_NAMESIZE];
 
+    /* A bridge has the name of the pod's link, and the kernel does not attach one to another. */
     bridge_rig_configure(rig, "10.244.1.0/24");
+    bridge_link_name(FIRST, name);
     assert_int_equal(rtnetlink_open(&rtnetlink, &rig->error), ERR_OK);
-    assert_int_equal(rtnetlink_find(&rtnetlink, "reckon0", &index, &rig->error), ERR_OK);
-    assert_int_equal(rtnetlink_remove(&rtnetlink, index, &rig->error), ERR_OK);
+    assert_int_equal(rtnetlink_add_bridge(&rtnetlink, name, &rig->error), ERR_OK);
     rtnetlink_close(&rtnetlink);
     bridge_rig_start(rig, FIRST, NULL);
     assert_int_not_equal(rig->error.code, ERR_OK);
-    assert_non_null(strstr(rig->error.text, "reckon0"));
+    assert_non_null(strstr(rig->error.text, "attaching a link to a bridge"));
     assert_int_equal(bridge_rig_list(rig), 0);
-    assert_int_equal(count_links(), 0);
+    assert_int_equal(count_links(), 1);
     assert_int_equal(count_files(rig, "netns"), 0);
     assert_int_equal(count_files(rig, "network"), 0);
-    bridge_rig_configure(rig, "10.244.1.0/24");
     bridge_rig_start(rig, FIRST, NULL);
     assert_string_equal(rig->error.text, "");
 }
