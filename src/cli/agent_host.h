@@ -15,8 +15,6 @@
 #include "agent/images/sources/image_sources_linux.h"
 #include "base/env.h"
 
-#define AGENT_HOST_CLUSTER_CIDR "10.244.0.0/16"
-
 struct agent_host;
 
 /* Texts must stay; NULL where a default is to be taken. */

@@ -12,6 +12,7 @@
 #include "agent/volumes/volumes_host.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "cli/node/node_settings.h"
 
 enum { LOOK_MS = 50 };
 
@@ -119,13 +120,17 @@ enum err node_removal_run(
         .cgroup_parent =
             options->cgroup_parent != NULL ? options->cgroup_parent : CGROUP_PARENT_DEFAULT,
         .log_links = options->log_links};
+    char pod_ranges[CLUSTER_CONFIG_CIDR_SIZE];
     const struct bridge_linux_options bridge = {.dir = options->dir,
         .mode = bridge_linux_mode(options->pod_network),
-        .cluster_cidr =
-            options->cluster_cidr != NULL ? options->cluster_cidr : AGENT_HOST_CLUSTER_CIDR};
+        .cluster_cidr = options->cluster_cidr != NULL ? options->cluster_cidr : pod_ranges};
+    struct node_settings settings = {.env = env, .dir = options->dir};
     struct removal removal = {.env = env};
-    enum err err = remove_pods(&removal, &engine, &bridge, error);
+    enum err err;
 
+    node_settings_load(&settings);
+    cluster_config_write_cidr(&settings.cluster, pod_ranges);
+    err = remove_pods(&removal, &engine, &bridge, error);
     close_parts(&removal);
     if (err == ERR_OK) {
         err = bridge_linux_remove(env, &bridge, error);

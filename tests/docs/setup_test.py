@@ -67,6 +67,15 @@ def await_nodes(host, count):
     host.wait("[ $(kubectl get nodes | grep -c ' Ready') = %d ]" % count)
 
 
+def removal_takes_only_the_clusters_routes(node):
+    """Another program uses reckon's default pod range."""
+    node.wait("ip route | grep '^10.42.* via '")
+    node.run("ip route add 10.244.7.0/24 via 10.0.0.77; systemctl stop reckon-agent; "
+             "reckon agent --config /etc/reckon/agent.yaml --down")
+    routes = node.run("ip route")
+    assert "10.42." not in routes and "10.244.7.0/24" in routes, routes
+
+
 def main():
     hosts.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder, \
@@ -75,7 +84,7 @@ def main():
         first = machines[0]
         mistakes_change_nothing(*machines[:2])
         machines[3].run(set_up(machines, "--cluster-domain example.test "
-                                         "--service-cidr 10.43.0.0/16"))
+                                         "--service-cidr 10.43.0.0/16 --cluster-cidr 10.42.0.0/16"))
         for name in ("kubeconfig", "agent.token"):
             assert first.path("/etc/reckon/" + name).stat().st_mode & 0o077 == 0
         for name in ("10.43.0.1", "kubernetes.default.svc.example.test"):
@@ -87,6 +96,7 @@ def main():
                 server.run("systemctl kill --signal=KILL reckon-server")
                 first.wait("kubectl label --overwrite namespace default without=" + server.name)
                 server.run("systemctl start reckon-server")
+        removal_takes_only_the_clusters_routes(machines[3])
 
 
 if __name__ == "__main__":
