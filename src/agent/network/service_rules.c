@@ -8,6 +8,7 @@
 #include "base/text.h"
 
 #define VERSION "version-"
+#define COMPLETE "complete"
 #define FRONT "meta l4proto . th dport"
 #define TABLE_SIZE_MAX 16384
 
@@ -65,6 +66,7 @@ static const char *const clients[] = {CLIENT("ip"), CLIENT6};
     " set itself { type " type " . " type "; }\n"                                                  \
     " map ingress { type " type " : verdict; }\n"                                                  \
     " map egress { type " type " : verdict; }\n"                                                   \
+    " map " COMPLETE " { type " type " : verdict; }\n"                                             \
     " chain refuse {\n"                                                                            \
     "  reject\n"                                                                                   \
     " }\n"                                                                                         \
@@ -98,7 +100,14 @@ static enum err append(struct buffer *buffer, const char *text)
     return buffer_append(buffer, text, strlen(text));
 }
 
-/* Whom other nodes have led to a pod is noted for a moment (arrivals_linux.h). */
+/*
+ * Whom other nodes have led to a pod is noted for a moment (arrivals_linux.h).
+ *
+ * A pod that `ingress` lacks is open, but the lookup also fails while the table is incomplete, and
+ * for a packet that is in the chain while the table is deleted. The later lookup in `complete` then
+ * fails too, so the connection is not marked and the guard drops it. `complete` must be a map: the
+ * kernel deactivates the elements of a deleted map at once, but not those of a set.
+ */
 static enum err write_body(const struct service_rules_table *table, struct buffer *buffer)
 {
     const char *bridge = table->bridge;
@@ -106,15 +115,18 @@ static enum err write_body(const struct service_rules_table *table, struct buffe
     char hooks[2048];
     /* clang-format off */
     int size = snprintf(hooks, sizeof hooks,
+        " chain checked {\n"
+        "  iifname \"%s\" " SET_MARK(SERVICE_RULES_MARK_CHECKED)
+        "  oifname \"%s\" " SET_MARK(SERVICE_RULES_MARK_CHECKED)
+        " }\n"
         " chain passing {\n"
         "  type filter hook forward priority 0; policy accept;\n"
         "  ct state established,related accept\n"
-        "  iifname \"%s\" " SET_MARK(SERVICE_RULES_MARK_CHECKED)
-        "  oifname \"%s\" " SET_MARK(SERVICE_RULES_MARK_CHECKED)
         "  iifname != \"%s\" oifname \"%s\" update @arrivals { %s daddr timeout 300ms }\n"
-        "  %s saddr . %s daddr @itself accept\n"
+        "  %s saddr . %s daddr @itself goto checked\n"
         "  %s saddr vmap @egress\n"
         "  %s daddr vmap @ingress\n"
+        "  %s daddr & %s vmap @" COMPLETE "\n"
         " }\n"
         " chain find_arriving {\n"
         "  iifname \"%s\" goto find_inside\n"
@@ -132,7 +144,7 @@ static enum err write_body(const struct service_rules_table *table, struct buffe
         "  type nat hook postrouting priority 100; policy accept;\n"
         "  %s saddr . %s daddr @itself masquerade\n"
         " }\n",
-        bridge, bridge, bridge, bridge, ip, ip, ip, ip, ip, bridge, ip, ip);
+        bridge, bridge, bridge, bridge, ip, ip, ip, ip, ip, ip, table->family->any, bridge, ip, ip);
     /* clang-format on */
     enum err err =
         size < (int)sizeof hooks ? append(buffer, rests[number_of(table->family)]) : ERR_TOO_BIG;
@@ -160,21 +172,32 @@ static enum err find_version(const struct service_rules_table *table, char out_n
 enum err service_rules_write_table(const struct service_rules_table *table, struct buffer *buffer)
 {
     const char *name = table->family->table;
+    char text[256];
+    enum err err;
+
+    /* A table is made before it is deleted, so that the deletion cannot fail. */
+    (void)snprintf(
+        text, sizeof text, "table %s {\n}\ndelete table %s\ntable %s {\n", name, name, name);
+    err = append(buffer, text);
+    err = err == ERR_OK ? write_body(table, buffer) : err;
+    return err == ERR_OK ? append(buffer, "}\n") : err;
+}
+
+enum err service_rules_write_completion(
+    const struct service_rules_table *table, struct buffer *buffer)
+{
+    const struct service_rules_family *family = table->family;
     char version[NAME_MAX_SIZE];
     char text[256];
     enum err err = find_version(table, version);
 
-    /* A table is made before it is deleted, so that the deletion cannot fail. */
-    if (err == ERR_OK) {
-        (void)snprintf(text, sizeof text,
-            "table %s {\n}\ndelete table %s\ntable %s {\n chain %s {\n }\n", name, name, name,
-            version);
-        err = append(buffer, text);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = write_body(table, buffer);
-    }
-    return err == ERR_OK ? append(buffer, "}\n") : err;
+    (void)snprintf(text, sizeof text,
+        "add chain %s %s\nadd element %s " COMPLETE " { %s : goto checked }\n", family->table,
+        version, family->table, family->any);
+    return append(buffer, text);
 }
 
 enum err service_rules_write_guard(const struct service_rules_table *table, struct buffer *buffer)
@@ -262,7 +285,8 @@ static enum err read_line(struct reader *reader, struct bytes line)
             return is_shared_chain(rule.key) ? reader->on_rule(reader->data, &rule) : ERR_OK;
         }
     }
-    if (text_begins(line, elements) && !text_begins(reader->object, "affinity")) {
+    if (text_begins(line, elements) && !text_begins(reader->object, "affinity") &&
+        !text_is(reader->object, COMPLETE)) {
         reader->is_in_elements = true;
         return read_elements(
             reader, bytes_of(line.base + sizeof elements - 1, line.size - sizeof elements + 1));

@@ -47,9 +47,13 @@ struct service_rules_table {
     const char *bridge; /* The pods'. */
 };
 
-/* Append the commands that replace the table by an empty one. Its chain "version-..." tells what
- * made it. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* Append the commands that replace the table by an empty one. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err service_rules_write_table(
+    const struct service_rules_table *table, struct buffer *buffer);
+
+/* Append the commands that follow the last element of a new table. They add the chain
+ * "version-...", which tells what made it, and let connections pass the guard. Errors as above. */
+MUST_USE enum err service_rules_write_completion(
     const struct service_rules_table *table, struct buffer *buffer);
 
 /* Append the text of a table that only its creator can change, and that drops new connections from
@@ -57,7 +61,7 @@ MUST_USE enum err service_rules_write_table(
 MUST_USE enum err service_rules_write_guard(
     const struct service_rules_table *table, struct buffer *buffer);
 
-/* Whether `listing`, the table as table_listing_linux.h tells it, was made by this version;
+/* Whether `listing`, the table as table_listing_linux.h tells it, was completed by this version;
  * then `on_rule` gets every chain and element but those that come from packets. */
 typedef enum err (*service_rules_fn)(void *data, const struct rule *rule);
 MUST_USE enum err service_rules_read_table(const struct service_rules_table *table,

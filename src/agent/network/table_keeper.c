@@ -27,6 +27,7 @@ struct table_keeper {
     bool is_known;   /* What the kernel has. */
     bool is_foreign; /* The table is missing, or another version's. */
     bool is_missing;
+    bool is_incomplete;          /* A new table takes more transactions. */
     bool is_doubted, is_damaged; /* By table_keeper_repair(), since the last look began. */
     bool must_rewrite;           /* Whatever the look finds. */
     bool has_guard;
@@ -77,6 +78,7 @@ static void on_listed(void *data, const struct error *error, struct bytes listin
     keeper->is_known = true;
     keeper->check_ms = env_now_ms(keeper->options.env) + TABLE_KEEPER_CHECK_MS;
     keeper->is_foreign = !is_ours;
+    keeper->is_incomplete = false;
     keeper->is_missing = listing.size == 0 && !keeper->has_guard;
     step(keeper);
 }
@@ -118,9 +120,14 @@ static void write_difference(struct table_keeper *keeper)
     buffer_init(&text, TRANSACTION_MAX);
     if (keeper->is_foreign) {
         err = service_rules_write_table(&keeper->options.table, &text);
+        keeper->is_incomplete = true;
     }
     if (err == ERR_OK) {
         err = rule_table_write(&keeper->table, keeper->options.table.family->table, &text);
+    }
+    if (err == ERR_OK && keeper->is_incomplete && keeper->table.due_count == 0) {
+        err = service_rules_write_completion(&keeper->options.table, &text);
+        keeper->is_incomplete = false;
     }
     if (err == ERR_OK) {
         err = buffer_append(&text, "", 1);
@@ -295,5 +302,6 @@ bool table_keeper_is_settled(const struct table_keeper *keeper)
     bool is_needed = keeper->options.table.family->size == IP_V4_SIZE || !keeper->is_missing;
 
     return keeper->parts_due == 0 && keeper->is_known && !keeper->is_asking &&
-           !(keeper->is_foreign && is_needed) && keeper->table.due_count == 0;
+           !(keeper->is_foreign && is_needed) && !keeper->is_incomplete &&
+           keeper->table.due_count == 0;
 }

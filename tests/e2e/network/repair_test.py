@@ -45,18 +45,25 @@ NOISE = [r"^(10\.96\.|fd00:10:96:).* dev reckon0.*", r"^\d+: ", r"@[\w-]+(?=: )"
          r"proto \w+", r"metric \d+", r"scope link", r"src \S+",
          r"qlen \d+", r"(?<=\. )(tcp|th)(?= dport)"]
 
-# Until its input ends, start a connection every few milliseconds; print how many succeeded.
+# Until its input ends, start connections at an interval. Print when each successful one was started,
+# and to which address.
 CONNECT = """
-import select, socket, sys
-count = 0
-while not select.select([sys.stdin], [], [], 0.005)[0]:
-    for address in sys.argv[1:]:
-        try:
-            socket.create_connection((address, 80), timeout=0.02).close()
-            count += 1
-        except OSError:
-            pass
-print(count)
+import collections, select, socket, sys, time
+pending, successes = collections.deque(), []
+while not select.select([sys.stdin], [], [], float(sys.argv[1]))[0]:
+    for address in sys.argv[2:]:
+        one = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
+        one.setblocking(False)
+        one.connect_ex((address, 80))
+        pending.append((time.monotonic(), address, one))
+    while pending[0][0] < time.monotonic() - 0.05:
+        began, address, one = pending.popleft()
+        if one.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] in (1, 8):  # open or half open
+            successes.append("%f %s" % (began, address))
+        one.close()
+        if not pending:
+            break
+print(*successes, sep="\\n", end="")
 """
 
 
@@ -134,9 +141,15 @@ def start_workload(here):
     return pods
 
 
-def connect(here, pod, addresses):
+def connect(here, pod, pause, addresses):
     return subprocess.Popen([*services_test.pod_space(here, pod), sys.executable, "-c", CONNECT,
-                             *addresses], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+                             str(pause), *addresses], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                            text=True)
+
+
+def successes(process):
+    lines = process.communicate("end", timeout=machine.TIMEOUT_S)[0].splitlines()
+    return [(float(began), address) for began, address in map(str.split, lines)]
 
 
 def damage(here, command, right):
@@ -162,17 +175,20 @@ def survives_damage(here, pods, rounds):
     commands = (commands * (rounds // len(commands) + 1))[:rounds]
     random.Random(seed).shuffle(commands)
     closed = [one["ip"] for one in pods["closed"]["status"]["podIPs"]]
-    intruders = [connect(here, pods[name], closed) for name in ("client", "remote")]
-    load = connect(here, pods["client"], here.get("service", "web")["spec"]["clusterIPs"])
+    intruders = {name: connect(here, pods[name], 0.002, closed) for name in ("client", "remote")}
+    load = connect(here, pods["client"], 0.05, here.get("service", "web")["spec"]["clusterIPs"])
     right = state(here)
-    seconds = sorted((damage(here, command, right), command) for command in commands)
+    done = [(time.monotonic(), command, damage(here, command, right)) for command in commands]
+    seconds = sorted((took, command) for _, command, took in done)
     print("%d repairs; including the check, the median took %.2f s and the slowest %.2f s (%s)" % (
         rounds, statistics.median(one for one, _ in seconds), *seconds[-1]), flush=True)
-    counts = [int(one.communicate("end", timeout=machine.TIMEOUT_S)[0])
-              for one in (*intruders, load)]
-    print("connections past the policy: %d and %d; to the Service: %d" % tuple(counts), flush=True)
-    if counts[0] + counts[1] > 0 or counts[2] == 0:
-        raise SystemExit("a policy has lapsed, or there was no traffic")
+    lapses = ["from %s to %s, %.3f s after: %s" % (name, address, began - at, command)
+              for name, one in intruders.items() for began, address in successes(one)
+              for at, command, _ in [max([done[0], *(step for step in done if step[0] <= began)])]]
+    if not successes(load):
+        raise SystemExit("no connection has reached the Service")
+    if lapses:
+        raise SystemExit("connections past the policy:\n" + "\n".join(lapses))
     services_test.expect_equal(here)
     expect_traffic(here, pods)
 

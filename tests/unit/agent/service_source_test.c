@@ -106,6 +106,7 @@ static void a_rule_that_redirects_a_server_is_removed_at_the_start(void **cmocka
     struct service_source *source;
 
     assert_int_equal(service_rules_write_table(&table, &text), ERR_OK);
+    assert_int_equal(service_rules_write_completion(&table, &text), ERR_OK);
     assert_int_equal(buffer_append(&text, rules, sizeof rules), ERR_OK);
     assert_int_equal(nftables_run((const char *)text.base, &rig->error), ERR_OK);
     assert_true(has_rule("192.0.2.9 . 6 . 6443"));

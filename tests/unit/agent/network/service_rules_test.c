@@ -123,6 +123,9 @@ static void write_and_read_back(const struct service_rules_family *family)
     claim(&rig, "SCTP");
     assert_int_equal(rule_table_write(&rig.table, family->table, &rig.text), ERR_OK);
     run(&rig);
+    assert_false(read_back(&rig, "reckon0"));
+    assert_int_equal(service_rules_write_completion(&table, &rig.text), ERR_OK);
+    run(&rig);
     rule_table_unlearn(&rig.table);
     assert_true(rig.table.due_count > 20);
     assert_true(read_back(&rig, "reckon0"));

@@ -8,8 +8,10 @@
 
 #include <cmocka.h>
 
+#include "agent/network/rule_table.h"
 #include "agent/network/service_rules.h"
 #include "base/env_sim.h"
+#include "base/text.h"
 #include "support/filter_paper.h"
 #include "support/posix_world.h"
 
@@ -80,6 +82,26 @@ static void the_first_transaction_makes_the_table_and_the_next_one_the_differenc
     assert_int_equal(rig->paper->asked, 3);
 }
 
+static void a_large_table_passes_the_guard_only_after_its_last_transaction(void **cmocka_state)
+{
+    struct rig *rig = *cmocka_state;
+    struct rule_list rules;
+
+    arena_deinit(&rig->arena);
+    arena_init(&rig->arena, 16 << 20);
+    rule_list_init(&rules, &rig->arena);
+    for (int i = 0; i <= RULE_TABLE_BATCH; i++) {
+        rule_list_add(&rules, RULE_ELEMENT, text_format(&rig->arena, "ingress %d", i),
+            bytes_of_string("drop"));
+    }
+    table_keeper_claim(rig->keeper, bytes_of_string("o"), bytes_of(NULL, 0), &rules);
+    table_keeper_begin(rig->keeper);
+    posix_world_run_until(&rig->world, &rig->paper->answered, 3);
+    assert_null(strstr(filter_paper_last(rig->paper), "map services {"));
+    assert_non_null(strstr(filter_paper_last(rig->paper), "complete { 0.0.0.0 : goto checked }\n"));
+    assert_true(table_keeper_is_settled(rig->keeper));
+}
+
 static void what_an_earlier_agent_left_is_kept_where_it_is_right(void **cmocka_state)
 {
     struct rig *rig = *cmocka_state;
@@ -87,7 +109,7 @@ static void what_an_earlier_agent_left_is_kept_where_it_is_right(void **cmocka_s
 
     buffer_init(&listing, 1 << 16);
     assert_int_equal(
-        service_rules_write_table(
+        service_rules_write_completion(
             &(struct service_rules_table){service_rules_families, "reckon0"}, &listing),
         ERR_OK);
     assert_int_equal(buffer_append(&listing,
@@ -154,6 +176,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(the_first_transaction_makes_the_table_and_the_next_one_the_difference),
+        TEST(a_large_table_passes_the_guard_only_after_its_last_transaction),
         TEST(what_an_earlier_agent_left_is_kept_where_it_is_right),
         TEST(after_a_failure_it_looks_again),
         cmocka_unit_test(a_table_that_others_removed_is_made_again),
