@@ -6,11 +6,8 @@ docs/reference/performance.md describes the method.
 
 import argparse
 import collections
-import concurrent.futures
 import contextlib
 import copy
-import ctypes
-import http.client
 import itertools
 import json
 import os
@@ -23,110 +20,15 @@ import tempfile
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/programs"))
+sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
 
 import harness  # noqa: E402
-from harness import DEFINITIONS, PATIENCE_S, expect, server_group  # noqa: E402
+from harness import DEFINITIONS, PATIENCE_S, expect  # noqa: E402
+from servers import Server, reckon_server  # noqa: E402
 
 ROUTES = "/apis/gateway.networking.k8s.io/v1/namespaces/default/httproutes"
 CONNECTIONS = 16
 DEFINITION_BYTES_MAX = 256 << 10
-QUIET_S, QUIET_SHARE = 0.5, 0.1  # A server is quiet if it uses less of a core for this long.
-POLL_S = 0.02
-
-
-def cpu_seconds(process):
-    clock = ctypes.c_int()
-    expect(ctypes.CDLL(None).clock_getcpuclockid(process.pid, ctypes.byref(clock)) == 0,
-           "%s runs" % process.args[0])
-    return time.clock_gettime(clock.value)
-
-
-class Server:
-    """What is measured in both systems. `api` and `store` name processes of `group`."""
-
-    def __init__(self, group, port, api, store=None):
-        self.group, self.port, self.api, self.store = group, port, api, store
-        self.connection = self.connect()
-
-    def connect(self):
-        return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.group.tls,
-                                           timeout=PATIENCE_S)
-
-    def ask(self, method, path, body=None, connection=None):
-        connection = connection or self.connection
-        try:
-            connection.request(method, path, body and json.dumps(body), {
-                "Accept": "application/json", "Content-Type":
-                "application/merge-patch+json" if method == "PATCH" else "application/json"})
-            response = connection.getresponse()
-            return response.status, response.read()
-        except (OSError, http.client.HTTPException) as error:
-            connection.close()
-            return 0, repr(error).encode()
-
-    def must(self, method, path, body=None):
-        code, text = self.ask(method, path, body)
-        expect(200 <= code < 300, "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
-        return text
-
-    def retry(self, method, path, body=None, connection=None):
-        """Repeat a request until it succeeds. Returns the number of failures."""
-        end = time.monotonic() + PATIENCE_S
-        for failures in itertools.count():
-            code, text = self.ask(method, path, body, connection)
-            if 200 <= code < 300 or code == 409 and failures > 0:
-                return failures
-            expect(code in (0, 403, 404, 429, 500, 503, 504) and time.monotonic() < end,
-                   "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
-            time.sleep(POLL_S)
-
-    def retry_all(self, requests, connections):
-        def work(share):
-            with contextlib.closing(self.connect()) as connection:
-                for method, path, body in share:
-                    self.retry(method, path, body, connection)
-
-        with concurrent.futures.ThreadPoolExecutor(connections) as pool:
-            list(pool.map(work, [requests[first::connections] for first in range(connections)]))
-
-    def api_cpu(self):
-        return cpu_seconds(self.group.processes[self.api])
-
-    def total_cpu(self):
-        return self.api_cpu() + (cpu_seconds(self.group.processes[self.store]) if self.store else 0)
-
-    def memory_mib(self):
-        status = pathlib.Path("/proc/%d/status" % self.group.processes[self.api].pid).read_text()
-        return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) / 1024
-
-    def settle(self):
-        """Wait until the API server is quiet. Returns its CPU time at the start of the quiet."""
-        for _ in range(int(PATIENCE_S / QUIET_S)):
-            before = self.api_cpu()
-            time.sleep(QUIET_S)
-            if self.api_cpu() - before < QUIET_S * QUIET_SHARE:
-                return before
-        raise SystemExit("the server does not become quiet")
-
-    def restart(self):
-        self.connection.close()
-        process = self.group.processes.pop(self.api)
-        process.terminate()
-        process.wait(timeout=PATIENCE_S)
-        if self.store:
-            self.group.start_api()
-        else:
-            self.group.start(self.api)
-        self.retry("GET", "/readyz")
-
-
-@contextlib.contextmanager
-def reckon_server(options):
-    with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
-            server_group.Group(options.reckon, folder) as group:
-        group.begin(1)
-        yield Server(group, 6443, 1)
 
 
 @contextlib.contextmanager
@@ -340,7 +242,7 @@ def main():
         for name, measure in ("objects", measure_objects), ("definitions", measure_definitions):
             if options.only not in (None, name):
                 continue
-            with reckon_server(options) as server:
+            with reckon_server(options.reckon) as server:
                 ours = list(measure(server, options))
             with contextlib.ExitStack() as stack:
                 theirs = itertools.repeat(None) if options.no_peer else (

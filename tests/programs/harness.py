@@ -123,11 +123,12 @@ class Kubernetes:
             self.processes[name].kill()
             self.processes.pop(name).wait()
 
-    def start_etcd(self):
+    def start_etcd(self, *flags):
         client, peer = ("http://127.0.0.1:%d" % self.ports[name] for name in ("etcd", "peer"))
         self.spawn("etcd", "--data-dir=%s/etcd" % self.folder, "--listen-client-urls=" + client,
                    "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
-                   "--initial-advertise-peer-urls=" + peer, "--initial-cluster=default=" + peer)
+                   "--initial-advertise-peer-urls=" + peer, "--initial-cluster=default=" + peer,
+                   *flags)
 
     def start_api(self, *flags):
         self.spawn(

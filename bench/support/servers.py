@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A server under measurement, reckon or Kubernetes. tests/programs must be on the module path."""
+
+import concurrent.futures
+import contextlib
+import ctypes
+import http.client
+import itertools
+import json
+import pathlib
+import re
+import tempfile
+import time
+
+from harness import PATIENCE_S, expect, server_group
+
+QUIET_S, QUIET_SHARE = 0.5, 0.1  # A server is quiet if it uses less of a core for this long.
+POLL_S = 0.02
+
+
+def cpu_seconds(process):
+    clock = ctypes.c_int()
+    expect(ctypes.CDLL(None).clock_getcpuclockid(process.pid, ctypes.byref(clock)) == 0,
+           "%s runs" % process.args[0])
+    return time.clock_gettime(clock.value)
+
+
+def resident_mib(process):
+    status = pathlib.Path("/proc/%d/status" % process.pid).read_text()
+    return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) / 1024
+
+
+class Server:
+    """What is measured in both systems. `api` and `store` name processes of `group`."""
+
+    def __init__(self, group, port, api, store=None):
+        self.group, self.port, self.api, self.store = group, port, api, store
+        self.connection = self.connect()
+
+    def connect(self):
+        return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.group.tls,
+                                           timeout=PATIENCE_S)
+
+    def ask(self, method, path, body=None, connection=None):
+        connection = connection or self.connection
+        try:
+            connection.request(method, path, body and json.dumps(body), {
+                "Accept": "application/json", "Content-Type":
+                "application/merge-patch+json" if method == "PATCH" else "application/json"})
+            response = connection.getresponse()
+            return response.status, response.read()
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            return 0, repr(error).encode()
+
+    def must(self, method, path, body=None):
+        code, text = self.ask(method, path, body)
+        expect(200 <= code < 300, "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+        return text
+
+    def retry(self, method, path, body=None, connection=None):
+        """Repeat a request until it succeeds. Returns the number of failures."""
+        end = time.monotonic() + PATIENCE_S
+        for failures in itertools.count():
+            code, text = self.ask(method, path, body, connection)
+            if 200 <= code < 300 or code == 409 and failures > 0:
+                return failures
+            expect(code in (0, 403, 404, 429, 500, 503, 504) and time.monotonic() < end,
+                   "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+            time.sleep(POLL_S)
+
+    def retry_all(self, requests, connections):
+        def work(share):
+            with contextlib.closing(self.connect()) as connection:
+                for method, path, body in share:
+                    self.retry(method, path, body, connection)
+
+        with concurrent.futures.ThreadPoolExecutor(connections) as pool:
+            list(pool.map(work, [requests[first::connections] for first in range(connections)]))
+
+    def api_cpu(self):
+        return cpu_seconds(self.group.processes[self.api])
+
+    def total_cpu(self):
+        return sum(map(cpu_seconds, self.group.processes.values()))
+
+    def memory_mib(self):
+        return resident_mib(self.group.processes[self.api])
+
+    def total_memory_mib(self):
+        return sum(map(resident_mib, self.group.processes.values()))
+
+    def settle(self, cpu=None):
+        """Wait until `cpu` (the API server's) is quiet. Returns it at the start of the quiet."""
+        cpu = cpu or self.api_cpu
+        for _ in range(int(PATIENCE_S / QUIET_S)):
+            before = cpu()
+            time.sleep(QUIET_S)
+            if cpu() - before < QUIET_S * QUIET_SHARE:
+                return before
+        raise SystemExit("the server does not become quiet")
+
+    def restart(self):
+        self.connection.close()
+        process = self.group.processes.pop(self.api)
+        process.terminate()
+        process.wait(timeout=PATIENCE_S)
+        if self.store:
+            self.group.start_api()
+        else:
+            self.group.start(self.api)
+        self.retry("GET", "/readyz")
+
+
+@contextlib.contextmanager
+def reckon_server(binary):
+    with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
+            server_group.Group(binary, folder) as group:
+        group.begin(1)
+        yield Server(group, 6443, 1)
