@@ -180,6 +180,7 @@ static void dispatch_record(struct exchange *exchange)
         {"diff", "GET", exchange_tell},
         {"fork", "GET", exchange_fork},
         {"history", "GET", exchange_tell},
+        {"incidents", "GET", exchange_tell},
         {"log", "GET", exchange_prove},
         {"rollback", "POST", exchange_roll_back},
         {"why", "GET", exchange_tell},

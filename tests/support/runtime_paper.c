@@ -294,6 +294,9 @@ static void answer_image(struct call *call, struct error *error)
     if (error->code == ERR_OK && !was_there && call->image.pull == RUNTIME_PULL_NEVER) {
         (void)error_set(error, ERR_NOT_FOUND, "image %s is not present", reference);
     }
+    if (paper->unknown_images != NULL && strstr(reference, paper->unknown_images) != NULL) {
+        (void)error_set(error, ERR_IO, "manifest unknown: %s", reference);
+    }
     if (error->code != ERR_OK) {
         call->on_image(call->data, error, NULL, NULL, false, 0);
         return;

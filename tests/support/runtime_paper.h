@@ -71,6 +71,9 @@ void runtime_paper_delay(
 /* Say that the image `reference` is present already: no pull is needed. */
 void runtime_paper_add_image(struct runtime_paper *paper, const char *reference);
 
+/* Images whose reference contains `part` cannot be pulled; NULL: all can. `part` is borrowed. */
+void runtime_paper_hide_images(struct runtime_paper *paper, const char *part);
+
 /* Every container created from now on ignores SIGTERM. */
 void runtime_paper_ignore_term(struct runtime_paper *paper, bool ignores_term);
 

@@ -72,3 +72,8 @@ void runtime_paper_gauge(
     gauge->cpu_ns = age_ms * 1000 * paper->cpu_millis;
     gauge->memory = gauge->memory_used = paper->written;
 }
+
+void runtime_paper_hide_images(struct runtime_paper *paper, const char *part)
+{
+    paper->unknown_images = part;
+}

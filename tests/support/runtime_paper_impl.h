@@ -37,6 +37,7 @@ struct runtime_paper {
     struct refusal refusals[RUNTIME_PAPER_CALLS];
     uint64_t delays_ms[RUNTIME_PAPER_CALLS];
     int calls[RUNTIME_PAPER_CALLS];
+    const char *unknown_images;
     bool ignores_term;
     uint64_t written;
     unsigned cpu_millis;

@@ -49,6 +49,7 @@ MAY_INCLUDE = {
                 "controllers/roster",
                 "controllers/reconcile", "controllers/crew", "controllers/lookup",
                 "controllers/pod_facts", "controllers/reaction", "controllers/seeded_random",
+                "controllers/scheduler/node_match", "controllers/scheduler/taint",
                 "controllers/volume/volume_claim"],
     "server": ["base", "schema", "cel", "security", "log", "state", "writer", "api", "controllers",
                "history"],

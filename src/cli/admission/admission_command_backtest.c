@@ -7,6 +7,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "cli/admission/admission_command.h"
+#include "cli/history/history_command.h"
 #include "cli/shown_print.h"
 #include "server/data_dir.h"
 
@@ -60,12 +61,11 @@ static struct doc read_objects(struct admission_command *command)
 static struct bytes make_path(struct admission_command *command)
 {
     const struct arguments *arguments = command->arguments;
-    struct bytes since = bytes_of_string(arguments->period != NULL ? arguments->period : "");
-    bool is_duration = since.size > 0 && since.base[0] != '-' &&
-                       strchr("smhd", since.base[since.size - 1]) != NULL;
+    struct bytes since =
+        history_command_since(arguments->period != NULL ? arguments->period : "", &command->arena);
 
-    return text_format(&command->arena, "/record/backtest?from=%s%.*s&namespace=%.*s&limit=%llu%s",
-        is_duration ? "-" : "", TEXT_OF(admission_command_escape(command, since)),
+    return text_format(&command->arena, "/record/backtest?from=%.*s&namespace=%.*s&limit=%llu%s",
+        TEXT_OF(admission_command_escape(command, since)),
         TEXT_OF(admission_command_escape(
             command, bytes_of_string(arguments->namespace != NULL ? arguments->namespace : ""))),
         (unsigned long long)(arguments->findings != 0 ? arguments->findings : FINDINGS),

@@ -85,7 +85,10 @@ static enum err make_question(struct asking *asking, const char *range, const ch
     if (arguments->session != NULL) {
         question->session = bytes_of_string(arguments->session);
     }
-    if (question->verb == QUERY_HISTORY) {
+    if (arguments->period != NULL) {
+        question->from = history_command_since(arguments->period, &asking->arena);
+    }
+    if (question->verb == QUERY_HISTORY || question->verb == QUERY_INCIDENTS) {
         question->limit = text_format(&asking->arena, "%llu", (unsigned long long)last);
     }
     question->all = bytes_of_string(arguments->everything ? "true" : "");
@@ -264,6 +267,14 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
 }
 
 /* -- Parts of answers -------------------------------------------------------------------------- */
+
+struct bytes history_command_since(const char *period, struct arena *arena)
+{
+    size_t size = strlen(period);
+    bool is_duration = size > 0 && period[0] != '-' && strchr("smhd", period[size - 1]) != NULL;
+
+    return text_format(arena, "%s%s", is_duration ? "-" : "", period);
+}
 
 struct bytes history_command_name(struct history_writing *writing, const struct doc *object)
 {

@@ -38,6 +38,9 @@ MUST_USE enum err history_command_ask_offline(const char *dir,
     const struct query_question *question, struct arena *arena, struct doc *out_answer,
     struct error *error);
 
+/* The point in time that --since names: "24h" means "-24h". */
+struct bytes history_command_since(const char *period, struct arena *arena);
+
 /* Such as "configmap/settings", with the namespace if the result spans several. */
 struct bytes history_command_name(struct history_writing *writing, const struct doc *object);
 

@@ -178,6 +178,9 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
     if (arguments->moment != NULL) {
         tree_set(tree, &request, "to", doc_text(arguments->moment));
     }
+    if (arguments->until != NULL) {
+        tree_set(tree, &request, "until", doc_text(arguments->until));
+    }
     if (has_changes(rollback)) {
         tree_set(tree, &request, "changes", rollback->changes);
     }
@@ -339,6 +342,7 @@ static void print_command(const struct rollback *rollback, const struct doc *ans
     const struct {
         const char *name, *value;
     } texts[] = {
+        {" --until ", arguments->until},
         {" -n ", arguments->namespace},
         {" --data ", arguments->data},
         {" --kubeconfig ", arguments->login},
@@ -516,6 +520,9 @@ static enum err check(struct rollback *rollback, bool only_gone)
 {
     const struct arguments *arguments = rollback->arguments;
 
+    if (arguments->until != NULL && arguments->moment == NULL) {
+        return error_set(&rollback->error, ERR_INVALID, "--until requires --to");
+    }
     if (has_changes(rollback)) {
         return arguments->operands_count == 0 && !arguments->all && arguments->session == NULL &&
                        arguments->moment == NULL && !only_gone

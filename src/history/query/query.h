@@ -27,6 +27,7 @@ enum query_flag {
 struct history_query {
     const struct past_log *log;
     const struct view *types; /* Has today's CRDs and tombstones; NULL: built-in kinds only. */
+    bool has_state;           /* `types` is the whole current state. */
     unsigned flags;
     /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,

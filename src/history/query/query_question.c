@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/backtest/backtest.h"
+#include "history/incidents/incidents.h"
 #include "history/query/query_blame.h"
 #include "history/query/query_diff.h"
 #include "history/query/query_history.h"
@@ -21,7 +22,7 @@
 
 const struct query_question_field query_question_fields[] = {FIELD(type), FIELD(name),
     FIELD(namespace), FIELD(from), FIELD(to), FIELD(user), FIELD(session), FIELD(limit), FIELD(all),
-    FIELD(secrets), FIELD(patch), {NULL, 0}};
+    FIELD(secrets), FIELD(patch), FIELD(workloads), {NULL, 0}};
 
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field)
@@ -33,7 +34,8 @@ static const char *const verbs[] = {[QUERY_HISTORY] = "history",
     [QUERY_DIFF] = "diff",
     [QUERY_BLAME] = "blame",
     [QUERY_WHY] = "why",
-    [QUERY_BACKTEST] = "backtest"};
+    [QUERY_BACKTEST] = "backtest",
+    [QUERY_INCIDENTS] = "incidents"};
 
 const char *query_verb_name(enum query_verb verb)
 {
@@ -181,6 +183,50 @@ static enum err answer_backtest(const struct query_question *question,
     return err == ERR_OK ? backtest_run(history_query, &backtest, arena, out_answer, error) : err;
 }
 
+/* The point of `text`, or of `usual` if it is empty. A time is kept as it was asked for. */
+static enum err find_point(const struct history_query *history_query, struct bytes text,
+    const char *usual, uint64_t now_ms, struct past_point *out_point)
+{
+    struct when when;
+    enum err err = when_parse(text.size > 0 ? text : bytes_of_string(usual), now_ms, &when);
+
+    if (err == ERR_OK) {
+        err = past_find(history_query->log, &when, out_point);
+    }
+    if (err == ERR_OK && when.revision == 0) {
+        out_point->time_ms = when.time_ms < now_ms ? when.time_ms : now_ms;
+    }
+    return err;
+}
+
+static enum err answer_incidents(const struct query_question *question,
+    const struct history_query *history_query, const struct query_subject *subject, uint64_t now_ms,
+    struct arena *arena, struct doc *out_answer, struct error *error)
+{
+    const struct past_log *log = history_query->log;
+    struct incidents_request request = {.scope = subject->scope,
+        .namespace = subject->namespace,
+        .lists_workloads = text_is(question->workloads, "true"),
+        .state = history_query->has_state && question->to.size == 0 ? history_query->types : NULL};
+    enum err err = read_limit(question, &request.count_max, error);
+
+    if (err == ERR_OK) {
+        err = find_point(history_query, question->from, "-24h", now_ms, &request.from);
+        err = err == ERR_GONE ? past_oldest(log, &request.from) : err;
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (question->to.size > 0) {
+        err = find_point(history_query, question->to, "", now_ms, &request.to);
+    } else {
+        err = past_find(log, &(struct when){.time_ms = UINT64_MAX}, &request.to);
+        request.to.time_ms = now_ms > request.to.time_ms ? now_ms : request.to.time_ms;
+    }
+    request.from = request.from.index > request.to.index ? request.to : request.from;
+    return err == ERR_OK ? incidents_find(history_query, &request, arena, out_answer, error) : err;
+}
+
 static enum err answer_history(const struct query_question *question,
     const struct history_query *history_query, struct query_history *history, struct arena *arena,
     struct doc *out_answer, struct error *error)
@@ -229,7 +275,8 @@ enum err query_question_answer(const struct query_question *question,
     asked.flags |= text_is(question->all, "true") ? QUERY_ALL : 0;
     asked.flags |= text_is(question->secrets, "true") ? QUERY_SECRETS : 0;
     err = err == ERR_OK ? find_moment(&asked, question->from, now_ms, &from, error) : err;
-    if (err == ERR_GONE && question->verb == QUERY_BACKTEST) {
+    if (err == ERR_GONE &&
+        (question->verb == QUERY_BACKTEST || question->verb == QUERY_INCIDENTS)) {
         err = ERR_OK; /* It covers as much of that time as is retained. */
         from = 0;
     }
@@ -263,6 +310,9 @@ enum err query_question_answer(const struct query_question *question,
         break;
     case QUERY_BACKTEST:
         err = answer_backtest(question, &asked, from, arena, out_answer, error);
+        break;
+    case QUERY_INCIDENTS:
+        err = answer_incidents(question, &asked, &subject, now_ms, arena, out_answer, error);
         break;
     case QUERY_VERBS:
         err = ERR_INVALID;

@@ -12,7 +12,15 @@
 #include "base/error.h"
 #include "history/query/query.h"
 
-enum query_verb { QUERY_HISTORY, QUERY_DIFF, QUERY_BLAME, QUERY_WHY, QUERY_BACKTEST, QUERY_VERBS };
+enum query_verb {
+    QUERY_HISTORY,
+    QUERY_DIFF,
+    QUERY_BLAME,
+    QUERY_WHY,
+    QUERY_BACKTEST,
+    QUERY_INCIDENTS,
+    QUERY_VERBS
+};
 
 /*
  * A history query as text. Each text is an API query parameter, named in
@@ -26,11 +34,12 @@ struct query_question {
     struct bytes from, to;  /* Points in time (state/when.h); `to` empty: now. */
     struct bytes user;
     struct bytes session;
-    struct bytes limit;   /* For history: how many of the newest changes. */
+    struct bytes limit;   /* For history and incidents: how many of the newest. */
     struct bytes all;     /* "true": QUERY_ALL. */
     struct bytes secrets; /* "true": QUERY_SECRETS. */
     struct bytes
         patch; /* "true": a diff has JSON patches; "plan": it is a plan for another cluster. */
+    struct bytes workloads;    /* "true": incidents come with a list of all workloads. */
     const struct doc *objects; /* Of a backtest: the items of the request's body. */
 };
 
@@ -46,7 +55,7 @@ extern const struct query_question_field query_question_fields[];
 struct bytes *query_question_text(
     struct query_question *question, const struct query_question_field *field);
 
-/* "history", "diff", "blame", "why", "backtest"; QUERY_VERBS: `word` is none of them. */
+/* "history", "diff", "blame", "why" and so on; QUERY_VERBS: `word` is none of them. */
 const char *query_verb_name(enum query_verb verb);
 enum query_verb query_verb_find(struct bytes word);
 

@@ -32,7 +32,8 @@
 #define LOG_INDEX_TERM_SIZE 8
 
 /*
- * The type of a term. These numbers are part of the format: new ones require a new format version.
+ * The type of a term. These numbers are part of the format. Older indexes lack a new type, so it
+ * needs a new format version, or a term that says which indexes have it.
  */
 enum log_index_word {
     LOG_INDEX_KEY = 1,       /* Of an object, encoded. */
@@ -41,7 +42,9 @@ enum log_index_word {
     LOG_INDEX_DEED = 4,      /* The same, or empty, for a user's change that is not noise. */
     LOG_INDEX_ACTOR = 5,     /* A user, or a controller. */
     LOG_INDEX_SESSION = 6,   /* Of kubectl. */
-    LOG_INDEX_REDACTION = 7  /* Empty: an entry of kind 6, or a tombstone. */
+    LOG_INDEX_REDACTION = 7, /* Empty: an entry of kind 6, or a tombstone. */
+    LOG_INDEX_SYMPTOM = 8,   /* The namespace, or empty, for a write that may begin a symptom. */
+    LOG_INDEX_SYMPTOM_VERSION = 9 /* SYMPTOM_VERSION, in every index that has the former. */
 };
 
 /* The look-up table for terms. */

@@ -2,6 +2,7 @@
 #include "history/replay/log_indexer.h"
 
 #include "base/auto.h"
+#include "history/incidents/symptom.h"
 #include "history/replay/command_body.h"
 #include "history/replay/marker.h"
 #include "history/replay/past_scope.h"
@@ -70,6 +71,10 @@ static enum err list_changes(
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
         list_object(listing, &operation.key, is_asked);
+        if (symptom_may_begin(&operation.key, operation.payload)) {
+            add(listing, LOG_INDEX_SYMPTOM, bytes_of(NULL, 0));
+            add(listing, LOG_INDEX_SYMPTOM, operation.key.namespace);
+        }
     }
     if (command_reader_end(&reader) == ERR_OK && reader.origin.size > 0 &&
         origin_decode(reader.origin, &origin) == ERR_OK && origin.has_request) {
@@ -116,6 +121,8 @@ static enum err make(struct log_indexer *log_indexer, const struct past_log *log
 
     log_indexer->draft.size_max = ARCHIVE_CATALOG_MAX;
     if (err == ERR_OK) {
+        log_index_draft_add(&listing.draft, last,
+            log_index_term(LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION)));
         err = listing.index == last ? log_index_draft_encode(&listing.draft, &log_indexer->draft)
                                     : ERR_CORRUPT;
     }

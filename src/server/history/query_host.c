@@ -39,6 +39,7 @@ static enum err tell(struct past_job *job, const struct past_log *log)
     struct answering answering = {.asked = asked};
     const struct history_query history_query = {.log = log,
         .types = asked->types,
+        .has_state = true,
         .flags = asked->flags,
         .open = open_object,
         .is_allowed = is_allowed,

@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # Whole clusters, agents and users included, on virtual time.
 file(GLOB realm_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
-list(FILTER realm_sources EXCLUDE REGEX "(_test|realm_run)\\.c$")
+list(FILTER realm_sources EXCLUDE REGEX "(_test|_run)\\.c$")
 add_library(realm STATIC ${realm_sources})
 target_link_libraries(realm PUBLIC sim agent api controllers)
 
 add_executable(realm_run realm_run.c)
 target_link_libraries(realm_run PRIVATE realm)
+
+add_executable(incidents_run incidents_run.c)
+target_link_libraries(incidents_run PRIVATE realm)
 
 add_executable(sim_limits limit_cases_test.c)
 target_link_libraries(sim_limits PRIVATE realm)

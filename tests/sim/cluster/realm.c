@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "sim/cluster/realm_incidents.h"
 
 enum { USER_MS = 1500, SETTLE_MS = 5000, NODE_MS = 400 };
 
@@ -27,7 +28,7 @@ static void check(void *data, const struct view *view, const struct change_list 
     struct realm *realm = data;
 
     realm->last_entry_ms = realm->plane == NULL ? 0 : realm_now_ms(realm);
-    if (realm->plane != NULL) {
+    if (realm->plane != NULL && realm->incidents == NULL) {
         realm_check(realm, view, changes);
     }
 }
@@ -52,7 +53,11 @@ static void act(void *data, bool is_calm)
     if (now_ms >= realm->next_node_ms) {
         realm->next_node_ms = now_ms + 1 + realm_chance(realm, NODE_MS);
         for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
-            realm_node_act(&realm->nodes[i]);
+            if (realm->incidents != NULL) {
+                realm_incidents_act(&realm->nodes[i]);
+            } else {
+                realm_node_act(&realm->nodes[i]);
+            }
         }
     }
 }

@@ -25,6 +25,7 @@
 #define REALM_BACK_MAX 256
 
 struct realm;
+struct realm_incidents;
 struct realm_rollback;
 struct network_paper;
 struct volumes_paper;
@@ -99,7 +100,8 @@ struct realm {
     struct realm_fall falls[REALM_FALLS_MAX]; /* The last ones, in a ring. */
     uint32_t falls_next;
     struct realm_back back;
-    struct realm_rollback *rollback; /* Acts in place of the users; NULL: they act. */
+    struct realm_rollback *rollback;   /* Acts in place of the users; NULL: they act. */
+    struct realm_incidents *incidents; /* Runs the containers in place of realm_node_act(). */
     uint64_t requests, refusals, exits, harms, returns;
     uint64_t kills; /* Of leaders, while a client waited for a rollback. */
     uint64_t backs; /* Entries that led back, with an answer or without: realm_back_check(). */
@@ -127,6 +129,9 @@ void realm_node_destroy(struct realm_node *node);
 
 /* What happens to the node's containers in some moment. */
 void realm_node_act(struct realm_node *node);
+
+/* Cut or restore the network between the node and all servers. */
+void realm_node_set_silent(struct realm_node *node, bool is_silent);
 
 /* Whether the container of a pod runs there. */
 bool realm_node_runs(const struct realm_node *node, const char *pod_uid, const char *container);

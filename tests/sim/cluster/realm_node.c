@@ -119,8 +119,7 @@ bool realm_node_runs(const struct realm_node *node, const char *pod_uid, const c
 
 /* -- Machines ---------------------------------------------------------------------------------- */
 
-/* The network between the node and all servers. */
-static void set_silent(struct realm_node *node, bool is_silent)
+void realm_node_set_silent(struct realm_node *node, bool is_silent)
 {
     struct sim_plane *plane = node->realm->plane;
 
@@ -144,7 +143,7 @@ static void crash(struct realm_node *node)
 
 static void heal(struct realm_node *node)
 {
-    set_silent(node, false);
+    realm_node_set_silent(node, false);
     if (node->agent == NULL) {
         (void)env_sim_host_reboot(node->host);
         open_agent(node);
@@ -160,7 +159,7 @@ static void harm(struct realm_node *node)
     node->heals_ms = realm_now_ms(realm) + 1 + realm_chance(realm, HARM_MS);
     realm->harms++;
     if (realm_chance(realm, 2) == 0) {
-        set_silent(node, true);
+        realm_node_set_silent(node, true);
     } else {
         crash(node);
     }

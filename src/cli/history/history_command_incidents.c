@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon incidents: lists when workloads were unhealthy, and the change that caused it.
+ */
+#include <stdio.h>
+
+#include "base/text.h"
+#include "cli/history/history_command.h"
+#include "history/incidents/incidents.h"
+#include "schema/moment.h"
+
+enum { FIELDS_MAX = 3, CANDIDATES_MAX = 3 };
+
+static void add_line(struct history_writing *writing, const char *label, struct bytes text)
+{
+    text_table_format(&writing->table, "  %-8s %.*s", label, TEXT_OF(text));
+    text_table_end_line(&writing->table);
+}
+
+/* "2026-01-02T03:04:05Z, ongoing for 5m", or "... to 2026-01-02T03:09:05Z (5m)". */
+static struct bytes period_of(
+    struct history_writing *writing, const struct doc *item, const struct doc *answer)
+{
+    struct bytes start = tree_text(tree_at(item, "start"), "time");
+    const struct doc *end = tree_at(item, "end");
+    struct bytes last = tree_text(end != NULL ? end : tree_at(answer, "to"), "time");
+    struct moment from, to;
+    char age[MOMENT_TEXT_MAX];
+    size_t size = moment_parse(start, &from) == ERR_OK && moment_parse(last, &to) == ERR_OK
+                      ? moment_write_age(to.seconds - from.seconds, age)
+                      : 0;
+
+    return end == NULL ? text_format(writing->tree.arena, "since %.*s (%.*s, ongoing)",
+                             TEXT_OF(start), (int)size, age)
+                       : text_format(writing->tree.arena, "%.*s to %.*s (%.*s)", TEXT_OF(start),
+                             TEXT_OF(last), (int)size, age);
+}
+
+/* "configmap/settings: data.colour blue → red", "secret/db deleted". */
+static struct bytes what_of(struct history_writing *writing, const struct doc *change)
+{
+    const struct doc *fields = tree_at(change, "fields");
+    struct bytes name = history_command_name(writing, tree_at(change, "object"));
+
+    return tree_count(fields) == 0
+               ? text_format(writing->tree.arena, "%.*s %.*s", TEXT_OF(name),
+                     TEXT_OF(tree_text(change, "change")))
+               : text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(name),
+                     TEXT_OF(history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX)));
+}
+
+/* "ann with kubectl patch, 2026-01-02T03:04:05Z, revision 4704". */
+static struct bytes who_of(struct history_writing *writing, const struct doc *change)
+{
+    const struct doc *who = tree_at(change, "who");
+    struct bytes reactor = tree_text(who, "reactor"), with = tree_text(who, "with");
+    bool has_program = reactor.size == 0 && with.size > 0;
+
+    return text_format(writing->tree.arena, "%.*s%s%.*s, %.*s, revision %lld",
+        TEXT_OF(reactor.size > 0 ? reactor : tree_text(who, "user")), has_program ? " with " : "",
+        TEXT_OF(has_program ? with : bytes_of_string("")), TEXT_OF(tree_text(who, "time")),
+        (long long)tree_int(who, "revision"));
+}
+
+/* The command for the same cluster as this one was run for. */
+static struct bytes command_of(struct history_writing *writing, struct bytes command)
+{
+    const struct arguments *arguments = writing->arguments;
+    const struct {
+        const char *name, *value;
+    } flags[] = {{"--data", text_begins(command, "reckon ") ? arguments->data : NULL},
+        {"--kubeconfig", arguments->login}, {"--context", arguments->context}};
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (flags[i].value != NULL) {
+            command =
+                text_format(writing->tree.arena, "%.*s %s %.*s", TEXT_OF(command), flags[i].name,
+                    TEXT_OF(incidents_quote(bytes_of_string(flags[i].value), writing->tree.arena)));
+        }
+    }
+    return command;
+}
+
+static void write_cause(struct history_writing *writing, const struct doc *item)
+{
+    const struct doc *cause = tree_at(item, "cause"), *undo = tree_at(cause, "undo");
+    bool is_recorded = text_is(tree_text(cause, "evidence"), "recorded");
+
+    if (cause == NULL) {
+        add_line(writing, "cause:", tree_text(item, "explanation"));
+        return;
+    }
+    add_line(writing, "cause:", what_of(writing, cause));
+    add_line(writing, "by:", who_of(writing, cause));
+    add_line(writing, "known:",
+        text_format(writing->tree.arena, "%s: %.*s", is_recorded ? "recorded cause" : "dependency",
+            TEXT_OF(tree_text(item, "explanation"))));
+    if (undo != NULL) {
+        add_line(writing, "undo:", command_of(writing, tree_text(undo, "command")));
+    }
+    if (tree_text(undo, "then").size > 0) {
+        add_line(writing, "then:", command_of(writing, tree_text(undo, "then")));
+    }
+}
+
+static void write_incident(
+    struct history_writing *writing, const struct doc *item, const struct doc *answer)
+{
+    const struct doc *candidates = tree_at(item, "candidates");
+
+    text_table_format(&writing->table, "%.*s  %.*s  %.*s",
+        TEXT_OF(history_command_name(writing, tree_at(item, "workload"))),
+        TEXT_OF(tree_text(item, "symptom")), TEXT_OF(period_of(writing, item, answer)));
+    text_table_end_line(&writing->table);
+    if (tree_text(item, "message").size > 0) {
+        add_line(writing, "symptom:", tree_text(item, "message"));
+    }
+    if (tree_at(item, "through") != NULL) {
+        add_line(writing, "through:", history_command_name(writing, tree_at(item, "through")));
+    }
+    write_cause(writing, item);
+    for (uint32_t i = 0; i < tree_count(candidates) && i < CANDIDATES_MAX; i++) {
+        const struct doc *change = &candidates->elements[i];
+
+        add_line(writing, "related:",
+            text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(what_of(writing, change)),
+                TEXT_OF(who_of(writing, change))));
+    }
+}
+
+static void write_incidents(struct history_writing *writing, const struct doc *answer)
+{
+    const struct doc *items = tree_at(answer, "items");
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        if (i > 0) {
+            text_table_end_line(&writing->table);
+        }
+        write_incident(writing, &items->elements[i], answer);
+    }
+    if (tree_count(items) == 0) {
+        text_table_format(&writing->table, "No incidents since %.*s.",
+            TEXT_OF(tree_text(tree_at(answer, "from"), "time")));
+        text_table_end_line(&writing->table);
+    }
+    if (tree_is_true(answer, "more")) {
+        (void)fprintf(stderr, "Older incidents exist: use --last N to list more.\n");
+    }
+}
+
+enum exit_code run_incidents(const struct arguments *arguments)
+{
+    return history_command_run(
+        arguments, QUERY_INCIDENTS, NULL, arguments->operands[0], write_incidents);
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The incidents query: each period in which a workload was unhealthy, and the change that caused
+ * it. docs/reference/history-api.md describes the result, and decision 0171 the method.
+ *
+ *   log ──▶ intervals with a symptom ──▶ incidents ──▶ evidence ──▶ candidates ──▶ cause, undo
+ *
+ * Owner    the result belongs to the arena.
+ * Thread   as for point-in-time reads (history/replay/past.h).
+ * Limit    INCIDENTS_MAX incidents are analysed; INCIDENTS_INTERVALS_MAX intervals in the period.
+ * Promise  the result names no object and no change that the query's user may not read.
+ */
+#ifndef HISTORY_INCIDENTS_INCIDENTS_H
+#define HISTORY_INCIDENTS_INCIDENTS_H
+
+#include "base/error.h"
+#include "history/query/query.h"
+
+#define INCIDENTS_MAX 1000
+#define INCIDENTS_INTERVALS_MAX 250000
+
+struct incidents_request {
+    struct past_scope scope; /* The workloads to report. */
+    struct bytes namespace;  /* That of the scope; empty: all. */
+    struct past_point from;
+    struct past_point to; /* Its time is the end of the period, not that of the last entry. */
+    uint32_t count_max;   /* Older incidents are listed only if they have not ended. */
+    bool lists_workloads;
+    const struct view *state; /* The whole state at `to`; NULL: read it from the log. */
+};
+
+/* ERR_TOO_MANY, with a message. Other errors as past_changes() and query_compare(). */
+MUST_USE enum err incidents_find(const struct history_query *history_query,
+    const struct incidents_request *request, struct arena *arena, struct doc *out_answer,
+    struct error *error);
+
+/* A word of a command line, quoted for a shell if necessary. */
+struct bytes incidents_quote(struct bytes word, struct arena *arena);
+
+#endif

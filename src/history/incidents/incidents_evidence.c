@@ -1,0 +1,435 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Gathers the evidence about an incident: a pod that failed, and the last pod of the workload that
+ * worked. Whatever that pod ran with is not the cause.
+ */
+#include "history/incidents/incidents_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "controllers/pod_facts.h"
+#include "schema/moment.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+enum {
+    PROOF_MS = 2000,       /* A container has worked if it ran this long, */
+    PROOF_FACTOR = 3,      /* plus this multiple of the time after which it now fails, */
+    PROOF_MAX_MS = 600000, /* or as long as it takes the kubelet to forget a crash. */
+    CHANGES_MAX = 4096     /* Of pods, in the search for an earlier one. */
+};
+
+struct gathering {
+    struct incident_analysis *analysis;
+    uint64_t proof_ms;
+    struct bytes template; /* Of the failing pod. */
+    int64_t exit_code;     /* With which its container fails now; -1: it does not. */
+    int64_t earlier_exit_code;
+    uint32_t changes;
+};
+
+static uint64_t read_time(const struct doc *state, const char *key)
+{
+    struct moment moment;
+
+    return moment_parse(tree_text(state, key), &moment) == ERR_OK && moment.seconds > 0
+               ? (uint64_t)moment.seconds * 1000
+               : 0;
+}
+
+/* The status of the failing container, or else of the first that is not ready, or of the first. */
+static const struct doc *find_container(
+    const struct incident_analysis *analysis, const struct object *pod)
+{
+    static const char *const lists[] = {"containerStatuses", "initContainerStatuses"};
+    const struct doc *found = NULL;
+
+    for (size_t list = 0; list < sizeof lists / sizeof lists[0]; list++) {
+        struct doc statuses = symptom_peek(pod, "status", lists[list], &analysis->search->scratch);
+
+        for (uint32_t i = 0; statuses.type == DOC_ARRAY && i < statuses.count; i++) {
+            const struct doc *status = &statuses.elements[i];
+
+            if (bytes_are_equal(tree_text(status, "name"), analysis->report.container)) {
+                return status;
+            }
+            if (found == NULL || (tree_is_true(found, "ready") && !tree_is_true(status, "ready"))) {
+                found = status;
+            }
+        }
+    }
+    return found;
+}
+
+/* How the container last ended; NULL if it is running or has never run. */
+static const struct doc *find_end(const struct doc *status)
+{
+    return tree_at(status,
+        tree_at(status, "state.waiting") != NULL ? "lastState.terminated" : "state.terminated");
+}
+
+/* -- The workload ------------------------------------------------------------------------------ */
+
+/* The key of the object whose template a pod or Job was made from: for a Job, maybe a CronJob. */
+static struct bytes holder_of(struct incident_analysis *analysis, struct bytes workload)
+{
+    const struct object *object = object_map_get(view_map(analysis->state), workload);
+    struct object_owner owner;
+
+    return object != NULL && incidents_kind(workload) == KIND_JOB &&
+                   object_peek_controller(object, &owner) && text_is(owner.kind, "CronJob")
+               ? incidents_key(KIND_CRON_JOB, analysis->namespace, owner.name, &analysis->arena)
+               : workload;
+}
+
+static bool belongs(struct incident_analysis *analysis, const struct object *pod)
+{
+    return bytes_are_equal(
+        holder_of(analysis, incidents_workload(pod, &analysis->search->scratch)), analysis->holder);
+}
+
+static struct object_key_range range_of(const struct incident_analysis *analysis, enum builtin kind)
+{
+    const struct schema_kind *schema = builtin_kind(kind);
+    struct object_key_range range = {0};
+
+    incidents_fail(
+        analysis->search, object_key_range_of(bytes_of_string(schema->stored_group),
+                              bytes_of_string(schema->plural), analysis->namespace, &range));
+    return range;
+}
+
+/* A general symptom begins before the pod that explains it exists, so look a little later. */
+static struct incident_time choose_time(struct incident_analysis *analysis)
+{
+    const struct incident *incident = analysis->incident;
+    struct incident_search *search = analysis->search;
+    uint64_t last =
+        incident->end.revision != 0 ? incident->end.revision - 1 : search->request->to.revision;
+    uint64_t time_ms = incident->onset.time_ms + incidents_grace_ms(incident) * 3 / 4;
+    struct past_point point;
+
+    if (incident->report.symptom != SYMPTOM_UNAVAILABLE ||
+        past_find(search->query->log, &(struct when){.time_ms = time_ms}, &point) != ERR_OK ||
+        point.revision < incident->onset.revision || point.revision > last) {
+        return incident->onset;
+    }
+    return (struct incident_time){point.revision, time_ms};
+}
+
+static void read_state(struct incident_analysis *analysis)
+{
+    const struct object_key_range pods = range_of(analysis, KIND_POD);
+    const struct object_key_range jobs = range_of(analysis, KIND_JOB);
+    const struct object_key_range cron_jobs = range_of(analysis, KIND_CRON_JOB);
+    struct bytes workload = analysis->incident->workload;
+    const struct past_scope schedules = {.range = &cron_jobs};
+    const struct past_scope owners = incidents_kind(workload) == KIND_JOB
+                                         ? (struct past_scope){.range = &jobs, .also = &schedules}
+                                         : (struct past_scope){.key = workload};
+
+    analysis->seen = choose_time(analysis);
+    analysis->state = incidents_state(analysis->search,
+        &(struct past_scope){.range = &pods, .also = &owners}, analysis->seen.revision);
+}
+
+/* The next pod of the workload in the state. */
+static struct object *next_pod(struct incident_analysis *analysis, struct view_list *list)
+{
+    struct object *pod;
+
+    do {
+        arena_reset(&analysis->search->scratch);
+        pod = view_list_next(list);
+    } while (pod != NULL && !belongs(analysis, pod));
+    return pod;
+}
+
+static bool list_pods(struct incident_analysis *analysis, struct view_list *out_list)
+{
+    const struct object_key_range range = range_of(analysis, KIND_POD);
+
+    return view_list_init(out_list, analysis->state, &range, bytes_of(NULL, 0), 0) == ERR_OK;
+}
+
+/* -- The failing pod --------------------------------------------------------------------------- */
+
+/* The newest pod of the workload itself that is not ready; one that terminates only if no other. */
+static struct object *choose_pod(struct incident_analysis *analysis)
+{
+    struct object *pod, *best = NULL;
+    uint64_t best_rank = 0;
+    struct view_list list;
+
+    if (analysis->incident->template.size > 0) {
+        return object_map_get(view_map(analysis->state), analysis->incident->key);
+    }
+    if (analysis->report.symptom == SYMPTOM_CREATE_FAILED || !list_pods(analysis, &list)) {
+        return NULL;
+    }
+    while ((pod = next_pod(analysis, &list)) != NULL) {
+        struct pod_facts facts;
+        uint64_t rank;
+
+        pod_facts_read(pod, &facts);
+        rank = facts.is_deleted ? 1 : 1 + object_created_revision(pod);
+        if (!facts.is_ready && rank > best_rank &&
+            !text_is(object_peek_text(pod, "status", "phase"), "Succeeded") &&
+            bytes_are_equal(incidents_workload(pod, &analysis->search->scratch),
+                analysis->incident->workload)) {
+            best = pod;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+/* Controllers other than the Deployment's report a refused pod only in an Event. */
+static void find_refusal(struct incident_analysis *analysis, const struct object *workload)
+{
+    const struct object_key_range range = range_of(analysis, KIND_EVENT);
+    AUTO(view_release)
+    struct view *view = incidents_state(
+        analysis->search, &(struct past_scope){.range = &range}, analysis->seen.revision);
+    const struct object *event, *newest = NULL;
+    struct object_key key;
+    struct view_list list;
+    struct doc doc;
+
+    if (view == NULL || object_key_decode(object_key_encoded(workload), &key) != ERR_OK ||
+        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return;
+    }
+    while ((event = view_list_next(&list)) != NULL) {
+        if (symptom_mentions(object_body(event), "FailedCreate") &&
+            bytes_are_equal(object_peek_text(event, "involvedObject", "name"), key.name) &&
+            object_revision(event) > analysis->last_created &&
+            (newest == NULL || object_revision(event) > object_revision(newest)) &&
+            incidents_may_read(
+                analysis->search, object_key_encoded(event), object_revision(event))) {
+            newest = event;
+        }
+    }
+    if (newest != NULL &&
+        object_doc_of(newest, builtin_kind(KIND_EVENT), 0, &analysis->arena, &doc) == ERR_OK) {
+        analysis->report = (struct symptom_report){.symptom = SYMPTOM_CREATE_FAILED,
+            .message = text_format(
+                analysis->search->tree.arena, "%.*s", TEXT_OF(tree_text(&doc, "message")))};
+        analysis->incident->report = analysis->report;
+    }
+}
+
+/* Refine a general symptom by the pod's own, and learn how its container fails. */
+static void read_failure(struct gathering *gathering)
+{
+    struct incident_analysis *analysis = gathering->analysis;
+    const struct incident *incident = analysis->incident;
+    struct symptom_report report = symptom_read(analysis->pod, &analysis->arena);
+    const struct doc *status, *end;
+    uint64_t started_ms, finished_ms;
+
+    if (incident->template.size == 0 && report.symptom != SYMPTOM_NONE) {
+        analysis->report = report;
+    }
+    status =
+        find_container(analysis, incident->template.size > 0 ? incident->latest : analysis->pod);
+    end = find_end(status);
+    end = end != NULL ? end : tree_at(status, "lastState.terminated");
+    if (analysis->report.symptom == SYMPTOM_JOB_FAILED &&
+        text_is(tree_text(end, "reason"), "OOMKilled")) {
+        analysis->report.symptom = SYMPTOM_OUT_OF_MEMORY;
+    }
+    gathering->template = incidents_template(analysis->pod, &analysis->arena);
+    if (end == NULL) {
+        return;
+    }
+    gathering->exit_code = tree_int(end, "exitCode");
+    started_ms = read_time(end, "startedAt");
+    finished_ms = read_time(end, "finishedAt");
+    if (started_ms > 0 && finished_ms > started_ms) {
+        gathering->proof_ms += PROOF_FACTOR * (finished_ms - started_ms);
+        gathering->proof_ms =
+            gathering->proof_ms < PROOF_MAX_MS ? gathering->proof_ms : PROOF_MAX_MS;
+    }
+}
+
+static void read_spec(struct incident_analysis *analysis, const struct object *workload)
+{
+    const struct object *object = analysis->pod != NULL ? analysis->pod : workload;
+    const struct doc *template, *spec, *labels;
+    struct doc doc = doc_null();
+
+    if (object != NULL) {
+        incidents_fail(analysis->search,
+            object_doc_of(object, builtin_kind(incidents_kind(object_key_encoded(object))), 0,
+                &analysis->arena, &doc));
+    }
+    template = analysis->pod != NULL ? &doc : tree_at(&doc, "spec.template");
+    spec = tree_at(template, "spec");
+    labels = tree_at(template, "metadata.labels");
+    analysis->spec = spec != NULL ? *spec : doc_object();
+    analysis->labels = labels != NULL ? *labels : doc_object();
+}
+
+/* -- The baseline ------------------------------------------------------------------------------ */
+
+/* When the container started, if this version of the pod has worked until `seen_ms`; else 0. */
+static uint64_t proven_since(
+    const struct gathering *gathering, const struct object *pod, uint64_t seen_ms)
+{
+    const struct doc *status = find_container(gathering->analysis, pod);
+    const struct doc *state = tree_at(status, "state.running");
+    uint64_t started_ms =
+        read_time(state != NULL ? state : tree_at(status, "state.terminated"), "startedAt");
+    struct pod_facts facts;
+
+    pod_facts_read(pod, &facts);
+    return text_is(object_peek_text(pod, "status", "phase"), "Succeeded") ||
+                   (facts.is_ready && seen_ms >= started_ms + gathering->proof_ms)
+               ? started_ms
+               : 0;
+}
+
+static void note_pod(struct incident_analysis *analysis, const struct object *pod)
+{
+    struct bytes node = object_peek_text(pod, "spec", "nodeName");
+    uint64_t created = object_created_revision(pod);
+    struct tree tree;
+
+    tree_init(&tree, &analysis->arena);
+    if (node.size > 0 && doc_get(&analysis->nodes, node) == NULL) {
+        tree_set_bytes(
+            &tree, &analysis->nodes, text_format(tree.arena, "%.*s", TEXT_OF(node)), doc_null());
+    }
+    if (created > analysis->last_created && created < analysis->incident->onset.revision) {
+        analysis->last_created = created;
+    }
+    incidents_fail(analysis->search, tree.err);
+}
+
+/* Returns whether this version of the pod has worked. */
+static bool consider(struct gathering *gathering, const struct object *pod, uint64_t seen_ms)
+{
+    struct incident_analysis *analysis = gathering->analysis;
+    struct incident_baseline *baseline = &analysis->baseline;
+    uint64_t started_ms = proven_since(gathering, pod, seen_ms);
+    uint64_t created = object_created_revision(pod);
+    struct bytes template;
+    bool is_known_template;
+
+    note_pod(analysis, pod);
+    if (started_ms == 0) {
+        return false;
+    }
+    template = incidents_template(pod, &analysis->arena);
+    is_known_template = baseline->is_known && bytes_are_equal(template, baseline->template);
+    baseline->has_same_template |= bytes_are_equal(template, gathering->template);
+    if (is_known_template && created < baseline->first_created) {
+        baseline->first_created = created;
+    }
+    if (started_ms > baseline->started_ms ||
+        (started_ms == baseline->started_ms && created > baseline->created)) {
+        baseline->is_known = true;
+        baseline->started_ms = started_ms;
+        baseline->created = created;
+        baseline->first_created = is_known_template ? baseline->first_created : created;
+        baseline->revision = object_revision(pod);
+        baseline->template = template;
+    }
+    return true;
+}
+
+/* Back through the failing pod's versions, to the last one that worked. */
+static enum err on_own_change(void *data, const struct past_change *change)
+{
+    struct gathering *gathering = data;
+    struct incident_analysis *analysis = gathering->analysis;
+    const struct doc *end;
+
+    arena_reset(&analysis->search->scratch);
+    if (change->before == NULL || change->after == NULL) {
+        return ERR_CANCELED;
+    }
+    end = find_end(find_container(analysis, change->after));
+    if (end != NULL) {
+        gathering->earlier_exit_code = tree_int(end, "exitCode");
+    }
+    if (!consider(gathering, change->before, change->header->time_ms)) {
+        return ++gathering->changes < CHANGES_MAX ? ERR_OK : ERR_CANCELED;
+    }
+    analysis->failed_ms = change->header->time_ms;
+    analysis->has_new_exit = gathering->earlier_exit_code != gathering->exit_code;
+    return ERR_CANCELED;
+}
+
+/* Back through the changes of the namespace's pods, to the last pod of the workload that worked. */
+static enum err on_other_change(void *data, const struct past_change *change)
+{
+    struct gathering *gathering = data;
+    struct incident_analysis *analysis = gathering->analysis;
+
+    arena_reset(&analysis->search->scratch);
+    return (change->before != NULL && belongs(analysis, change->before) &&
+               consider(gathering, change->before, change->header->time_ms)) ||
+                   ++gathering->changes >= CHANGES_MAX
+               ? ERR_CANCELED
+               : ERR_OK;
+}
+
+static void find_baseline(struct gathering *gathering)
+{
+    struct incident_analysis *analysis = gathering->analysis;
+    const struct object_key_range pods = range_of(analysis, KIND_POD);
+    struct past_walk walk = {
+        .to = analysis->seen.revision, .is_newest_first = true, .data = gathering};
+    struct view_list list;
+    struct object *pod;
+
+    if (list_pods(analysis, &list)) {
+        while ((pod = next_pod(analysis, &list)) != NULL) {
+            (void)consider(gathering, pod, analysis->seen.time_ms);
+        }
+    }
+    if (analysis->pod != NULL) {
+        walk.scope.key = object_key_encoded(analysis->pod);
+        walk.after = object_created_revision(analysis->pod);
+        walk.on_change = on_own_change;
+        incidents_walk(analysis->search, walk);
+    }
+    if (!analysis->baseline.is_known) {
+        gathering->changes = 0;
+        walk.scope = (struct past_scope){.range = &pods};
+        walk.after = analysis->holder_created;
+        walk.on_change = on_other_change;
+        incidents_walk(analysis->search, walk);
+    }
+}
+
+void incidents_gather(struct incident_analysis *analysis)
+{
+    struct gathering gathering = {
+        .analysis = analysis, .proof_ms = PROOF_MS, .exit_code = -1, .earlier_exit_code = -1};
+    const struct object *workload, *holder;
+    struct object *pod;
+
+    read_state(analysis);
+    if (analysis->state == NULL) {
+        return;
+    }
+    analysis->holder = holder_of(analysis, analysis->incident->workload);
+    workload = object_map_get(view_map(analysis->state), analysis->incident->workload);
+    holder = object_map_get(view_map(analysis->state), analysis->holder);
+    analysis->holder_created =
+        holder != NULL ? object_created_revision(holder) : analysis->incident->onset.revision;
+    pod = choose_pod(analysis);
+    if (pod != NULL) {
+        analysis->pod = object_ref(pod);
+        read_failure(&gathering);
+    }
+    read_spec(analysis, workload);
+    find_baseline(&gathering);
+    if (workload != NULL && analysis->report.symptom == SYMPTOM_UNAVAILABLE &&
+        (pod == NULL || object_peek_has(pod, "metadata", "deletionTimestamp"))) {
+        find_refusal(analysis, workload);
+    }
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Merges intervals into incidents. Pods of one template with one symptom are one incident. The
+ * workload's general symptoms (unavailable, rollout stuck) join the incident that explains them.
+ */
+#include "history/incidents/incidents_impl.h"
+
+#include <stdlib.h>
+
+enum {
+    TRANSIENT_MS = 10000,
+    UNAVAILABLE_MS = 30000,
+    STARTUP_MS = 120000,
+    GAP_MS = 5000,       /* Between a failing pod and its failing replacement. */
+    EVICTION_MS = 400000 /* A specific symptom can follow this late: pods leave a failed node. */
+};
+
+uint64_t incidents_grace_ms(const struct incident *incident)
+{
+    switch (incident->report.symptom) {
+    case SYMPTOM_UNAVAILABLE:
+        return incident->is_planned ? STARTUP_MS : UNAVAILABLE_MS;
+    case SYMPTOM_NO_ENDPOINTS:
+        return incident->is_planned ? STARTUP_MS : TRANSIENT_MS;
+    case SYMPTOM_CREATE_FAILED:
+    case SYMPTOM_UNSCHEDULABLE:
+        return TRANSIENT_MS;
+    default:
+        return 0;
+    }
+}
+
+static bool is_general(const struct incident *incident)
+{
+    return incident->report.symptom == SYMPTOM_UNAVAILABLE ||
+           incident->report.symptom == SYMPTOM_ROLLOUT_STUCK;
+}
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* 0 if they can be parts of one incident. */
+static int compare_groups(const struct incident *a, const struct incident *b)
+{
+    int order = bytes_compare(a->workload, b->workload);
+
+    if (order == 0) {
+        order = compare_numbers(is_general(a) ? UINT64_MAX : a->report.symptom,
+            is_general(b) ? UINT64_MAX : b->report.symptom);
+    }
+    return order != 0 ? order : bytes_compare(a->template, b->template);
+}
+
+static int compare_by_group(const void *left, const void *right)
+{
+    const struct incident *a = *(struct incident *const *)left;
+    const struct incident *b = *(struct incident *const *)right;
+    int order = compare_groups(a, b);
+
+    order = order != 0 ? order : compare_numbers(a->start.revision, b->start.revision);
+    return order != 0 ? order : bytes_compare(a->key, b->key);
+}
+
+static int compare_by_start(const void *left, const void *right)
+{
+    const struct incident *a = *(struct incident *const *)left;
+    const struct incident *b = *(struct incident *const *)right;
+    int order = compare_numbers(b->start.revision, a->start.revision);
+
+    return order != 0 ? order : compare_by_group(left, right);
+}
+
+static bool reaches(const struct incident *incident, const struct incident *other)
+{
+    return incident->end.revision == 0 || other->start.time_ms <= incident->end.time_ms + GAP_MS;
+}
+
+static void extend(struct incident *incident, const struct incident *part)
+{
+    if (incident->end.revision != 0 &&
+        (part->end.revision == 0 || part->end.revision > incident->end.revision)) {
+        incident->end = part->end;
+    }
+}
+
+/* `specific` are the other incidents of the same workload. */
+static void attach(struct incident *general, struct incident *const *specific, size_t count)
+{
+    struct incident *first = NULL, *last = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        struct incident *other = specific[i];
+
+        if (!other->is_dropped && !is_general(other) && reaches(other, general) &&
+            reaches(general, other)) {
+            first = first == NULL || other->start.revision < first->start.revision ? other : first;
+            last = last == NULL || other->start.revision > last->start.revision ? other : last;
+        }
+    }
+    if (first == NULL || first->start.time_ms > general->start.time_ms + EVICTION_MS) {
+        return;
+    }
+    if (general->start.revision < first->start.revision) {
+        first->start = general->start;
+    }
+    extend(last, general);
+    general->is_dropped = true;
+}
+
+static void merge_groups(struct incident *const *list, size_t count)
+{
+    struct incident *current = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        if (list[i]->is_dropped) {
+            continue;
+        }
+        if (current != NULL && compare_groups(current, list[i]) == 0 && reaches(current, list[i])) {
+            extend(current, list[i]);
+            list[i]->is_dropped = true;
+        } else {
+            current = list[i];
+        }
+    }
+}
+
+void incidents_merge(struct incident_search *search)
+{
+    size_t count, first = 0;
+    struct incident **list = incidents_list(search, &count);
+
+    if (count == 0) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        uint64_t grace_ms = incidents_grace_ms(list[i]);
+
+        list[i]->is_dropped |= list[i]->end.revision == 0 && grace_ms > 0 &&
+                               search->request->to.time_ms < list[i]->start.time_ms + grace_ms;
+    }
+    qsort(list, count, sizeof(struct incident *), compare_by_group);
+    merge_groups(list, count);
+    for (size_t i = 0; i < count; i++) {
+        first = bytes_are_equal(list[first]->workload, list[i]->workload) ? first : i;
+        if (!list[i]->is_dropped && is_general(list[i])) {
+            attach(list[i], list + first, i - first);
+        }
+    }
+    qsort(list, count, sizeof(struct incident *), compare_by_start);
+}

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Node failures, and changes that closed a node to a workload's pods: cordons, taints, labels. */
+#include "history/incidents/incidents_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "controllers/scheduler/node_match.h"
+#include "controllers/scheduler/taint.h"
+#include "state/object_peek.h"
+
+struct fitting {
+    struct incident_analysis *analysis;
+    struct node_match match;
+    const struct view *nodes; /* While the workload failed. */
+};
+
+static struct bytes name_of(const struct object *node)
+{
+    struct object_key key;
+
+    return object_key_decode(object_key_encoded(node), &key) == ERR_OK ? key.name
+                                                                       : bytes_of(NULL, 0);
+}
+
+static bool is_cordoned(const struct object *node, struct arena *arena)
+{
+    struct doc flag = symptom_peek(node, "spec", "unschedulable", arena);
+
+    return flag.type == DOC_BOOL && flag.boolean;
+}
+
+/* A taint that keeps the pod away. Those that mirror a node's conditions are not changes. */
+static bool find_taint(const struct fitting *fitting, const struct object *node, struct taint *out)
+{
+    struct incident_analysis *analysis = fitting->analysis;
+    struct doc taints = symptom_peek(node, "spec", "taints", &analysis->search->scratch);
+
+    for (uint32_t i = 0; taints.type == DOC_ARRAY && i < taints.count; i++) {
+        *out = taint_of(&taints.elements[i]);
+        if (out->effect != TAINT_PREFER_NO_SCHEDULE &&
+            !text_begins(out->key, "node.kubernetes.io/") &&
+            !taint_is_tolerated(out, tree_at(&analysis->spec, "tolerations"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool matches(const struct fitting *fitting, const struct object *node)
+{
+    struct doc labels =
+        symptom_peek(node, "metadata", "labels", &fitting->analysis->search->scratch);
+
+    return node_match_allows(
+        &fitting->match, &(struct placement_node){.name = name_of(node),
+                             .labels = labels.type == DOC_OBJECT ? &labels : NULL});
+}
+
+static bool accepts(const struct fitting *fitting, const struct object *node)
+{
+    struct taint taint;
+
+    return node != NULL && !is_cordoned(node, &fitting->analysis->search->scratch) &&
+           !find_taint(fitting, node, &taint) && matches(fitting, node);
+}
+
+/* The kubectl arguments that give the labels their former values. */
+static struct bytes restore_labels(const struct past_change *change, struct arena *arena)
+{
+    struct doc before = symptom_peek(change->before, "metadata", "labels", arena);
+    struct doc after = symptom_peek(change->after, "metadata", "labels", arena);
+    struct bytes text = bytes_of_string("");
+
+    for (uint32_t i = 0; before.type == DOC_OBJECT && i < before.count; i++) {
+        const struct doc_member *label = &before.members[i];
+
+        if (label->value.type == DOC_STRING &&
+            !doc_is_equal(&label->value, doc_get(&after, doc_key(label)))) {
+            text = text_format(arena, "%.*s %.*s=%.*s", TEXT_OF(text), TEXT_OF(doc_key(label)),
+                TEXT_OF(doc_bytes(&label->value)));
+        }
+    }
+    for (uint32_t i = 0; after.type == DOC_OBJECT && i < after.count; i++) {
+        if (doc_get(&before, doc_key(&after.members[i])) == NULL) {
+            text = text_format(
+                arena, "%.*s %.*s-", TEXT_OF(text), TEXT_OF(doc_key(&after.members[i])));
+        }
+    }
+    return text;
+}
+
+/* A rollback never touches Nodes. Their names, labels and taints need no quoting. */
+static struct bytes undo_of(const struct fitting *fitting, const struct past_change *change)
+{
+    struct arena *arena = &fitting->analysis->arena;
+    struct bytes name = name_of(change->before);
+    struct taint taint;
+
+    if (change->after == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    if (is_cordoned(change->after, arena)) {
+        return text_format(arena, "kubectl uncordon %.*s", TEXT_OF(name));
+    }
+    if (find_taint(fitting, change->after, &taint)) {
+        return text_format(arena, "kubectl taint node %.*s %.*s:%s-", TEXT_OF(name),
+            TEXT_OF(taint.key), taint.effect == TAINT_NO_EXECUTE ? "NoExecute" : "NoSchedule");
+    }
+    return text_format(arena, "kubectl label node %.*s --overwrite%.*s", TEXT_OF(name),
+        TEXT_OF(restore_labels(change, arena)));
+}
+
+static bool concerns(struct incident_dependency *dependency, const struct past_change *change)
+{
+    const struct fitting *fitting = dependency->data;
+
+    if (!accepts(fitting, change->before) || accepts(fitting, change->after) ||
+        accepts(fitting, object_map_get(view_map(fitting->nodes), change->key))) {
+        return false;
+    }
+    dependency->candidate.command = undo_of(fitting, change);
+    return true;
+}
+
+static enum incident_weight weigh(struct incident_dependency *dependency,
+    const struct past_change *change, const struct diff_field *field)
+{
+    const struct incident_analysis *analysis = dependency->analysis;
+
+    if (field != NULL && !text_begins(field->path, "spec.") &&
+        !text_begins(field->path, "metadata.labels")) {
+        return WEIGHT_NONE;
+    }
+    if (analysis->failed_node.size > 0) {
+        return WEIGHT_RELATED;
+    }
+    return doc_get(&analysis->nodes, name_of(change->before)) != NULL ? WEIGHT_SPECIFIC
+                                                                      : WEIGHT_PLAUSIBLE;
+}
+
+static void find_failure(struct incident_analysis *analysis, const struct view *nodes)
+{
+    struct arena *scratch = &analysis->search->scratch;
+
+    for (uint32_t i = 0; i < analysis->nodes.count; i++) {
+        struct bytes name = doc_key(&analysis->nodes.members[i]);
+        const struct object *node;
+        const struct doc *ready;
+
+        arena_reset(scratch);
+        node = object_map_get(view_map(nodes), incidents_key(KIND_NODE, name, name, scratch));
+        ready = symptom_condition(node, "Ready", scratch);
+        if (ready != NULL && !text_is(tree_text(ready, "status"), "True")) {
+            analysis->failed_node = name;
+            return;
+        }
+    }
+}
+
+void incidents_examine_nodes(struct incident_analysis *analysis)
+{
+    struct fitting fitting = {.analysis = analysis};
+    AUTO(view_release) struct view *nodes = NULL;
+    const struct bytes none = {0};
+    struct object_key_range range;
+
+    if (object_key_range_of(none, bytes_of_string("nodes"), none, &range) == ERR_OK) {
+        nodes = incidents_state(
+            analysis->search, &(struct past_scope){.range = &range}, analysis->seen.revision);
+    }
+    if (nodes == NULL) {
+        return;
+    }
+    fitting.nodes = nodes;
+    find_failure(analysis, nodes);
+    if (analysis->report.symptom == SYMPTOM_UNSCHEDULABLE &&
+        !symptom_mentions(analysis->report.message, "ersistent") &&
+        node_match_read(&fitting.match, &analysis->spec, &analysis->arena) == ERR_OK) {
+        incidents_examine(&(struct incident_dependency){.analysis = analysis,
+            .kind = KIND_NODE,
+            .after = analysis->baseline.is_known ? analysis->baseline.first_created
+                                                 : analysis->holder_created,
+            .concerns = concerns,
+            .weigh = weigh,
+            .data = &fitting,
+            .candidate.relation = "a node that its pods could run on before"});
+    }
+}

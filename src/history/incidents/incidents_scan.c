@@ -1,0 +1,435 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds the intervals in which objects had symptoms, without replaying the whole period.
+ *
+ * The log index says which blocks have writes that may begin a symptom. Each round collects the
+ * objects of some such writes, and replays only them and the objects that still have a symptom.
+ */
+#include "history/incidents/incidents_impl.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "history/replay/log_filter.h"
+#include "state/object_peek.h"
+
+enum {
+    ROUND_KEYS = 200,                      /* The log filter looks up at most 256. */
+    ROUND_ENTRIES = 2 * LOG_INDEX_ENTRIES, /* From a round's first write to its last. */
+    KEYS_SIZE_MAX = 256 << 20,
+    RELAPSE_MS = 300000 /* A container that fails again within this time has not recovered. */
+};
+
+struct scan {
+    struct incident_search *search;
+    struct map intervals; /* By key: the object's last interval. */
+    uint32_t open;        /* Intervals that have not ended. */
+    /* The current round. */
+    struct map keys;
+    struct arena arena;
+    uint64_t done;                    /* It begins after this revision. */
+    uint64_t first_index, last_index; /* Of its entries with such writes; 0: there is none. */
+};
+
+static void scan_deinit(struct scan *scan)
+{
+    map_deinit(&scan->intervals);
+    map_deinit(&scan->keys);
+    arena_deinit(&scan->arena);
+}
+
+/* -- Intervals --------------------------------------------------------------------------------- */
+
+static struct bytes keep(struct incident_search *search, struct bytes text)
+{
+    const uint8_t *copy = text.size == 0 ? NULL : arena_copy(search->tree.arena, text);
+
+    if (text.size > 0 && copy == NULL) {
+        incidents_fail(search, ERR_TOO_BIG);
+    }
+    return bytes_of(copy, copy == NULL ? 0 : text.size);
+}
+
+static bool has_grown(const struct past_change *change, const char *first, const char *second)
+{
+    return object_peek_int(change->after, first, second) >
+           object_peek_int(change->before, first, second);
+}
+
+/* A long rollout always lacks some replica. Each step of it starts the grace period again. */
+static bool is_progress(const struct past_change *change)
+{
+    return change->before == NULL || has_grown(change, "status", "updatedReplicas") ||
+           has_grown(change, "status", "updatedNumberScheduled") ||
+           has_grown(change, "status", "readyReplicas") ||
+           has_grown(change, "status", "numberReady");
+}
+
+static bool is_planned(const struct past_change *change)
+{
+    return is_progress(change) || has_grown(change, "metadata", "generation") ||
+           has_grown(change, "status", "observedGeneration") ||
+           has_grown(change, "status", "desiredNumberScheduled");
+}
+
+static struct incident_time time_of(const struct past_change *change)
+{
+    return (struct incident_time){change->revision, change->header->time_ms};
+}
+
+static struct incident *add_interval(struct scan *scan, const struct past_change *change)
+{
+    struct incident_search *search = scan->search;
+    struct incident *interval = arena_alloc(search->tree.arena, sizeof *interval);
+
+    if (interval == NULL) {
+        incidents_fail(search, ERR_TOO_BIG);
+        return NULL;
+    }
+    *interval = (struct incident){.key = keep(search, change->key),
+        .workload = keep(search, incidents_workload(change->after, &search->scratch))};
+    if (incidents_kind(change->key) == KIND_POD) {
+        interval->template = keep(search, incidents_template(change->after, &search->scratch));
+    }
+    if (buffer_append(&search->list, &interval, sizeof(struct incident *)) != ERR_OK ||
+        map_set(&scan->intervals, interval->key, interval) != ERR_OK) {
+        incidents_fail(search, ERR_TOO_MANY);
+    }
+    return search->tree.err == ERR_OK ? interval : NULL;
+}
+
+static bool is_crash(enum symptom symptom)
+{
+    return symptom == SYMPTOM_CRASH_LOOP || symptom == SYMPTOM_OUT_OF_MEMORY;
+}
+
+/* Returns the interval that continues with `report`: a new one, or `last` after a relapse. */
+static struct incident *begin(struct scan *scan, struct incident *last,
+    const struct past_change *change, const struct symptom_report *report)
+{
+    const struct causes *causes = &change->header->causes;
+    struct incident *interval = last;
+
+    scan->open++;
+    if (last != NULL && last->report.symptom == report->symptom && is_crash(report->symptom) &&
+        change->header->time_ms < last->end.time_ms + RELAPSE_MS &&
+        object_created_revision(last->latest) == object_created_revision(change->after)) {
+        last->end = (struct incident_time){0};
+        return last;
+    }
+    if (last == NULL || !last->is_dropped || last->template.size > 0) {
+        interval = add_interval(scan, change);
+    }
+    if (interval != NULL) {
+        interval->report = (struct symptom_report){.symptom = report->symptom,
+            .message = keep(scan->search, report->message),
+            .container = keep(scan->search, report->container)};
+        interval->start = interval->onset = time_of(change);
+        interval->end = (struct incident_time){0};
+        interval->because = causes->count == 0 ? 0 : causes->indices[causes->count - 1];
+        interval->previous = change->before == NULL ? 0 : object_revision(change->before);
+        interval->is_planned = is_planned(change);
+        interval->is_dropped = false;
+    }
+    return interval;
+}
+
+static void finish(struct scan *scan, struct incident *interval, const struct past_change *change)
+{
+    scan->open--;
+    interval->end = time_of(change);
+    interval->is_dropped =
+        interval->end.time_ms < interval->start.time_ms + incidents_grace_ms(interval) &&
+        incidents_grace_ms(interval) > 0;
+    if (interval->is_dropped) {
+        object_release(&interval->latest);
+    }
+}
+
+/* Between its crashes a container runs, but the symptom lasts until the pod is ready. */
+static bool is_recovering(
+    struct scan *scan, const struct incident *interval, const struct object *pod)
+{
+    const struct doc *ready = pod == NULL || !is_crash(interval->report.symptom) ||
+                                      object_peek_has(pod, "metadata", "deletionTimestamp")
+                                  ? NULL
+                                  : symptom_condition(pod, "Ready", &scan->search->scratch);
+    struct bytes phase =
+        ready == NULL ? bytes_of(NULL, 0) : object_peek_text(pod, "status", "phase");
+
+    return ready != NULL && !tree_is_word(tree_text(ready, "status"), "True") &&
+           !tree_is_word(phase, "Failed") && !tree_is_word(phase, "Succeeded");
+}
+
+static bool continues(struct scan *scan, const struct incident *interval,
+    const struct past_change *change, enum symptom symptom)
+{
+    if (symptom == SYMPTOM_NONE) {
+        return is_recovering(scan, interval, change->after);
+    }
+    return symptom == interval->report.symptom &&
+           !(symptom == SYMPTOM_UNAVAILABLE && is_progress(change) &&
+               change->header->time_ms < interval->start.time_ms + incidents_grace_ms(interval));
+}
+
+static void track(struct scan *scan, const struct past_change *change)
+{
+    struct incident *interval = map_get(&scan->intervals, change->key);
+    bool is_open = interval != NULL && interval->end.revision == 0;
+    struct symptom_report report;
+
+    arena_reset(&scan->search->scratch);
+    report = symptom_read(change->after, &scan->search->scratch);
+    if (report.symptom != SYMPTOM_NONE &&
+        !incidents_may_read(scan->search, change->key, change->revision)) {
+        report.symptom = SYMPTOM_NONE;
+    }
+    if (is_open && !continues(scan, interval, change, report.symptom)) {
+        finish(scan, interval, change);
+        is_open = false;
+    }
+    if (report.symptom == SYMPTOM_NONE) {
+        return;
+    }
+    interval = is_open ? interval : begin(scan, interval, change, &report);
+    if (interval != NULL) {
+        object_unref(interval->latest);
+        interval->latest = object_ref(change->after);
+    }
+}
+
+/* -- Rounds ------------------------------------------------------------------------------------ */
+
+static void add_key(struct scan *scan, struct bytes key)
+{
+    if (map_get(&scan->keys, key) == NULL) {
+        key.base = arena_copy(&scan->arena, key);
+        incidents_fail(
+            scan->search, key.base == NULL ? ERR_TOO_BIG : map_set(&scan->keys, key, scan));
+    }
+}
+
+static void begin_round(struct scan *scan)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+
+    map_deinit(&scan->keys);
+    map_init(&scan->keys, seed, MAP_COUNT_MAX);
+    arena_reset(&scan->arena);
+    scan->first_index = scan->last_index = 0;
+}
+
+static void add_open_keys(struct scan *scan)
+{
+    struct bytes key;
+    void *value;
+
+    for (uint32_t at = 0; scan->open > 0 && map_next(&scan->intervals, &at, &key, &value);) {
+        if (((const struct incident *)value)->end.revision == 0) {
+            add_key(scan, key);
+        }
+    }
+}
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    struct scan *scan = data;
+
+    if (scan->open == 0 && change->index > scan->last_index) {
+        return ERR_CANCELED;
+    }
+    track(scan, change);
+    return scan->search->tree.err;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* Replay the round's objects, and those with a symptom. */
+static void replay_round(struct scan *scan, uint64_t after, uint64_t to)
+{
+    struct past_walk walk = {.after = after, .to = to, .on_change = on_change, .data = scan};
+    struct bytes *keys;
+    void *value;
+
+    add_open_keys(scan);
+    if (scan->keys.count == 0) {
+        return;
+    }
+    keys = arena_alloc_array(&scan->arena, scan->keys.count + 1, sizeof *keys);
+    if (keys == NULL) {
+        incidents_fail(scan->search, ERR_TOO_BIG);
+        return;
+    }
+    for (uint32_t at = 0; map_next(&scan->keys, &at, &keys[walk.scope.keys_count], &value);) {
+        walk.scope.keys_count++;
+    }
+    qsort(keys, walk.scope.keys_count, sizeof *keys, compare_keys);
+    walk.scope.keys = keys;
+    walk.scope.namespace = scan->search->request->namespace;
+    incidents_walk(scan->search, walk);
+}
+
+static void end_round(struct scan *scan, uint64_t to)
+{
+    replay_round(scan, scan->done, to);
+    scan->done = to;
+    begin_round(scan);
+}
+
+static void add_write(struct scan *scan, const struct archive_entry *entry, struct bytes key)
+{
+    if (entry->index != scan->last_index &&
+        (scan->first_index == 0 || scan->keys.count >= ROUND_KEYS ||
+            entry->index > scan->first_index + ROUND_ENTRIES)) {
+        end_round(scan, entry->revision - 1);
+        scan->first_index = entry->index;
+    }
+    scan->last_index = entry->index;
+    add_key(scan, key);
+}
+
+static enum err on_entry(void *data, const struct log_filter_match *match)
+{
+    struct scan *scan = data;
+
+    for (uint32_t i = 0; i < match->count; i++) {
+        const struct operation *operation = &match->operations[i].operation;
+        struct object_key_bytes key;
+
+        if (symptom_may_begin(&operation->key, operation->payload) &&
+            object_key_encode(&operation->key, &key) == ERR_OK) {
+            add_write(scan, match->entry, object_key_bytes_of(&key));
+        }
+    }
+    return scan->search->tree.err;
+}
+
+/* An index from before these terms existed rules nothing out. */
+static enum err find_blocks(
+    struct log_index_store *store, uint64_t index, struct bytes namespace, uint32_t *out_blocks)
+{
+    enum err err = log_index_store_open(store, index);
+
+    if (err == ERR_OK) {
+        err = log_index_store_find(
+            store, LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION), out_blocks);
+    }
+    if (err == ERR_OK && *out_blocks == 0) {
+        *out_blocks = LOG_INDEX_ALL;
+        return ERR_OK;
+    }
+    return err == ERR_OK ? log_index_store_find(store, LOG_INDEX_SYMPTOM, namespace, out_blocks)
+                         : err;
+}
+
+static void scan_period(struct scan *scan)
+{
+    struct incident_search *search = scan->search;
+    const struct incidents_request *request = search->request;
+    const struct past_scope scope = {.namespace = request->namespace};
+    AUTO(entry_outcome_deinit) struct entry_outcome outcome = {0};
+    AUTO(log_index_store_deinit) struct log_index_store store = {.log = search->query->log};
+    AUTO(log_filter_deinit)
+    struct log_filter filter = {.log = store.log, .entry_outcome = &outcome, .scope = &scope};
+    uint32_t blocks = 0;
+
+    begin_round(scan);
+    scan->done = request->from.revision;
+    for (uint64_t first = request->from.index + 1, last;
+         first <= request->to.index && search->tree.err == ERR_OK; first = last + 1) {
+        last = ((first - 1) / LOG_INDEX_BLOCK + 1) * LOG_INDEX_BLOCK;
+        last = last < request->to.index ? last : request->to.index;
+        if (store.last != catalog_last(first)) {
+            incidents_fail(search, find_blocks(&store, first, request->namespace, &blocks));
+        }
+        if (blocks >> log_index_block(first) & 1) {
+            incidents_fail(search, log_filter_read(&filter, first, last, on_entry, scan));
+        }
+    }
+    end_round(scan, request->to.revision);
+}
+
+/* -- The start of the period ------------------------------------------------------------------- */
+
+/* Collect the objects that have a symptom in `view`. Returns the first creation among them. */
+static uint64_t add_unhealthy(
+    struct scan *scan, const struct view *view, const struct past_scope *scope)
+{
+    struct object_map_cursor cursor;
+    struct object *object;
+    uint64_t created = UINT64_MAX;
+
+    object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        arena_reset(&scan->search->scratch);
+        if (past_scope_has(scope, object_key_encoded(object)) &&
+            symptom_read(object, &scan->search->scratch).symptom != SYMPTOM_NONE) {
+            add_key(scan, object_key_encoded(object));
+            created = object_created_revision(object) < created ? object_created_revision(object)
+                                                                : created;
+        }
+    }
+    return created;
+}
+
+/* A symptom that is older than the retained log begins with it. */
+static void track_oldest(struct scan *scan, const struct past_scope *scope)
+{
+    struct incident_search *search = scan->search;
+    const struct entry_header header = {.time_ms = search->oldest.time_ms};
+    AUTO(view_release) struct view *view = incidents_state(search, scope, search->oldest.revision);
+    struct bytes key;
+    void *value;
+
+    for (uint32_t at = 0; view != NULL && map_next(&scan->keys, &at, &key, &value);) {
+        struct object *object = object_map_get(view_map(view), key);
+
+        if (object != NULL) {
+            track(scan, &(struct past_change){.key = key,
+                            .revision = search->oldest.revision,
+                            .header = &header,
+                            .before = object,
+                            .after = object});
+        }
+    }
+}
+
+/* Follow the objects that have a symptom at the start of the period from their creation. */
+static void scan_earlier(struct scan *scan)
+{
+    struct incident_search *search = scan->search;
+    const struct incidents_request *request = search->request;
+    struct object_key_range ranges[SYMPTOM_RESOURCES];
+    struct past_scope scopes[SYMPTOM_RESOURCES];
+    AUTO(view_release) struct view *view = NULL;
+    uint64_t created;
+
+    for (unsigned i = 0; i < SYMPTOM_RESOURCES; i++) {
+        incidents_fail(search, symptom_range(i, request->namespace, &ranges[i]));
+        scopes[i] = (struct past_scope){
+            .range = &ranges[i], .also = i + 1 < SYMPTOM_RESOURCES ? &scopes[i + 1] : NULL};
+    }
+    view = incidents_state(search, scopes, request->from.revision);
+    begin_round(scan);
+    created = view == NULL ? UINT64_MAX : add_unhealthy(scan, view, scopes);
+    if (created <= search->oldest.revision) {
+        track_oldest(scan, scopes);
+    }
+    scan->last_index = request->from.index;
+    if (created != UINT64_MAX) {
+        replay_round(scan, incidents_before_entry(search, created), request->from.revision);
+    }
+}
+
+void incidents_scan(struct incident_search *search)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+    AUTO(scan_deinit) struct scan scan = {.search = search, .arena.size_max = KEYS_SIZE_MAX};
+
+    map_init(&scan.intervals, seed, INCIDENTS_INTERVALS_MAX);
+    scan_earlier(&scan);
+    scan_period(&scan);
+}

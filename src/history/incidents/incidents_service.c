@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Why a Service has no endpoints: its selector, the labels of its pods, or the workload behind it.
+ */
+#include "history/incidents/incidents_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "controllers/pod_facts.h"
+#include "schema/label_selector.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+enum { LAG_MS = 120000 }; /* A pod is unready for this long before it has a symptom of its own. */
+
+/* A pod that was an endpoint just before the incident, as it was then; NULL: there is none. */
+static struct object *find_former_pod(struct incident_analysis *analysis)
+{
+    struct incident_search *search = analysis->search;
+    uint64_t previous = analysis->incident->previous;
+    uint64_t revision = previous > search->oldest.revision ? previous : search->oldest.revision;
+    AUTO(object_release)
+    struct object *endpoints =
+        previous == 0 ? NULL : incidents_get(search, analysis->incident->key, revision);
+    const struct doc *subsets;
+    struct doc doc;
+
+    if (endpoints == NULL || object_doc_of(endpoints, builtin_kind(KIND_ENDPOINTS), 0,
+                                 &analysis->arena, &doc) != ERR_OK) {
+        return NULL;
+    }
+    subsets = tree_at(&doc, "subsets");
+    for (uint32_t i = 0; i < tree_count(subsets); i++) {
+        struct bytes name =
+            tree_text(tree_at(&subsets->elements[i], "addresses.0.targetRef"), "name");
+
+        if (name.size > 0) {
+            return incidents_get(search,
+                incidents_key(KIND_POD, analysis->namespace, name, &analysis->arena), revision);
+        }
+    }
+    return NULL;
+}
+
+/* A pod that the selector of a Service that never had endpoints matches; NULL: there is none. */
+static struct object *find_selected_pod(
+    struct incident_analysis *analysis, const struct label_selector *selector)
+{
+    const struct incident *incident = analysis->incident;
+    uint64_t revision = incident->end.revision != 0 ? incident->end.revision - 1
+                                                    : analysis->search->request->to.revision;
+    AUTO(view_release) struct view *view = NULL;
+    struct object_key_range range;
+    struct view_list list;
+    struct object *pod;
+
+    if (object_key_range_of(
+            bytes_of(NULL, 0), bytes_of_string("pods"), analysis->namespace, &range) == ERR_OK) {
+        view = incidents_state(analysis->search, &(struct past_scope){.range = &range}, revision);
+    }
+    if (view == NULL || view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return NULL;
+    }
+    while ((pod = view_list_next(&list)) != NULL) {
+        if (label_selector_matches_packed(selector, object_peek_value(pod, "metadata", "labels"))) {
+            return object_ref(pod);
+        }
+    }
+    return NULL;
+}
+
+/* The workload's incident that was under way when the Service lost its endpoints, or began next. */
+static struct incident *find_incident(struct incident_analysis *analysis, struct bytes workload)
+{
+    const struct incident *own = analysis->incident;
+    size_t count;
+    struct incident **list = incidents_list(analysis->search, &count);
+    struct incident *found = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        struct incident *other = list[i];
+
+        if (!other->is_dropped && bytes_are_equal(other->workload, workload) &&
+            other->start.time_ms <= own->start.time_ms + LAG_MS &&
+            (own->end.revision == 0 || other->start.revision < own->end.revision) &&
+            (other->end.revision == 0 || other->end.revision > own->start.revision) &&
+            (found == NULL || found->start.revision > own->start.revision)) {
+            found = other;
+        }
+    }
+    return found;
+}
+
+/* Whether the path is a label that the selector has, below `prefix`. */
+static bool is_selected_label(const struct incident_dependency *dependency, struct bytes path)
+{
+    const struct label_selector *selector = dependency->data;
+
+    for (uint32_t i = 0; i < selector->count && symptom_mentions(path, "metadata.labels"); i++) {
+        struct bytes key = selector->items[i].key;
+
+        if (memmem(path.base, path.size, key.base, key.size) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum incident_weight weigh_service(struct incident_dependency *dependency,
+    const struct past_change *change, const struct diff_field *field)
+{
+    if (field == NULL) {
+        return change->after != NULL ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
+    }
+    (void)dependency;
+    return text_begins(field->path, "spec.selector")     ? WEIGHT_SPECIFIC
+           : symptom_mentions(field->path, "targetPort") ? WEIGHT_PLAUSIBLE
+                                                         : WEIGHT_NONE;
+}
+
+static bool changes_spec(struct incident_dependency *dependency, const struct past_change *change)
+{
+    return change->before == NULL || change->after == NULL || dependency->kind == KIND_POD ||
+           object_peek_int(change->before, "metadata", "generation") !=
+               object_peek_int(change->after, "metadata", "generation");
+}
+
+static enum incident_weight weigh_backend(struct incident_dependency *dependency,
+    const struct past_change *change, const struct diff_field *field)
+{
+    if (field == NULL || text_is(field->path, "metadata.deletionTimestamp")) {
+        return change->before != NULL &&
+                       !object_peek_has(change->before, "metadata", "deletionTimestamp")
+                   ? WEIGHT_SPECIFIC
+                   : WEIGHT_NONE;
+    }
+    if (text_is(field->path, "spec.replicas")) {
+        return object_peek_int(change->after, "spec", "replicas") == 0 ? WEIGHT_SPECIFIC
+                                                                       : WEIGHT_NONE;
+    }
+    if (is_selected_label(dependency, field->path) &&
+        (dependency->kind == KIND_POD || text_begins(field->path, "spec.template."))) {
+        return WEIGHT_SPECIFIC;
+    }
+    /* Its pods were replaced without overlap. */
+    return text_begins(field->path, "spec.template.") ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
+}
+
+static void examine(struct incident_analysis *analysis, struct bytes key, uint64_t after,
+    const struct label_selector *selector)
+{
+    bool is_service = incidents_kind(key) == KIND_SERVICE;
+    struct object_key parts;
+
+    if (object_key_decode(key, &parts) == ERR_OK) {
+        incidents_examine(&(struct incident_dependency){.analysis = analysis,
+            .kind = incidents_kind(key),
+            .name = parts.name,
+            .after = after,
+            .concerns = is_service ? NULL : changes_spec,
+            .weigh = is_service ? weigh_service : weigh_backend,
+            .data = selector,
+            .candidate.relation = is_service ? "the Service itself" : "what the Service selected"});
+    }
+}
+
+/* The former endpoint is still ready but no longer selected, or it is failing, or it is gone. */
+static struct incident *examine_loss(struct incident_analysis *analysis,
+    const struct object *former, const struct label_selector *selector)
+{
+    const struct incident *incident = analysis->incident;
+    struct bytes key = object_key_encoded(former);
+    struct bytes workload = incidents_workload(former, &analysis->arena);
+    AUTO(object_release)
+    struct object *pod = incidents_get(analysis->search, key, incident->onset.revision);
+    struct pod_facts facts = {.is_deleted = true};
+
+    if (pod != NULL) {
+        pod_facts_read(pod, &facts);
+    }
+    if (facts.is_ready && !facts.is_deleted) {
+        examine(analysis, incident->workload, incident->previous, selector);
+        examine(analysis, key, incident->previous, selector);
+        return NULL;
+    }
+    if (facts.is_deleted) {
+        examine(analysis, workload, object_created_revision(former), selector);
+    }
+    return analysis->count > 0 && analysis->candidates[0].weight >= WEIGHT_SPECIFIC
+               ? NULL
+               : find_incident(analysis, workload);
+}
+
+struct incident *incidents_examine_service(struct incident_analysis *analysis)
+{
+    struct incident *incident = analysis->incident;
+    AUTO(object_release)
+    struct object *service =
+        incidents_get(analysis->search, incident->workload, incident->onset.revision);
+    struct doc labels = symptom_peek(service, "spec", "selector", &analysis->arena);
+    AUTO(object_release) struct object *pod = NULL;
+    struct label_selector selector;
+
+    if (tree_count(&labels) == 0 ||
+        label_selector_read_map(&labels, &analysis->arena, &selector) != ERR_OK) {
+        incident->is_dropped = true;
+        return NULL;
+    }
+    pod = find_former_pod(analysis);
+    if (pod != NULL) {
+        return examine_loss(analysis, pod, &selector);
+    }
+    pod = find_selected_pod(analysis, &selector);
+    if (pod != NULL) {
+        return find_incident(analysis, incidents_workload(pod, &analysis->arena));
+    }
+    if (incident->previous == 0) {
+        examine(analysis, incident->workload, object_created_revision(service) - 1, &selector);
+    }
+    return NULL;
+}

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which changes of a workload itself can cause which symptom. */
+#include "history/incidents/incidents_impl.h"
+
+#include "base/text.h"
+#include "schema/quantity.h"
+#include "state/object_peek.h"
+
+#define BIT(name) (1u << SYMPTOM_##name)
+
+enum {
+    /* The container does not work. */
+    FAILS = BIT(CRASH_LOOP) | BIT(OUT_OF_MEMORY) | BIT(JOB_FAILED) | BIT(UNAVAILABLE) |
+            BIT(ROLLOUT_STUCK),
+    REFUSED = BIT(CREATE_FAILED),
+    PENDING = BIT(UNSCHEDULABLE),
+    ANY = 0xffff
+};
+
+/* The first rule that matches a field gives its weight. */
+static const struct rule {
+    const char *path;    /* A part of the field's path. */
+    const char *message; /* A part of the symptom's message; NULL: any. */
+    unsigned symptoms;
+    enum incident_weight weight;
+} rules[] = {
+    {"].image", NULL, BIT(IMAGE_PULL), WEIGHT_SPECIFIC},
+    {"imagePullSecrets", NULL, BIT(IMAGE_PULL), WEIGHT_SPECIFIC},
+    {"spec.serviceAccount", NULL, BIT(IMAGE_PULL) | FAILS, WEIGHT_PLAUSIBLE},
+
+    {"].env", NULL, BIT(CONFIG_ERROR), WEIGHT_SPECIFIC},
+    {"securityContext", NULL, BIT(CONFIG_ERROR) | FAILS, WEIGHT_PLAUSIBLE},
+    {"ontainers[", NULL, BIT(CONFIG_ERROR), WEIGHT_PLAUSIBLE},
+    {"spec.volumes", NULL, BIT(CONFIG_ERROR) | FAILS, WEIGHT_PLAUSIBLE},
+
+    {"resources.limits.memory", NULL, BIT(OUT_OF_MEMORY), WEIGHT_SPECIFIC},
+    {"resources.requests", NULL, FAILS, WEIGHT_RELATED},
+    {"Probe", NULL, BIT(UNAVAILABLE) | BIT(ROLLOUT_STUCK), WEIGHT_SPECIFIC},
+    {"readinessProbe", NULL, FAILS, WEIGHT_RELATED},
+    {"ontainers[", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"spec.dns", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"spec.host", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"ServiceAccountToken", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"spec.runtimeClassName", NULL, FAILS | PENDING | REFUSED, WEIGHT_PLAUSIBLE},
+    {"spec.activeDeadlineSeconds", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"spec.readinessGates", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"spec.schedul", NULL, FAILS, WEIGHT_PLAUSIBLE},
+    {"spec.nodeName", NULL, FAILS, WEIGHT_PLAUSIBLE},
+
+    {"].resources", "Insufficient", PENDING, WEIGHT_SPECIFIC},
+    {"spec.nodeSelector", NULL, PENDING, WEIGHT_SPECIFIC},
+    {"spec.affinity", NULL, PENDING, WEIGHT_SPECIFIC},
+    {"spec.topologySpread", NULL, PENDING, WEIGHT_SPECIFIC},
+    {"spec.tolerations", "taint", PENDING, WEIGHT_SPECIFIC},
+    {"spec.volumes", "olume", PENDING, WEIGHT_SPECIFIC},
+    {"hostPort", "ports", PENDING, WEIGHT_SPECIFIC},
+    {"spec.hostNetwork", "ports", PENDING, WEIGHT_SPECIFIC},
+    {"spec.resourceClaims", NULL, PENDING, WEIGHT_SPECIFIC},
+
+    {"].resources", "quota", REFUSED, WEIGHT_SPECIFIC},
+    {"].resources", "usage per", REFUSED, WEIGHT_SPECIFIC},
+    {"spec.serviceAccount", "service account", REFUSED, WEIGHT_SPECIFIC},
+    {"spec.priorityClassName", "PriorityClass", REFUSED, WEIGHT_SPECIFIC},
+    {"securityContext", "PodSecurity", REFUSED, WEIGHT_SPECIFIC},
+    {"host", "PodSecurity", REFUSED, WEIGHT_SPECIFIC},
+    /* Any rollout needs room for its extra pods, and a policy can object to any field. */
+    {"", "Insufficient", PENDING, WEIGHT_PLAUSIBLE},
+    {"", NULL, REFUSED, WEIGHT_PLAUSIBLE},
+    {"", NULL, ANY, WEIGHT_RELATED},
+};
+
+/* Some pods of a template may fit or be admitted while others are not. */
+static bool is_about_room(const struct incident_analysis *analysis)
+{
+    return (1u << analysis->report.symptom & (PENDING | REFUSED)) != 0;
+}
+
+/* Whether this version of a workload has all of its pods, current and ready. */
+static bool is_complete(const struct object *object)
+{
+    int64_t wanted = object_peek_int(object, "spec", "replicas") +
+                     object_peek_int(object, "status", "desiredNumberScheduled");
+    int64_t ready = object_peek_int(object, "status", "readyReplicas") +
+                    object_peek_int(object, "status", "numberReady");
+    int64_t updated = object_peek_int(object, "status", "updatedReplicas") +
+                      object_peek_int(object, "status", "updatedNumberScheduled");
+
+    return wanted > 0 && ready == wanted && updated == wanted &&
+           object_peek_int(object, "status", "replicas") <= wanted &&
+           object_peek_int(object, "status", "observedGeneration") ==
+               object_peek_int(object, "metadata", "generation");
+}
+
+static bool concerns(struct incident_dependency *dependency, const struct past_change *change)
+{
+    if (change->before == NULL || change->after == NULL) {
+        dependency->is_done = true;
+        return change->after != NULL;
+    }
+    if (is_about_room(dependency->analysis) && is_complete(change->after)) {
+        dependency->is_done = true;
+        return false;
+    }
+    return object_peek_int(change->before, "metadata", "generation") !=
+           object_peek_int(change->after, "metadata", "generation");
+}
+
+bool incidents_is_lowered(const struct diff_field *field)
+{
+    struct quantity before, after;
+
+    return field->after != NULL &&
+           (field->before == NULL || field->before->type != DOC_STRING ||
+               field->after->type != DOC_STRING ||
+               quantity_parse(doc_bytes(field->before), &before) != ERR_OK ||
+               quantity_parse(doc_bytes(field->after), &after) != ERR_OK ||
+               quantity_compare(&after, &before) < 0);
+}
+
+static bool is_of_other_container(struct incident_analysis *analysis, struct bytes path)
+{
+    struct bytes own = text_format(
+        &analysis->search->scratch, "ontainers[%.*s]%c", TEXT_OF(analysis->report.container), '\0');
+
+    return analysis->report.container.size > 0 && own.size > 0 &&
+           symptom_mentions(path, "ontainers[") && !symptom_mentions(path, (const char *)own.base);
+}
+
+static enum incident_weight weigh_template(
+    struct incident_analysis *analysis, const struct diff_field *field)
+{
+    enum symptom symptom = analysis->report.symptom;
+    const struct rule *rule = rules;
+
+    while ((rule->symptoms & 1u << symptom) == 0 || !symptom_mentions(field->path, rule->path) ||
+           (rule->message != NULL && !symptom_mentions(analysis->report.message, rule->message))) {
+        rule++;
+    }
+    if (is_of_other_container(analysis, field->path) ||
+        (!is_about_room(analysis) && symptom_mentions(field->path, "resources.limits") &&
+            !incidents_is_lowered(field))) {
+        return WEIGHT_RELATED;
+    }
+    return rule->weight;
+}
+
+static enum incident_weight weigh_replicas(
+    const struct incident_analysis *analysis, const struct diff_field *field)
+{
+    static const char *const limits[] = {
+        "Insufficient", "Too many pods", "anti-affinity", "topology spread", "ports", "quota"};
+
+    if (!is_about_room(analysis) || field->before == NULL || field->after == NULL ||
+        field->after->integer <= field->before->integer) {
+        return WEIGHT_NONE;
+    }
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        if (symptom_mentions(analysis->report.message, limits[i])) {
+            return WEIGHT_PLAUSIBLE;
+        }
+    }
+    return WEIGHT_RELATED;
+}
+
+static enum incident_weight weigh(struct incident_dependency *dependency,
+    const struct past_change *change, const struct diff_field *field)
+{
+    struct incident_analysis *analysis = dependency->analysis;
+    bool is_pod = dependency->kind == KIND_POD;
+
+    if (field == NULL) {
+        return WEIGHT_PLAUSIBLE;
+    }
+    if (text_is(field->path, "spec.replicas")) {
+        return weigh_replicas(analysis, field);
+    }
+    if (is_pod) {
+        return text_begins(field->path, "spec.") && !text_is(field->path, "spec.nodeName")
+                   ? weigh_template(analysis, field)
+                   : WEIGHT_NONE;
+    }
+    /* A pod has the template of the time of its creation. */
+    if (analysis->pod != NULL && change->revision > object_created_revision(analysis->pod)) {
+        return WEIGHT_NONE;
+    }
+    return text_begins(field->path, "spec.template.") ||
+                   text_begins(field->path, "spec.jobTemplate.")
+               ? weigh_template(analysis, field)
+               : WEIGHT_NONE;
+}
+
+void incidents_examine_template(struct incident_analysis *analysis)
+{
+    const struct incident_baseline *baseline = &analysis->baseline;
+    struct incident_dependency dependency = {.analysis = analysis,
+        .kind = incidents_kind(analysis->holder),
+        .after = analysis->holder_created - 1,
+        .concerns = concerns,
+        .weigh = weigh,
+        .candidate.relation = "the workload itself"};
+    bool has_rollouts = dependency.kind == KIND_DEPLOYMENT ||
+                        dependency.kind == KIND_STATEFUL_SET || dependency.kind == KIND_DAEMON_SET;
+    struct object_key key;
+
+    if (dependency.kind == KIND_NONE || object_key_decode(analysis->holder, &key) != ERR_OK) {
+        return;
+    }
+    if (baseline->is_known && dependency.kind == KIND_POD) {
+        dependency.after = baseline->revision;
+    } else if (baseline->is_known && !(has_rollouts && is_about_room(analysis))) {
+        dependency.after = baseline->has_same_template ? UINT64_MAX : baseline->first_created;
+    }
+    dependency.name = key.name;
+    incidents_examine(&dependency);
+}

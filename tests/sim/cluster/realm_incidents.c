@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sim/cluster/realm_incidents.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "state/object_peek.h"
+
+enum {
+    CHANGES = 100,
+    PAUSE_MS = 600,      /* Between two changes, at most. */
+    STABLE_MS = 15000,   /* shop/web has run this long when the event happens. */
+    SCHEDULE_MS = 65000, /* The same for a CronJob, which runs once a minute. */
+    STEP_MS = 20000,
+    WAIT_MS = 200000, /* For an incident, or for its end. */
+    RUN_MS = 1000,    /* Until a broken program exits, or that of a Job is done. */
+    MEMORY_MIN = 32 << 20,
+    ARENA_MAX = 64 << 20,
+    WORD_MAX = 64
+};
+
+/* -- Programs ---------------------------------------------------------------------------------- */
+
+static bool has_broken_word(const char *const *words)
+{
+    while (words != NULL && *words != NULL && strstr(*words, "broken") == NULL) {
+        words++;
+    }
+    return words != NULL && *words != NULL;
+}
+
+static bool has_broken_part(
+    const struct view *view, const char *resource, const char *name, const char *const path[2])
+{
+    const struct object_key key = object_key_of("", resource, "shop", name);
+    const struct object *object = view_get(view, &key);
+    struct bytes part =
+        object == NULL ? bytes_of(NULL, 0) : object_peek_value(object, path[0], path[1]);
+
+    return part.size > 0 && memmem(part.base, part.size, "broken", strlen("broken")) != NULL;
+}
+
+/* The simulated runtime has neither images nor files, so these come from the cluster's state. */
+static bool is_broken(
+    struct realm_incidents *run, const struct runtime_container *asked, const char *pod)
+{
+    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+    const struct object_key key = object_key_of("", "pods", "shop", pod);
+    const struct object *object = view_get(view, &key);
+    struct bytes spec = object == NULL ? bytes_of(NULL, 0) : object_body(object);
+
+    return has_broken_word(asked->args) || has_broken_word(asked->env) ||
+           (spec.size > 0 &&
+               memmem(spec.base, spec.size, "/broken:", strlen("/broken:")) != NULL) ||
+           has_broken_part(view, "configmaps", "files", (const char *[]){"data", "web.conf"});
+}
+
+static void on_container_found(void *data, const char *id, const char *path)
+{
+    struct realm_node *node = data;
+    struct realm_incidents *run = node->realm->incidents;
+    const char *folder = strstr(path, "shop_web");
+    const struct runtime_paper_container *container;
+    char pod[WORD_MAX], uid[WORD_MAX];
+
+    if (folder == NULL || sscanf(folder, "shop_%63[^_]_%63[^/]", pod, uid) != 2) {
+        return;
+    }
+    container = runtime_paper_container(node->paper, uid, "web");
+    if (container == NULL || container->status.phase != RUNTIME_RUNNING ||
+        strcmp(container->status.id, id) != 0 ||
+        env_wall_ms(env_sim_host_env(node->host)) < container->status.started_ms + RUN_MS) {
+        return;
+    }
+    if (container->asked.memory_max < MEMORY_MIN || run->is_out_of_memory) {
+        runtime_paper_exit(node->paper, id, 128 + SIGKILL, SIGKILL, true);
+    } else if (run->kills_one) {
+        run->kills_one = false;
+        runtime_paper_exit(node->paper, id, 128 + SIGTERM, SIGTERM, false);
+    } else if (run->crashes_from_ms != 0 || is_broken(run, &container->asked, pod)) {
+        runtime_paper_exit(node->paper, id, 1, 0, false);
+    } else if (run->web.kind == REALM_CRON_JOB) {
+        runtime_paper_exit(node->paper, id, 0, 0, false);
+    }
+}
+
+void realm_incidents_act(struct realm_node *node)
+{
+    agent_outputs(node->agent, on_container_found, node);
+}
+
+static int on_probe(void *data, const struct runtime_exec *exec, struct runtime_exec_io *io)
+{
+    (void)io;
+    return ((const struct realm_incidents *)data)->is_unready || has_broken_word(exec->command);
+}
+
+/* -- The history ------------------------------------------------------------------------------- */
+
+static uint64_t revision_of(struct realm_incidents *run)
+{
+    AUTO(view_release) struct view *view = sim_plane_view(run->realm->plane);
+
+    return view_stat(view)->revision;
+}
+
+static void make_changes(struct realm_incidents *run, uint64_t count, bool may_roll)
+{
+    for (uint64_t i = 0; i < count; i++) {
+        realm_run(run->realm, 1 + realm_chance(run->realm, PAUSE_MS), true);
+        realm_incidents_change(run, may_roll);
+    }
+}
+
+static void set_up(struct realm_incidents *run, const struct realm_scenario *scenario)
+{
+    struct realm *realm = run->realm;
+
+    run->web = (struct realm_workload){.replicas = 1 + (int)realm_chance(realm, 3),
+        .image = "web",
+        .argument = "serve",
+        .level = "info",
+        .probe = "check",
+        .cpu = "10m",
+        .memory = "64Mi",
+        .label = "front",
+        .placement = "",
+        .volume = ""};
+    do {
+        uint64_t choice = realm_chance(realm, REALM_CRON_JOB + 3);
+
+        run->web.kind = choice > REALM_CRON_JOB ? REALM_DEPLOYMENT : (enum realm_kind)choice;
+    } while ((scenario->kinds >> run->web.kind & 1) == 0);
+    for (uint32_t i = 0; i < realm->options.nodes_count; i++) {
+        runtime_paper_hide_images(realm->nodes[i].paper, "/missing:");
+        runtime_paper_on_exec(realm->nodes[i].paper, on_probe, run);
+    }
+    realm_run(realm, 5000, true);
+    realm_incidents_ask(run, "POST", "/api/v1/namespaces", "{'metadata':{'name':'shop'}}");
+    if (scenario->prepare != NULL) {
+        scenario->prepare(run);
+    }
+    realm_incidents_populate(run);
+}
+
+/*
+ * Changes of shop/web's own pods come only early, and have time to work. One that is made just
+ * before a failure cannot be told from its cause.
+ */
+static void make_history(struct realm_incidents *run, const struct realm_scenario *scenario)
+{
+    uint64_t early = 10 + realm_chance(run->realm, 40), late = realm_chance(run->realm, 20);
+    uint64_t between = realm_chance(run->realm, CHANGES - early - late);
+    uint64_t stable_ms = run->web.kind == REALM_CRON_JOB ? SCHEDULE_MS : 2 * STABLE_MS;
+
+    make_changes(run, early, true);
+    realm_run(run->realm, stable_ms, true);
+    make_changes(run, late, false);
+    run->after = revision_of(run);
+    scenario->happen(run);
+    run->until = revision_of(run);
+    make_changes(run, between, false);
+    if (scenario->restart != NULL) {
+        scenario->restart(run);
+    }
+    make_changes(run, CHANGES - early - late - between, false);
+}
+
+/* -- The answer -------------------------------------------------------------------------------- */
+
+/* Also its Service, and the Jobs of a CronJob. */
+static bool is_of_web(const struct doc *item)
+{
+    return text_begins(tree_text(tree_at(item, "workload"), "name"), "web");
+}
+
+/* Ask for the incidents. Returns the first of shop/web, or the first that is ongoing. */
+static const struct doc *ask(struct realm_incidents *run, bool is_ongoing)
+{
+    const struct doc *items, *first = NULL;
+
+    realm_incidents_ask(run, "GET", "/record/incidents", "{}");
+    items = tree_at(&run->client.answer, "items");
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        const struct doc *item = &items->elements[i];
+
+        if (is_of_web(item) && (!is_ongoing || tree_at(item, "end") == NULL)) {
+            first = item;
+        }
+    }
+    return first;
+}
+
+static bool is_right(const struct realm_incidents *run, const struct doc *item)
+{
+    const struct doc *cause = tree_at(item, "cause");
+    uint64_t revision = (uint64_t)tree_int(tree_at(cause, "who"), "revision");
+
+    return run->name == NULL ? cause == NULL
+                             : text_is(tree_text(tree_at(cause, "object"), "name"), run->name) &&
+                                   revision > run->after && revision <= run->until;
+}
+
+static void print(const char *label, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = ARENA_MAX};
+
+    CHECK(doc_json_encode(doc, DOC_JSON_COMPACT, &text) == ERR_OK);
+    printf("  %s: %.*s\n", label, TEXT_OF(buffer_bytes(&text)));
+}
+
+/* What follows a rollback: `then` deletes a pod that the StatefulSet does not replace by itself. */
+static bool undo(struct realm_incidents *run, const struct doc *offer)
+{
+    AUTO(buffer_deinit) struct buffer request = {.size_max = ARENA_MAX};
+    struct bytes then = tree_text(offer, "then");
+    char pod[WORD_MAX], target[2 * WORD_MAX];
+
+    CHECK(doc_json_encode(tree_at(offer, "request"), DOC_JSON_COMPACT, &request) == ERR_OK);
+    realm_incidents_ask(run, "POST", "/record/rollback", "%.*s", TEXT_OF(buffer_bytes(&request)));
+    (void)snprintf(target, sizeof target, "%.*s", TEXT_OF(then));
+    if (sscanf(target, "kubectl delete pod %63s", pod) == 1) {
+        (void)snprintf(target, sizeof target, "/api/v1" REALM_INCIDENTS_SHOP "pods/%s", pod);
+        realm_incidents_ask(run, "DELETE", target, "{}");
+    }
+    for (uint64_t waited_ms = 0; waited_ms < 3 * (uint64_t)WAIT_MS; waited_ms += STEP_MS) {
+        realm_run(run->realm, STEP_MS, true);
+        if (ask(run, true) == NULL) {
+            return true;
+        }
+    }
+    print("not undone", ask(run, true));
+    return false;
+}
+
+static struct realm_incidents_result judge(struct realm_incidents *run, bool undoes)
+{
+    struct realm_incidents_result result = {.is_undone = true};
+    const struct doc *first = NULL, *items, *offer;
+
+    for (uint64_t waited_ms = 0; first == NULL && waited_ms < WAIT_MS; waited_ms += STEP_MS) {
+        realm_run(run->realm, STEP_MS, true);
+        first = ask(run, false);
+    }
+    items = tree_at(&run->client.answer, "items");
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        const struct doc *item = &items->elements[i];
+
+        result.incidents++;
+        result.right += is_right(run, item);
+        result.blamed += !is_right(run, item) && tree_at(item, "cause") != NULL;
+        if (!is_right(run, item) || run->realm->options.is_verbose) {
+            print(is_right(run, item) ? "right" : "wrong", item);
+        }
+    }
+    result.is_first_right = first != NULL && is_right(run, first);
+    offer = tree_at(first, "cause.undo");
+    /* A failed Job stays failed, and a claim that was deleted comes back without its volume. */
+    if (undoes && result.is_first_right && tree_at(offer, "request") != NULL &&
+        run->web.kind != REALM_CRON_JOB && run->web.volume[0] == '\0') {
+        result.is_undone = undo(run, offer);
+    }
+    return result;
+}
+
+struct realm_incidents_result realm_incidents_run(
+    const struct realm_options *options, const struct realm_scenario *scenario, bool undoes)
+{
+    struct realm_incidents *run = calloc(1, sizeof *run);
+    struct realm *realm = realm_create(options);
+    struct realm_incidents_result result;
+
+    CHECK(run != NULL);
+    arena_init(&run->client.arena, ARENA_MAX);
+    run->realm = run->client.realm = realm;
+    realm->rollback = &run->client;
+    realm->incidents = run;
+    set_up(run, scenario);
+    make_history(run, scenario);
+    result = judge(run, undoes);
+    if (sim_plane_fault(realm->plane) != NULL) {
+        printf("  %s\n", sim_plane_fault(realm->plane));
+        result = (struct realm_incidents_result){0};
+    }
+    if (!result.is_first_right || result.right < result.incidents || !result.is_undone) {
+        printf("seed %" PRIu64 ": %s (kind %d): %u of %u incidents are right\n", options->seed,
+            scenario->name, (int)run->web.kind, result.right, result.incidents);
+    }
+    realm_destroy(&realm);
+    arena_deinit(&run->client.arena);
+    free(run);
+    return result;
+}
