@@ -34,6 +34,7 @@ struct series {
     struct request_metrics_key key;
     struct beacon buckets[DURATIONS + 1];
     struct beacon sum_ns;
+    char texts[]; /* Of the key. Those of a custom resource go with its CRD. */
 };
 
 struct request_metrics {
@@ -88,11 +89,23 @@ static uint32_t hash_of(const struct request_metrics_key *key)
 
 static struct series *make_series(const struct request_metrics_key *key)
 {
-    struct series *series = calloc(1, sizeof *series);
+    struct request_metrics_key copy = *key;
+    const char **texts[] = {&copy.group, &copy.version, &copy.resource, &copy.subresource};
+    struct series *series;
+    size_t size = 0;
 
-    if (series != NULL) {
-        series->key = *key;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        size += strlen(*texts[i]) + 1;
     }
+    series = calloc(1, sizeof *series + size);
+    if (series == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0, at = 0; i < sizeof texts / sizeof texts[0]; i++, at += size) {
+        size = strlen(*texts[i]) + 1;
+        *texts[i] = memcpy(series->texts + at, *texts[i], size);
+    }
+    series->key = copy;
     return series;
 }
 

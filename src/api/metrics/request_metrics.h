@@ -17,7 +17,7 @@
 
 struct request_metrics;
 
-/* The labels of a request; static strings, none of them NULL. */
+/* The labels of a request, none of them NULL. `verb` and `scope` are static strings. */
 struct request_metrics_key {
     const char *group, *version, *resource;
     const char *subresource; /* For a non-resource request, the path. */

@@ -145,12 +145,26 @@ static void certificates_are_told_by_how_long_they_last(void **cmocka_state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void the_labels_outlive_a_custom_resource_definition(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 1 << 20};
+    struct request_metrics_key key = key_of("LIST", 200);
+    char plural[] = "widgets";
+    (void)cmocka_state;
+
+    key.resource = plural;
+    request_metrics_note(request_metrics, &key, 1);
+    memset(plural, 'x', strlen(plural));
+    assert_non_null(strstr(write(&out), "resource=\"widgets\""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(requests_are_counted_by_code_and_timed_without_it),
         TEST(an_eviction_that_has_to_wait_is_no_termination),
         TEST(what_finds_no_room_is_counted_as_such),
-        TEST(certificates_are_told_by_how_long_they_last)};
+        TEST(certificates_are_told_by_how_long_they_last),
+        TEST(the_labels_outlive_a_custom_resource_definition)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
