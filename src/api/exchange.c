@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "api/apply/exchange_batch.h"
+#include "api/apply/exchange_deadline.h"
 #include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
 #include "api/exchange_registered.h"
@@ -168,6 +170,16 @@ static bool is_reading(const struct exchange *exchange)
     return text_is(exchange->head.method, "GET") || exchange_is_head(exchange);
 }
 
+static void authorize(struct exchange *exchange);
+
+static void apply_batch(struct exchange *exchange)
+{
+    static const struct exchange_batch_ops ops = {
+        .create = exchange_create, .run = authorize, .destroy = exchange_destroy};
+
+    exchange_apply_batch(exchange, &ops);
+}
+
 /* What is asked of the record: /record/PLACE. */
 static void dispatch_record(struct exchange *exchange)
 {
@@ -175,8 +187,11 @@ static void dispatch_record(struct exchange *exchange)
         const char *place, *method;
         exchange_step_fn run;
     } places[] = {
+        {"apply", "POST", apply_batch},
         {"backtest", "POST", exchange_backtest},
         {"blame", "GET", exchange_tell},
+        {"confirm", "POST", exchange_confirm},
+        {"deadline", "GET", exchange_get_deadline},
         {"diff", "GET", exchange_tell},
         {"fork", "GET", exchange_fork},
         {"history", "GET", exchange_tell},
@@ -279,7 +294,7 @@ static void authorize_node_again(struct exchange *exchange)
     }
 }
 
-void exchange_authorize(struct exchange *exchange)
+static void authorize(struct exchange *exchange)
 {
     if (exchange_is_authorized(exchange)) {
         dispatch(exchange);
@@ -295,7 +310,7 @@ void exchange_authorize(struct exchange *exchange)
 
 static void on_routed(struct exchange *exchange)
 {
-    exchange_fairness_enter(exchange, exchange_authorize);
+    exchange_fairness_enter(exchange, authorize);
 }
 
 static void on_token_verified(struct exchange *exchange)

@@ -540,11 +540,19 @@ bool exchange_is_revoked(const struct exchange *exchange)
 
 /* -- What they may do -------------------------------------------------------------------------- */
 
+const struct rbac *exchange_rbac(struct exchange *exchange)
+{
+    struct exchange_shared *shared = exchange->shared;
+
+    return exchange->rbac != NULL ? exchange->rbac
+                                  : rights_get(&shared->rights, shared->window.view);
+}
+
 static bool may(struct exchange *exchange, const struct rbac_user *user,
     const struct rbac_action *action, struct bytes field_selector)
 {
     struct exchange_shared *shared = exchange->shared;
-    const struct rbac *rbac = rights_get(&shared->rights, shared->window.view);
+    const struct rbac *rbac = exchange_rbac(exchange);
     struct bytes node = node_rights_name(user);
 
     return (rbac != NULL && rbac_allows(rbac, user, action)) ||

@@ -39,6 +39,9 @@ bool exchange_is_authorized(struct exchange *exchange);
 bool exchange_is_node(const struct exchange *exchange);
 bool exchange_is_node_authorized(struct exchange *exchange, const struct view *view);
 
+/* The roles and bindings that authorize the request; NULL without memory. */
+const struct rbac *exchange_rbac(struct exchange *exchange);
+
 /* Whether the actor, or another user, may do something; nothing is answered. */
 bool exchange_may(struct exchange *exchange, const struct rbac_action *action);
 bool exchange_may_another(

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "api/apply/exchange_stage.h"
 #include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
 #include "api/history/past_access.h"
@@ -46,9 +47,10 @@ void exchange_note_held(struct exchange *exchange)
 
 bool exchange_is_canceled(const struct exchange *exchange)
 {
-    const struct exchange *origin = exchange->sink_data;
+    const struct exchange *own = exchange->stage != NULL ? exchange->stage->parent : exchange;
+    const struct exchange *origin = own->sink_data;
 
-    return exchange->is_twin && beacon_see(&origin->errand.canceled) != 0;
+    return own->is_twin && beacon_see(&origin->errand.canceled) != 0;
 }
 
 size_t exchange_room(const struct exchange *exchange)
@@ -210,16 +212,20 @@ void exchange_inquire(
 
 void exchange_read(struct exchange *exchange, bool is_local, exchange_step_fn on_step)
 {
-    const struct view *here = exchange->shared->window.view;
+    struct view *here = exchange->shared->window.view;
 
     if (exchange->past.is_asked) {
         exchange_read_past(exchange, on_step);
         return;
     }
+    if (exchange->stage != NULL) {
+        here = exchange->stage->commands.view;
+        is_local = true;
+    }
     if (is_local || (!has_heartbeats(exchange) &&
                         core_is_newest(exchange->shared->core, view_stat(here)->revision))) {
         view_release(&exchange->view);
-        exchange->view = view_ref(exchange->shared->window.view);
+        exchange->view = view_ref(here);
         if (exchange_custom_refresh(exchange)) {
             on_step(exchange);
         }

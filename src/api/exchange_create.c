@@ -62,7 +62,7 @@ static void on_state_read(struct exchange *exchange)
     if ((exchange->is_dry_run || exchange->attempt.count > 0) &&
         view_get(exchange->view, &key) != NULL) {
         exchange_fail(exchange, failure_exists(&exchange->arena, exchange->route.kind, key.name));
-    } else if (exchange->is_dry_run) {
+    } else if (exchange->is_dry_run && exchange->stage == NULL) {
         exchange_answer_object(exchange, 201, &exchange->doc);
     } else {
         exchange->is_joint = writing.count > 1;

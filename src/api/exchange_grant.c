@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/answer.h"
+#include "api/apply/exchange_stage.h"
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
 #include "base/auto.h"
@@ -149,8 +150,7 @@ static bool fail_escalation(struct exchange *exchange, const struct doc *missing
 /* Whether the actor has all of these rules where they are to hold. */
 static bool has_rules(struct exchange *exchange, const struct doc *rules)
 {
-    struct exchange_shared *shared = exchange->shared;
-    const struct rbac *rbac = rights_get(&shared->rights, shared->window.view);
+    const struct rbac *rbac = exchange_rbac(exchange);
     struct rbac_user user = exchange_rbac_user(exchange);
     struct doc held = doc_array();
     struct doc missing = doc_array();
@@ -252,8 +252,8 @@ static bool check_role(struct exchange *exchange, const struct doc *old)
 
 static bool check_binding(struct exchange *exchange)
 {
-    struct exchange_shared *shared = exchange->shared;
-    const struct rbac *rbac = rights_get(&shared->rights, shared->window.view);
+    struct exchange_stage *stage = exchange->stage;
+    const struct rbac *rbac;
     const struct doc *ref = doc_get(&exchange->doc, bytes_of_string("roleRef"));
     bool is_cluster_role = text_is(tree_text(ref, "kind"), "ClusterRole");
     struct bytes name = tree_text(ref, "name");
@@ -263,6 +263,8 @@ static bool check_binding(struct exchange *exchange)
     if (may_do(exchange, "bind", is_cluster_role ? "clusterroles" : "roles", name)) {
         return true;
     }
+    rbac =
+        stage != NULL ? rights_get(&stage->roles, stage->commands.view) : exchange_rbac(exchange);
     err = rbac == NULL ? ERR_NO_MEMORY
                        : rbac_rules_of_role(rbac,
                              is_cluster_role ? bytes_of(NULL, 0) : exchange->route.namespace, name,

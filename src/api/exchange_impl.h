@@ -220,9 +220,6 @@ void exchange_count(struct exchange *exchange);
 
 /* -- Verbs ------------------------------------------------------------------------------------- */
 
-/* Authorize a request whose actor and route are known, and run its verb. */
-void exchange_authorize(struct exchange *exchange);
-
 void exchange_discover(struct exchange *exchange);
 void exchange_answer_openapi(struct exchange *exchange);
 void exchange_answer_health(struct exchange *exchange);

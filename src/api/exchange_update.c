@@ -173,7 +173,7 @@ static void change_object(
         return;
     }
     exchange_advise(exchange, old);
-    if (exchange->is_dry_run || writing.count == 0) {
+    if ((exchange->is_dry_run && exchange->stage == NULL) || writing.count == 0) {
         exchange_answer_object(exchange, 200, exchange->is_dry_run ? &exchange->doc : old);
     } else {
         exchange_write_all(exchange, &writing, on_written);

@@ -3,6 +3,7 @@
 #include "api/exchange_write_impl.h"
 
 #include "api/admission/exchange_admission.h"
+#include "api/apply/exchange_stage.h"
 #include "writer/metadata.h"
 
 enum { SALT_SIZE = 16 };
@@ -76,7 +77,9 @@ void exchange_write_all(
         exchange_fail_err(exchange, err);
         return;
     }
-    if (writing->is_heartbeat) {
+    if (exchange->stage != NULL) {
+        exchange->stage->write(exchange, on_step);
+    } else if (writing->is_heartbeat) {
         exchange_write_heartbeat(exchange, on_step);
     } else {
         exchange_write(exchange, on_step);

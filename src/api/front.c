@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/apply/exchange_deadline.h"
 #include "api/revocation.h"
 #include "base/check.h"
 
@@ -69,6 +70,7 @@ static void try_to_stop(struct front *front)
     }
     front->has_stopped = true;
     env_timer_destroy(&front->timer);
+    exchange_deadline_stop(&front->shared);
     exchange_shared_deinit(&front->shared);
     front->stopped.on_done = on_stopped_due;
     env_post(front->home, &front->stopped);
@@ -110,6 +112,7 @@ static void on_tick(void *data)
         return;
     }
     exchange_shared_tick(&front->shared);
+    exchange_deadline_tick(&front->shared);
     list_init(&seen);
     for (link = list_pop_front(&front->connections); link != NULL;
          link = list_pop_front(&front->connections)) {
@@ -274,6 +277,7 @@ void front_destroy(struct front **pointer)
     if (!front->has_stopped) {
         env_listener_destroy(&front->listener);
         env_timer_destroy(&front->timer);
+        exchange_deadline_stop(&front->shared);
         exchange_shared_deinit(&front->shared);
     }
     free(front);

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/admin_tls.h"
 #include "cli/console.h"
+#include "cli/shown_print.h"
 #include "schema/tree.h"
 #include "server/data_dir.h"
 
@@ -63,8 +64,13 @@ bool admin_api_is_running(const char *dir)
 static void on_answered(void *data, const struct api_outcome *outcome)
 {
     struct call *call = data;
+    struct bytes message = tree_text(outcome->doc, "message");
 
-    if (outcome->result != ERR_OK) {
+    if (outcome->result != ERR_OK && message.size >= ERROR_TEXT_MAX) {
+        shown_text_print(stderr, message, true);
+        (void)fputs("\n", stderr);
+        call->err = error_set(call->error, ERR_REFUSED, "the server has refused the request");
+    } else if (outcome->result != ERR_OK) {
         enum err err = outcome->code == 404 ? ERR_NOT_FOUND : ERR_INVALID;
         call->err =
             error_set(call->error, outcome->code == 0 ? ERR_UNAVAILABLE : err, "%s", outcome->text);
@@ -172,13 +178,12 @@ enum err admin_api_call(const char *dir, const char *path, struct bytes body, st
 {
     AUTO(disconnect) struct connection connection = {0};
     struct api_ask ask = {.method = "GET", .target = path, .timeout_ms = RESPONSE_MS};
-    struct doc doc;
+    const struct doc raw = doc_binary(body);
     enum err err = connect_to(&connection, dir, error);
 
-    if (err == ERR_OK && body.size > 0) {
+    if (body.size > 0) {
         ask.method = "POST";
-        ask.body = &doc;
-        err = doc_json_decode(body, arena, &doc, error);
+        ask.body = &raw;
     }
     return err == ERR_OK ? request(&connection, ask, arena, out_response, error) : err;
 }
@@ -235,8 +240,7 @@ static void on_paused(void *data)
     env_posix_stop(call->env);
 }
 
-/* ERR_CANCELED if a signal arrives first. */
-static enum err pause_polling(struct env *env)
+enum err admin_api_pause(struct env *env, uint64_t delay_ms)
 {
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
     struct call call = {.env = env, .err = ERR_CANCELED};
@@ -245,7 +249,7 @@ static enum err pause_polling(struct env *env)
     if (err != ERR_OK) {
         return err;
     }
-    env_timer_start(timer, POLL_MS, 0);
+    env_timer_start(timer, delay_ms, 0);
     env_posix_run(env);
     return call.err;
 }
@@ -270,7 +274,7 @@ enum err admin_api_await_deletion(
             return ERR_OK;
         }
         if (err == ERR_OK) {
-            err = pause_polling(connection.console.env);
+            err = admin_api_pause(connection.console.env, POLL_MS);
         }
     }
     return err == ERR_OK ? error_set(error, ERR_TIMEOUT, "%s is still terminating", object) : err;

@@ -27,14 +27,18 @@ bool admin_api_is_running(const char *dir);
 MUST_USE enum err admin_api_request(struct env *env, struct api_client *client, struct api_ask ask,
     struct arena *arena, struct doc *out_response, struct error *error);
 
-/* GET `path`, or POST the JSON `body` to it if that is not empty. The response is copied to
+/* GET `path`, or POST `body` to it if that is not empty. The response is copied to
  * `arena`. ERR_UNAVAILABLE if the server is not running or does not respond; ERR_NOT_FOUND for 404;
- * otherwise ERR_INVALID with the server's message. */
+ * otherwise ERR_INVALID with the server's message, or ERR_REFUSED if that is too long for `error`
+ * and has been printed. */
 MUST_USE enum err admin_api_call(const char *dir, const char *path, struct bytes body,
     struct arena *arena, struct doc *out_response, struct error *error);
 
 /* DELETE `path`. Errors as above. */
 MUST_USE enum err admin_api_delete(const char *dir, const char *path, struct error *error);
+
+/* Run the loop of `env` between two polls. ERR_CANCELED if a signal arrives first. */
+MUST_USE enum err admin_api_pause(struct env *env, uint64_t delay_ms);
 
 /* Wait until `object` ("configmaps/settings", "deployments.apps/web") is gone. `namespace` is NULL
  * for a cluster-scoped one. ERR_TIMEOUT after two minutes; other errors as above. */

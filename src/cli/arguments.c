@@ -51,7 +51,8 @@ static const struct subcommand subcommands[] = {
 };
 
 static const char *const short_forms[][2] = {{"-n", "--namespace"}, {"-A", "--all-namespaces"},
-    {"-o", "--output"}, {"-f", "--filename"}, {"-h", "--help"}};
+    {"-o", "--output"}, {"-f", "--filename"}, {"-k", "--kustomize"}, {"-R", "--recursive"},
+    {"-h", "--help"}};
 
 static const char *const aliases[SUBCOMMAND_COUNT] = {
 #define ALIAS(function, words) [SUBCOMMAND_##function] = (words),

@@ -29,6 +29,18 @@ struct state *state_create(void)
     return state;
 }
 
+struct state *state_copy_view(const struct view *view)
+{
+    struct state *state = state_create();
+    struct object_map map;
+    struct index index;
+
+    object_map_ref(view_map(view), &map);
+    index_ref(view_index(view), &index);
+    state_install(state, &map, &index, view_stat(view));
+    return state;
+}
+
 void state_destroy(struct state **state)
 {
     if (*state == NULL) {

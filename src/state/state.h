@@ -27,6 +27,10 @@ struct state_entry {
 
 /* An empty state before the first entry: index and revision 0. */
 struct state *state_create(void);
+
+/* A state with the objects of `view`, in O(1). It has heard of no heartbeats. */
+struct state *state_copy_view(const struct view *view);
+
 void state_destroy(struct state **state);
 
 /* While it is empty: nobody will look for anything by the index of its views (index.h), which stays

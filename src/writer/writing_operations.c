@@ -71,6 +71,15 @@ static enum err to_stored(struct writing *writing, const struct schema_kind *kin
                          : err;
 }
 
+/* `before` without its heartbeats. The view of an automatic rollback has other versions of rules.
+ */
+static const struct object *delta_base(const struct writing *writing, const struct object *before)
+{
+    const struct object *logged = view_logged(writing->source.view, before);
+
+    return logged != NULL && object_revision(logged) == object_revision(before) ? logged : before;
+}
+
 /* The payload that makes `object` of `before`, or a new one where that is NULL. */
 static enum err set_payload(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct doc *object, struct operation *operation)
@@ -89,8 +98,8 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     }
     if (err == ERR_OK) {
         err = before == NULL ? object_doc_pack(&stored, arena, &payload)
-                             : object_doc_pack_change(view_logged(writing->source.view, before),
-                                   &stored, arena, &payload, &is_delta);
+                             : object_doc_pack_change(delta_base(writing, before), &stored, arena,
+                                   &payload, &is_delta);
     }
     if (err != ERR_OK) {
         return err;

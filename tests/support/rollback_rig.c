@@ -217,12 +217,18 @@ void rollback_rig_mark(void)
 
 void rollback_rig_ask(const char *members, unsigned code)
 {
+    rollback_rig_post("rollback",
+        TEXT("\"to\":%llu%s%s%c", (unsigned long long)view_stat(rollback_rig.api.past)->revision,
+            members[0] == '\0' ? "" : ",", members),
+        code);
+}
+
+void rollback_rig_post(const char *place, const char *members, unsigned code)
+{
     const char *user = rollback_rig.user;
 
-    request("POST", "/record/rollback",
-        user == NULL ? "" : TEXT("Impersonate-User: %s\r\n%c", user),
-        TEXT("{\"to\":%llu%s%s}%c", (unsigned long long)view_stat(rollback_rig.api.past)->revision,
-            members[0] == '\0' ? "" : ",", members),
+    request("POST", TEXT("/record/%s%c", place),
+        user == NULL ? "" : TEXT("Impersonate-User: %s\r\n%c", user), TEXT("{%s}%c", members),
         code);
 }
 

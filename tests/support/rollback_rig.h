@@ -51,6 +51,9 @@ void rollback_rig_mark(void);
 /* POST a rollback to the marked revision with these JSON members, and expect a status code. */
 void rollback_rig_ask(const char *members, unsigned code);
 
+/* POST a JSON object with these members to /record/PLACE, and expect a status code. */
+void rollback_rig_post(const char *place, const char *members, unsigned code);
+
 /* The "changes" or "consequences" of the last response: "restore deployment/web, ...". */
 const char *rollback_rig_listed(const char *list);
 

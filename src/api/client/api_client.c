@@ -563,7 +563,9 @@ enum err api_client_ask(
     request->on_answered = ask->on_answered;
     request->data = ask->data;
     if (ask->body != NULL) {
-        err = doc_json_encode(ask->body, DOC_JSON_COMPACT, &request->body);
+        err = ask->body->type == DOC_BINARY
+                  ? buffer_append(&request->body, ask->body->text, ask->body->count)
+                  : doc_json_encode(ask->body, DOC_JSON_COMPACT, &request->body);
     }
     if (err != ERR_OK || request->target == NULL) {
         free_request(client, request);

@@ -66,7 +66,7 @@ struct api_ask {
     const char *method;       /* "GET". */
     const char *target;       /* Path and query. */
     const char *content_type; /* Of the body; NULL: JSON. */
-    const struct doc *body;   /* NULL: none. */
+    const struct doc *body;   /* NULL: none. A binary is sent as it is. */
     uint32_t timeout_ms;      /* Until the answer, of streams until the next bytes; 0: default. */
     api_line_fn on_line;      /* Makes it a stream: called for each line of an answer with 200. */
     api_answered_fn on_answered; /* Streams: it has ended. NULL: nobody wants to know. */

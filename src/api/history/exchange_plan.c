@@ -50,14 +50,6 @@ struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, str
     return objects;
 }
 
-static struct object_key key_of(const struct rollback_scope *scope)
-{
-    return (struct object_key){.group = bytes_of_string(scope->kind->stored_group),
-        .resource = bytes_of_string(scope->kind->plural),
-        .namespace = scope->namespace,
-        .name = scope->name};
-}
-
 /* -- The target state -------------------------------------------------------------------------- */
 
 static bool fail_item(
@@ -155,7 +147,7 @@ static bool choose_uids(struct exchange *exchange, const struct doc *items,
         return false;
     }
     for (uint32_t i = 0; i < items->count; i++) {
-        const struct object_key key = key_of(&scopes[i]);
+        const struct object_key key = rollback_scope_key(&scopes[i]);
         const struct object *present = view_get(exchange->shared->window.view, &key);
 
         identities[i].fork = tree_text(tree_at(&items->elements[i], "document.metadata"), "uid");
@@ -248,7 +240,7 @@ static enum err put(struct arena *arena, const struct object_key *key,
 
 static void take_out(const struct rollback_scope *scope, struct object_map *map)
 {
-    const struct object_key key = key_of(scope);
+    const struct object_key key = rollback_scope_key(scope);
     struct object_key_bytes encoded;
 
     if (object_key_encode(&key, &encoded) == ERR_OK) {
@@ -285,7 +277,7 @@ bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
     object_map_ref(view_map(exchange->view), &map);
     for (uint32_t i = 0; is_good && i < tree_count(items); i++) {
         const struct doc *given = tree_at(&items->elements[i], "document");
-        const struct object_key key = key_of(&(*scopes)[i]);
+        const struct object_key key = rollback_scope_key(&(*scopes)[i]);
         const struct object *base = view_get(exchange->view, &key);
         struct doc document;
         enum err err;

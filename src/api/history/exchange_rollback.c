@@ -17,7 +17,6 @@
 #define NS_PER_MS UINT64_C(1000000)
 
 enum {
-    ATTEMPTS_MAX = 5,
     SLICE_MS = 20,            /* Other requests get a turn after this much simulation. */
     PREDICTION_MS_MAX = 20000 /* Then the prediction ends as incomplete. */
 };
@@ -30,7 +29,7 @@ static void end_simulation(struct exchange *exchange)
     rollback->simulated_ns = 0;
 }
 
-static void on_released(struct exchange *exchange)
+void exchange_rollback_deinit(struct exchange *exchange)
 {
     struct exchange_back *back = &exchange->past.back;
     struct rollback_slot *next =
@@ -47,8 +46,7 @@ static void on_released(struct exchange *exchange)
     object_map_deinit(&back->rollback->scan.volumes.reused);
 }
 
-/* End the request if its client has disconnected. */
-static bool check_client(struct exchange *exchange)
+bool exchange_rollback_check_client(struct exchange *exchange)
 {
     if (!exchange_is_canceled(exchange)) {
         return true;
@@ -62,7 +60,7 @@ static bool check_client(struct exchange *exchange)
 static void retry(struct exchange *exchange)
 {
     end_simulation(exchange);
-    if (++exchange->past.back.rollback->conflicts >= ATTEMPTS_MAX ||
+    if (++exchange->past.back.rollback->conflicts >= ROLLBACK_ATTEMPTS_MAX ||
         !exchange_try_again(exchange)) {
         exchange_fail(exchange,
             failure_make(&exchange->arena, 409, "Conflict",
@@ -93,7 +91,7 @@ static void on_latest(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
-    if (!check_client(exchange)) {
+    if (!exchange_rollback_check_client(exchange)) {
         return;
     }
     if (!rollback_consequences_hold(
@@ -162,13 +160,17 @@ static void simulate(struct exchange *exchange)
     } while (has_more && spent_ns < SLICE_MS * NS_PER_MS);
     rollback->simulated_ns += spent_ns;
     if (has_more && rollback->simulated_ns < PREDICTION_MS_MAX * NS_PER_MS) {
-        if (check_client(exchange)) {
+        if (exchange_rollback_check_client(exchange)) {
             exchange_pause(exchange, simulate);
         }
         return;
     }
     err = rollback_consequences_find(&rollback->plan, exchange->past.back.then,
         rollback_simulation_outcome(rollback->simulation));
+    if (err == ERR_OK && rollback->batch != NULL) {
+        err = rollback_consequences_of_new_pods(
+            &rollback->plan, rollback_simulation_outcome(rollback->simulation));
+    }
     if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);
         return;
@@ -176,7 +178,7 @@ static void simulate(struct exchange *exchange)
     decide(exchange);
 }
 
-static void predict(struct exchange *exchange)
+void exchange_rollback_predict(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct writing *writing = &rollback->writing;
@@ -212,10 +214,11 @@ static enum err open_object(void *data, const struct schema_kind *kind, const st
     return err == ERR_UNAVAILABLE ? exchange_doc_of(exchange, object, 0, arena, out_doc) : err;
 }
 
-static bool make_plan(struct exchange *exchange)
+struct rollback_source exchange_rollback_source(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    struct rollback_source source = {.then = exchange->past.back.then,
+
+    return (struct rollback_source){.then = exchange->past.back.then,
         .after = exchange->past.back.after,
         .now = exchange->view,
         .is_fork = rollback->changes.type != DOC_NULL,
@@ -225,6 +228,12 @@ static bool make_plan(struct exchange *exchange)
         .now_text = rollback->writing.now,
         .open = open_object,
         .data = exchange};
+}
+
+static bool make_plan(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct rollback_source source = exchange_rollback_source(exchange);
     enum err err = rollback_plan(&rollback->plan, &source, rollback->scopes, &rollback->options);
 
     rollback->plan.fork_changes = source.is_fork ? &rollback->changes : NULL;
@@ -235,20 +244,29 @@ static bool make_plan(struct exchange *exchange)
     } else if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);
     }
+    if (err == ERR_OK && rollback->on_planned != NULL) {
+        return rollback->on_planned(exchange);
+    }
     return err == ERR_OK && exchange_rollback_authorize_steps(exchange) &&
            (!source.is_fork || exchange_plan_check(exchange, &rollback->changes, &rollback->plan));
 }
 
-static void on_present(struct exchange *exchange)
+bool exchange_rollback_begin_attempt(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    struct route route = exchange->route;
 
     view_release(&rollback->now);
     rollback->now = view_ref(exchange->view);
     exchange_expect_many(exchange);
     exchange->route.kind = builtin_kind(KIND_SECRET); /* Selects the encryption key. */
-    if (!exchange_begin_writing(exchange, &rollback->writing) || !make_plan(exchange)) {
+    return exchange_begin_writing(exchange, &rollback->writing);
+}
+
+static void on_present(struct exchange *exchange)
+{
+    struct route route = exchange->route;
+
+    if (!exchange_rollback_begin_attempt(exchange) || !make_plan(exchange)) {
         return;
     }
     exchange->route = route;
@@ -256,7 +274,7 @@ static void on_present(struct exchange *exchange)
         return;
     }
     exchange->route = route;
-    predict(exchange);
+    exchange_rollback_predict(exchange);
 }
 
 /* -- The target state -------------------------------------------------------------------------- */
@@ -321,9 +339,9 @@ static void on_then(struct exchange *exchange)
 
 /* -- Admission --------------------------------------------------------------------------------- */
 
-static void start(struct exchange *exchange)
+void exchange_rollback_start(struct exchange *exchange)
 {
-    if (check_client(exchange)) {
+    if (exchange_rollback_check_client(exchange)) {
         exchange->past.is_asked = true;
         exchange->past.when = exchange->past.back.rollback->to;
         exchange_read(exchange, false, on_then);
@@ -335,7 +353,7 @@ static void on_resumed(struct env_job *job)
     struct exchange *exchange = LIST_ITEM(job, struct exchange_rollback, resume)->exchange;
 
     if (exchange_stop_waiting(exchange)) {
-        start(exchange);
+        exchange->past.back.rollback->on_slot(exchange);
     }
 }
 
@@ -348,20 +366,21 @@ static void await_slot(struct exchange *exchange)
     rollback->resume.on_done = on_resumed;
 }
 
-static void take_slot(struct exchange *exchange)
+void exchange_rollback_take_slot(struct exchange *exchange, exchange_step_fn on_slot)
 {
     struct rollback_slot *slot = &exchange->past.back.rollback->slot;
 
+    exchange->past.back.rollback->on_slot = on_slot;
     if (exchange->shared->waiting < EXCHANGE_WAITING_MAX) { /* Else exchange_wait() refuses. */
         rollback_slot_take(&exchange->shared->rollbacks, slot, past_access_queue(exchange));
     }
     if (slot->state == ROLLBACK_SLOT_RUNNING) {
-        start(exchange);
+        on_slot(exchange);
     } else if (slot->state == ROLLBACK_SLOT_WAITING) {
         exchange_wait(exchange, await_slot);
     } else {
         exchange_refuse(exchange, 429, "TooManyRequests",
-            "nothing was changed: too many rollbacks are waiting");
+            "nothing was changed: too many rollbacks and applies are waiting");
     }
 }
 
@@ -375,21 +394,25 @@ static void name_command(struct exchange *exchange)
     }
 }
 
-void exchange_roll_back(struct exchange *exchange)
+bool exchange_rollback_init(struct exchange *exchange)
 {
     exchange->past.back.rollback =
         arena_alloc(&exchange->arena, sizeof *exchange->past.back.rollback);
     if (exchange->past.back.rollback == NULL) {
         exchange_fail_err(exchange, ERR_NO_MEMORY);
-        return;
+        return false;
     }
     *exchange->past.back.rollback = (struct exchange_rollback){0};
-    exchange->past.back.on_released = on_released;
-    if (!exchange_choose_media(exchange, MEDIA_CAN_CODES) ||
-        !exchange_rollback_read_request(exchange) ||
+    exchange->past.back.on_released = exchange_rollback_deinit;
+    return exchange_choose_media(exchange, MEDIA_CAN_CODES);
+}
+
+void exchange_roll_back(struct exchange *exchange)
+{
+    if (!exchange_rollback_init(exchange) || !exchange_rollback_read_request(exchange) ||
         !exchange_rollback_authorize_scope(exchange, NULL)) {
         return;
     }
     name_command(exchange);
-    take_slot(exchange);
+    exchange_rollback_take_slot(exchange, exchange_rollback_start);
 }

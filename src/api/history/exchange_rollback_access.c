@@ -68,6 +68,9 @@ bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct v
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
 
+    if (rollback->on_planned != NULL) {
+        return true;
+    }
     for (const struct rollback_scope *scope = rollback->scopes; scope != NULL;
          scope = scope->also) {
         const struct schema_kind *kind =

@@ -69,10 +69,12 @@ static struct doc show_readers(
 static struct doc show_step(
     struct exchange *exchange, struct tree *tree, const struct rollback_step *step)
 {
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
     const char *action = rollback_verb_name(step->verb);
     struct doc shown = doc_object(), readers = show_readers(exchange, tree, step);
 
-    if (exchange->past.back.rollback->changes.type != DOC_NULL && step->verb <= ROLLBACK_UNDELETE) {
+    if ((rollback->changes.type != DOC_NULL || rollback->batch != NULL) &&
+        step->verb <= ROLLBACK_UNDELETE) {
         action = step->verb == ROLLBACK_RESTORE ? "change" : "create";
     }
     tree_set(tree, &shown, "action", doc_text(action));
@@ -168,10 +170,14 @@ void exchange_rollback_answer(struct exchange *exchange, uint64_t revision)
     for (uint32_t i = 0; i < plan->count; i++) {
         tree_append(&tree, &changes, show_step(exchange, &tree, &plan->steps[i]));
     }
-    tree_set(&tree, &shown, "to", doc_uint(exchange->past.back.revision));
-    tree_set(&tree, &shown, "time", tree_copy_text(&tree, bytes_of_string(time)));
-    tree_set(&tree, &shown, "plan", doc_string(rollback->found_id));
-    tree_set(&tree, &shown, "refused", doc_int(plan->refused));
+    if (rollback->batch != NULL) {
+        shown = tree_shallow(&tree, &rollback->more);
+    } else {
+        tree_set(&tree, &shown, "to", doc_uint(exchange->past.back.revision));
+        tree_set(&tree, &shown, "time", tree_copy_text(&tree, bytes_of_string(time)));
+        tree_set(&tree, &shown, "plan", doc_string(rollback->found_id));
+        tree_set(&tree, &shown, "refused", doc_int(plan->refused));
+    }
     if (revision > 0) {
         tree_set(&tree, &shown, "revision", doc_uint(revision));
     }
@@ -259,6 +265,12 @@ void exchange_rollback_fail(struct exchange *exchange, enum err err)
     }
     exchange->doc = exchange->attempt.doc;
     arena_release(&exchange->arena, exchange->attempt.mark); /* Make room for the message. */
+    if (exchange->past.back.rollback->batch != NULL) {
+        exchange_refuse(exchange, 413, "RequestEntityTooLarge",
+            "nothing was changed: one log entry holds 64 MiB of objects, or 4 MiB after "
+            "compression; apply a part at a time");
+        return;
+    }
     exchange_fail(exchange,
         failure_make(&exchange->arena, 413, "RequestEntityTooLarge",
             "nothing was changed: one log entry holds about %s objects%s; roll back a part at a "

@@ -3,7 +3,8 @@
  * What the parts of the rollback handler share. A function that returns false has already sent the
  * error response.
  *
- * Owner    exchange_rollback.c; only the files exchange_rollback*.c include this.
+ * Owner    exchange_rollback.c; only the files exchange_rollback*.c and those of
+ *          api/apply include this.
  * Thread   the front's thread.
  */
 #ifndef API_HISTORY_EXCHANGE_ROLLBACK_IMPL_H
@@ -13,6 +14,8 @@
 #include "api/history/exchange_rollback.h"
 #include "api/history/rollback_slots.h"
 #include "history/rollback/rollback_consequences.h"
+
+enum { ROLLBACK_ATTEMPTS_MAX = 5 };
 
 enum { SCAN_PODS, SCAN_JOBS, SCAN_VOLUMES, SCAN_RANGES };
 
@@ -41,8 +44,14 @@ struct exchange_rollback {
     unsigned conflicts;
     struct exchange *exchange;
     struct rollback_slot slot;
-    struct env_job resume; /* Posted when a waiting request gets its slot. */
+    exchange_step_fn on_slot;
+    struct env_job resume;        /* Posted when a waiting request gets its slot. */
+    struct exchange_batch *batch; /* It is an apply, whose plan leads forward; else NULL. */
+    /* For a RollbackDeadline: authorizes the plan in place of the rules for a request, and adds
+     * operations. False: it has sent the error response. */
+    bool (*on_planned)(struct exchange *exchange);
     /* The current attempt. */
+    struct doc more; /* Further members of the response, or null. */
     struct view *now;
     struct rollback plan;
     struct bytes found_id;
@@ -50,6 +59,28 @@ struct exchange_rollback {
     struct rollback_simulation *simulation;
     uint64_t simulated_ns; /* Time spent on the simulation. */
 };
+
+/* -- exchange_rollback.c ----------------------------------------------------------------------- */
+
+/* Allocate exchange->past.back.rollback, and free what it holds. */
+bool exchange_rollback_init(struct exchange *exchange);
+void exchange_rollback_deinit(struct exchange *exchange);
+
+/* Wait for a slot, then call `on_slot`. */
+void exchange_rollback_take_slot(struct exchange *exchange, exchange_step_fn on_slot);
+
+/* End the request if its client has disconnected. */
+bool exchange_rollback_check_client(struct exchange *exchange);
+
+/* Carry out a rollback whose request is filled in. */
+void exchange_rollback_start(struct exchange *exchange);
+
+/* Begin an attempt with exchange->view: an empty writing, and the source of a plan for it. */
+bool exchange_rollback_begin_attempt(struct exchange *exchange);
+struct rollback_source exchange_rollback_source(struct exchange *exchange);
+
+/* With the plan and its operations: predict the consequences, and commit or answer a dry run. */
+void exchange_rollback_predict(struct exchange *exchange);
 
 /* exchange_rollback_request.c: parse the body. */
 bool exchange_rollback_read_request(struct exchange *exchange);

@@ -154,6 +154,19 @@ enum err kubectl_call_fetch(
     return err == ERR_OK ? execute(&run, error) : err;
 }
 
+enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct error *error)
+{
+    AUTO(end) struct run run = {0};
+    enum err err = begin(&run, &(struct kubectl_call){0}, error);
+
+    run.args[run.count++] = "kustomize";
+    add(&run, "--", dir);
+    if (err == ERR_OK) {
+        err = execute(&run, error);
+    }
+    return err == ERR_OK ? data_dir_read_path(run.env, run.answer, out, error) : err;
+}
+
 static bool is_gone(const struct kubectl_call *call, const char *namespace, const char *object)
 {
     AUTO(end) struct run run = {0};

@@ -43,6 +43,9 @@ MUST_USE enum err kubectl_call_delete(
 MUST_USE enum err kubectl_call_fetch(
     const struct kubectl_call *call, const char *path, const char *file, struct error *error);
 
+/* Append the manifests that the kustomization in `dir` builds. Errors as above, and ERR_TOO_BIG. */
+MUST_USE enum err kubectl_call_kustomize(const char *dir, struct buffer *out, struct error *error);
+
 /*
  * Wait until `object`, such as "configmaps/settings" or "deployments.apps/web", is deleted.
  * ERR_REFUSED: it still exists, and kubectl has printed that. Other errors as above.

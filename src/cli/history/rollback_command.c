@@ -11,7 +11,7 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "cli/history/kubectl_call.h"
-#include "cli/shown_print.h"
+#include "cli/history/plan_print.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
 #include "server/data_dir.h"
@@ -210,119 +210,6 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct b
 
 /* -- The response ------------------------------------------------------------------------------ */
 
-struct row {
-    struct bytes label, name, text;
-};
-
-static bool is_whole_cluster(const struct rollback *rollback)
-{
-    return rollback->arguments->operands_count == 0;
-}
-
-/* "configmap/settings", with its namespace if the plan can span several. */
-static struct bytes name_of(struct rollback *rollback, const struct doc *change)
-{
-    struct bytes namespace = tree_text(change, "namespace");
-    bool has_namespace = is_whole_cluster(rollback) && namespace.size > 0;
-
-    if (tree_text(change, "name").size == 0) {
-        return bytes_of_string("(hidden)");
-    }
-    return text_format(&rollback->arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(change, "kind")),
-        TEXT_OF(tree_text(change, "name")), has_namespace ? " -n " : "",
-        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
-}
-
-/* The changed fields and the notes of a change. */
-static struct bytes words_of(struct rollback *rollback, const struct doc *change)
-{
-    struct bytes words = tree_text(change, "words"), why = tree_text(change, "why");
-    const struct doc *readers = tree_at(change, "keptBy");
-    struct bytes text = text_format(&rollback->arena, "%.*s%s%.*s", TEXT_OF(words),
-        words.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
-
-    if (text_is(tree_text(change, "action"), "delete")) {
-        return bytes_of_string(has_changes(rollback) ? "" : "created since");
-    }
-    for (uint32_t i = 0; i < tree_count(readers); i++) {
-        text = text_format(&rollback->arena, "%.*s%s%.*s", TEXT_OF(text),
-            i == 0 ? "\n          old values stay in use until restart: pod/" : ", pod/",
-            TEXT_OF(doc_bytes(&readers->elements[i])));
-    }
-    return text;
-}
-
-/* A consequence as a row of the same table as the changes. */
-static struct row row_of_consequence(struct rollback *rollback, const struct doc *consequence)
-{
-    static const struct {
-        const char *effect, *label, *pods;
-    } effects[] = {{"deleteData", "DESTROY", NULL}, {"reuseVolume", "REUSE", NULL},
-        {"restartPods", "restart", "restarted"}, {"deletePods", "stop", "deleted"},
-        {"runJob", "run", NULL}};
-    long long pods = (long long)tree_int(consequence, "pods");
-    struct row row = {.label = tree_text(consequence, "effect"),
-        .name = name_of(rollback, consequence),
-        .text = tree_text(consequence, "why")};
-
-    for (size_t i = 0; i < sizeof effects / sizeof effects[0]; i++) {
-        if (!text_is(tree_text(consequence, "effect"), effects[i].effect)) {
-            continue;
-        }
-        row.label = bytes_of_string(effects[i].label);
-        if (effects[i].pods != NULL) {
-            row.text = text_format(
-                &rollback->arena, "%lld pod%s %s", pods, pods == 1 ? "" : "s", effects[i].pods);
-        }
-    }
-    return row;
-}
-
-static struct row row_of_change(struct rollback *rollback, const struct doc *change)
-{
-    return (struct row){.label = tree_text(change, "action"),
-        .name = name_of(rollback, change),
-        .text = words_of(rollback, change)};
-}
-
-static void print_table(struct rollback *rollback, const struct doc *items,
-    struct row (*row_of)(struct rollback *rollback, const struct doc *item))
-{
-    size_t width = 0;
-
-    for (uint32_t i = 0; i < tree_count(items); i++) {
-        size_t size = name_of(rollback, &items->elements[i]).size;
-        width = size > width ? size : width;
-    }
-    for (uint32_t i = 0; i < tree_count(items); i++) {
-        struct row row = row_of(rollback, &items->elements[i]);
-
-        printf("%-8.*s  ", TEXT_OF(row.label));
-        shown_text_print(stdout, row.name, false);
-        if (row.text.size > 0) {
-            printf("%*s", (int)(width - row.name.size) + 2, "");
-            shown_text_print(stdout, row.text, true);
-        }
-        printf("\n");
-    }
-}
-
-static void print_consequences(struct rollback *rollback, const struct doc *answer)
-{
-    const struct doc *consequences = tree_at(answer, "consequences");
-
-    if (tree_count(consequences) > 0) {
-        printf("Consequences:\n");
-        print_table(rollback, consequences, row_of_consequence);
-    }
-    if (tree_int(answer, "omitted") > 0) {
-        printf("... and %lld more.\n", (long long)tree_int(answer, "omitted"));
-    }
-    if (tree_is_true(answer, "incomplete")) {
-        printf("Warning: the plan is too large to predict all of its consequences.\n");
-    }
-}
-
 static void warn_of_replacements(const struct doc *changes)
 {
     for (uint32_t i = 0; i < tree_count(changes); i++) {
@@ -429,18 +316,17 @@ static void print_summary(const struct rollback *rollback, const struct doc *ans
 
 static void print_answer(struct rollback *rollback, const struct doc *answer)
 {
-    AUTO(buffer_deinit) struct buffer json = {.size_max = KUBECTL_CALL_ANSWER_MAX};
-
     if (!rollback->arguments->json) {
-        print_table(rollback, tree_at(answer, "changes"), row_of_change);
-        print_consequences(rollback, answer);
+        plan_print(&(struct plan_print){.arena = &rollback->arena,
+                       .has_namespaces = rollback->arguments->operands_count == 0,
+                       .is_forward = has_changes(rollback)},
+            answer);
         if (rollback->arguments->dry_run) {
             warn_of_replacements(tree_at(answer, "changes"));
         }
         print_summary(rollback, answer);
-    } else if (doc_json_encode(answer, DOC_JSON_COMPACT, &json) == ERR_OK) {
-        shown_text_print(stdout, buffer_bytes(&json), false);
-        printf("\n");
+    } else {
+        plan_print_json(answer);
     }
 }
 

@@ -19,6 +19,7 @@ struct target {
     struct bytes uri; /* Empty: it was not recorded. */
     struct bytes group, version;
     struct bytes resource; /* Empty: the entry has no request for a resource. */
+    bool is_apply;         /* It applies many documents, each of them as a patch. */
 };
 
 /* -- The request ------------------------------------------------------------------------------- */
@@ -62,7 +63,8 @@ static struct target find_target(const struct audit_source *source)
         return target;
     }
     read_path(origin->request.subresource, &target);
-    if (target.resource.size > 0) {
+    target.is_apply = text_begins(target.uri, "/record/apply");
+    if (target.resource.size > 0 || target.is_apply) {
         return target;
     }
     /* Releases before 0.4.0 recorded no URI. An eviction changes its budget first. */
@@ -322,6 +324,13 @@ static void add_response(struct tree *tree, const struct change *change,
     }
 }
 
+/* Quota usage, allocated addresses and the RollbackDeadline are side effects of an apply. */
+static bool is_document(const struct object_key *key, const struct audit_request *inferred)
+{
+    return inferred->subresource.size == 0 && !text_is(key->group, LEVEL_GROUP) &&
+           !text_is(key->resource, "ipaddresses");
+}
+
 static struct audit_draft begin_draft(const struct audit_source *source,
     const struct target *target, const struct change *change, const struct object_key *key)
 {
@@ -332,6 +341,9 @@ static struct audit_draft begin_draft(const struct audit_source *source,
 
     if (!bytes_are_equal(key->resource, target->resource)) {
         infer_request(change, request);
+        if (target->is_apply && is_document(key, request)) {
+            request->verb = source->origin.request.verb;
+        }
     } else {
         request->verb = source->origin.request.verb;
         request->subresource = source->origin.request.subresource;

@@ -203,6 +203,7 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return err;
     }
     rollback_exclude_fields(planner, subject, &target, &step);
+    rollback_replicas_keep(planner, subject, &target, &step);
     if (doc_is_equal(&current, &target)) {
         return has_returning_owner(planner, subject->now) ? protect(planner, subject)
                                                           : skip(planner, subject, step.why);
@@ -211,7 +212,8 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return refuse(planner, subject, step.why);
     }
     step.wanted = make_wanted(tree, subject, &current, &target);
-    step.managers = managers_of(tree, &subject->was, &subject->is);
+    step.managers = planner->options->is_exact ? rollback_exact_managers(planner, subject)
+                                               : managers_of(tree, &subject->was, &subject->is);
     if (applier.size > 0) {
         rollback_add_note(tree, &step,
             text_format(tree->arena, "%.*s manages it and will apply it again", TEXT_OF(applier)));
@@ -417,11 +419,41 @@ static bool follows_custom_owner(
            rollback_owner_is_custom_and_returns(planner->source, planner->scope, subject->then);
 }
 
+static enum err choose_exact_step(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    struct bytes why;
+    enum err err;
+
+    if (subject->now == NULL || rollback_is_terminating(subject->now)) {
+        return skip(
+            planner, subject, bytes_of_string(subject->then != NULL ? "was deleted since" : ""));
+    }
+    if (subject->then == NULL) {
+        why = rollback_exact_keeps(planner, subject);
+        if (why.size > 0) {
+            return skip(planner, subject, why);
+        }
+    } else if (rollback_managers_is_redacted(&subject->was)) {
+        return refuse(planner, subject, bytes_of_string("that version was redacted"));
+    }
+    err = rollback_exact_conflict(planner, subject, &why);
+    if (err != ERR_OK || why.size > 0) {
+        return err == ERR_OK ? refuse(planner, subject, why) : err;
+    }
+    return subject->then != NULL
+               ? restore(planner, subject)
+               : add_step(planner, subject, (struct rollback_step){.verb = ROLLBACK_DELETE});
+}
+
 static enum err choose_step(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct object_owner owner;
 
+    if (planner->options->is_exact) {
+        return choose_exact_step(planner, subject);
+    }
     if (follows_custom_owner(planner, subject)) {
         return subject->now == NULL || can_cancel(subject) ? undelete(planner, subject)
                                                            : protect(planner, subject);
@@ -513,7 +545,8 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
         return ERR_OK;
     }
     err = object_key_decode(object_key_encoded(now != NULL ? now : then), &subject->key);
-    if (err != ERR_OK || rollback_excludes_object(subject)) {
+    if (err != ERR_OK || (planner->options->is_exact ? rollback_is_read_only(subject->kind)
+                                                     : rollback_excludes_object(subject))) {
         return err == ERR_OK ? ERR_OK : ERR_CORRUPT;
     }
     obstacle = subject->kind->custom != NULL ? rollback_custom_prepare(planner, subject)

@@ -35,6 +35,10 @@ struct rollback_options {
     bool replaces; /* Delete objects whose immutable fields differ; a second plan recreates them. */
     bool restarts; /* Restart workloads whose pods would not see a restored ConfigMap or Secret. */
     bool only_gone; /* Only recreate deleted objects. */
+    /* Revert the change from `then` to `after` of exactly the named objects, whatever their kind,
+     * and refuse those whose fields were changed again (rollback_exact.c). */
+    bool is_exact;
+    bool deletes_claims; /* With is_exact: also delete new claims that have a volume. */
 };
 
 /* What the log shows about PersistentVolumes after the target state. */
@@ -100,7 +104,9 @@ enum rollback_effect {
     ROLLBACK_DELETES_PODS,  /* Pods of a workload are deleted and not replaced. */
     ROLLBACK_RUNS_JOB,      /* A Job starts or resumes. */
     ROLLBACK_COLLECTS,      /* A controller deletes the object. */
-    ROLLBACK_KEEPS          /* The object differs from the target state and is left as it is. */
+    ROLLBACK_KEEPS,         /* The object differs from the target state and is left as it is. */
+    ROLLBACK_LACKS_NODES,   /* New pods of a workload fit on no node. */
+    ROLLBACK_REFUSES_PODS   /* A quota or admission refuses new pods of a workload. */
 };
 
 /* Something that follows from a plan without being one of its steps. */
@@ -132,6 +138,14 @@ struct rollback {
  * of the views. ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CORRUPT; errors of open(). */
 MUST_USE enum err rollback_plan(struct rollback *rollback, const struct rollback_source *source,
     const struct rollback_scope *scope, const struct rollback_options *options);
+
+/* Describe a change that is already admitted: `then` is `now` with new versions of the objects of
+ * `scope`. A new object is a ROLLBACK_UNDELETE without a document. Errors as above. */
+MUST_USE enum err rollback_plan_describe(struct rollback *rollback,
+    const struct rollback_source *source, const struct rollback_scope *scope);
+
+/* The key of the object that a scope names. */
+struct object_key rollback_scope_key(const struct rollback_scope *scope);
 
 /* The plan ID, such as "4710-9f3c01ab": `revision`, and a hash of the steps and of the data that
  * would be lost. Unrelated changes do not affect the hash. ERR_NO_MEMORY, ERR_TOO_BIG. */

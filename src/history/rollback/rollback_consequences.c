@@ -32,6 +32,8 @@ const char *rollback_effect_name(enum rollback_effect effect)
         [ROLLBACK_RUNS_JOB] = "runJob",
         [ROLLBACK_COLLECTS] = "delete",
         [ROLLBACK_KEEPS] = "keep",
+        [ROLLBACK_LACKS_NODES] = "unschedulablePods",
+        [ROLLBACK_REFUSES_PODS] = "refusedPods",
     };
 
     return names[effect];

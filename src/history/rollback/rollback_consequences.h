@@ -20,6 +20,10 @@
 MUST_USE enum err rollback_consequences_find(
     struct rollback *plan, const struct view *then, const struct rollback_outcome *outcome);
 
+/* Add the workloads whose new pods would fit on no node, or be refused. Errors as above. */
+MUST_USE enum err rollback_consequences_of_new_pods(
+    struct rollback *plan, const struct rollback_outcome *outcome);
+
 /* Whether the predicted data loss still holds in `latest`, a state newer than the simulated one: no
  * claim or volume that the plan could affect has changed in a way that matters. */
 bool rollback_consequences_hold(const struct rollback_outcome *outcome, const struct view *latest);

@@ -2,20 +2,23 @@
 /*
  * What a rollback leaves alone: excluded objects, and fields that keep their current value.
  *
- * Two more rules are in rollback.c: objects with a controller in their ownerReferences are left to
- * that controller, and a PersistentVolumeClaim created since is deleted only if it is named.
+ * Replica counts are in rollback_replicas.c. Two more rules are in rollback.c: objects with a
+ * controller in their ownerReferences are left to that controller, and a PersistentVolumeClaim
+ * created since is deleted only if it is named.
  */
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
 #include "history/rollback/doc_path.h"
-#include "history/rollback/rollback_managers.h"
-#include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/flowcontrol/flowcontrol_defaults.h"
-#include "state/object_doc.h"
 
 /* -- Objects ----------------------------------------------------------------------------------- */
+
+bool rollback_is_read_only(const struct schema_kind *kind)
+{
+    return kind->custom == NULL && !schema_list_has(kind->verbs, bytes_of_string("update"));
+}
 
 bool rollback_excludes_object(const struct rollback_subject *subject)
 {
@@ -26,6 +29,9 @@ bool rollback_excludes_object(const struct rollback_subject *subject)
     const struct object *object = subject->now != NULL ? subject->now : subject->then;
     struct bytes value;
 
+    if (rollback_is_read_only(subject->kind)) {
+        return true;
+    }
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         if (subject->kind->builtin == kinds[i]) {
             return true;
@@ -100,56 +106,6 @@ struct doc rollback_restorable_fields(
     return fields;
 }
 
-/* -- Replica counts ---------------------------------------------------------------------------- */
-
-/* The spec that the subject's HorizontalPodAutoscaler has after the rollback; NULL: it has none. */
-static const struct doc *planned_autoscaler(
-    struct rollback_planner *planner, const struct rollback_subject *subject)
-{
-    const struct rollback_source *source = planner->source;
-    struct object_key key = object_key_of("autoscaling", "horizontalpodautoscalers", "", "");
-    struct rollback scratch = {.tree = *planner->tree};
-    struct rollback_planner inner = *planner;
-    struct doc autoscaler = doc_null();
-
-    key.namespace = subject->key.namespace;
-    key.name =
-        rollback_managers_autoscaler(source->now, subject->kind, &subject->key, source->arena);
-    if (key.name.size == 0 || planner->tree->err != ERR_OK) {
-        return NULL;
-    }
-    inner.rollback = &scratch;
-    inner.tree = &scratch.tree;
-    if (rollback_scope_covers(planner->scope, &key)) {
-        planner->tree->err = rollback_plan_object(&inner, object_doc_kind(&key), &key);
-    }
-    if (scratch.count > 0) {
-        autoscaler = scratch.steps[0].wanted;
-    } else if (planner->tree->err == ERR_OK) {
-        planner->tree->err = object_doc_of(
-            view_get(source->now, &key), object_doc_kind(&key), 0, source->arena, &autoscaler);
-    }
-    return rollback_managers_is_target(&autoscaler, subject->kind, subject->key.name)
-               ? tree_at(&autoscaler, "spec")
-               : NULL;
-}
-
-/* Who decides the replica count after the rollback; empty: the user does. */
-static struct bytes find_scaler(struct rollback_planner *planner,
-    const struct rollback_subject *subject, const struct doc *target)
-{
-    struct bytes tool = rollback_managers_scaler(&subject->is);
-    const struct doc *autoscaler = tool.size > 0 ? NULL : planned_autoscaler(planner, subject);
-    bool is_zero = tree_int(tree_at(&subject->is, "spec"), "replicas") == 0 ||
-                   tree_int(tree_at(target, "spec"), "replicas") == 0;
-
-    /* Scaling to zero by hand switches a HorizontalPodAutoscaler off. */
-    if (autoscaler == NULL || (is_zero && tree_int(autoscaler, "minReplicas") != 0)) {
-        return tool;
-    }
-    return bytes_of_string("a HorizontalPodAutoscaler");
-}
-
 /* -- Fields ------------------------------------------------------------------------------------ */
 
 static bool differs(
@@ -162,21 +118,6 @@ static void keep_field(
     struct tree *tree, const struct rollback_subject *subject, struct doc *target, const char *path)
 {
     doc_path_set(tree, target, path, doc_path_get(&subject->is, path));
-}
-
-static void keep_replicas(struct rollback_planner *planner, const struct rollback_subject *subject,
-    struct doc *target, struct rollback_step *step)
-{
-    struct bytes scaler = differs(subject, target, "spec replicas")
-                              ? find_scaler(planner, subject, target)
-                              : bytes_of(NULL, 0);
-
-    if (scaler.size > 0) {
-        keep_field(planner->tree, subject, target, "spec replicas");
-        rollback_add_note(planner->tree, step,
-            text_format(
-                planner->source->arena, "the replica count is left to %.*s", TEXT_OF(scaler)));
-    }
 }
 
 /* These fields of a pod change in one direction only. */
@@ -235,7 +176,7 @@ void rollback_exclude_fields(struct rollback_planner *planner,
         rollback_service_reallocate(planner, subject, target, step);
         break;
     default:
-        keep_replicas(planner, subject, target, step);
+        break;
     }
     if (tree_at(&subject->is, "aggregationRule") != NULL) { /* A controller computes the rules. */
         keep_field(tree, subject, target, "rules");

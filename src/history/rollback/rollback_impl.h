@@ -75,7 +75,10 @@ void rollback_order(struct rollback *rollback);
 
 /* -- rollback_exclusions.c --------------------------------------------------------------------- */
 
-/* Whether a rollback never touches the object. */
+/* Whether only servers write the kind. No plan may, or it would bypass the API's verbs. */
+bool rollback_is_read_only(const struct schema_kind *kind);
+
+/* Whether a rollback that is not exact never touches the object. */
 bool rollback_excludes_object(const struct rollback_subject *subject);
 
 /* Reset the fields of `target` that must stay as they are to their current values. The step gets a
@@ -86,6 +89,22 @@ void rollback_exclude_fields(struct rollback_planner *planner,
 /* Copy the annotations that controllers maintain from `from` to `object`; NULL removes them. */
 void rollback_copy_controller_annotations(
     struct tree *tree, const struct doc *from, struct doc *object);
+
+/* -- rollback_exact.c -------------------------------------------------------------------------- */
+
+/* Why an existing object cannot be reverted: the fields that others have changed since `after`.
+ * Empty if it can. */
+MUST_USE enum err rollback_exact_conflict(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct bytes *out_why);
+
+/* Why a new object stays, because deleting it would destroy what the change did not create; empty
+ * if it goes. */
+struct bytes rollback_exact_keeps(
+    const struct rollback_planner *planner, const struct rollback_subject *subject);
+
+/* The field managers of the object, without what changed from `then` to `after`. */
+struct doc rollback_exact_managers(
+    struct rollback_planner *planner, const struct rollback_subject *subject);
 
 /* -- rollback_custom.c ------------------------------------------------------------------------- */
 
@@ -132,6 +151,10 @@ struct bytes rollback_claim_lost_volume(
 /* rollback_claim.c: whether the volume's claimRef has the claim's uid. False for a NULL volume;
  * true if it cannot be decoded. */
 bool rollback_claim_holds(const struct object *claim, const struct object *volume);
+
+/* rollback_replicas.c: an autoscaled workload keeps its replica count. */
+void rollback_replicas_keep(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct doc *target, struct rollback_step *step);
 
 /* rollback_service.c: replace addresses and node ports that another Service has taken since. */
 void rollback_service_reallocate(struct rollback_planner *planner,

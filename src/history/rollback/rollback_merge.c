@@ -26,17 +26,31 @@ static struct place member_of(const struct place *at, struct bytes key)
 
 static struct doc merge(struct tree *tree, const struct place *at, unsigned depth, bool *partial);
 
+/* Whether the field is a map of unrelated entries, for which missing and empty are the same. */
+static bool is_open_map(struct bytes key)
+{
+    return tree_is_word(key, "labels") || tree_is_word(key, "annotations") ||
+           tree_is_word(key, "data");
+}
+
 static void merge_member(struct tree *tree, const struct place *at, struct bytes key,
     unsigned depth, struct doc *merged, bool *partial)
 {
     struct place below = member_of(at, key);
+    const struct doc empty = doc_object();
+    bool is_map = is_open_map(key) && tree_count(below.now) > 0 && below.now->type == DOC_OBJECT &&
+                  !is_same(below.now, below.after);
     struct doc value;
 
     if (is_same(below.before, below.after)) {
         return;
     }
+    if (is_map) {
+        below.before = below.before != NULL ? below.before : &empty;
+        below.after = below.after != NULL ? below.after : &empty;
+    }
     value = merge(tree, &below, depth, partial);
-    if (value.type == DOC_NULL) {
+    if (value.type == DOC_NULL || (is_map && tree_count(&value) == 0)) {
         (void)doc_object_remove(merged, key);
     } else {
         tree_set_bytes(tree, merged, key, value);

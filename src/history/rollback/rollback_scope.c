@@ -11,6 +11,14 @@
 
 enum { RANKS = 3 };
 
+struct object_key rollback_scope_key(const struct rollback_scope *scope)
+{
+    return (struct object_key){.group = bytes_of_string(scope->kind->stored_group),
+        .resource = bytes_of_string(scope->kind->plural),
+        .namespace = scope->namespace,
+        .name = scope->name};
+}
+
 enum err rollback_plan_object(
     struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
 {
@@ -188,10 +196,7 @@ static bool is_custom(const struct schema_kind *kind)
 /* Plan a named object and its contents or dependents. */
 static enum err plan_named(struct rollback_planner *planner, const struct rollback_scope *scope)
 {
-    struct object_key key = {.group = bytes_of_string(scope->kind->stored_group),
-        .resource = bytes_of_string(scope->kind->plural),
-        .namespace = scope->namespace,
-        .name = scope->name};
+    struct object_key key = rollback_scope_key(scope);
     const struct rollback *rollback = planner->rollback;
     uint32_t count = rollback->count, refused = rollback->refused;
     struct rollback_source whole = *planner->source;
@@ -199,7 +204,7 @@ static enum err plan_named(struct rollback_planner *planner, const struct rollba
     const struct schema_kind *kind = rollback_custom_kind(planner, scope->kind);
     enum err err = kind == NULL ? ERR_NOT_FOUND : rollback_plan_object(planner, kind, &key);
 
-    if (err != ERR_OK) {
+    if (err != ERR_OK || planner->options->is_exact) {
         return err;
     }
     if (rollback->count == count || rollback->steps[count].verb != ROLLBACK_UNDELETE) {
@@ -264,4 +269,38 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
         rollback_order(rollback);
     }
     return err == ERR_OK ? rollback_note_readers(rollback, &source, options->restarts) : err;
+}
+
+static enum err describe(struct rollback *rollback, const struct rollback_source *source,
+    const struct rollback_scope *scope)
+{
+    struct rollback_step step = {.kind = scope->kind, .key = rollback_scope_key(scope)};
+    enum err err = ERR_OK;
+
+    step.then = view_get(source->then, &step.key);
+    step.now = view_get(source->now, &step.key);
+    step.verb = step.now == NULL    ? ROLLBACK_UNDELETE
+                : step.then == NULL ? ROLLBACK_DELETE
+                                    : ROLLBACK_RESTORE;
+    if (step.verb == ROLLBACK_RESTORE) {
+        err = source->open(source->data, step.kind, step.now, source->arena, &step.old);
+    }
+    if (step.verb == ROLLBACK_RESTORE && err == ERR_OK) {
+        err = source->open(source->data, step.kind, step.then, source->arena, &step.wanted);
+    }
+    return err == ERR_OK ? rollback_add(rollback, &step) : err;
+}
+
+enum err rollback_plan_describe(struct rollback *rollback, const struct rollback_source *source,
+    const struct rollback_scope *scope)
+{
+    enum err err = ERR_OK;
+
+    *rollback = (struct rollback){0};
+    tree_init(&rollback->tree, source->arena);
+    for (; err == ERR_OK && scope != NULL; scope = scope->also) {
+        err = describe(rollback, source, scope);
+    }
+    rollback_order(rollback);
+    return err == ERR_OK ? rollback_note_readers(rollback, source, false) : err;
 }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "controllers/crew.h"
 #include "controllers/lookup.h"
+#include "controllers/pod_facts.h"
 #include "controllers/roster.h"
 #include "controllers/seeded_random.h"
 #include "history/rollback/rollback_impl.h"
@@ -115,12 +116,34 @@ static void on_failed(
     ((struct rollback_simulation *)data)->has_failed |= err == ERR_NO_MEMORY;
 }
 
+static void on_event(void *data, const struct reactor_event *event)
+{
+    struct rollback_simulation *simulation = data;
+    const struct doc *metadata = tree_at(&event->about, "metadata");
+    const struct object_key key = {.group = bytes_of_string(event->schema->stored_group),
+        .resource = bytes_of_string(event->schema->plural),
+        .namespace = tree_text(metadata, "namespace"),
+        .name = tree_text(metadata, "name")};
+    const struct object *owner =
+        strcmp(event->reason, "FailedCreate") == 0 ? state_get(simulation->state, &key) : NULL;
+
+    if (owner != NULL) {
+        object_unref(object_map_put(&simulation->outcome.refusals,
+            object_create(&(struct object_parts){.key = object_key_encoded(owner),
+                .uid = object_uid(owner),
+                .created_revision = object_created_revision(owner),
+                .revision = object_revision(owner),
+                .body = event->message})));
+    }
+}
+
 static const struct crew_ops ops = {.propose = propose,
     .view = current_view,
     .now = monotonic_ms,
     .random = fill_random,
     .on_look = on_look,
-    .on_failed = on_failed};
+    .on_failed = on_failed,
+    .on_event = on_event};
 
 /* -- Applying entries -------------------------------------------------------------------------- */
 
@@ -195,6 +218,20 @@ static void wake_autoscalers(
     }
 }
 
+/* Whether the simulated nodes have given up waiting for a pod to be scheduled. */
+static bool is_given_up(const struct change *change)
+{
+    struct pod_facts before, after;
+
+    if (change->before == NULL || change->after == NULL ||
+        !text_is(lookup_key(change->after).resource, "pods")) {
+        return false;
+    }
+    pod_facts_read(change->before, &before);
+    pod_facts_read(change->after, &after);
+    return after.node.size == 0 && after.is_ready && !before.is_ready;
+}
+
 /* Controllers look only at what an entry changes. A pod that is already unready or terminating
  * would block its workload for ever, so the dependents of a changed object are shown as well. */
 static void record_changes(struct rollback_simulation *simulation,
@@ -212,6 +249,10 @@ static void record_changes(struct rollback_simulation *simulation,
             wake_below(simulation, view, object, out_woken);
         }
         object_unref(replaced);
+        if (is_given_up(change)) {
+            object_unref(
+                object_map_put(&simulation->outcome.unscheduled, object_ref(change->before)));
+        }
     }
     if (simulation->outcome.planned == NULL) { /* This is the plan's entry. */
         wake_autoscalers(simulation, view, out_woken);
@@ -326,18 +367,6 @@ static enum err start_controllers(struct rollback_simulation *simulation, uint64
     return err;
 }
 
-static struct state *copy_state(const struct view *view)
-{
-    struct state *state = state_create();
-    struct object_map map;
-    struct index index;
-
-    object_map_ref(view_map(view), &map);
-    index_ref(view_index(view), &index);
-    state_install(state, &map, &index, view_stat(view));
-    return state;
-}
-
 enum err rollback_simulation_create(struct view *now, const struct operation *operations,
     uint32_t count, uint64_t now_ms, struct rollback_simulation **out_simulation)
 {
@@ -350,7 +379,7 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
         return ERR_NO_MEMORY;
     }
     list_init(&simulation->pending);
-    simulation->state = copy_state(now);
+    simulation->state = state_copy_view(now);
     simulation->outcome.before = state_view(simulation->state);
     bytes_put_u64(seed, view_stat(now)->revision);
     seeded_random_begin(&simulation->random, seed, 0);
@@ -384,6 +413,8 @@ void rollback_simulation_destroy(struct rollback_simulation **pointer)
     state_destroy(&simulation->state);
     object_map_deinit(&simulation->woken);
     object_map_deinit(&simulation->outcome.changed);
+    object_map_deinit(&simulation->outcome.unscheduled);
+    object_map_deinit(&simulation->outcome.refusals);
     view_release(&simulation->outcome.before);
     view_release(&simulation->outcome.planned);
     view_release(&simulation->outcome.settled);

@@ -30,7 +30,10 @@ struct rollback_outcome {
     struct view *planned;      /* Right after the plan's log entry. */
     struct view *settled;      /* When the controllers stopped. */
     struct object_map changed; /* The last version of every object that was created or changed. */
-    bool is_complete;          /* The controllers had nothing left to do. */
+    struct object_map unscheduled; /* Pods that found no node, as they were while they waited. */
+    struct object_map refusals; /* By the key of a controller's object: the body is the message of
+                                   its last FailedCreate event. */
+    bool is_complete;           /* The controllers had nothing left to do. */
 };
 
 /* Stands in for all nodes and external controllers. */

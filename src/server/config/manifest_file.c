@@ -3,6 +3,7 @@
 
 #include "api/http/url.h"
 #include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/tree.h"
@@ -46,20 +47,42 @@ static enum err add_document(
     return err;
 }
 
+/* YAML parsers refuse some JSON, such as the surrogate pairs in which many tools write an emoji. */
+static bool read_json(struct bytes text, struct arena *arena, struct doc *out_doc)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    struct error ignored = {0};
+
+    if (text_begins(text, mark)) {
+        text = bytes_of(text.base + strlen(mark), text.size - strlen(mark));
+    }
+    if (!text_begins(text, "{")) {
+        return false;
+    }
+    text.base = arena_copy(arena, text);
+    return text.base != NULL && doc_json_decode(text, arena, out_doc, &ignored) == ERR_OK;
+}
+
 enum err manifest_file_read(
     struct bytes text, struct arena *arena, struct doc *out_objects, struct error *error)
 {
     AUTO(doc_yaml_destroy) struct doc_yaml *yaml = NULL;
     struct doc objects = doc_array(), doc;
     struct tree tree;
-    enum err err = doc_yaml_create(text, &yaml, error);
+    enum err err;
 
     tree_init(&tree, arena);
-    while (err == ERR_OK) {
-        err = doc_yaml_next(yaml, arena, &doc, error);
-        err = err == ERR_OK ? add_document(&tree, &objects, &doc, error) : err;
+    if (read_json(text, arena, &doc)) {
+        err = add_document(&tree, &objects, &doc, error);
+    } else {
+        err = doc_yaml_create(text, &yaml, error);
+        while (err == ERR_OK) {
+            err = doc_yaml_next(yaml, arena, &doc, error);
+            err = err == ERR_OK ? add_document(&tree, &objects, &doc, error) : err;
+        }
+        err = err == ERR_NOT_FOUND ? ERR_OK : err;
     }
-    if (err != ERR_NOT_FOUND) {
+    if (err != ERR_OK) {
         return err;
     }
     *out_objects = objects;

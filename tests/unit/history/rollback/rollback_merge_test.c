@@ -39,6 +39,8 @@ static void a_change_is_taken_back(void **cmocka_state)
     check("{a: 1}", "{a: 2, b: 3}", "{a: 2, b: 3}", "{a: 1}", false);
     check("{a: 1, c: 4}", "{a: 2}", "{a: 2, d: 5}", "{a: 1, c: 4, d: 5}", false);
     check("{a: {b: 1}}", "{a: {b: 2}}", "{a: {b: 2, c: 3}}", "{a: {b: 1, c: 3}}", false);
+    check("{}", "{labels: {a: 1}}", "{labels: {a: 1, b: 2}}", "{labels: {b: 2}}", false);
+    check("{data: {a: 1}}", "{}", "{data: {b: 2}}", "{data: {a: 1, b: 2}}", false);
 }
 
 static void what_others_changed_since_stays(void **cmocka_state)

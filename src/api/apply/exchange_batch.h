@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * POST /record/apply: server-side apply of many documents in one log entry
+ * (docs/reference/history-api.md).
+ *
+ * Thread   the front's thread. A server handles these requests on its front without connections.
+ * Limit    BATCH_DOCUMENTS_MAX documents and BATCH_TEXT_MAX bytes of JSON. A body beyond
+ *          EXCHANGE_BODY_MAX must be compressed with zstd.
+ */
+#ifndef API_APPLY_EXCHANGE_BATCH_H
+#define API_APPLY_EXCHANGE_BATCH_H
+
+#define BATCH_DOCUMENTS_MAX 10000u
+#define BATCH_TEXT_MAX (16u << 20)
+
+struct exchange;
+struct exchange_shared;
+struct exchange_sink;
+
+/* How the dispatcher runs the request of one document. */
+struct exchange_batch_ops {
+    struct exchange *(*create)(
+        struct exchange_shared *shared, const struct exchange_sink *sink, void *data);
+    /* Authorize a request whose actor and route are known, and run its verb. */
+    void (*run)(struct exchange *exchange);
+    void (*destroy)(struct exchange **exchange);
+};
+
+void exchange_apply_batch(struct exchange *exchange, const struct exchange_batch_ops *ops);
+
+#endif

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The RollbackDeadline of an apply. It is refused at once if its rollback would be. */
+#include "api/apply/exchange_batch_impl.h"
+
+#include "api/apply/exchange_deadline.h"
+#include "api/exchange_access.h"
+#include "base/text.h"
+#include "history/rollback/rollback_deadline.h"
+#include "history/rollback/rollback_health.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "writer/custom/custom_writing.h"
+
+enum { MS_PER_S = 1000, PENDING_MAX = 100 /* Of one user. */ };
+
+bool exchange_batch_may_undo(struct exchange *child)
+{
+    const struct object_key key = exchange_key(child, child->route.name);
+    const struct object *before = view_get(child->view, &key);
+    struct exchange_stage *stage = child->stage;
+    const struct doc wanted = child->doc;
+    enum err err;
+
+    if (before == NULL) {
+        return exchange_deadline_authorize(child, "delete", &key);
+    }
+    err = exchange_doc_of(child, before, OBJECT_DOC_TYPED, &child->arena, &child->doc);
+    if (err != ERR_OK) {
+        exchange_fail_err(child, err);
+        return false;
+    }
+    child->stage = NULL; /* A restored binding gives the role as it is now. */
+    if (!exchange_check_grant(child, &wanted)) {
+        return false;
+    }
+    child->stage = stage;
+    child->doc = wanted;
+    return true;
+}
+
+/* Plan the rollback, which finds changes that validation does not let anyone undo. */
+static bool check_reversible(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct exchange_batch *batch = rollback->batch;
+    struct rollback_source source = exchange_rollback_source(exchange);
+    const struct rollback_options options = {.is_exact = true};
+    const struct route route = exchange->route;
+    struct object_key_bytes key;
+    struct rollback plan;
+    enum err err;
+
+    source.after = source.now = batch->stage.commands.view;
+    err = rollback_plan(&plan, &source, rollback->scopes, &options);
+    exchange->route = route;
+    if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+        return false;
+    }
+    for (uint32_t i = 0; i < plan.count; i++) {
+        if (plan.steps[i].verb == ROLLBACK_REFUSE &&
+            object_key_encode(&plan.steps[i].key, &key) == ERR_OK) {
+            batch->is_checking_rollback = true;
+            exchange_batch_refuse(exchange, map_get(&batch->keys, object_key_bytes_of(&key)),
+                "Invalid", plan.steps[i].why);
+        }
+    }
+    if (batch->errors > 0) {
+        exchange_batch_fail(exchange);
+    }
+    return plan.refused == 0;
+}
+
+static bool check_pending(struct exchange *exchange)
+{
+    const struct object *object;
+    struct view_list list;
+    unsigned count = 0;
+
+    rollback_deadline_list(exchange->view, &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        count += rollback_deadline_is_pending(object) &&
+                 rollback_deadline_is_by(object, exchange->actor.user);
+    }
+    if (count >= PENDING_MAX) {
+        exchange_fail(exchange,
+            failure_make(&exchange->arena, 403, "Forbidden",
+                "nothing was changed: a user can have at most %d pending RollbackDeadlines",
+                PENDING_MAX));
+    }
+    return count < PENDING_MAX;
+}
+
+static struct doc describe_author(const struct exchange *exchange, struct tree *tree)
+{
+    struct doc author = doc_object(), groups = doc_array();
+
+    for (unsigned i = 0; i < exchange->actor.groups_count; i++) {
+        tree_append(tree, &groups, doc_string(exchange->actor.groups[i]));
+    }
+    tree_set_some(tree, &author, "username", exchange->actor.user);
+    tree_set_some(tree, &author, "uid", exchange->user_uid);
+    tree_set(tree, &author, "groups", groups);
+    if (tree_count(&exchange->user_extra) > 0) {
+        tree_set(tree, &author, "extra", exchange->user_extra);
+    }
+    tree_set_some(tree, &author, "credential", exchange->credential);
+    return author;
+}
+
+static struct doc describe_spec(struct exchange *exchange, struct tree *tree)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct exchange_batch *batch = rollback->batch;
+    /* From now, because the documents may have taken long. Never earlier than was asked for. */
+    int64_t now_s = (int64_t)(env_wall_ms(exchange->shared->env) + MS_PER_S - 1) / MS_PER_S;
+    struct doc spec = doc_object(), objects = doc_array(), workloads = doc_array();
+
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct exchange_batch_document *document = &batch->documents[i];
+        const struct object_key key = rollback_scope_key(&document->scope);
+
+        if (document->is_changed) {
+            tree_append(tree, &objects, rollback_deadline_reference(tree, &key));
+        }
+        if (batch->health_s > 0 && rollback_health_applies(document->scope.kind)) {
+            tree_append(tree, &workloads, rollback_deadline_reference(tree, &key));
+        }
+    }
+    tree_set(tree, &spec, "author", describe_author(exchange, tree));
+    if (batch->confirm_s > 0) {
+        tree_set(tree, &spec, "confirmBy", rollback_deadline_time(tree, now_s + batch->confirm_s));
+    }
+    if (batch->health_s > 0) {
+        tree_set(tree, &spec, "healthyBy", rollback_deadline_time(tree, now_s + batch->health_s));
+    }
+    tree_set(tree, &spec, "deleteData", doc_bool(rollback->deletes_data));
+    tree_set(tree, &spec, "objects", objects);
+    tree_set(tree, &spec, "workloads", workloads);
+    return spec;
+}
+
+bool exchange_batch_add_deadline(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct writing *writing = &rollback->writing;
+    struct tree *tree = &writing->tree;
+    struct rollback_deadline deadline = {.tree = tree, .doc = doc_object()};
+    const struct admission admission = {
+        .writing = writing, .kind = builtin_kind(KIND_ROLLBACK_DEADLINE), .object = &deadline.doc};
+    struct doc metadata = doc_object(), status = doc_object();
+    enum err err;
+
+    if (!check_pending(exchange) || !check_reversible(exchange)) {
+        return false;
+    }
+    tree_set_some(tree, &metadata, "name", writing_name(writing, bytes_of_string("apply-")));
+    tree_set(tree, &metadata, "creationTimestamp", doc_string(writing->now));
+    tree_set(tree, &status, "phase", doc_text("Pending"));
+    tree_set(tree, &deadline.doc, "metadata", metadata);
+    tree_set(tree, &deadline.doc, "spec", describe_spec(exchange, tree));
+    tree_set(tree, &deadline.doc, "status", status);
+    if (!exchange->is_dry_run) {
+        tree_set(tree, &rollback->more, "deadline", deadline.doc);
+    }
+    err = custom_writing_check_level(&admission);
+    if (err == ERR_OK) {
+        err = rollback_deadline_write(&deadline, writing);
+    }
+    if (err == ERR_FORBIDDEN) {
+        exchange_fail(exchange, writing->failure);
+    } else if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+    }
+    return err == ERR_OK;
+}

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One document of an apply: its request, and what remains of the response. */
+#include "api/apply/exchange_batch_impl.h"
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "state/registry/type_registry.h"
+
+#define WARNING_PREFIX "Warning: 299 - \""
+
+enum {
+    TEXT_SHOWN_MAX = 8192, /* Bytes of one document's error. */
+    NAME_SHOWN_MAX = 512,
+    WARNINGS_MAX = 256,
+    ANNOTATIONS_MAX = 1024, /* More do not fit in ADMISSION_ANNOTATIONS_MAX. */
+    LINES_MAX = 8 << 20
+};
+
+static struct bytes cut(struct bytes text, size_t size_max)
+{
+    text.size = text.size < size_max ? text.size : size_max;
+    text.size = utf8_valid_size(text);
+    return text;
+}
+
+/* "configmap/settings -n shop" */
+static struct bytes name_of(struct arena *arena, const struct exchange_batch_document *document)
+{
+    const struct rollback_scope *scope = &document->scope;
+    struct bytes kind = scope->kind != NULL ? bytes_of_string(scope->kind->singular)
+                                            : tree_text(document->object, "kind");
+
+    return text_format(arena, "%.*s/%.*s%s%.*s", TEXT_OF(cut(kind, NAME_SHOWN_MAX)),
+        TEXT_OF(cut(tree_text(tree_at(document->object, "metadata"), "name"), NAME_SHOWN_MAX)),
+        scope->namespace.size > 0 ? " -n " : "", TEXT_OF(cut(scope->namespace, NAME_SHOWN_MAX)));
+}
+
+void exchange_batch_refuse(struct exchange *exchange, struct exchange_batch_document *document,
+    const char *reason, struct bytes message)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct arena *arena = &exchange->arena;
+
+    batch->errors++;
+    document->error = (struct failure_cause){.reason = text_format(arena, "%s", reason),
+        .field = text_format(arena, "items[%td]", document - batch->documents),
+        .message =
+            text_format(arena, "%.*s%s%.*s: %s%.*s", TEXT_OF(cut(document->source, NAME_SHOWN_MAX)),
+                document->source.size > 0 ? ": " : "", TEXT_OF(name_of(arena, document)),
+                batch->is_checking_rollback ? "could not be rolled back: " : "",
+                TEXT_OF(cut(message, TEXT_SHOWN_MAX)))};
+    batch->is_checking_rollback = false;
+}
+
+void exchange_batch_fail(struct exchange *exchange)
+{
+    AUTO(buffer_deinit) struct buffer lines = {.size_max = LINES_MAX};
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct arena *arena = &exchange->arena;
+    struct failure_cause *causes = arena_alloc_array(arena, FAILURE_CAUSES_MAX, sizeof *causes);
+    enum err err = causes == NULL ? ERR_NO_MEMORY : ERR_OK;
+    struct failure failure;
+    unsigned count = 0;
+
+    for (uint32_t i = 0; err == ERR_OK && i < batch->count && count < FAILURE_CAUSES_MAX; i++) {
+        struct bytes message = batch->documents[i].error.message;
+
+        if (message.size > 0) {
+            causes[count++] = batch->documents[i].error;
+            err = buffer_append(&lines, "\n", 1);
+            err = err == ERR_OK ? buffer_append(&lines, message.base, message.size) : err;
+        }
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    failure = failure_bad(arena, "nothing was changed: %u of %u documents %s refused:%.*s%s",
+        batch->errors, batch->count, batch->errors == 1 ? "was" : "were",
+        TEXT_OF(buffer_bytes(&lines)), batch->errors > count ? "\nand more" : "");
+    failure.has_details = true;
+    failure.causes = causes;
+    failure.causes_count = count;
+    exchange_fail(exchange, failure);
+}
+
+/* -- The request ------------------------------------------------------------------------------- */
+
+/* Fill in the document's scope. Returns why it cannot be applied; empty if it can. */
+static struct bytes identify(struct exchange *exchange, struct exchange_batch_document *document)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct doc *metadata = tree_at(document->object, "metadata");
+    struct bytes version = tree_text(document->object, "apiVersion");
+    struct bytes kind = tree_text(document->object, "kind");
+    struct rollback_scope *scope = &document->scope;
+
+    scope->name = tree_text(metadata, "name");
+    if (version.size == 0 || kind.size == 0 || scope->name.size == 0) {
+        return bytes_of_string("apiVersion, kind and metadata.name are required");
+    }
+    scope->kind = registry_kind_typed(batch->stage.commands.view, version, kind);
+    if (scope->kind == NULL || scope->kind->plural == NULL || scope->kind->plural[0] == '\0') {
+        scope->kind = NULL;
+        return text_format(&exchange->arena,
+            "no kind \"%.*s\" in version \"%.*s\" is built in or defined by a CRD",
+            TEXT_OF(cut(kind, NAME_SHOWN_MAX)), TEXT_OF(cut(version, NAME_SHOWN_MAX)));
+    }
+    if (!scope->kind->is_namespaced) {
+        return bytes_of(NULL, 0);
+    }
+    scope->namespace = tree_text(metadata, "namespace");
+    scope->namespace = scope->namespace.size > 0 ? scope->namespace : batch->namespace;
+    return batch->enforces_namespace && !bytes_are_equal(scope->namespace, batch->namespace)
+               ? text_format(&exchange->arena, "the namespace is not \"%.*s\", which was asked for",
+                     TEXT_OF(cut(batch->namespace, NAME_SHOWN_MAX)))
+               : bytes_of(NULL, 0);
+}
+
+/* ERR_INVALID: no object can have the name. ERR_DUPLICATE: an earlier document has it. */
+static enum err claim_key(struct exchange *exchange, struct exchange_batch_document *document)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct object_key key = rollback_scope_key(&document->scope);
+    struct object_key_bytes encoded;
+    const uint8_t *copy;
+
+    if (object_key_encode(&key, &encoded) != ERR_OK) {
+        return ERR_INVALID;
+    }
+    if (map_get(&batch->keys, object_key_bytes_of(&encoded)) != NULL) {
+        return ERR_DUPLICATE;
+    }
+    copy = arena_copy(&exchange->arena, object_key_bytes_of(&encoded));
+    return copy == NULL ? ERR_NO_MEMORY
+                        : map_set(&batch->keys, bytes_of(copy, encoded.size), document);
+}
+
+static enum err make_target(
+    struct exchange *child, const struct rollback_scope *scope, struct bytes query)
+{
+    AUTO(buffer_deinit) struct buffer name = {.size_max = HTTP_HEAD_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer namespace = {.size_max = HTTP_HEAD_SIZE_MAX};
+    const struct schema_kind *kind = scope->kind;
+    enum err err = url_escape(scope->name, &name);
+
+    if (err == ERR_OK) {
+        err = url_escape(scope->namespace, &namespace);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    child->head.target = text_format(&child->arena, "/api%s%s/%s%s%.*s/%s/%.*s%.*s",
+        kind->group[0] == '\0' ? "" : "s/", kind->group, kind->version,
+        namespace.size > 0 ? "/namespaces/" : "", TEXT_OF(buffer_bytes(&namespace)), kind->plural,
+        TEXT_OF(buffer_bytes(&name)), TEXT_OF(query));
+    return url_decode(child->head.target, &child->arena, &child->url) == ERR_OK ? ERR_OK
+                                                                                : ERR_INVALID;
+}
+
+static enum err make_request(struct exchange *exchange,
+    const struct exchange_batch_document *document, struct exchange *child)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct route_scope scope = {.view = batch->stage.commands.view};
+    struct route *route = &child->route;
+    enum err err = make_target(child, &document->scope, batch->query);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    child->stage = &batch->stage;
+    child->actor = exchange->actor;
+    child->credential = exchange->credential;
+    child->user_uid = exchange->user_uid;
+    child->user_extra = exchange->user_extra;
+    child->head.method = bytes_of_string("PATCH");
+    child->head.headers[child->head.headers_count++] =
+        (struct http_header){.name = bytes_of_string("content-type"),
+            .value = bytes_of_string("application/apply-patch+yaml")};
+    route_find_in(&scope, &child->url, child->head.method, route);
+    if (route->place != ROUTE_OBJECTS || route->subresource != NULL) {
+        return ERR_INVALID;
+    }
+    if (route->kind->custom != NULL) {
+        exchange_custom_use(child,
+            registry_definition(scope.view, route->group, bytes_of_string(route->kind->plural)));
+    }
+    return doc_json_encode(document->object, DOC_JSON_COMPACT, &child->body);
+}
+
+bool exchange_batch_prepare(
+    struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child)
+{
+    struct bytes why = identify(exchange, document);
+    enum err err = why.size > 0 ? ERR_MALFORMED : claim_key(exchange, document);
+
+    if (err == ERR_OK) {
+        err = make_request(exchange, document, child);
+    }
+    if (err == ERR_OK) {
+        return true;
+    }
+    if (why.size == 0) {
+        why = bytes_of_string(err == ERR_INVALID     ? "the name or namespace is invalid"
+                              : err == ERR_DUPLICATE ? "another document has the same object"
+                              : err == ERR_TOO_BIG   ? "the document is larger than 3 MiB"
+                                                     : err_text(err));
+    }
+    exchange_batch_refuse(exchange, document, "BadRequest", why);
+    return false;
+}
+
+/* -- The response ------------------------------------------------------------------------------ */
+
+static void collect_error(
+    struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    struct bytes body = buffer_bytes(&child->reply.body), reason;
+    struct error error = {0};
+    struct doc status;
+
+    if (doc_json_decode(body, &scratch, &status, &error) != ERR_OK) {
+        exchange_batch_refuse(exchange, document, "InternalError", body);
+        return;
+    }
+    reason = text_format(&scratch, "%.*s%c", TEXT_OF(tree_text(&status, "reason")), '\0');
+    exchange_batch_refuse(exchange, document,
+        reason.size > 1 ? (const char *)reason.base : "InternalError",
+        tree_text(&status, "message"));
+}
+
+/* Undo exchange_warn(). */
+static struct bytes unquote(struct arena *arena, struct bytes quoted)
+{
+    uint8_t *text = arena_alloc_text(arena, quoted.size);
+    size_t size = 0;
+
+    for (size_t i = 0; text != NULL && i < quoted.size && quoted.base[i] != '"'; i++) {
+        i += quoted.base[i] == '\\' && i + 1 < quoted.size;
+        text[size++] = quoted.base[i];
+    }
+    return bytes_of(text, size);
+}
+
+static void collect_warnings(struct tree *tree, struct doc *warnings,
+    const struct exchange_batch_document *document, struct bytes headers)
+{
+    const size_t size = strlen(WARNING_PREFIX);
+    struct bytes line;
+
+    while (warnings->count < WARNINGS_MAX && text_next(&headers, '\n', &line)) {
+        if (text_begins(line, WARNING_PREFIX)) {
+            struct bytes name = name_of(tree->arena, document);
+            struct bytes text = unquote(tree->arena, bytes_of(line.base + size, line.size - size));
+
+            tree_append(
+                tree, warnings, tree_format(tree, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(text)));
+        }
+    }
+}
+
+static struct doc copy_of(struct tree *tree, const struct doc *doc)
+{
+    struct doc copy = doc_null();
+
+    if (tree->err == ERR_OK) {
+        tree->err = doc_copy(doc, tree->arena, &copy);
+    }
+    return copy;
+}
+
+/* An entry has one map of annotations. A key that is taken gets the name of the object. */
+static void collect_annotations(struct tree *tree, struct doc *all,
+    const struct exchange_batch_document *document, const struct doc *own)
+{
+    const struct doc copy = copy_of(tree, own);
+
+    for (uint32_t i = 0; i < tree_count(&copy) && tree_count(all) < ANNOTATIONS_MAX; i++) {
+        struct bytes key = doc_key(&copy.members[i]), name;
+
+        *all = all->type == DOC_OBJECT ? *all : doc_object();
+        if (doc_get(all, key) != NULL) {
+            name = name_of(tree->arena, document);
+            key = text_format(tree->arena, "%.*s (%.*s)", TEXT_OF(key), TEXT_OF(name));
+        }
+        tree_set_bytes(tree, all, key, copy.members[i].value);
+    }
+}
+
+static void collect_mutations(struct tree *tree, struct admission_report *all,
+    const struct exchange_batch_document *document, const struct admission_mutation *own)
+{
+    for (; own != NULL && tree->err == ERR_OK; own = own->next) {
+        struct admission_mutation *copy = arena_alloc(tree->arena, sizeof *copy);
+
+        if (copy == NULL) {
+            tree->err = ERR_NO_MEMORY;
+            return;
+        }
+        *copy = (struct admission_mutation){.is_webhook = own->is_webhook,
+            .by = text_format(tree->arena, "%.*s", TEXT_OF(own->by)),
+            .resource = document->scope.kind,
+            .namespace = document->scope.namespace,
+            .name = document->scope.name,
+            .paths = copy_of(tree, &own->paths)};
+        *(all->last_mutation != NULL ? &all->last_mutation->next : &all->first_mutation) = copy;
+        all->last_mutation = copy;
+    }
+}
+
+void exchange_batch_collect(
+    struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child)
+{
+    struct tree *tree = &exchange->past.back.rollback->writing.tree;
+
+    if (child->reply.code != 200 && child->reply.code != 201) {
+        collect_error(exchange, document, child);
+        return;
+    }
+    collect_warnings(tree, &exchange_batch_of(exchange)->warnings, document,
+        buffer_bytes(&child->reply.headers));
+    /* A request that wrote nothing has put its annotations in the audit log itself. */
+    if (child->write.is_committed) {
+        collect_annotations(
+            tree, &exchange->admission.annotations, document, &child->admission.annotations);
+        collect_mutations(tree, &exchange->admission, document, child->admission.first_mutation);
+    }
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the parts of the handler of /record/apply share. A function that returns false has already
+ * sent the error response.
+ *
+ * Owner    exchange_batch.c; only the files exchange_batch*.c include this.
+ * Thread   the front's thread.
+ */
+#ifndef API_APPLY_EXCHANGE_BATCH_IMPL_H
+#define API_APPLY_EXCHANGE_BATCH_IMPL_H
+
+#include "api/apply/exchange_batch.h"
+#include "api/apply/exchange_stage.h"
+#include "api/history/exchange_rollback_impl.h"
+#include "base/map.h"
+
+struct exchange_batch_document {
+    const struct doc *object;
+    struct bytes source; /* The file that it came from; may be empty. */
+    /* The current attempt. */
+    struct rollback_scope scope; /* `kind` is NULL until it is known. */
+    bool is_changed;
+    struct failure_cause error; /* An empty message: there is none. */
+};
+
+struct exchange_batch {
+    const struct exchange_batch_ops *ops;
+    /* The request. */
+    struct exchange_batch_document *documents; /* As they were sent. */
+    uint32_t *order;                           /* In which they are applied. */
+    uint32_t count;
+    struct bytes namespace; /* Of documents that name none. */
+    bool enforces_namespace;
+    struct bytes query;          /* Of each document's request. */
+    int64_t confirm_s, health_s; /* Seconds until each deadline; 0: there is none. */
+    uint64_t end_ms;             /* No document is begun after this time. */
+    /* The current attempt. */
+    struct exchange_stage stage;
+    struct map keys; /* Of the documents so far. */
+    uint32_t next;   /* In `order`. */
+    uint32_t errors;
+    struct doc warnings;
+    struct exchange *child; /* The request of the current document, until it is answered. */
+    bool is_starting;       /* The call that starts it has not returned. */
+    bool is_checking_rollback;
+};
+
+static inline struct exchange_batch *exchange_batch_of(const struct exchange *exchange)
+{
+    return exchange->past.back.rollback->batch;
+}
+
+static inline bool exchange_batch_has_deadline(const struct exchange_batch *batch)
+{
+    return batch->confirm_s > 0 || batch->health_s > 0;
+}
+
+/* exchange_batch_request.c: parse the body, and order the documents. */
+bool exchange_batch_read_request(struct exchange *exchange);
+
+/* -- exchange_batch_document.c ----------------------------------------------------------------- */
+
+/* Give `child` the request for the document, or record why there is none and return false. */
+bool exchange_batch_prepare(
+    struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child);
+
+/* Take over the error, the warnings and the audit data of the answered `child`. */
+void exchange_batch_collect(
+    struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child);
+
+void exchange_batch_refuse(struct exchange *exchange, struct exchange_batch_document *document,
+    const char *reason, struct bytes message);
+
+/* 400 with the errors of all documents. */
+void exchange_batch_fail(struct exchange *exchange);
+
+/* -- exchange_batch_deadline.c ----------------------------------------------------------------- */
+
+/* Check that the user may undo what `child` is about to write. Its error goes to `child`. */
+bool exchange_batch_may_undo(struct exchange *child);
+
+/* Check that the changes can be reverted, and add the operation that creates their deadline. */
+bool exchange_batch_add_deadline(struct exchange *exchange);
+
+#endif

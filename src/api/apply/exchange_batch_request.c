@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Parses the body of a request to /record/apply. */
+#include "api/apply/exchange_batch_impl.h"
+
+#include "base/auto.h"
+#include "base/compression.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "history/rollback/rollback_deadline.h"
+#include "schema/builtin.h"
+
+enum { ZSTD_FIRST_BYTE = 0x28, MANAGER_MAX = 128 };
+
+static bool fail_request(struct exchange *exchange, const char *field, const char *expected)
+{
+    exchange_fail(exchange, failure_bad(&exchange->arena, "%s: %s", field, expected));
+    return false;
+}
+
+static bool fail_limit(struct exchange *exchange)
+{
+    exchange_fail(exchange,
+        failure_make(&exchange->arena, 413, "RequestEntityTooLarge",
+            "nothing was changed: one apply takes at most %u documents and %u MiB of JSON",
+            BATCH_DOCUMENTS_MAX, BATCH_TEXT_MAX >> 20));
+    return false;
+}
+
+static bool decode_body(struct exchange *exchange, struct doc *out_request)
+{
+    struct error error = {0};
+    enum err err = ERR_OK;
+
+    if (exchange->body.size > 0 && exchange->body.base[0] == ZSTD_FIRST_BYTE) {
+        struct buffer packed = exchange->body;
+
+        buffer_init(&exchange->body, 2 * (size_t)BATCH_TEXT_MAX);
+        err = compression_unpack(buffer_bytes(&packed), BATCH_TEXT_MAX, &exchange->body);
+        buffer_deinit(&packed);
+    }
+    if (err == ERR_OK) {
+        err = doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, out_request, &error);
+    }
+    if (err == ERR_TOO_BIG) {
+        return fail_limit(exchange);
+    }
+    return (err == ERR_OK && out_request->type == DOC_OBJECT) ||
+           fail_request(exchange, "the body", "a JSON object is expected");
+}
+
+/* -- The order --------------------------------------------------------------------------------- */
+
+enum rank {
+    RANK_CONTAINERS,
+    RANK_RULES,    /* What the built-in admission of other objects looks up. */
+    RANK_ACCOUNTS, /* Token Secrets and pods need them, and quotas count them. */
+    RANK_DATA,     /* Among them the parameters of policies. */
+    RANK_OTHER,
+    RANK_POLICIES, /* Last: a new webhook is not running yet. */
+    RANK_POLICY_BINDINGS,
+    RANKS
+};
+
+static enum rank rank_of(const struct doc *object)
+{
+    const struct schema_kind *kind =
+        schema_kind_typed(tree_text(object, "apiVersion"), tree_text(object, "kind"));
+
+    if (kind == NULL) {
+        return RANK_OTHER;
+    }
+    switch (kind->builtin) {
+    case KIND_CUSTOM_RESOURCE_DEFINITION:
+    case KIND_NAMESPACE:
+        return RANK_CONTAINERS;
+    case KIND_CLUSTER_ROLE:
+    case KIND_INGRESS_CLASS:
+    case KIND_LIMIT_RANGE:
+    case KIND_PRIORITY_CLASS:
+    case KIND_RESOURCE_QUOTA:
+    case KIND_ROLE:
+    case KIND_RUNTIME_CLASS:
+    case KIND_SERVICE_CIDR:
+    case KIND_STORAGE_CLASS:
+        return RANK_RULES;
+    case KIND_SERVICE_ACCOUNT:
+        return RANK_ACCOUNTS;
+    case KIND_CONFIG_MAP:
+    case KIND_SECRET:
+        return RANK_DATA;
+    case KIND_MUTATING_ADMISSION_POLICY_BINDING:
+    case KIND_VALIDATING_ADMISSION_POLICY_BINDING:
+        return RANK_POLICY_BINDINGS;
+    default:
+        return strcmp(kind->group, ADMISSION_GROUP) == 0 ? RANK_POLICIES : RANK_OTHER;
+    }
+}
+
+static void order_documents(struct exchange_batch *batch)
+{
+    uint32_t count = 0;
+
+    for (enum rank rank = 0; rank < RANKS; rank++) {
+        for (uint32_t i = 0; i < batch->count; i++) {
+            if (rank_of(batch->documents[i].object) == rank) {
+                batch->order[count++] = i;
+            }
+        }
+    }
+}
+
+/* -- The members ------------------------------------------------------------------------------- */
+
+static bool read_documents(struct exchange *exchange, const struct doc *request)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct doc *items = tree_at(request, "items"), *sources = tree_at(request, "sources");
+
+    if (tree_count(items) == 0 || items->type != DOC_ARRAY) {
+        return fail_request(exchange, "items", "expected a list of at least one object");
+    }
+    if (items->count > BATCH_DOCUMENTS_MAX) {
+        return fail_limit(exchange);
+    }
+    if (sources != NULL && (sources->type != DOC_ARRAY || sources->count != items->count)) {
+        return fail_request(exchange, "sources", "expected one text for each of the items");
+    }
+    batch->count = items->count;
+    batch->documents = arena_alloc_array(&exchange->arena, batch->count, sizeof *batch->documents);
+    batch->order = arena_alloc_array(&exchange->arena, batch->count, sizeof *batch->order);
+    if (batch->documents == NULL || batch->order == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return false;
+    }
+    for (uint32_t i = 0; i < batch->count; i++) {
+        batch->documents[i] = (struct exchange_batch_document){.object = &items->elements[i]};
+        if (sources != NULL && sources->elements[i].type == DOC_STRING) {
+            batch->documents[i].source = doc_bytes(&sources->elements[i]);
+        }
+    }
+    order_documents(batch);
+    return true;
+}
+
+static bool read_seconds(
+    struct exchange *exchange, const struct doc *request, const char *field, int64_t *out_seconds)
+{
+    *out_seconds = tree_int(request, field);
+    return tree_at(request, field) == NULL ||
+           (*out_seconds > 0 && *out_seconds <= ROLLBACK_DEADLINE_SECONDS_MAX) ||
+           fail_request(exchange, field, "expected 1 to 86400 seconds");
+}
+
+static bool make_query(struct exchange *exchange, const struct doc *request)
+{
+    AUTO(buffer_deinit) struct buffer escaped = {.size_max = EXCHANGE_BODY_MAX};
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct bytes manager = tree_text(request, "fieldManager");
+
+    if (manager.size > MANAGER_MAX ||
+        url_escape(manager.size > 0 ? manager : bytes_of_string("kubectl"), &escaped) != ERR_OK) {
+        return fail_request(exchange, "fieldManager", "expected at most 128 bytes");
+    }
+    batch->query = text_format(&exchange->arena, "?fieldManager=%.*s&fieldValidation=Strict%s%s",
+        TEXT_OF(buffer_bytes(&escaped)), tree_is_true(request, "force") ? "&force=true" : "",
+        exchange->is_dry_run ? "&dryRun=All" : "");
+    return true;
+}
+
+/* A misspelled or mistyped "dryRun" must not apply anything. */
+static bool check_members(struct exchange *exchange, const struct doc *request)
+{
+    static const struct {
+        const char *name;
+        enum doc_type type;
+    } known[] = {{"items", DOC_ARRAY}, {"sources", DOC_ARRAY}, {"namespace", DOC_STRING},
+        {"enforceNamespace", DOC_BOOL}, {"fieldManager", DOC_STRING}, {"force", DOC_BOOL},
+        {"dryRun", DOC_BOOL}, {"deleteData", DOC_BOOL}, {"confirmWithinSeconds", DOC_INT},
+        {"healthyWithinSeconds", DOC_INT}};
+
+    for (uint32_t i = 0; i < request->count; i++) {
+        const struct doc_member *member = &request->members[i];
+        bool is_known = false;
+
+        for (size_t j = 0; j < sizeof known / sizeof known[0]; j++) {
+            is_known |=
+                text_is(doc_key(member), known[j].name) && member->value.type == known[j].type;
+        }
+        if (!is_known) {
+            exchange_fail(exchange,
+                failure_bad(&exchange->arena, "%.*s: unknown member, or a value of the wrong type",
+                    TEXT_OF(doc_key(member))));
+            return false;
+        }
+    }
+    return exchange->url.parameters_count == 0 ||
+           fail_request(exchange, "the query", "all options belong in the body");
+}
+
+bool exchange_batch_read_request(struct exchange *exchange)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct doc request;
+
+    if (!decode_body(exchange, &request) || !check_members(exchange, &request)) {
+        return false;
+    }
+    exchange->is_dry_run = tree_is_true(&request, "dryRun");
+    exchange->past.back.rollback->deletes_data = tree_is_true(&request, "deleteData");
+    batch->namespace = tree_text(&request, "namespace");
+    batch->namespace = batch->namespace.size > 0 ? batch->namespace : bytes_of_string("default");
+    batch->enforces_namespace = tree_is_true(&request, "enforceNamespace");
+    return read_seconds(exchange, &request, "confirmWithinSeconds", &batch->confirm_s) &&
+           read_seconds(exchange, &request, "healthyWithinSeconds", &batch->health_s) &&
+           make_query(exchange, &request) && read_documents(exchange, &request);
+}

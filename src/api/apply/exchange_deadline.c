@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Enforcement of RollbackDeadlines. What is due runs as a request without a client:
+ *
+ *   tick ──▶ decide again in the newest state ──▶ roll back, as the author ──▶ record its failure
+ *                  └─▶ write the status, or delete the object
+ */
+#include "api/apply/exchange_deadline_impl.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+
+#define CONTROLLER_USER "system:rollback-deadline-controller"
+
+enum {
+    JOBS_MAX = 16,
+    USER_JOBS_MAX = 2, /* So that one user's slow rollbacks delay nobody else's. */
+    SCRATCH_MAX = 64 << 20
+};
+
+static void end_job(struct exchange_deadline_job *job)
+{
+    list_remove(&job->link);
+    exchange_destroy(&job->exchange);
+    rights_deinit(&job->rights);
+    view_release(&job->view);
+    object_release(&job->object);
+    arena_deinit(&job->arena);
+    free(job);
+}
+
+static struct exchange_deadline_job *job_of(struct list *link)
+{
+    return LIST_ITEM(link, struct exchange_deadline_job, link);
+}
+
+void exchange_deadline_stop(struct exchange_shared *shared)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(&shared->deadlines)) != NULL) {
+        end_job(job_of(link));
+    }
+}
+
+/* -- Writes of the server itself --------------------------------------------------------------- */
+
+/* The next tick finds what has failed. */
+static void on_done(struct exchange *exchange)
+{
+    end_job(exchange->sink_data);
+}
+
+static void on_replied(void *data);
+
+/* None of the requests streams. */
+static const struct exchange_sink sink = {.on_replied = on_replied};
+
+static void renew_exchange(struct exchange_deadline_job *job)
+{
+    exchange_destroy(&job->exchange);
+    job->exchange = exchange_create(job->shared, &sink, job);
+    CHECK(job->exchange != NULL);
+    job->exchange->route = (struct route){.place = ROUTE_RECORD, .verb = ROUTE_NO_VERB};
+}
+
+static enum err write_action(struct exchange_deadline_job *job,
+    enum rollback_deadline_action action, struct rollback_deadline *deadline,
+    struct writing *writing)
+{
+    struct operation deletion = {.kind = OPERATION_DELETE,
+        .is_expecting = true,
+        .expected_revision = object_revision(job->object)};
+
+    if (action == ROLLBACK_DEADLINE_UPDATE) {
+        job->exchange->route.verb = ROUTE_UPDATE;
+        return rollback_deadline_write(deadline, writing);
+    }
+    job->exchange->route.verb = ROUTE_DELETE;
+    return object_key_decode(object_key_encoded(job->object), &deletion.key) == ERR_OK
+               ? writing_add(writing, &deletion)
+               : ERR_CORRUPT;
+}
+
+static void on_newest(struct exchange *exchange)
+{
+    struct exchange_deadline_job *job = exchange->sink_data;
+    const struct object *found =
+        object_map_get(view_map(exchange->view), object_key_encoded(job->object));
+    int64_t now_s = exchange_deadline_now_s(job->shared);
+    enum rollback_deadline_action action = ROLLBACK_DEADLINE_UPDATE;
+    struct rollback_deadline deadline = {0};
+    struct writing writing;
+
+    if (found == NULL || object_revision(found) != object_revision(job->object)) {
+        end_job(job);
+        return;
+    }
+    if (!exchange_deadline_begin_writing(exchange, &writing)) {
+        return;
+    }
+    if (job->failure.size == 0) {
+        action = rollback_deadline_decide(&writing.tree, exchange->view, found, now_s, &deadline);
+    } else if (rollback_deadline_read(&writing.tree, found, now_s, &deadline) == ERR_OK) {
+        deadline.reason = job->reason;
+        rollback_deadline_fail(&deadline, job->failure, job->is_temporary);
+    } else {
+        action = ROLLBACK_DEADLINE_WAIT;
+    }
+    if (action == ROLLBACK_DEADLINE_ROLL_BACK) {
+        job->reason = text_format(&job->arena, "%.*s", TEXT_OF(deadline.reason));
+        renew_exchange(job);
+        exchange_deadline_roll_back(job);
+    } else if (action != ROLLBACK_DEADLINE_WAIT &&
+               write_action(job, action, &deadline, &writing) == ERR_OK) {
+        exchange_write_all(exchange, &writing, on_done);
+    } else {
+        end_job(job);
+    }
+}
+
+static void act_as_server(struct exchange_deadline_job *job)
+{
+    renew_exchange(job);
+    job->exchange->actor = (struct core_actor){
+        .user = bytes_of_string(CONTROLLER_USER), .method = bytes_of_string("deadline")};
+    exchange_read(job->exchange, false, on_newest);
+}
+
+/* The message of a Status, without what it says about the request as a whole. */
+static struct bytes read_failure(struct exchange_deadline_job *job, struct bytes body)
+{
+    static const char prefix[] = "nothing was changed: ";
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    struct error error = {0};
+    struct doc status;
+    uint8_t *line;
+
+    if (doc_json_decode(body, &scratch, &status, &error) == ERR_OK) {
+        body = tree_text(&status, "message");
+    }
+    if (text_begins(body, prefix)) {
+        body = bytes_of(body.base + strlen(prefix), body.size - strlen(prefix));
+    }
+    line = arena_copy(&job->arena, body);
+    for (size_t i = 0; line != NULL && i < body.size; i++) {
+        line[i] = line[i] == '\n' ? ' ' : line[i]; /* Tables show only the first line. */
+    }
+    return line != NULL && body.size > 0 ? bytes_of(line, body.size)
+                                         : bytes_of_string("internal error");
+}
+
+static void on_replied(void *data)
+{
+    struct exchange_deadline_job *job = data;
+    const struct exchange_rollback *rollback = job->exchange->past.back.rollback;
+    unsigned code = job->exchange->reply.code;
+
+    if (rollback == NULL || code == 200) {
+        end_job(job);
+        return;
+    }
+    job->failure = read_failure(job, buffer_bytes(&job->exchange->reply.body));
+    /* 410: a server that has just joined may still be fetching the history. */
+    job->is_temporary =
+        code >= 500 || code == 429 || code == 410 || rollback->conflicts >= ROLLBACK_ATTEMPTS_MAX;
+    act_as_server(job);
+}
+
+/* -- What is due ------------------------------------------------------------------------------- */
+
+static bool has_room(struct exchange_shared *shared, const struct object *object, struct bytes user)
+{
+    unsigned count = 0, own = 0;
+
+    for (struct list *link = shared->deadlines.next; link != &shared->deadlines;
+         link = link->next) {
+        const struct object *running = job_of(link)->object;
+
+        if (bytes_are_equal(object_key_encoded(running), object_key_encoded(object))) {
+            return false;
+        }
+        count++;
+        own += rollback_deadline_is_by(running, user);
+    }
+    return count < JOBS_MAX && own < USER_JOBS_MAX;
+}
+
+static void start_if_due(struct exchange_shared *shared, struct object *object)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    struct rollback_deadline deadline = {0};
+    struct exchange_deadline_job *job;
+    struct tree tree;
+
+    tree_init(&tree, &scratch);
+    if (rollback_deadline_decide(&tree, shared->window.view, object,
+            exchange_deadline_now_s(shared), &deadline) == ROLLBACK_DEADLINE_WAIT ||
+        !has_room(shared, object, tree_text(tree_at(&deadline.doc, "spec.author"), "username"))) {
+        return;
+    }
+    job = malloc(sizeof *job);
+    CHECK(job != NULL);
+    *job = (struct exchange_deadline_job){.shared = shared, .object = object_ref(object)};
+    arena_init(&job->arena, SCRATCH_MAX);
+    rights_init(&job->rights);
+    list_push_back(&shared->deadlines, &job->link);
+    act_as_server(job);
+}
+
+void exchange_deadline_tick(struct exchange_shared *shared)
+{
+    if (shared->aside != NULL || !core_is_leader(shared->core)) {
+        return;
+    }
+    /* Pending ones go first. */
+    for (int pass = 0; pass < 2; pass++) {
+        struct object *object;
+        struct view_list list;
+
+        rollback_deadline_list(shared->window.view, &list);
+        while ((object = view_list_next(&list)) != NULL) {
+            if (rollback_deadline_is_pending(object) == (pass == 0)) {
+                start_if_due(shared, object);
+            }
+        }
+    }
+}

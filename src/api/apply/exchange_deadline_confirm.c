@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What clients can do with a RollbackDeadline: confirm it, and read their own. */
+#include "api/apply/exchange_deadline_impl.h"
+
+#include "api/exchange_access.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+static struct rbac_action action_on(const char *verb, const struct object_key *key)
+{
+    bool is_namespace = key->group.size == 0 && text_is(key->resource, "namespaces");
+
+    return (struct rbac_action){.verb = bytes_of_string(verb),
+        .group = key->group,
+        .resource = key->resource,
+        .namespace = is_namespace ? key->name : key->namespace,
+        .name = key->name};
+}
+
+bool exchange_deadline_authorize(
+    struct exchange *exchange, const char *verb, const struct object_key *key)
+{
+    const struct rbac_action action = action_on(verb, key);
+
+    if (exchange_may(exchange, &action)) {
+        return true;
+    }
+    exchange_forbid(exchange, &action);
+    return false;
+}
+
+bool exchange_deadline_begin_writing(struct exchange *exchange, struct writing *out_writing)
+{
+    exchange->route.kind = builtin_kind(KIND_ROLLBACK_DEADLINE);
+    return exchange_begin_writing(exchange, out_writing);
+}
+
+/* The deadline that route.name names; NULL: 404 was sent. */
+static const struct object *find(struct exchange *exchange)
+{
+    const struct object_key key = rollback_deadline_key(exchange->route.name);
+    const struct object *object = view_get(exchange->view, &key);
+
+    if (object == NULL) {
+        exchange_fail(exchange,
+            failure_not_found(&exchange->arena, builtin_kind(KIND_ROLLBACK_DEADLINE), key.name));
+    }
+    return object;
+}
+
+/* Whether the user may read all of it. */
+static bool may_see(struct exchange *exchange, const struct object *object)
+{
+    const struct object_key key = rollback_deadline_key(exchange->route.name);
+    const struct rbac_action action = action_on("get", &key);
+
+    return rollback_deadline_is_by(object, exchange->actor.user) || exchange_may(exchange, &action);
+}
+
+static void answer(struct exchange *exchange, const struct object *object)
+{
+    if (!may_see(exchange, object) && exchange->doc.type == DOC_OBJECT) {
+        (void)doc_object_remove(&exchange->doc, bytes_of_string("spec"));
+    }
+    exchange->route.kind = builtin_kind(KIND_ROLLBACK_DEADLINE);
+    if (exchange_set_typed(exchange)) {
+        exchange_answer(exchange, 200, &exchange->doc);
+    }
+}
+
+/* -- Confirmation ------------------------------------------------------------------------------ */
+
+/* Confirming takes the right to make the change again. An author who is locked out by it cannot
+ * confirm, so the roles are those of the newest state, which has the change for certain. */
+static bool may_confirm(struct exchange *exchange, const struct rollback_deadline *deadline)
+{
+    AUTO(rights_deinit) struct rights rights = {0};
+    const struct doc *objects = tree_at(&deadline->doc, "spec.objects");
+    struct rbac_action action = {0};
+    bool is_allowed = true;
+
+    rights_init(&rights);
+    exchange->rbac = rights_get(&rights, exchange->view);
+    if (exchange->rbac == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
+        return false;
+    }
+    for (uint32_t i = 0; is_allowed && i < tree_count(objects); i++) {
+        const struct object_key key = rollback_deadline_read_key(&objects->elements[i]);
+
+        action = action_on("patch", &key);
+        is_allowed = exchange_may(exchange, &action);
+    }
+    exchange->rbac = NULL;
+    if (!is_allowed && may_see(exchange, deadline->object)) {
+        exchange_forbid(exchange, &action);
+    } else if (!is_allowed) {
+        exchange->is_unauthorized = true;
+        exchange_refuse(exchange, 403, "Forbidden",
+            "forbidden: confirming needs the verb patch on every object of the change");
+    }
+    return is_allowed;
+}
+
+static void on_confirmed(struct exchange *exchange)
+{
+    const struct core_write *write = &exchange->write;
+    const struct object_key key = rollback_deadline_key(exchange->route.name);
+
+    if (write->result == ERR_OK) {
+        if (exchange_set_revision(exchange)) {
+            answer(exchange, view_get(exchange->view, &key));
+        }
+    } else if (!write->is_committed || !exchange_try_again(exchange)) {
+        exchange_fail_err(exchange, write->result);
+    }
+}
+
+/* A repeated confirmation succeeds, and so does one of a change that stays anyway. */
+static void answer_ended(struct exchange *exchange, const struct object *object)
+{
+    struct bytes phase = object_peek_text(object, "status", "phase");
+
+    if (text_is(phase, "Confirmed") || text_is(phase, "Succeeded")) {
+        answer(exchange, object);
+        return;
+    }
+    exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
+                                "it is too late to confirm %.*s: its phase is %.*s",
+                                TEXT_OF(exchange->route.name), TEXT_OF(phase)));
+}
+
+static void on_confirming(struct exchange *exchange)
+{
+    const struct object *object = find(exchange);
+    struct rollback_deadline deadline;
+    struct writing writing;
+    enum err err;
+
+    if (object == NULL || !exchange_deadline_begin_writing(exchange, &writing)) {
+        return;
+    }
+    err = rollback_deadline_read(
+        &writing.tree, object, exchange_deadline_now_s(exchange->shared), &deadline);
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    if (!may_confirm(exchange, &deadline)) {
+        return;
+    }
+    exchange->doc = deadline.doc;
+    if (!rollback_deadline_is_pending(object)) {
+        answer_ended(exchange, object);
+        return;
+    }
+    rollback_deadline_end(&deadline, "Confirmed",
+        text_format(&exchange->arena, "confirmed by %.*s", TEXT_OF(exchange->actor.user)));
+    err = rollback_deadline_write(&deadline, &writing);
+    exchange->doc = deadline.doc;
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange_write_all(exchange, &writing, on_confirmed);
+}
+
+static bool check_request(struct exchange *exchange, const char *expected)
+{
+    if (exchange->past.is_asked) {
+        exchange_fail(exchange, failure_no_method());
+        return false;
+    }
+    if (exchange->route.name.size == 0) {
+        exchange_refuse(exchange, 400, "BadRequest", expected);
+        return false;
+    }
+    return exchange_choose_media(exchange, MEDIA_CAN_YAML);
+}
+
+void exchange_confirm(struct exchange *exchange)
+{
+    struct error error = {0};
+    struct doc request;
+
+    if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &request, &error) ==
+            ERR_OK &&
+        tree_count(&request) == 1) {
+        exchange->route.name = tree_text(&request, "name");
+    }
+    if (check_request(exchange, "the body must be a JSON object with the one member \"name\"")) {
+        exchange->route.verb = ROUTE_UPDATE;
+        if (text_is(exchange->actor.command, "kubectl create")) { /* With --raw. */
+            exchange->actor.command = bytes_of_string("reckon confirm");
+        }
+        exchange_try(exchange, on_confirming);
+    }
+}
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+static void on_read(struct exchange *exchange)
+{
+    const struct object_key key = rollback_deadline_key(exchange->route.name);
+    const struct object *object = find(exchange);
+    enum err err;
+
+    if (object == NULL ||
+        (!may_see(exchange, object) && !exchange_deadline_authorize(exchange, "get", &key))) {
+        return;
+    }
+    err = object_doc_of(
+        object, builtin_kind(KIND_ROLLBACK_DEADLINE), 0, &exchange->arena, &exchange->doc);
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    answer(exchange, object);
+}
+
+void exchange_get_deadline(struct exchange *exchange)
+{
+    exchange->route.name = url_parameter(&exchange->url, "name");
+    if (check_request(exchange, "the parameter \"name\" is required")) {
+        exchange_read(exchange, false, on_read);
+    }
+}

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The rollback of a RollbackDeadline. It runs as the author of the change, under the roles,
+ * bindings and admission rules that the cluster has after the rollback. What the change itself took
+ * from the author therefore does not stop it, and what anybody else took does.
+ */
+#include "api/apply/exchange_deadline_impl.h"
+
+#include "api/account_token.h"
+#include "api/revocation.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+#include "state/registry/type_registry.h"
+
+#define RBAC_GROUP "rbac.authorization.k8s.io"
+#define ACCOUNT_PREFIX "system:serviceaccount:"
+
+enum { KEPT_NAMED = 5 };
+
+/* -- The author's rights ----------------------------------------------------------------------- */
+
+/* A restored object has its old revision, so that no delta is computed from it. */
+static enum err apply_step(
+    struct exchange *exchange, const struct rollback_step *step, struct object_map *map)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct bytes key = object_key_encoded(step->now);
+    enum err err;
+
+    if (step->verb == ROLLBACK_DELETE) {
+        object_unref(object_map_delete(map, key));
+        return ERR_OK;
+    }
+    err = object_doc_pack(&step->wanted, &exchange->arena, &body);
+    if (err == ERR_OK) {
+        object_unref(
+            object_map_put(map, object_create(&(struct object_parts){.key = key,
+                                    .uid = object_uid(step->now),
+                                    .created_revision = object_created_revision(step->then),
+                                    .revision = object_revision(step->then),
+                                    .body = buffer_bytes(&body)})));
+    }
+    return err;
+}
+
+/* Authorize and admit by the current state with the plan's steps for roles and admission rules. */
+static bool restore_rules(struct exchange *exchange)
+{
+    AUTO(object_map_deinit) struct object_map map = {0};
+    struct exchange_deadline_job *job = exchange->sink_data;
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct view_stat stat = *view_stat(exchange->view);
+    enum err err = ERR_OK;
+
+    object_map_ref(view_map(exchange->view), &map);
+    for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.count; i++) {
+        const struct rollback_step *step = &rollback->plan.steps[i];
+
+        if (text_is(step->key.group, RBAC_GROUP) || text_is(step->key.group, ADMISSION_GROUP)) {
+            err = apply_step(exchange, step, &map);
+        }
+    }
+    stat.count = map.count;
+    rights_forget(&job->rights);
+    view_release(&job->view);
+    job->view = view_create(&map, view_index(exchange->view), NULL, &stat);
+    rollback->writing.source.view = job->view;
+    exchange->rbac = rights_get(&job->rights, job->view);
+    if (err != ERR_OK || exchange->rbac == NULL) {
+        exchange_fail_err(exchange, err != ERR_OK ? err : ERR_NO_MEMORY);
+        return false;
+    }
+    return true;
+}
+
+/* A credential that has merely expired does not count: a short-lived one would protect nobody. */
+static bool check_author(struct exchange *exchange)
+{
+    struct bytes name = exchange->actor.user, namespace = {0};
+    const char *why = NULL;
+
+    if (exchange->credential.size > 0 && revocation_has(exchange->view, exchange->credential)) {
+        why = "the author's credential was revoked";
+    } else if (text_begins(name, ACCOUNT_PREFIX) && exchange->user_uid.size > 0) {
+        name = bytes_of(name.base + strlen(ACCOUNT_PREFIX), name.size - strlen(ACCOUNT_PREFIX));
+        if (text_next(&name, ':', &namespace) &&
+            !bytes_are_equal(
+                exchange->user_uid, account_token_uid_of(exchange->view, "serviceaccounts",
+                                        namespace, name, &exchange->arena))) {
+            why = "the author's ServiceAccount was deleted";
+        }
+    }
+    if (why != NULL) {
+        exchange_refuse(exchange, 403, "Forbidden", why);
+    }
+    return why == NULL;
+}
+
+static bool authorize_steps(struct exchange *exchange)
+{
+    const struct rollback *plan = &exchange->past.back.rollback->plan;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+
+        if (!exchange_deadline_authorize(
+                exchange, step->verb == ROLLBACK_DELETE ? "delete" : "patch", &step->key)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- The entry --------------------------------------------------------------------------------- */
+
+/* The reason, and the objects that the rollback leaves as they are. */
+static struct bytes describe(struct exchange *exchange, struct bytes text)
+{
+    const struct rollback *plan = &exchange->past.back.rollback->plan;
+
+    for (uint32_t i = 0; i < plan->consequences_count && i < KEPT_NAMED; i++) {
+        const struct rollback_consequence *kept = &plan->consequences[i];
+
+        text = text_format(&exchange->arena, "%.*s; not reverted: %s/%.*s (%.*s)", TEXT_OF(text),
+            kept->kind->singular, TEXT_OF(kept->key.name), TEXT_OF(kept->why));
+    }
+    return plan->consequences_count <= KEPT_NAMED
+               ? text
+               : text_format(&exchange->arena, "%.*s, and %u more", TEXT_OF(text),
+                     plan->consequences_count - KEPT_NAMED);
+}
+
+static bool end_deadline(struct exchange *exchange)
+{
+    struct exchange_deadline_job *job = exchange->sink_data;
+    struct writing *writing = &exchange->past.back.rollback->writing;
+    struct rollback_deadline deadline;
+    enum err err = rollback_deadline_read(
+        &writing->tree, job->object, exchange_deadline_now_s(job->shared), &deadline);
+
+    if (err == ERR_OK) {
+        rollback_deadline_end(&deadline, "RolledBack", describe(exchange, job->reason));
+        err = rollback_deadline_write(&deadline, writing);
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+    }
+    return err == ERR_OK;
+}
+
+static bool on_planned(struct exchange *exchange)
+{
+    const struct exchange_deadline_job *job = exchange->sink_data;
+    const struct object *found =
+        object_map_get(view_map(exchange->view), object_key_encoded(job->object));
+
+    if (found == NULL || object_revision(found) != object_revision(job->object)) {
+        exchange_fail_err(exchange, ERR_CONFLICT); /* It was confirmed just now. */
+        return false;
+    }
+    if (exchange->past.back.rollback->plan.refused > 0) {
+        exchange_rollback_fail_refused(exchange);
+        return false;
+    }
+    return check_author(exchange) && restore_rules(exchange) && authorize_steps(exchange) &&
+           end_deadline(exchange);
+}
+
+/* -- The request ------------------------------------------------------------------------------- */
+
+static void become_author(struct exchange *exchange, const struct doc *deadline)
+{
+    const struct exchange_deadline_job *job = exchange->sink_data;
+    const struct doc *author = tree_at(deadline, "spec.author");
+    const struct doc *groups = tree_at(author, "groups"), *extra = tree_at(author, "extra");
+    struct bytes name = tree_text(tree_at(deadline, "metadata"), "name");
+    struct core_actor *actor = &exchange->actor;
+
+    *actor = (struct core_actor){.user = tree_text(author, "username"),
+        .method = bytes_of_string("deadline"),
+        .credential = name,
+        .command = bytes_of_string("automatic rollback")};
+    for (uint32_t i = 0; i < tree_count(groups) && i < CORE_GROUPS_MAX; i++) {
+        actor->groups[actor->groups_count++] = doc_bytes(&groups->elements[i]);
+    }
+    exchange->credential = tree_text(author, "credential");
+    exchange->user_uid = tree_text(author, "uid");
+    exchange->user_extra = extra != NULL ? *extra : doc_null();
+    exchange->head.headers[exchange->head.headers_count++] = (struct http_header){
+        .name = bytes_of_string("reckon-reason"),
+        .value = text_format(&exchange->arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(job->reason))};
+}
+
+/* A kind is found even after its CRD was deleted, unless it was never established. */
+static enum err read_scopes(struct exchange *exchange, const struct doc *objects)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct view *view = exchange->shared->window.view;
+
+    for (uint32_t i = 0; i < tree_count(objects); i++) {
+        const struct object_key key = rollback_deadline_read_key(&objects->elements[i]);
+        const struct schema_kind *kind = registry_kind_of(view, &key);
+        struct rollback_scope *scope = arena_alloc(&exchange->arena, sizeof *scope);
+
+        if (scope == NULL || kind == NULL) {
+            return scope == NULL ? ERR_NO_MEMORY : ERR_NOT_FOUND;
+        }
+        if (kind->custom != NULL) {
+            exchange_custom_hold(
+                exchange, registry_definition_or_tombstone(view, key.group, key.resource));
+        }
+        *scope = (struct rollback_scope){
+            .kind = kind, .namespace = key.namespace, .name = key.name, .also = rollback->scopes};
+        rollback->scopes = scope;
+    }
+    return rollback->scopes != NULL ? ERR_OK : ERR_NOT_FOUND;
+}
+
+static void on_seated(struct exchange *exchange)
+{
+    const struct exchange_deadline_job *job = exchange->sink_data;
+    const uint64_t revision = object_created_revision(job->object);
+    struct exchange_rollback *rollback;
+    struct doc deadline;
+    enum err err;
+
+    if (!exchange_rollback_init(exchange)) {
+        return;
+    }
+    exchange_expect_many(exchange);
+    err = object_doc_of(
+        job->object, builtin_kind(KIND_ROLLBACK_DEADLINE), 0, &exchange->arena, &deadline);
+    if (err == ERR_OK) {
+        err = read_scopes(exchange, tree_at(&deadline, "spec.objects"));
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    become_author(exchange, &deadline);
+    rollback = exchange->past.back.rollback;
+    rollback->to = (struct when){.revision = revision - 1};
+    rollback->until = (struct when){.revision = revision};
+    rollback->has_until = true;
+    rollback->deletes_data = tree_is_true(tree_at(&deadline, "spec"), "deleteData");
+    rollback->options =
+        (struct rollback_options){.is_exact = true, .deletes_claims = rollback->deletes_data};
+    rollback->on_planned = on_planned;
+    exchange_rollback_start(exchange);
+}
+
+/* It takes its turns at the exempt priority level, so that no FlowSchema can hold it back. */
+void exchange_deadline_roll_back(struct exchange_deadline_job *job)
+{
+    job->exchange->actor =
+        (struct core_actor){.groups = {bytes_of_string("system:masters")}, .groups_count = 1};
+    exchange_fairness_enter(job->exchange, on_seated);
+}

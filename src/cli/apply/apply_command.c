@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reckon apply, which sends its input to /record/apply, and reckon confirm. */
+#include <stdio.h>
+
+#include "api/apply/exchange_batch.h"
+#include "api/exchange.h"
+#include "base/auto.h"
+#include "base/compression.h"
+#include "base/doc_json.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "cli/admin_api.h"
+#include "cli/apply/apply_input.h"
+#include "cli/arguments.h"
+#include "cli/history/kubectl_call.h"
+#include "cli/history/plan_print.h"
+#include "cli/shown_print.h"
+#include "history/rollback/rollback_deadline.h"
+
+enum {
+    ARENA_MAX = 1 << 30,
+    COMPRESSED_MIN = 256 << 10,
+    MS_PER_S = 1000,
+    POLL_MS = 1000,
+    POLL_FAILURES_MAX = 15 /* In a row; the election of a leader takes less time. */
+};
+
+struct command {
+    const struct arguments *arguments;
+    struct kubectl_call call;
+    struct env *env;
+    struct arena arena;
+    struct tree tree;
+    struct apply_input input;
+    struct doc request;
+    struct error error;
+};
+
+static void begin(struct command *command, const struct arguments *arguments)
+{
+    *command = (struct command){.arguments = arguments,
+        .call = {.kubeconfig = arguments->login,
+            .context = arguments->context,
+            .data = arguments->data},
+        .request = doc_object()};
+    arena_init(&command->arena, ARENA_MAX);
+    tree_init(&command->tree, &command->arena);
+}
+
+static enum exit_code finish(struct command *command, const char *name, enum err err)
+{
+    if (err != ERR_OK && err != ERR_REFUSED) { /* That one has been printed. */
+        (void)fprintf(stderr, "reckon %s: ", name);
+        shown_text_print(stderr,
+            bytes_of_string(command->error.text[0] != '\0' ? command->error.text : err_text(err)),
+            true);
+        (void)fputs("\n", stderr);
+    }
+    env_posix_destroy(&command->env);
+    arena_deinit(&command->arena);
+    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+}
+
+static void print_lines(const char *prefix, const struct doc *texts)
+{
+    for (uint32_t i = 0; i < tree_count(texts); i++) {
+        (void)fputs(prefix, stderr);
+        shown_text_print(stderr, doc_bytes(&texts->elements[i]), true);
+        (void)fputs("\n", stderr);
+    }
+}
+
+static enum err send_request(struct command *command, const char *path, struct doc *out_answer)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = BATCH_TEXT_MAX};
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = 2 * (size_t)BATCH_TEXT_MAX};
+    enum err err = command->tree.err;
+
+    if (err == ERR_OK) {
+        err = doc_json_encode(&command->request, DOC_JSON_COMPACT, &text);
+    }
+    if (err == ERR_OK && text.size >= COMPRESSED_MIN) {
+        err = compression_pack(buffer_bytes(&text), &packed);
+    }
+    if (err == ERR_TOO_BIG || packed.size > EXCHANGE_BODY_MAX) {
+        return error_set(&command->error, ERR_TOO_BIG,
+            "nothing was changed: one apply takes at most %u MiB of JSON, and %u MiB after "
+            "compression",
+            BATCH_TEXT_MAX >> 20, EXCHANGE_BODY_MAX >> 20);
+    }
+    return err == ERR_OK ? kubectl_call_raw(&command->call, path,
+                               buffer_bytes(packed.size > 0 ? &packed : &text), &command->arena,
+                               out_answer, &command->error)
+                         : err;
+}
+
+/* -- The request ------------------------------------------------------------------------------- */
+
+static enum err add_duration(
+    struct command *command, const char *flag, const char *typed, const char *member)
+{
+    uint64_t duration_ms;
+
+    if (!text_read_duration(bytes_of_string(typed), &duration_ms) || duration_ms < MS_PER_S ||
+        duration_ms / MS_PER_S > ROLLBACK_DEADLINE_SECONDS_MAX) {
+        return error_set(&command->error, ERR_INVALID,
+            "%s: \"%.50s\" is not a duration from 1s to 24h, such as 5m", flag, typed);
+    }
+    tree_set(&command->tree, &command->request, member, doc_uint(duration_ms / MS_PER_S));
+    return ERR_OK;
+}
+
+static enum err read_flags(struct command *command)
+{
+    const struct arguments *arguments = command->arguments;
+    struct tree *tree = &command->tree;
+    enum err err = ERR_OK;
+
+    if ((arguments_list(&arguments->files) != NULL) == (arguments->kustomize != NULL)) {
+        return error_set(&command->error, ERR_INVALID, "either -f or -k is required");
+    }
+    if (arguments->health_timeout != NULL && !arguments->rollback_on_failure) {
+        return error_set(&command->error, ERR_INVALID, "--timeout requires --rollback-on-failure");
+    }
+    tree_set(tree, &command->request, "dryRun", doc_bool(arguments->dry_run));
+    tree_set(tree, &command->request, "force", doc_bool(arguments->force_conflicts));
+    tree_set(tree, &command->request, "deleteData", doc_bool(arguments->delete_data));
+    if (arguments->field_manager != NULL) {
+        tree_set(tree, &command->request, "fieldManager", doc_text(arguments->field_manager));
+    }
+    if (arguments->rollback_on_failure) {
+        err = add_duration(command, "--timeout",
+            arguments->health_timeout != NULL ? arguments->health_timeout : "5m",
+            "healthyWithinSeconds");
+    }
+    if (err == ERR_OK && arguments->confirm_within != NULL) {
+        err = add_duration(
+            command, "--confirm-within", arguments->confirm_within, "confirmWithinSeconds");
+    }
+    return err;
+}
+
+static enum err read_input(struct command *command)
+{
+    AUTO(buffer_deinit) struct buffer built = {.size_max = APPLY_INPUT_SIZE_MAX};
+    const struct arguments *arguments = command->arguments;
+    struct bytes paths = bytes_of_string(arguments->files.text), path;
+    enum err err = env_posix_create(&command->env);
+
+    apply_input_init(&command->input, &command->tree, command->env);
+    command->input.is_recursive = arguments->recursive;
+    if (err == ERR_OK && arguments->kustomize != NULL) {
+        err = kubectl_call_kustomize(arguments->kustomize, &built, &command->error);
+        apply_input_add_text(&command->input, arguments->kustomize, buffer_bytes(&built));
+    }
+    while (err == ERR_OK && text_next(&paths, ',', &path)) {
+        const struct doc text = tree_format(&command->tree, "%.*s%c", TEXT_OF(path), '\0');
+
+        err = command->tree.err;
+        if (err == ERR_OK) {
+            apply_input_add_path(&command->input, (const char *)text.text);
+        }
+    }
+    return err;
+}
+
+static enum err add_documents(struct command *command)
+{
+    const char *given = command->arguments->namespace;
+    struct bytes namespace = bytes_of_string(given != NULL ? given : "");
+    struct tree *tree = &command->tree;
+    enum err err = given != NULL ? ERR_OK
+                                 : kubectl_call_namespace(&command->call, &command->arena,
+                                       &namespace, &command->error);
+
+    tree_set(tree, &command->request, "namespace", doc_string(namespace));
+    tree_set(tree, &command->request, "enforceNamespace", doc_bool(given != NULL));
+    tree_set(tree, &command->request, "items", command->input.objects);
+    tree_set(tree, &command->request, "sources", command->input.sources);
+    return err;
+}
+
+/* Some files cannot be read. A dry run finds the errors of the others. */
+static enum err report_errors(struct command *command)
+{
+    struct doc ignored;
+    enum err err = ERR_OK;
+
+    print_lines("reckon apply: ", &command->input.errors);
+    if (command->input.objects.count > 0 && !command->input.is_full) {
+        tree_set(&command->tree, &command->request, "dryRun", doc_bool(true));
+        err = add_documents(command);
+        err = err == ERR_OK ? send_request(command, "/record/apply", &ignored) : err;
+    }
+    return err != ERR_OK ? err : error_set(&command->error, ERR_INVALID, "nothing was changed");
+}
+
+/* -- The outcome ------------------------------------------------------------------------------- */
+
+static void print_summary(const struct command *command, const struct doc *answer)
+{
+    const struct doc *changes = tree_at(answer, "changes");
+    unsigned created = 0;
+
+    for (uint32_t i = 0; i < tree_count(changes); i++) {
+        created += text_is(tree_text(&changes->elements[i], "action"), "create");
+    }
+    (void)printf("%u created, %u changed, %lld unchanged. ", created, tree_count(changes) - created,
+        (long long)tree_int(answer, "unchanged"));
+    if (tree_int(answer, "revision") > 0) {
+        (void)printf(
+            "Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
+    } else if (!command->arguments->dry_run) {
+        (void)printf("Nothing to do.\n");
+    } else if (tree_int(answer, "dataLoss") > 0) {
+        (void)printf("Dry run: this DESTROYS DATA, and needs --delete-data.\n");
+    } else {
+        (void)printf("Dry run: nothing was changed.\n");
+    }
+}
+
+static void print_confirmation(const struct command *command, const struct doc *deadline)
+{
+    const struct arguments *arguments = command->arguments;
+    const char *const flags[][2] = {{" --data ", arguments->data},
+        {" --kubeconfig ", arguments->login}, {" --context ", arguments->context}};
+
+    (void)printf("The cluster rolls this back at %.*s, unless you run: reckon confirm %.*s",
+        TEXT_OF(tree_text(tree_at(deadline, "spec"), "confirmBy")),
+        TEXT_OF(tree_text(tree_at(deadline, "metadata"), "name")));
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (flags[i][1] != NULL) {
+            (void)printf("%s%s", flags[i][0], flags[i][1]);
+        }
+    }
+    (void)printf("\n");
+}
+
+static bool is_undecided(const struct doc *deadline)
+{
+    const struct doc *status = tree_at(deadline, "status");
+
+    return text_is(tree_text(status, "phase"), "Pending") && !tree_is_true(status, "healthy");
+}
+
+/* Replace `deadline` with its first version that has an outcome. */
+static enum err await_health(struct command *command, struct doc *deadline)
+{
+    const struct doc path = tree_format(&command->tree, "/record/deadline?name=%.*s%c",
+        TEXT_OF(tree_text(tree_at(deadline, "metadata"), "name")), '\0');
+    const struct arena_mark mark = arena_mark(&command->arena);
+    enum err err = command->tree.err;
+
+    for (int failures = 0; err == ERR_OK && failures < POLL_FAILURES_MAX;) {
+        struct error ignored = {0};
+        struct doc found;
+
+        arena_release(&command->arena, mark);
+        err = admin_api_pause(command->env, POLL_MS);
+        if (err != ERR_OK || kubectl_call_raw(&command->call, (const char *)path.text,
+                                 bytes_of(NULL, 0), &command->arena, &found, &ignored) != ERR_OK) {
+            failures++;
+        } else if (is_undecided(&found)) {
+            failures = 0;
+        } else {
+            *deadline = found;
+            return ERR_OK;
+        }
+    }
+    return error_set(&command->error, ERR_UNAVAILABLE,
+        "the outcome is unknown, and the deadline still holds: see kubectl get rollbackdeadline "
+        "%.*s",
+        TEXT_OF(tree_text(tree_at(deadline, "metadata"), "name")));
+}
+
+/* ERR_REFUSED if the workloads have failed. */
+static enum err print_outcome(const struct doc *deadline, bool is_quiet)
+{
+    const struct doc *status = tree_at(deadline, "status");
+    struct bytes phase = tree_text(status, "phase");
+    bool is_rolled_back = text_is(phase, "RolledBack");
+
+    if (is_rolled_back || text_is(phase, "Stopped")) {
+        (void)fputs(
+            is_rolled_back ? "reckon apply: rolled back: " : "reckon apply: NOT rolled back: ",
+            stderr);
+        shown_text_print(stderr, tree_text(status, "message"), true);
+        (void)fputs("\n", stderr);
+        return ERR_REFUSED;
+    }
+    if (!is_quiet) {
+        (void)printf(text_is(phase, "Confirmed") ? "The change was confirmed, and stays.\n"
+                                                 : "All workloads are healthy.\n");
+    }
+    return ERR_OK;
+}
+
+static enum err follow(struct command *command, struct doc *answer)
+{
+    const struct arguments *arguments = command->arguments;
+    struct doc *deadline = tree_member(answer, "deadline");
+    enum err err;
+
+    if (deadline != NULL && !arguments->json && arguments->confirm_within != NULL) {
+        print_confirmation(command, deadline);
+    }
+    if (deadline == NULL || !arguments->rollback_on_failure) {
+        return ERR_OK;
+    }
+    if (!arguments->json) {
+        (void)printf(
+            "Waiting for the workloads. The cluster rolls back %.*s unless they are healthy "
+            "by %.*s, also if this command ends.\n",
+            TEXT_OF(tree_text(tree_at(deadline, "metadata"), "name")),
+            TEXT_OF(tree_text(tree_at(deadline, "spec"), "healthyBy")));
+    }
+    (void)fflush(stdout);
+    err = await_health(command, deadline);
+    return err == ERR_OK ? print_outcome(deadline, arguments->json) : err;
+}
+
+static enum err apply(struct command *command)
+{
+    const struct arguments *arguments = command->arguments;
+    struct doc answer;
+    enum err err = read_input(command);
+
+    if (err == ERR_OK && command->input.errors.count > 0) {
+        return report_errors(command);
+    }
+    if (err == ERR_OK && command->input.objects.count == 0) {
+        return error_set(&command->error, ERR_INVALID, "the input has no objects");
+    }
+    err = err == ERR_OK ? add_documents(command) : err;
+    err = err == ERR_OK ? send_request(command, "/record/apply", &answer) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    print_lines("Warning: ", tree_at(&answer, "warnings"));
+    if (!arguments->json) {
+        plan_print(&(struct plan_print){.arena = &command->arena,
+                       .has_namespaces = arguments->namespace == NULL,
+                       .is_forward = true,
+                       .has_all_fields = arguments->dry_run},
+            &answer);
+        print_summary(command, &answer);
+    }
+    err = follow(command, &answer);
+    if (arguments->json) {
+        plan_print_json(&answer);
+    }
+    return err;
+}
+
+enum exit_code run_apply(const struct arguments *arguments)
+{
+    struct command command;
+    enum err err;
+
+    begin(&command, arguments);
+    err = read_flags(&command);
+    if (err != ERR_OK) {
+        (void)finish(&command, "apply", err);
+        return EXIT_CODE_USAGE;
+    }
+    return finish(&command, "apply", apply(&command));
+}
+
+enum exit_code run_confirm(const struct arguments *arguments)
+{
+    struct command command;
+    struct doc answer;
+    enum err err;
+
+    begin(&command, arguments);
+    tree_set(&command.tree, &command.request, "name", doc_text(arguments->operands[0]));
+    err = send_request(&command, "/record/confirm", &answer);
+    if (err == ERR_OK) {
+        (void)printf("%s is confirmed: the change stays.\n", arguments->operands[0]);
+    }
+    return finish(&command, "confirm", err);
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/plan_print.h"
+
+#include <stdio.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "cli/history/kubectl_call.h"
+#include "cli/shown_print.h"
+#include "history/diff/diff.h"
+
+struct row {
+    struct bytes label, name, text;
+};
+
+/* "configmap/settings", with its namespace if the plan can span several. */
+static struct bytes name_of(const struct plan_print *print, const struct doc *change)
+{
+    struct bytes namespace = tree_text(change, "namespace");
+    bool has_namespace = print->has_namespaces && namespace.size > 0;
+
+    if (tree_text(change, "name").size == 0) {
+        return bytes_of_string("(hidden)");
+    }
+    return text_format(print->arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(change, "kind")),
+        TEXT_OF(tree_text(change, "name")), has_namespace ? " -n " : "",
+        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
+}
+
+/* One line for each changed field. */
+static struct bytes fields_of(const struct plan_print *print, const struct doc *change)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_ANSWER_MAX};
+    static const char indent[] = "\n            ";
+    struct diff diff = {0};
+    struct tree tree;
+
+    tree_init(&tree, print->arena);
+    diff_read(&tree, tree_at(change, "fields"), &diff);
+    for (uint32_t i = 0; tree.err == ERR_OK && i < diff.count; i++) {
+        const struct diff one = {.fields = &diff.fields[i], .count = 1};
+
+        tree.err = buffer_append(&text, indent, strlen(indent));
+        tree.err = tree.err == ERR_OK ? diff_write(&one, DIFF_LIST, 1, &text) : tree.err;
+    }
+    return text_format(print->arena, "%.*s", TEXT_OF(buffer_bytes(&text)));
+}
+
+/* The changed fields and the notes of a change. */
+static struct bytes words_of(const struct plan_print *print, const struct doc *change)
+{
+    struct bytes words = print->has_all_fields && tree_count(tree_at(change, "fields")) > 1
+                             ? fields_of(print, change)
+                             : tree_text(change, "words");
+    struct bytes why = tree_text(change, "why");
+    const struct doc *readers = tree_at(change, "keptBy");
+    struct bytes text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(words),
+        words.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
+
+    if (text_is(tree_text(change, "action"), "delete")) {
+        return bytes_of_string(print->is_forward ? "" : "created since");
+    }
+    if (text.size == 0 && text_is(tree_text(change, "action"), "change")) {
+        text = bytes_of_string("only the field managers");
+    }
+    for (uint32_t i = 0; i < tree_count(readers); i++) {
+        text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(text),
+            i == 0 ? "\n          old values stay in use until restart: pod/" : ", pod/",
+            TEXT_OF(doc_bytes(&readers->elements[i])));
+    }
+    return text;
+}
+
+/* A consequence as a row of the same table as the changes. */
+static struct row row_of_consequence(const struct plan_print *print, const struct doc *consequence)
+{
+    static const struct {
+        const char *effect, *label, *pods;
+    } effects[] = {{"deleteData", "DESTROY", NULL}, {"reuseVolume", "REUSE", NULL},
+        {"restartPods", "restart", "restarted"}, {"deletePods", "stop", "deleted"},
+        {"runJob", "run", NULL}, {"unschedulablePods", "PENDING", "would not fit: "},
+        {"refusedPods", "REFUSED", NULL}};
+    long long pods = (long long)tree_int(consequence, "pods");
+    struct row row = {.label = tree_text(consequence, "effect"),
+        .name = name_of(print, consequence),
+        .text = tree_text(consequence, "why")};
+
+    for (size_t i = 0; i < sizeof effects / sizeof effects[0]; i++) {
+        if (!text_is(tree_text(consequence, "effect"), effects[i].effect)) {
+            continue;
+        }
+        row.label = bytes_of_string(effects[i].label);
+        if (effects[i].pods != NULL) {
+            row.text = text_format(print->arena, "%lld pod%s %s%.*s", pods, pods == 1 ? "" : "s",
+                effects[i].pods, TEXT_OF(row.text));
+        }
+    }
+    return row;
+}
+
+static struct row row_of_change(const struct plan_print *print, const struct doc *change)
+{
+    return (struct row){.label = tree_text(change, "action"),
+        .name = name_of(print, change),
+        .text = words_of(print, change)};
+}
+
+static void print_table(const struct plan_print *print, const struct doc *items,
+    struct row (*row_of)(const struct plan_print *print, const struct doc *item))
+{
+    size_t width = 0;
+
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        size_t size = name_of(print, &items->elements[i]).size;
+        width = size > width ? size : width;
+    }
+    for (uint32_t i = 0; i < tree_count(items); i++) {
+        struct row row = row_of(print, &items->elements[i]);
+
+        printf("%-8.*s  ", TEXT_OF(row.label));
+        shown_text_print(stdout, row.name, false);
+        if (row.text.size > 0) {
+            printf("%*s", row.text.base[0] == '\n' ? 0 : (int)(width - row.name.size) + 2, "");
+            shown_text_print(stdout, row.text, true);
+        }
+        printf("\n");
+    }
+}
+
+static void print_consequences(const struct plan_print *print, const struct doc *answer)
+{
+    const struct doc *consequences = tree_at(answer, "consequences");
+
+    if (tree_count(consequences) > 0) {
+        printf("Consequences:\n");
+        print_table(print, consequences, row_of_consequence);
+    }
+    if (tree_int(answer, "omitted") > 0) {
+        printf("... and %lld more.\n", (long long)tree_int(answer, "omitted"));
+    }
+    if (tree_is_true(answer, "incomplete")) {
+        printf("Warning: the plan is too large to predict all of its consequences.\n");
+    }
+}
+
+void plan_print(const struct plan_print *print, const struct doc *answer)
+{
+    print_table(print, tree_at(answer, "changes"), row_of_change);
+    print_consequences(print, answer);
+}
+
+void plan_print_json(const struct doc *answer)
+{
+    AUTO(buffer_deinit) struct buffer json = {.size_max = KUBECTL_CALL_ANSWER_MAX};
+
+    if (doc_json_encode(answer, DOC_JSON_COMPACT, &json) == ERR_OK) {
+        shown_text_print(stdout, buffer_bytes(&json), false);
+        printf("\n");
+    }
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Prints a response of /record/rollback or /record/apply to standard output.
+ *
+ * Thread   any.
+ */
+#ifndef CLI_HISTORY_PLAN_PRINT_H
+#define CLI_HISTORY_PLAN_PRINT_H
+
+#include "base/doc.h"
+
+struct plan_print {
+    struct arena *arena;
+    bool has_namespaces; /* Print the namespace of each object. */
+    bool is_forward;     /* The plan restores no earlier state. */
+    bool has_all_fields; /* Print every changed field, not only the first few. */
+};
+
+/* The changes and their consequences, as tables. */
+void plan_print(const struct plan_print *print, const struct doc *answer);
+
+/* The whole response, as one line of JSON. */
+void plan_print_json(const struct doc *answer);
+
+#endif

@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_deadline.h"
+
+#include "base/check.h"
+#include "base/pack.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "base/utf8.h"
+#include "base/uuid.h"
+#include "controllers/lookup.h"
+#include "history/rollback/rollback_health.h"
+#include "schema/builtin.h"
+#include "schema/schema_decode.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+
+#define COMPONENT "rollback-deadline-controller"
+
+enum { MS_PER_S = 1000, MESSAGE_MAX = 1024 /* As of an Event in Kubernetes. */ };
+
+struct object_key rollback_deadline_key(struct bytes name)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_ROLLBACK_DEADLINE);
+
+    return (struct object_key){.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .name = name};
+}
+
+void rollback_deadline_list(const struct view *view, struct view_list *out_list)
+{
+    const struct object_key key = rollback_deadline_key(bytes_of(NULL, 0));
+    struct object_key_range range;
+
+    CHECK(object_key_range_of(key.group, key.resource, key.namespace, &range) == ERR_OK);
+    CHECK(view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+}
+
+struct object_key rollback_deadline_read_key(const struct doc *reference)
+{
+    return (struct object_key){.group = tree_text(reference, "group"),
+        .resource = tree_text(reference, "resource"),
+        .namespace = tree_text(reference, "namespace"),
+        .name = tree_text(reference, "name")};
+}
+
+struct doc rollback_deadline_reference(struct tree *tree, const struct object_key *key)
+{
+    struct doc reference = doc_object();
+
+    tree_set_some(tree, &reference, "group", key->group);
+    tree_set_some(tree, &reference, "resource", key->resource);
+    tree_set_some(tree, &reference, "namespace", key->namespace);
+    tree_set_some(tree, &reference, "name", key->name);
+    return reference;
+}
+
+bool rollback_deadline_is_pending(const struct object *object)
+{
+    return text_is(object_peek_text(object, "status", "phase"), "Pending");
+}
+
+bool rollback_deadline_is_by(const struct object *object, struct bytes user)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_peek_value(object, "spec", "author"));
+    return pack_enter(&reader, "username") &&
+           bytes_are_equal(pack_read_str(&reader, OBJECT_BODY_MAX), user);
+}
+
+enum err rollback_deadline_read(struct tree *tree, const struct object *object, int64_t now_s,
+    struct rollback_deadline *out_deadline)
+{
+    *out_deadline = (struct rollback_deadline){.tree = tree, .object = object, .now_s = now_s};
+    return object_doc_of(
+        object, builtin_kind(KIND_ROLLBACK_DEADLINE), 0, tree->arena, &out_deadline->doc);
+}
+
+struct doc rollback_deadline_time(struct tree *tree, int64_t seconds)
+{
+    char text[TIMESTAMP_SIZE + 1];
+
+    timestamp_write((uint64_t)seconds * MS_PER_S, text);
+    return tree_copy_text(tree, bytes_of_string(text));
+}
+
+/* -- The status -------------------------------------------------------------------------------- */
+
+/* Null removes the field. */
+static void set_status(struct rollback_deadline *deadline, const char *field, struct doc value)
+{
+    struct doc *status = tree_object_in(deadline->tree, &deadline->doc, "status");
+
+    if (status != NULL && value.type == DOC_NULL) {
+        (void)doc_object_remove(status, bytes_of_string(field));
+    } else if (status != NULL) {
+        tree_set(deadline->tree, status, field, value);
+    }
+}
+
+static void set_message(struct rollback_deadline *deadline, struct bytes message)
+{
+    message.size = message.size < MESSAGE_MAX ? message.size : MESSAGE_MAX;
+    message.size = utf8_valid_size(message);
+    set_status(deadline, "message", doc_string(message));
+}
+
+void rollback_deadline_end(
+    struct rollback_deadline *deadline, const char *phase, struct bytes message)
+{
+    set_status(deadline, "phase", doc_text(phase));
+    set_message(deadline, message);
+    set_status(deadline, "retryTime", doc_null());
+    set_status(deadline, "completionTime", rollback_deadline_time(deadline->tree, deadline->now_s));
+}
+
+void rollback_deadline_fail(
+    struct rollback_deadline *deadline, struct bytes message, bool is_temporary)
+{
+    int64_t attempts = tree_int(tree_at(&deadline->doc, "status"), "failedAttempts") + 1;
+    bool is_final = !is_temporary || attempts >= ROLLBACK_DEADLINE_ATTEMPTS_MAX;
+
+    message = text_format(deadline->tree->arena, "%.*s, but the rollback %s: %.*s",
+        TEXT_OF(deadline->reason), is_final ? "was stopped" : "failed and will be retried",
+        TEXT_OF(message));
+    if (is_final) {
+        rollback_deadline_end(deadline, "Stopped", message);
+        return;
+    }
+    set_message(deadline, message);
+    set_status(deadline, "failedAttempts", doc_int(attempts));
+    set_status(deadline, "retryTime",
+        rollback_deadline_time(deadline->tree, deadline->now_s + ROLLBACK_DEADLINE_RETRY_SECONDS));
+}
+
+/* -- What is due ------------------------------------------------------------------------------- */
+
+/* 0: the time is not set. */
+static int64_t time_of(const struct object *object, const char *part, const char *field)
+{
+    return lookup_seconds(object_peek_text(object, part, field));
+}
+
+/* The worst health of the workloads; `deadline->reason` names the first that has it. A workload
+ * that was deleted, as a Job is after its TTL, does not count. */
+static enum rollback_health judge_workloads(
+    struct rollback_deadline *deadline, const struct view *view)
+{
+    const struct doc *workloads = tree_at(&deadline->doc, "spec.workloads");
+    struct arena *arena = deadline->tree->arena;
+    enum rollback_health worst = ROLLBACK_HEALTHY;
+
+    for (uint32_t i = 0; i < tree_count(workloads); i++) {
+        const struct object_key key = rollback_deadline_read_key(&workloads->elements[i]);
+        const struct object *workload = view_get(view, &key);
+        const struct arena_mark mark = arena_mark(arena);
+        struct bytes why = {0};
+        enum rollback_health health =
+            workload == NULL ? ROLLBACK_HEALTHY : rollback_health_of(workload, arena, &why);
+
+        if (health <= worst) {
+            arena_release(arena, mark);
+            continue;
+        }
+        worst = health;
+        deadline->reason = text_format(arena, "%s/%.*s -n %.*s %s (%.*s)",
+            object_doc_kind(&key)->singular, TEXT_OF(key.name), TEXT_OF(key.namespace),
+            health == ROLLBACK_FAILED ? "failed" : "was not healthy in time", TEXT_OF(why));
+    }
+    return worst;
+}
+
+/* A pod without a readiness probe is ready for a moment before it crashes, so health must last. */
+static enum rollback_deadline_action decide_health(
+    struct rollback_deadline *deadline, const struct view *view)
+{
+    enum rollback_health health = judge_workloads(deadline, view);
+    int64_t since_s = time_of(deadline->object, "status", "healthySince");
+    bool is_over = deadline->now_s >= time_of(deadline->object, "spec", "healthyBy");
+
+    if (health == ROLLBACK_FAILED || (health == ROLLBACK_WAITING && is_over)) {
+        return ROLLBACK_DEADLINE_ROLL_BACK;
+    }
+    if (health == ROLLBACK_WAITING) {
+        set_status(deadline, "healthySince", doc_null());
+        return since_s != 0 ? ROLLBACK_DEADLINE_UPDATE : ROLLBACK_DEADLINE_WAIT;
+    }
+    if (is_over || tree_count(tree_at(&deadline->doc, "spec.workloads")) == 0 ||
+        (since_s != 0 && deadline->now_s >= since_s + ROLLBACK_DEADLINE_STABLE_SECONDS)) {
+        set_status(deadline, "healthy", doc_bool(true));
+        if (time_of(deadline->object, "spec", "confirmBy") == 0) {
+            rollback_deadline_end(
+                deadline, "Succeeded", bytes_of_string("all workloads are healthy"));
+        }
+        return ROLLBACK_DEADLINE_UPDATE;
+    }
+    if (since_s != 0) {
+        return ROLLBACK_DEADLINE_WAIT;
+    }
+    set_status(deadline, "healthySince", rollback_deadline_time(deadline->tree, deadline->now_s));
+    return ROLLBACK_DEADLINE_UPDATE;
+}
+
+enum rollback_deadline_action rollback_deadline_decide(struct tree *tree, const struct view *view,
+    const struct object *object, int64_t now_s, struct rollback_deadline *out_deadline)
+{
+    int64_t confirm_s = time_of(object, "spec", "confirmBy");
+    bool is_unconfirmed = confirm_s != 0 && now_s >= confirm_s;
+
+    if (!rollback_deadline_is_pending(object)) {
+        return now_s >= time_of(object, "status", "completionTime") + ROLLBACK_DEADLINE_KEPT_SECONDS
+                   ? ROLLBACK_DEADLINE_DELETE
+                   : ROLLBACK_DEADLINE_WAIT;
+    }
+    if (now_s < time_of(object, "status", "retryTime") ||
+        (!is_unconfirmed && time_of(object, "spec", "healthyBy") == 0)) {
+        return ROLLBACK_DEADLINE_WAIT;
+    }
+    tree->err = rollback_deadline_read(tree, object, now_s, out_deadline);
+    if (tree->err != ERR_OK) {
+        return ROLLBACK_DEADLINE_WAIT;
+    }
+    if (is_unconfirmed) {
+        out_deadline->reason = bytes_of_string("the change was not confirmed in time");
+        return ROLLBACK_DEADLINE_ROLL_BACK;
+    }
+    return tree_is_true(tree_at(&out_deadline->doc, "status"), "healthy")
+               ? ROLLBACK_DEADLINE_WAIT
+               : decide_health(out_deadline, view);
+}
+
+/* -- Operations -------------------------------------------------------------------------------- */
+
+static enum err put_new(struct writing *writing, enum builtin builtin, const struct doc *raw)
+{
+    const struct schema_kind *kind = builtin_kind(builtin);
+    uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
+    struct doc doc;
+    enum err err = uid == NULL ? ERR_NO_MEMORY : writing->tree.err;
+
+    if (err == ERR_OK) {
+        err = schema_decode(kind->object, raw, writing->source.arena, &doc, NULL, NULL);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    writing->source.on_chance_wanted(writing->source.data, uid, UUID_SIZE);
+    uuid_stamp(uid);
+    return writing_put(writing, kind, NULL, uid, &doc);
+}
+
+static enum err put_event(
+    const struct rollback_deadline *deadline, struct writing *writing, const char *reason)
+{
+    const struct doc *from = tree_at(&deadline->doc, "metadata");
+    struct tree *tree = &writing->tree;
+    struct doc event = doc_object(), metadata = doc_object(), involved = doc_object();
+    struct doc source = doc_object(), now = doc_string(writing->now);
+    bool is_normal = strcmp(reason, "Confirmed") == 0 || strcmp(reason, "Succeeded") == 0;
+
+    /* The name is random, so that nobody can block the entry by taking it. */
+    tree_set_some(tree, &metadata, "name",
+        writing_name(writing, text_format(tree->arena, "%.*s.", TEXT_OF(tree_text(from, "name")))));
+    tree_set(tree, &metadata, "namespace", doc_text("default"));
+    tree_set(tree, &metadata, "creationTimestamp", now);
+    tree_set(tree, &involved, "apiVersion", doc_text("reckon.dev/v1"));
+    tree_set(tree, &involved, "kind", doc_text("RollbackDeadline"));
+    tree_set_some(tree, &involved, "name", tree_text(from, "name"));
+    tree_set_some(tree, &involved, "uid", tree_text(from, "uid"));
+    tree_set(tree, &source, "component", doc_text(COMPONENT));
+    tree_set(tree, &event, "metadata", metadata);
+    tree_set(tree, &event, "involvedObject", involved);
+    tree_set(tree, &event, "reason", doc_text(reason));
+    tree_set_some(tree, &event, "message", tree_text(tree_at(&deadline->doc, "status"), "message"));
+    tree_set(tree, &event, "source", source);
+    tree_set(tree, &event, "firstTimestamp", now);
+    tree_set(tree, &event, "lastTimestamp", now);
+    tree_set(tree, &event, "count", doc_int(1));
+    tree_set(tree, &event, "type", doc_text(is_normal ? "Normal" : "Warning"));
+    tree_set(tree, &event, "reportingComponent", doc_text(COMPONENT));
+    return put_new(writing, KIND_EVENT, &event);
+}
+
+/* NULL: the new status needs no Event. */
+static const char *event_reason(const struct rollback_deadline *deadline)
+{
+    static const struct {
+        const char *phase, *reason;
+    } ends[] = {{"Confirmed", "Confirmed"}, {"Succeeded", "Succeeded"},
+        {"RolledBack", "RolledBack"}, {"Stopped", "RollbackStopped"}};
+    const struct doc *status = tree_at(&deadline->doc, "status");
+
+    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        if (text_is(tree_text(status, "phase"), ends[i].phase)) {
+            return ends[i].reason;
+        }
+    }
+    return tree_int(status, "failedAttempts") == 1 &&
+                   object_peek_int(deadline->object, "status", "failedAttempts") == 0
+               ? "RollbackFailed"
+               : NULL;
+}
+
+enum err rollback_deadline_write(struct rollback_deadline *deadline, struct writing *writing)
+{
+    const char *reason;
+    enum err err = deadline->tree->err;
+
+    if (deadline->object == NULL) {
+        return err == ERR_OK ? put_new(writing, KIND_ROLLBACK_DEADLINE, &deadline->doc) : err;
+    }
+    /* Its creation is the first operation of the change. */
+    set_status(deadline, "appliedRevision", doc_uint(object_created_revision(deadline->object)));
+    if (deadline->tree->err != ERR_OK) {
+        return deadline->tree->err;
+    }
+    err = writing_put(
+        writing, builtin_kind(KIND_ROLLBACK_DEADLINE), deadline->object, NULL, &deadline->doc);
+    reason = event_reason(deadline);
+    return err == ERR_OK && reason != NULL ? put_event(deadline, writing, reason) : err;
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_health.h"
+
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "schema/builtin.h"
+#include "schema/pod_condition.h"
+#include "state/object_doc.h"
+
+/* The pods that a workload should have, and those that it has. */
+struct counts {
+    int64_t wanted, wanted_updated;
+    int64_t total, updated, available;
+};
+
+bool rollback_health_applies(const struct schema_kind *kind)
+{
+    switch (kind->builtin) {
+    case KIND_DAEMON_SET:
+    case KIND_DEPLOYMENT:
+    case KIND_JOB:
+    case KIND_POD:
+    case KIND_REPLICA_SET:
+    case KIND_REPLICATION_CONTROLLER:
+    case KIND_STATEFUL_SET:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool has_condition(const struct doc *object, const char *type)
+{
+    return text_is(tree_text(pod_condition_find(object, type), "status"), "True");
+}
+
+static enum rollback_health judge_job(const struct doc *job, struct bytes *out_why)
+{
+    if (has_condition(job, "Failed")) {
+        *out_why = tree_text(pod_condition_find(job, "Failed"), "message");
+        return ROLLBACK_FAILED;
+    }
+    *out_why = bytes_of_string("has not completed");
+    return has_condition(job, "Complete") || tree_is_true(tree_at(job, "spec"), "suspend")
+               ? ROLLBACK_HEALTHY
+               : ROLLBACK_WAITING;
+}
+
+static enum rollback_health judge_pod(const struct doc *pod, struct bytes *out_why)
+{
+    struct bytes phase = tree_text(tree_at(pod, "status"), "phase");
+
+    if (text_is(phase, "Failed")) {
+        *out_why = bytes_of_string("its phase is Failed");
+        return ROLLBACK_FAILED;
+    }
+    *out_why = bytes_of_string("is not ready");
+    return text_is(phase, "Succeeded") || has_condition(pod, "Ready") ? ROLLBACK_HEALTHY
+                                                                      : ROLLBACK_WAITING;
+}
+
+static struct counts count_pods(enum builtin kind, const struct doc *workload)
+{
+    const struct doc *spec = tree_at(workload, "spec"), *status = tree_at(workload, "status");
+    const struct doc *strategy = tree_at(spec, "updateStrategy");
+    struct counts counts = {.wanted = tree_int(spec, "replicas"),
+        .total = tree_int(status, "replicas"),
+        .updated = tree_int(status, "updatedReplicas"),
+        .available = tree_int(status, "availableReplicas")};
+
+    if (kind == KIND_DAEMON_SET) {
+        counts.wanted = counts.total = tree_int(status, "desiredNumberScheduled");
+        counts.updated = tree_int(status, "updatedNumberScheduled");
+        counts.available = tree_int(status, "numberAvailable");
+    }
+    if (kind != KIND_REPLICA_SET && kind != KIND_REPLICATION_CONTROLLER &&
+        !text_is(tree_text(strategy, "type"), "OnDelete") && !tree_is_true(spec, "paused")) {
+        counts.wanted_updated =
+            counts.wanted - tree_int(tree_at(strategy, "rollingUpdate"), "partition");
+    }
+    return counts;
+}
+
+static enum rollback_health judge_replicas(
+    enum builtin kind, const struct doc *workload, struct arena *arena, struct bytes *out_why)
+{
+    const struct doc *progress = pod_condition_find(workload, "Progressing");
+    const struct counts counts = count_pods(kind, workload);
+
+    if (tree_int(tree_at(workload, "status"), "observedGeneration") <
+        tree_int(tree_at(workload, "metadata"), "generation")) {
+        *out_why = bytes_of_string("its controller has not seen the change");
+    } else if (text_is(tree_text(progress, "reason"), "ProgressDeadlineExceeded")) {
+        *out_why = bytes_of_string("its progress deadline was exceeded");
+        return ROLLBACK_FAILED;
+    } else if (counts.updated < counts.wanted_updated) {
+        *out_why = text_format(arena, "%lld of %lld pods are updated", (long long)counts.updated,
+            (long long)counts.wanted_updated);
+    } else if (counts.available < counts.wanted) {
+        *out_why = text_format(arena, "%lld of %lld pods are available",
+            (long long)counts.available, (long long)counts.wanted);
+    } else if (counts.total > counts.wanted) {
+        *out_why = bytes_of_string("old pods are still running");
+    } else {
+        return ROLLBACK_HEALTHY;
+    }
+    return ROLLBACK_WAITING;
+}
+
+enum rollback_health rollback_health_of(
+    const struct object *object, struct arena *arena, struct bytes *out_why)
+{
+    const struct object_key key = lookup_key(object);
+    const struct schema_kind *kind = object_doc_kind(&key);
+    struct doc doc;
+
+    if (kind == NULL || !rollback_health_applies(kind)) {
+        return ROLLBACK_HEALTHY;
+    }
+    if (object_doc_of(object, kind, 0, arena, &doc) != ERR_OK) {
+        *out_why = bytes_of_string("cannot be read");
+        return ROLLBACK_WAITING;
+    }
+    return kind->builtin == KIND_JOB   ? judge_job(&doc, out_why)
+           : kind->builtin == KIND_POD ? judge_pod(&doc, out_why)
+                                       : judge_replicas(kind->builtin, &doc, arena, out_why);
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A rollback leaves the replica count of an autoscaled workload alone. */
+#include "history/rollback/rollback_impl.h"
+
+#include "base/text.h"
+#include "history/rollback/doc_path.h"
+#include "history/rollback/rollback_managers.h"
+#include "history/rollback/rollback_owner.h"
+#include "state/object_doc.h"
+
+/* The spec that the subject's HorizontalPodAutoscaler has after the rollback; NULL: it has none. */
+static const struct doc *planned_autoscaler(
+    struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const struct rollback_source *source = planner->source;
+    struct object_key key = object_key_of("autoscaling", "horizontalpodautoscalers", "", "");
+    struct rollback scratch = {.tree = *planner->tree};
+    struct rollback_planner inner = *planner;
+    struct doc autoscaler = doc_null();
+
+    key.namespace = subject->key.namespace;
+    key.name =
+        rollback_managers_autoscaler(source->now, subject->kind, &subject->key, source->arena);
+    if (key.name.size == 0 || planner->tree->err != ERR_OK) {
+        return NULL;
+    }
+    inner.rollback = &scratch;
+    inner.tree = &scratch.tree;
+    if (rollback_scope_covers(planner->scope, &key)) {
+        planner->tree->err = rollback_plan_object(&inner, object_doc_kind(&key), &key);
+    }
+    if (scratch.count > 0) {
+        autoscaler = scratch.steps[0].wanted;
+    } else if (planner->tree->err == ERR_OK) {
+        planner->tree->err = object_doc_of(
+            view_get(source->now, &key), object_doc_kind(&key), 0, source->arena, &autoscaler);
+    }
+    return rollback_managers_is_target(&autoscaler, subject->kind, subject->key.name)
+               ? tree_at(&autoscaler, "spec")
+               : NULL;
+}
+
+/* Who decides the replica count after the rollback; empty: the user does. */
+static struct bytes find_scaler(struct rollback_planner *planner,
+    const struct rollback_subject *subject, const struct doc *target)
+{
+    struct bytes tool = rollback_managers_scaler(&subject->is);
+    const struct doc *autoscaler = tool.size > 0 ? NULL : planned_autoscaler(planner, subject);
+    bool is_zero = tree_int(tree_at(&subject->is, "spec"), "replicas") == 0 ||
+                   tree_int(tree_at(target, "spec"), "replicas") == 0;
+
+    /* Scaling to zero by hand switches a HorizontalPodAutoscaler off. */
+    if (autoscaler == NULL || (is_zero && tree_int(autoscaler, "minReplicas") != 0)) {
+        return tool;
+    }
+    return bytes_of_string("a HorizontalPodAutoscaler");
+}
+
+void rollback_replicas_keep(struct rollback_planner *planner,
+    const struct rollback_subject *subject, struct doc *target, struct rollback_step *step)
+{
+    const struct doc *replicas = doc_path_get(&subject->is, "spec replicas");
+    struct bytes scaler = rollback_is_equal(doc_path_get(target, "spec replicas"), replicas)
+                              ? bytes_of(NULL, 0)
+                              : find_scaler(planner, subject, target);
+
+    if (scaler.size > 0) {
+        doc_path_set(planner->tree, target, "spec replicas", replicas);
+        rollback_add_note(planner->tree, step,
+            text_format(
+                planner->source->arena, "the replica count is left to %.*s", TEXT_OF(scaler)));
+    }
+}

@@ -1,0 +1,246 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Automatic rollbacks of `reckon apply` on three servers.
+
+    deadlines_test.py RECKON [CASE...]
+
+No case depends on acting before a short deadline. One that needs something to happen first applies
+a Job along with its change, with a long deadline, and then reports that the Job has failed.
+"""
+
+import json
+import re
+
+from apply_cluster import DEADLINES, binding, config_map, deployment, has, main, manifest, role
+from crd_cluster import CRDS, definition, expect, resource, wait_for
+from policy_cluster import rule, validating
+from webhook_cluster import CONFIGURATIONS, configuration
+
+CORE = "/api/v1/namespaces/%s/"
+SOON = ("--confirm-within", "1s")
+
+
+def name_in(output):
+    return re.search(r"apply-\w{5}", output).group()
+
+
+def set_pod_status(cluster, namespace, label, status, server=1):
+    pods = CORE % namespace + "pods"
+    pod = cluster.watch(pods, lambda one: label in one["metadata"]["labels"].values(), server)
+    code, answer, _ = cluster.send("PATCH", "%s/%s/status" % (pods, pod["metadata"]["name"]),
+                                   {"status": status}, connection=cluster.connect(server))
+    expect(code == 200, answer)
+
+
+class Release:
+    """A change that is rolled back when fail() is called. Its client is killed at once."""
+
+    def __init__(self, cluster, job, objects, *flags, namespace="default"):
+        self.cluster, self.job, self.namespace = cluster, job, namespace
+        trigger = manifest("batch/v1", "Job", job, namespace, spec={
+            "backoffLimit": 0, "template": {"spec": {
+                "restartPolicy": "Never", "containers": [{"name": "app", "image": "app"}]}}})
+        with cluster.start_apply([*objects, trigger], "--rollback-on-failure", "--timeout", "1h",
+                                 *flags) as client:
+            shown = ""
+            for line in client.stdout:
+                shown += line
+                if line.startswith("Waiting"):
+                    client.kill()
+        has(shown, "Waiting")
+        self.name = name_in(shown)
+
+    def fail(self, phase, server=1):
+        set_pod_status(self.cluster, self.namespace, self.job, {"phase": "Failed"}, server)
+        return self.cluster.outcome(self.name, phase, server)
+
+
+def an_unconfirmed_change_is_reverted(cluster):
+    cluster.apply([config_map("old", a="1", b="1")])
+    before = cluster.call("GET", CORE % "default" + "configmaps/old")["metadata"]["managedFields"]
+    shown = cluster.apply([
+        config_map("old", a="2", c="2"), definition("Widget"), manifest("v1", "Namespace", "new"),
+        resource("Widget", "one", {"namespace": "new"}), deployment("web", "web", 1, "new"),
+        manifest("v1", "Service", "web", "new", spec={"selector": {"app": "web"},
+                                                      "ports": [{"port": 80}]}),
+        manifest("networking.k8s.io/v1", "NetworkPolicy", "deny", spec={"podSelector": {}})], *SOON)
+    name = name_in(shown)
+    has(shown, "reckon confirm " + name)
+    expect(cluster.outcome(name, "RolledBack") == "the change was not confirmed in time", "why")
+    old = cluster.call("GET", CORE % "default" + "configmaps/old")
+    expect(old["data"] == {"a": "1", "b": "1"} and old["metadata"]["managedFields"] == before, old)
+    expect(not cluster.exists("/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/deny"),
+           "the NetworkPolicy is gone")
+    for path in ("/api/v1/namespaces/new", CRDS + "/widgets.example.com"):
+        code, text = cluster.ask(1, "GET", path)
+        expect(code == 404 or "deletionTimestamp" in text, path + " is deleted")
+    has(cluster.k("get", "events", "--field-selector", "involvedObject.name=" + name), "RolledBack")
+    has(cluster.cli("confirm", name, code=1), "too late")
+    has(cluster.cli("history", "configmap/old"), "reckon apply", "automatic rollback", name)
+
+
+def a_confirmed_change_stays(cluster):
+    name = name_in(cluster.apply([config_map("kept", a="1")], "--confirm-within", "1h"))
+    eve = cluster.login("eve")
+    refusal = cluster.cli("confirm", name, *eve, code=1)
+    expect("Forbidden" in refusal and "kept" not in refusal, refusal)
+    code, answer, _ = cluster.send("GET", "/record/deadline?name=" + name, user="eve")
+    expect(code == 403, answer)
+    for _ in range(2):
+        has(cluster.cli("confirm", name), "is confirmed")
+    has(cluster.outcome(name, "Confirmed"), "confirmed by")
+    has(cluster.cli("confirm", "apply-none", code=1), "not found")
+    has(cluster.apply([config_map("kept", a="1")], *SOON), "Nothing to do")
+
+
+def health_decides(cluster):
+    with cluster.start_apply([deployment("app", "app:1")], "--rollback-on-failure") as client:
+        set_pod_status(cluster, "default", "app", {
+            "phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
+        has(client.stdout.read(), "All workloads are healthy")
+    expect(client.returncode == 0, client.returncode)
+    has(cluster.apply([deployment("app", "app:broken")], "--rollback-on-failure", "--timeout", "1s",
+                      code=1), "rolled back: deployment/app -n default was not healthy in time")
+    has(cluster.k("get", "deployment/app", "-o", "wide"), "app:1")
+
+
+def a_user_who_locks_herself_out_gets_back_in(cluster):
+    cluster.apply([role("team", "*", "configmaps", "roles", "rolebindings"),
+                   binding("team", "team", "ann"), config_map("team", a="1")])
+    cluster.grant("ann", ["*"], "batch", "jobs")
+    ann = cluster.login("ann")
+    release = Release(cluster, "lock", [binding("team", "team", "bob"), config_map("team", a="2"),
+                                        role("team", "get", "configmaps")], *ann)
+    has(cluster.cli("confirm", release.name, *ann, code=1), 'User "ann" cannot patch')
+    has(cluster.apply([binding("team", "team", "ann")], *ann, code=1), "forbidden")
+    release.fail("RolledBack")
+    expect(cluster.data_of("team") == {"a": "1"}, cluster.data_of("team"))
+    cluster.apply([config_map("team", a="3")], *ann)
+
+
+def a_policy_or_webhook_does_not_block_its_own_rollback(cluster):
+    cluster.apply([config_map("guarded", a="1")])
+    everything = [rule("*", "*", group="*", version="*")]
+    dead = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
+            **configuration("dead", cluster.client("dead"), everything)}
+    del dead["webhooks"][0]["clientConfig"]["caBundle"]
+    name = name_in(cluster.apply(
+        [dead, *validating("never", everything, "false"), config_map("guarded", a="2")], *SOON))
+    cluster.outcome(name, "RolledBack")
+    expect(cluster.data_of("guarded") == {"a": "1"}, cluster.data_of("guarded"))
+    expect(not cluster.exists(CONFIGURATIONS % "mutating" + "/dead"), "the webhook is gone")
+
+
+def a_failing_webhook_of_others_delays_the_rollback(cluster):
+    dead = {"url": cluster.client("dead")["url"]}
+    cluster.call("POST", CONFIGURATIONS % "validating",
+                 configuration("down", dead, [rule("configmaps", "DELETE")]))
+    name = name_in(cluster.apply([config_map("delayed", a="1")], *SOON))
+    status = cluster.watch(DEADLINES, lambda one: one["metadata"]["name"] == name and
+                           one["status"].get("message"))["status"]
+    has(status["message"], "will be retried", "down.example.com")
+    cluster.call("DELETE", CONFIGURATIONS % "validating" + "/down")
+    cluster.outcome(name, "RolledBack")
+
+
+def rights_that_others_took_stop_the_rollback(cluster):
+    users = ("bea", "cal", "dan")
+    cluster.apply([role("maps", "*", "configmaps", "rolebindings"),
+                   *(binding(user, "maps", user) for user in users)])
+    releases = {}
+    for user in users:
+        cluster.grant(user, ["*"], "batch", "jobs")
+        own = {**binding(user, "maps", user), "metadata": {"name": user, "labels": {"a": "b"}}}
+        releases[user] = Release(cluster, user, [config_map(user, a="1")] + [own] * (user == "cal"),
+                                 *cluster.login(user))
+    cluster.k("delete", "rolebinding", "bea")
+    cluster.merge("rolebinding cal", {"subjects": []})
+    cluster.run(1, "revoke", cluster.login("dan")[1])
+    has(releases["bea"].fail("Stopped"), 'User "bea" cannot delete resource "configmaps"')
+    has(releases["cal"].fail("Stopped"), 'User "cal" cannot')
+    has(releases["dan"].fail("Stopped"), "credential was revoked")
+    expect(all(cluster.data_of(user) == {"a": "1"} for user in users), "nothing was reverted")
+
+
+def a_change_that_could_not_be_reverted_is_refused(cluster):
+    cluster.apply([role("writer", "create patch", "configmaps", "roles"),
+                   binding("writer", "writer", "wes"), role("wide", "get", "secrets"),
+                   config_map("mutable", a="1")])
+    has(cluster.apply([config_map("undeletable"), role("wide", "patch", "configmaps")], *SOON,
+                      *cluster.login("wes"), code=1),
+        "configmap/undeletable -n default: could not be rolled back", "cannot delete",
+        "role/wide -n default: could not be rolled back", "not currently held")
+    has(cluster.apply([{**config_map("mutable", a="2"), "immutable": True}], *SOON, code=1),
+        "configmap/mutable -n default: could not be rolled back", "immutable")
+
+
+def later_changes_of_others(cluster):
+    cluster.apply([config_map(name, a="1") for name in ("same", "beside", "other")])
+    same = Release(cluster, "same", [config_map("same", a="2"), config_map("beside", a="2")])
+    cluster.merge("configmap same", {"data": {"a": "3"}})
+    has(same.fail("Stopped"), "job/same -n default failed", "was changed again since: data.a")
+    expect([cluster.data_of(name) for name in ("same", "beside")] == [{"a": "3"}, {"a": "2"}],
+           "nothing was reverted")
+    has(cluster.k("get", "events", "--field-selector", "involvedObject.name=" + same.name),
+        "Warning", "RollbackStopped", "data.a")
+
+    created = Release(cluster, "created", [config_map("filled", a="1")])
+    cluster.merge("configmap filled", {"data": {"b": "theirs"}})
+    has(created.fail("Stopped"), "configmap/filled", "data.b")
+
+    labelled = manifest("v1", "ConfigMap", "other", labels={"mine": "1"}, data={"a": "2"})
+    other = Release(cluster, "other", [
+        labelled, manifest("v1", "Namespace", "shared"), config_map("own", "shared"),
+        manifest("v1", "PersistentVolumeClaim", "data", spec={
+            "accessModes": ["ReadWriteOnce"], "volumeName": "disk",
+            "resources": {"requests": {"storage": "1Gi"}}})])
+    cluster.merge("configmap other", {"metadata": {"labels": {"theirs": "1"}}, "data": {"b": "1"}})
+    cluster.k("annotate", "configmap", "own", "-n", "shared", "note=1")
+    cluster.k("create", "configmap", "theirs", "-n", "shared")
+    has(other.fail("RolledBack"), "namespace/shared (holds configmap/theirs)",
+        "persistentvolumeclaim/data (has a volume)")
+    found = cluster.call("GET", CORE % "default" + "configmaps/other")
+    expect(found["data"] == {"a": "1", "b": "1"} and found["metadata"]["labels"] == {"theirs": "1"},
+           found)
+    has(json.dumps(found["metadata"]["managedFields"]), "kubectl-patch")
+    expect([cluster.data_of(name, "shared") for name in ("own", "theirs")] == [None, {}], "shared")
+
+
+def nobody_can_write_a_deadline(cluster):
+    name = name_in(cluster.apply([config_map("target")], "--confirm-within", "1h"))
+    path = DEADLINES + "/" + name
+    real = cluster.call("GET", path)
+    forged = {**real, "metadata": {"name": "forged"}}
+    for method, where, body in [("POST", DEADLINES, forged), ("PUT", path, real),
+                                ("PATCH", path, {}), ("DELETE", path, None),
+                                ("DELETE", DEADLINES, None)]:
+        cluster.call(method, where, body, code=405)
+    has(cluster.apply([forged], code=1), "does not allow this method")
+    key = {"group": "reckon.dev", "resource": "rollbackdeadlines"}
+    cluster.call("POST", "/record/rollback", {"changes": {"from": cluster.revision(), "items": [
+        {"object": {**key, "name": "forged"}, "document": forged}]}}, code=409)
+    cluster.call("POST", "/record/rollback", {
+        "to": int(real["metadata"]["resourceVersion"]) - 1, "objects": [{**key, "name": name}]})
+    expect(not cluster.exists(DEADLINES + "/forged") and cluster.call("GET", path) == real, "intact")
+
+
+def the_deadline_outlives_the_leader(cluster):
+    cluster.apply([config_map("survivor", a="1")])
+    release = Release(cluster, "survivor", [config_map("survivor", a="2")])
+    leader = wait_for("a server leads", lambda: next(
+        (number for number in (1, 2, 3) if cluster.status(number)["role"] == "leader"), None))
+    cluster.kill(leader)
+    server = leader % 3 + 1
+    wait_for("another server leads", lambda: cluster.create(server, "probe")[0] in (201, 409))
+    release.fail("RolledBack", server)
+    expect(cluster.data_of("survivor", server=server) == {"a": "1"}, "the change is reverted")
+
+
+if __name__ == "__main__":
+    main(3, [an_unconfirmed_change_is_reverted, a_confirmed_change_stays, health_decides,
+             a_user_who_locks_herself_out_gets_back_in,
+             a_policy_or_webhook_does_not_block_its_own_rollback,
+             a_failing_webhook_of_others_delays_the_rollback,
+             rights_that_others_took_stop_the_rollback,
+             a_change_that_could_not_be_reverted_is_refused, later_changes_of_others,
+             nobody_can_write_a_deadline, the_deadline_outlives_the_leader])

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/plan_print.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_yaml.h"
+
+static void a_dry_run_has_a_line_for_each_field(void **cmocka_state)
+{
+    static const char yaml[] =
+        "changes: [{action: change, kind: job, name: a, namespace: shop, fields: ["
+        "{path: spec.x, before: 1, after: 2}, {path: spec.y, after: 3}]}]\n"
+        "consequences: [{effect: unschedulablePods, kind: job, name: a, pods: 1, why: no room}]";
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    FILE *real = stdout;
+    struct doc answer;
+    char *text = NULL;
+    size_t size;
+    (void)cmocka_state;
+
+    assert_int_equal(doc_yaml_decode(bytes_of_string(yaml), &arena, &answer, NULL), ERR_OK);
+    stdout = open_memstream(&text, &size);
+    plan_print(
+        &(struct plan_print){.arena = &arena, .has_namespaces = true, .has_all_fields = true},
+        &answer);
+    (void)fclose(stdout);
+    stdout = real;
+    assert_string_equal(text, "change    job/a -n shop\n"
+                              "            spec.x: 1 → 2\n"
+                              "            spec.y: + 3\n"
+                              "Consequences:\n"
+                              "PENDING   job/a  1 pod would not fit: no room\n");
+    free(text);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_dry_run_has_a_line_for_each_field),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

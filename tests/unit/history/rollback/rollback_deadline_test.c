@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_deadline.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "controllers/lookup.h"
+#include "state/level.h"
+#include "state/object_peek.h"
+#include "support/rollback_rig.h"
+
+#define POD                                                                                        \
+    "\"items\":[{\"apiVersion\":\"v1\",\"kind\":\"Pod\",\"metadata\":{\"name\":\"web\","           \
+    "\"namespace\":\"shop\"},\"spec\":{\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}]"
+#define READY(status)                                                                              \
+    "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"" status "\"}]}}"
+
+static int64_t applied_s;
+
+static const struct object *the_deadline(void)
+{
+    AUTO(view_release) struct view *view = state_view(rollback_rig.api.state);
+    struct view_list list;
+
+    rollback_deadline_list(view, &list);
+    return view_list_next(&list);
+}
+
+static void apply(const char *members)
+{
+    api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "0.4.0", LEVEL_PRODUCTION);
+    rollback_rig_post("apply", members, 200);
+    applied_s = lookup_seconds(object_peek_text(the_deadline(), "spec", "healthyBy")) - 100;
+}
+
+static void fill_random(void *data, void *base, size_t size)
+{
+    (void)data;
+    env_random(rollback_rig.api.world.env, base, size);
+}
+
+/* Decide at this time after the apply, and write the outcome. A rollback fails with `failure`. */
+static enum rollback_deadline_action step(int64_t seconds, const char *failure)
+{
+    AUTO(view_release) struct view *view = state_view(rollback_rig.api.state);
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 16};
+    struct rollback_deadline deadline;
+    enum rollback_deadline_action action;
+    struct writing writing;
+
+    writing_init(
+        &writing, &(struct writing_source){
+                      .view = view, .arena = &rollback_rig.arena, .on_chance_wanted = fill_random});
+    action = rollback_deadline_decide(
+        &writing.tree, view, the_deadline(), applied_s + seconds, &deadline);
+    if (failure != NULL && action == ROLLBACK_DEADLINE_ROLL_BACK) {
+        rollback_deadline_fail(&deadline, bytes_of_string(failure), true);
+    } else if (action != ROLLBACK_DEADLINE_UPDATE) {
+        return action;
+    }
+    assert_int_equal(rollback_deadline_write(&deadline, &writing), ERR_OK);
+    assert_int_equal(writing_encode(&writing, &body), ERR_OK);
+    api_rig_apply(&rollback_rig.api, buffer_bytes(&body));
+    return action;
+}
+
+static bool has_phase(const char *phase)
+{
+    return text_is(object_peek_text(the_deadline(), "status", "phase"), phase);
+}
+
+static void health_must_last_ten_seconds(void **cmocka_state)
+{
+    (void)cmocka_state;
+    apply(POD ",\"healthyWithinSeconds\":100");
+    assert_int_equal(step(1, NULL), ROLLBACK_DEADLINE_WAIT);
+    rollback_rig_patch("pods/web/status", READY("True"));
+    assert_int_equal(step(2, NULL), ROLLBACK_DEADLINE_UPDATE);
+    rollback_rig_patch("pods/web/status", READY("False"));
+    assert_int_equal(step(3, NULL), ROLLBACK_DEADLINE_UPDATE);
+    assert_int_equal(step(100, NULL), ROLLBACK_DEADLINE_ROLL_BACK);
+    rollback_rig_patch("pods/web/status", READY("True"));
+    assert_int_equal(step(20, NULL), ROLLBACK_DEADLINE_UPDATE);
+    assert_int_equal(step(29, NULL), ROLLBACK_DEADLINE_WAIT);
+    assert_true(has_phase("Pending"));
+    assert_int_equal(step(30, NULL), ROLLBACK_DEADLINE_UPDATE);
+    assert_true(has_phase("Succeeded"));
+    assert_int_equal(step(29 + ROLLBACK_DEADLINE_KEPT_SECONDS, NULL), ROLLBACK_DEADLINE_WAIT);
+    assert_int_equal(step(30 + ROLLBACK_DEADLINE_KEPT_SECONDS, NULL), ROLLBACK_DEADLINE_DELETE);
+}
+
+static void health_does_not_replace_a_confirmation(void **cmocka_state)
+{
+    (void)cmocka_state;
+    apply(POD ",\"healthyWithinSeconds\":100,\"confirmWithinSeconds\":200");
+    rollback_rig_patch("pods/web/status", READY("True"));
+    assert_int_equal(step(100, NULL), ROLLBACK_DEADLINE_UPDATE);
+    rollback_rig_patch("pods/web/status", READY("False"));
+    assert_int_equal(step(199, NULL), ROLLBACK_DEADLINE_WAIT);
+    assert_int_equal(step(200, NULL), ROLLBACK_DEADLINE_ROLL_BACK);
+}
+
+static void temporary_failures_end_after_thirty_attempts(void **cmocka_state)
+{
+    (void)cmocka_state;
+    apply(POD ",\"healthyWithinSeconds\":100");
+    for (int64_t i = 0; i < ROLLBACK_DEADLINE_ATTEMPTS_MAX; i++) {
+        assert_true(has_phase("Pending"));
+        assert_int_equal(step(100 + 10 * i, "down"), ROLLBACK_DEADLINE_ROLL_BACK);
+        assert_int_equal(step(109 + 10 * i, "down"), ROLLBACK_DEADLINE_WAIT);
+    }
+    assert_true(has_phase("Stopped"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            health_must_last_ten_seconds, rollback_rig_setup, rollback_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            health_does_not_replace_a_confirmation, rollback_rig_setup, rollback_rig_teardown),
+        cmocka_unit_test_setup_teardown(temporary_failures_end_after_thirty_attempts,
+            rollback_rig_setup, rollback_rig_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

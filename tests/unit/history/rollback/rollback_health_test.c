@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_health.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_yaml.h"
+#include "base/text.h"
+#include "state/object_doc.h"
+
+static enum rollback_health judge(const char *group, const char *resource, const char *yaml)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE];
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 16};
+    AUTO(object_release) struct object *object = NULL;
+    const struct object_key key = object_key_of(group, resource, "shop", "web");
+    struct object_key_bytes encoded;
+    struct bytes why = {0};
+    enum rollback_health health;
+    struct doc doc;
+
+    assert_int_equal(doc_yaml_decode(bytes_of_string(yaml), &arena, &doc, NULL), ERR_OK);
+    assert_int_equal(object_doc_pack(&doc, &arena, &body), ERR_OK);
+    assert_int_equal(object_key_encode(&key, &encoded), ERR_OK);
+    object = object_create(&(struct object_parts){
+        .key = object_key_bytes_of(&encoded), .uid = uid, .body = buffer_bytes(&body)});
+    health = rollback_health_of(object, &arena, &why);
+    assert_true(health == ROLLBACK_HEALTHY || why.size > 0);
+    return health;
+}
+
+#define SET(spec, status)                                                                          \
+    "{metadata: {generation: 2}, spec: {replicas: 2, " spec "}, status: {" status "}}"
+#define SEEN "observedGeneration: 2, "
+#define FULL "replicas: 2, availableReplicas: 2, "
+#define STUCK "conditions: [{type: Progressing, reason: ProgressDeadlineExceeded}]"
+#define CONDITION(type)                                                                            \
+    "{metadata: {}, status: {conditions: [{type: " type ", status: 'True', message: m}]}}"
+
+static void each_kind_is_judged_by_its_status(void **cmocka_state)
+{
+    static const struct {
+        const char *group, *resource, *yaml;
+        enum rollback_health health;
+    } cases[] = {
+        {"apps", "deployments", SET("", SEEN FULL "updatedReplicas: 2"), ROLLBACK_HEALTHY},
+        {"apps", "deployments", SET("", FULL "updatedReplicas: 2"), ROLLBACK_WAITING},
+        {"apps", "deployments", SET("", SEEN FULL "updatedReplicas: 1"), ROLLBACK_WAITING},
+        {"apps", "deployments",
+            SET("", SEEN "replicas: 4, availableReplicas: 2, updatedReplicas: 2"),
+            ROLLBACK_WAITING},
+        {"apps", "deployments", SET("", SEEN STUCK), ROLLBACK_FAILED},
+        {"apps", "deployments", SET("", "observedGeneration: 1, " STUCK), ROLLBACK_WAITING},
+        {"apps", "replicasets", SET("", SEEN FULL), ROLLBACK_HEALTHY},
+        {"apps", "statefulsets", SET("", SEEN FULL), ROLLBACK_WAITING},
+        {"apps", "statefulsets", SET("updateStrategy: {type: OnDelete}", SEEN FULL),
+            ROLLBACK_HEALTHY},
+        {"apps", "statefulsets",
+            SET("updateStrategy: {rollingUpdate: {partition: 1}}", SEEN FULL "updatedReplicas: 1"),
+            ROLLBACK_HEALTHY},
+        {"apps", "daemonsets", SET("", SEEN "desiredNumberScheduled: 1, updatedNumberScheduled: 1"),
+            ROLLBACK_WAITING},
+        {"batch", "jobs", CONDITION("Complete"), ROLLBACK_HEALTHY},
+        {"batch", "jobs", CONDITION("Failed"), ROLLBACK_FAILED},
+        {"batch", "jobs", CONDITION("Other"), ROLLBACK_WAITING},
+        {"", "pods", CONDITION("Ready"), ROLLBACK_HEALTHY},
+        {"", "pods", CONDITION("PodScheduled"), ROLLBACK_WAITING},
+        {"", "configmaps", "{metadata: {}}", ROLLBACK_HEALTHY},
+    };
+    (void)cmocka_state;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        if (judge(cases[i].group, cases[i].resource, cases[i].yaml) != cases[i].health) {
+            fail_msg("%s: %s", cases[i].resource, cases[i].yaml);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_kind_is_judged_by_its_status),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
