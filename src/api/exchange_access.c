@@ -672,12 +672,30 @@ struct rbac_action exchange_action(struct exchange *exchange)
     return action;
 }
 
+/* These paths permit nothing themselves: their handlers authorize each object. */
+static bool is_open_to_users(const struct exchange *exchange)
+{
+    static const char *const places[] = {"apply", "confirm", "deadline", NULL};
+
+    if (exchange->route.place != ROUTE_RECORD ||
+        !schema_list_has(places, exchange->route.document)) {
+        return false;
+    }
+    for (unsigned i = 0; i < exchange->actor.groups_count; i++) {
+        if (text_is(exchange->actor.groups[i], "system:authenticated")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool exchange_is_authorized(struct exchange *exchange)
 {
     struct rbac_user user = exchange_rbac_user(exchange);
     struct rbac_action action = exchange_action(exchange);
 
     return exchange->route.place == ROUTE_HEALTH || exchange->route.place == ROUTE_VERSION ||
+           is_open_to_users(exchange) ||
            may(exchange, &user, &action, url_parameter(&exchange->url, "fieldSelector"));
 }
 

@@ -25,6 +25,7 @@ from machine import TOP
 MARKER = "only-for-the-first-owner"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 SHOP = "/api/v1/namespaces/shop"
+PRESENT_ONLY = {"apply", "confirm", "deadline"}  # Their responses have nothing of a past state.
 
 
 def request(api, user, path, body=None):
@@ -50,7 +51,7 @@ def find_kinds(api):
 
 def record_routes():
     with open(os.path.join(TOP, "src/api/exchange.c"), encoding="utf-8") as file:
-        return set(re.findall(r'\{"(\w+)", "(?:GET|POST)", exchange_\w+\}', file.read()))
+        return set(re.findall(r'\{"(\w+)", "(?:GET|POST)", \w+\}', file.read())) - PRESENT_ONLY
 
 
 def grant(api, user):

@@ -45,7 +45,7 @@ static enum err apply_step(
     return err;
 }
 
-/* Authorize and admit by the current state with the plan's steps for roles and admission rules. */
+/* Authorize and admit by the current state with the plan's steps for access and admission rules. */
 static bool restore_rules(struct exchange *exchange)
 {
     AUTO(object_map_deinit) struct object_map map = {0};
@@ -58,7 +58,8 @@ static bool restore_rules(struct exchange *exchange)
     for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.count; i++) {
         const struct rollback_step *step = &rollback->plan.steps[i];
 
-        if (text_is(step->key.group, RBAC_GROUP) || text_is(step->key.group, ADMISSION_GROUP)) {
+        if (text_is(step->key.group, RBAC_GROUP) || text_is(step->key.group, ADMISSION_GROUP) ||
+            step->kind->builtin == KIND_REVOCATION) {
             err = apply_step(exchange, step, &map);
         }
     }
@@ -78,10 +79,11 @@ static bool restore_rules(struct exchange *exchange)
 /* A credential that has merely expired does not count: a short-lived one would protect nobody. */
 static bool check_author(struct exchange *exchange)
 {
+    const struct exchange_deadline_job *job = exchange->sink_data;
     struct bytes name = exchange->actor.user, namespace = {0};
     const char *why = NULL;
 
-    if (exchange->credential.size > 0 && revocation_has(exchange->view, exchange->credential)) {
+    if (exchange->credential.size > 0 && revocation_has(job->view, exchange->credential)) {
         why = "the author's credential was revoked";
     } else if (text_begins(name, ACCOUNT_PREFIX) && exchange->user_uid.size > 0) {
         name = bytes_of(name.base + strlen(ACCOUNT_PREFIX), name.size - strlen(ACCOUNT_PREFIX));
@@ -164,7 +166,7 @@ static bool on_planned(struct exchange *exchange)
         exchange_rollback_fail_refused(exchange);
         return false;
     }
-    return check_author(exchange) && restore_rules(exchange) && authorize_steps(exchange) &&
+    return restore_rules(exchange) && check_author(exchange) && authorize_steps(exchange) &&
            end_deadline(exchange);
 }
 

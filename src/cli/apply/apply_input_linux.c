@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads files that may be pipes, which struct env cannot. */
-#include "cli/apply/apply_input.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "cli/apply/apply_input.h"
 
 enum { CHUNK_SIZE = 64 << 10 };
 

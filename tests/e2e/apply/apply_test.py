@@ -7,12 +7,13 @@
 
 import base64
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
 
 from apply_cluster import binding, config_map, deployment, has, main, manifest, role
-from crd_cluster import definition, expect, resource
+from crd_cluster import definition, expect, resource, wait_for
 from policy_cluster import rule, validating
 from webhook_server import add_label, allow, deny
 
@@ -41,8 +42,9 @@ def a_release_is_one_entry(cluster):
     stored = cluster.call("GET", shop + "secrets/db")["data"]["password"]
     expect(base64.b64decode(stored).decode() == password, stored)
     for file in pathlib.Path(cluster.data(1)).rglob("*"):
-        content = file.read_bytes() if file.is_file() and file.stat().st_size < 1 << 28 else b""
-        expect(stored.encode() not in content and password.encode() not in content, file)
+        with contextlib.suppress(FileNotFoundError):  # A temporary file.
+            content = file.read_bytes() if file.is_file() and file.stat().st_size < 1 << 28 else b""
+            expect(stored.encode() not in content and password.encode() not in content, file)
 
     events = [json.loads(line) for line in cluster.run(
         1, "log", "export", "--format", "audit").stdout.splitlines()]
@@ -100,7 +102,10 @@ def each_document_is_authorized(cluster):
         "4 of 5 documents", 'cannot patch resource "secrets"', 'in the namespace "kube-system"',
         'role/more -n default: roles.rbac.authorization.k8s.io "more" is forbidden',
         'rolebinding/boss -n default: rolebindings.rbac.authorization.k8s.io "boss" is forbidden')
-    has(cluster.run(1, "log", "show", "--user", "ann").stdout, "secrets")
+    wait_for("the denial is in the audit log",
+             lambda: "secrets" in cluster.run(1, "log", "show", "--user", "ann").stdout)
+    code, answer, _ = cluster.send("POST", "/record/apply", {"items": []}, user="system:anonymous")
+    expect(code == 403, answer)
     cluster.apply([binding("less", "less", "bob"), role("less", "get", "configmaps")], *ann)
 
     # Who may write any role cannot bind the new rules on the strength of the old ones.
@@ -140,7 +145,8 @@ def a_dry_run_shows_the_diff_and_the_consequences(cluster):
                   lambda one: one["status"].get("replicas") == 2)
     room = {"cpu": "4", "memory": "8Gi", "pods": "110"}
     node = cluster.call("POST", "/api/v1/nodes", manifest("v1", "Node", "n1", status={
-        "allocatable": room, "capacity": room, "conditions": [{"type": "Ready", "status": "True"}]}))
+        "allocatable": room, "capacity": room, "conditions": [{"type": "Ready", "status": "True"}]
+    }))
     expect(node["status"]["allocatable"] == room, node)
     cluster.watch("/api/v1/nodes", lambda one: not one["spec"].get("taints"))
     shown = cluster.apply([
@@ -165,7 +171,7 @@ def concurrent_applies_do_not_mix(cluster):
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         answers = list(pool.map(release, range(8)))
-    expect({code for code, _ in answers} <= {200, 409}, answers)
+    expect({code for code, _ in answers} - {409} == {200}, answers)
     for answer in (json.loads(text) for code, text in answers if code == 200):
         items = cluster.call("GET", "/at/%d/api/v1/namespaces/default/configmaps" %
                              answer["revision"])["items"]
@@ -190,15 +196,15 @@ def files_directories_and_kustomizations(cluster):
         expect(cluster.data_of(name) == {"text": "café\n"}, cluster.data_of(name))
     expect(cluster.data_of("emoji") == {"text": "\U0001F600"}, cluster.data_of("emoji"))
 
-    (folder / "below" / "kustomization.yaml").write_text("namePrefix: my-\nresources: [deep.yaml]\n")
+    (folder / "below/kustomization.yaml").write_text("namePrefix: my-\nresources: [deep.yaml]\n")
     has(cluster.cli("apply", "-k", str(folder / "below")), "configmap/my-deep")
 
     (folder / "broken.yaml").write_text("kind: [\n")
     has(cluster.cli("apply", "-f", str(folder), "-f", "absent.yaml", "-f", cluster.file(
         config_map("unwritten"), config_map("Bad")), code=1),
         "broken.yaml: line 2", "absent.yaml: No such file", "configmap/Bad")
-    has(cluster.cli("apply", "-f", str(folder), "-f", cluster.file(config_map("unwritten")), code=1),
-        "nothing was changed")
+    has(cluster.cli("apply", "-f", str(folder), "-f", cluster.file(config_map("unwritten")),
+                    code=1), "nothing was changed")
     expect(cluster.data_of("unwritten") is None, "a file that cannot be read stops all")
 
 

@@ -221,7 +221,8 @@ def nobody_can_write_a_deadline(cluster):
         {"object": {**key, "name": "forged"}, "document": forged}]}}, code=409)
     cluster.call("POST", "/record/rollback", {
         "to": int(real["metadata"]["resourceVersion"]) - 1, "objects": [{**key, "name": name}]})
-    expect(not cluster.exists(DEADLINES + "/forged") and cluster.call("GET", path) == real, "intact")
+    expect(not cluster.exists(DEADLINES + "/forged"), "no deadline is forged")
+    expect(cluster.call("GET", path) == real, "the deadline is intact")
 
 
 def the_deadline_outlives_the_leader(cluster):
