@@ -5,7 +5,7 @@
 #include "history/audit/audit_event.h"
 #include "history/replay/replay.h"
 #include "server/audit/audit_cursor.h"
-#include "server/audit/audit_kubeconfig.h"
+#include "server/remote/client_config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 
@@ -50,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
     struct audit_request request = {.verb = bytes_of_string("get"), .path = bytes_of_string("/a")};
     struct bytes input = bytes_of(base, size);
-    struct audit_kubeconfig config;
+    struct client_config config;
     struct audit_policy policy;
     uint64_t index;
 
@@ -60,7 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
         (void)audit_policy_evaluate(&policy, &request);
         audit_policy_warn(&policy, on_warning_found, NULL);
     }
-    (void)!audit_kubeconfig_decode(input, &arena, &config, NULL);
+    (void)!client_config_decode(input, &(struct client_config_options){0}, &arena, &config, NULL);
     (void)!audit_cursor_decode(input, &index);
     if (audit_policy_decode(bytes_of_string(everything), &arena, &policy, NULL) == ERR_OK) {
         write_events(&policy, COMMAND_ACCESS, input);

@@ -12,7 +12,7 @@
 #include "base/text.h"
 
 enum {
-    SLOTS = API_CLIENT_CALLS_MAX + API_CLIENT_STREAMS_MAX,
+    AUTHORIZATION_MAX = 64 << 10,
     PAUSE_FIRST_MS = 50,
     PAUSE_MAX_MS = 2000,
     IDLE_MS = 50000, /* An idle connection is closed before the server does it. */
@@ -32,6 +32,7 @@ struct api_request {
     uint64_t not_before_ms; /* It pauses. */
     unsigned failures;
     api_line_fn on_line;
+    void (*on_begun)(void *data);
     api_answered_fn on_answered;
     void *data;
 };
@@ -55,7 +56,14 @@ struct api_client {
     char addresses[API_CLIENT_ADDRESSES_MAX][ENV_ADDRESS_MAX];
     size_t addresses_count;
     size_t address; /* Where the next request goes. */
-    struct slot slots[SLOTS];
+    struct slot *slots;
+    size_t slots_count;
+    char *prefix;
+    struct buffer authorization; /* The header's line, or empty. */
+    unsigned attempts_max;
+    bool is_read_only;
+    void (*on_unauthorized)(void *data);
+    void *data;
     struct list waiting;
     unsigned count; /* Requests. */
     bool is_woken;  /* The timer will run at once. */
@@ -126,8 +134,10 @@ static void answer_reply(struct slot *slot, struct api_request *request)
     struct http_reply *reply = api_connection_reply(slot->connection);
     struct bytes body = buffer_bytes(api_connection_body(slot->connection));
     AUTO(arena_deinit) struct arena arena = {0};
-    struct api_outcome outcome = {
-        .code = reply->code, .retry_after_ms = reply->retry_after_s * 1000, .text = ""};
+    struct api_outcome outcome = {.code = reply->code,
+        .body = body,
+        .retry_after_ms = reply->retry_after_s * 1000,
+        .text = ""};
     const struct doc *message;
     struct doc doc;
     char text[TEXT_MAX];
@@ -147,6 +157,9 @@ static void answer_reply(struct slot *slot, struct api_request *request)
             snprintf(text, sizeof text, "the server responded with status %u", reply->code);
         }
         outcome.text = text;
+    }
+    if (reply->code == 401 && slot->client->on_unauthorized != NULL) {
+        slot->client->on_unauthorized(slot->client->data);
     }
     answer(slot->client, request, &outcome);
 }
@@ -175,7 +188,7 @@ static void retry(struct slot *slot, struct api_request *request, enum err err, 
     if (request->failures % client->addresses_count != 0) {
         pause_ms = 0;
     }
-    if (now_ms + pause_ms >= request->deadline_ms) {
+    if (now_ms + pause_ms >= request->deadline_ms || request->failures == client->attempts_max) {
         answer_failure(client, request, err, text);
         return;
     }
@@ -194,7 +207,7 @@ static void leave_address(struct api_client *client, size_t address)
     if (address == client->address) {
         client->address = (client->address + 1) % client->addresses_count;
     }
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         if (slot->connection != NULL && slot->address == address && client->addresses_count > 1 &&
             (slot->request == NULL || is_stream(slot))) {
@@ -254,7 +267,18 @@ static void on_progress(void *data, struct http_reply *reply, struct buffer *bod
     }
 }
 
-static const struct api_connection_hooks hooks = {.on_progress = on_progress, .on_ended = on_ended};
+static void on_begun(void *data, struct http_reply *reply, struct bytes text)
+{
+    const struct api_request *request = ((struct slot *)data)->request;
+
+    (void)text;
+    if (request != NULL && request->on_begun != NULL && reply->code == 200) {
+        request->on_begun(request->data);
+    }
+}
+
+static const struct api_connection_hooks hooks = {
+    .on_begun = on_begun, .on_progress = on_progress, .on_ended = on_ended};
 
 /* -- Slots ------------------------------------------------------------------------------------- */
 
@@ -264,15 +288,16 @@ static struct slot *find_slot(struct api_client *client, bool for_stream)
     struct slot *room = NULL;
     unsigned streams = 0, calls = 0;
 
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         streams += is_stream(slot);
         calls += slot->request != NULL && !is_stream(slot);
     }
-    if (for_stream ? streams >= API_CLIENT_STREAMS_MAX : calls >= API_CLIENT_CALLS_MAX) {
+    if (for_stream ? streams >= client->slots_count - API_CLIENT_CALLS_MAX
+                   : calls >= API_CLIENT_CALLS_MAX) {
         return NULL;
     }
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         if (slot->connection == NULL) {
             room = room == NULL ? slot : room;
@@ -303,10 +328,11 @@ static enum err send_request(struct slot *slot, struct api_request *request)
 {
     struct api_client *client = slot->client;
     char head[HEAD_MAX];
-    struct bytes parts[2];
+    struct bytes parts[4];
     int size = snprintf(head, sizeof head,
-        "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nAccept: application/json\r\n",
-        request->method, request->target, client->addresses[slot->address], client->agent);
+        "%s %s%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nAccept: application/json\r\n",
+        request->method, client->prefix, request->target, client->addresses[slot->address],
+        client->agent);
 
     CHECK(size > 0);
     CHECK((size_t)size < sizeof head - 256);
@@ -315,11 +341,13 @@ static enum err send_request(struct slot *slot, struct api_request *request)
             head + size, sizeof head - (size_t)size, "Content-Type: %s\r\n", request->content_type);
     }
     size += snprintf(
-        head + size, sizeof head - (size_t)size, "Content-Length: %zu\r\n\r\n", request->body.size);
+        head + size, sizeof head - (size_t)size, "Content-Length: %zu\r\n", request->body.size);
     parts[0] = bytes_of(head, (size_t)size);
-    parts[1] = buffer_bytes(&request->body);
+    parts[1] = buffer_bytes(&client->authorization);
+    parts[2] = bytes_of_string("\r\n");
+    parts[3] = buffer_bytes(&request->body);
     slot->request = request;
-    return api_connection_ask(slot->connection, parts, 2, false, slot);
+    return api_connection_ask(slot->connection, parts, 4, false, slot);
 }
 
 /* Begin what waits, as far as there are connections. */
@@ -361,7 +389,7 @@ static void sweep(struct api_client *client)
 {
     uint64_t now_ms = env_now_ms(client->env);
 
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         if (slot->connection != NULL && slot->request != NULL &&
             now_ms >= slot->request->deadline_ms) {
@@ -369,7 +397,7 @@ static void sweep(struct api_client *client)
             leave_address(client, slot->address);
         }
     }
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         struct api_request *request = slot->request;
         if (slot->connection == NULL) {
@@ -409,7 +437,7 @@ static void arm(struct api_client *client)
     uint64_t now_ms = env_now_ms(client->env);
     uint64_t at_ms = UINT64_MAX;
 
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         uint64_t slot_ms = slot->connection == NULL ? UINT64_MAX
                            : slot->request != NULL  ? slot->request->deadline_ms
@@ -469,7 +497,7 @@ enum err api_client_set_addresses(
         }
     }
     client->address = new_place(client, client->address, addresses, count);
-    for (size_t i = 0; i < sizeof client->slots / sizeof client->slots[0]; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         client->slots[i].address = new_place(client, client->slots[i].address, addresses, count);
     }
     for (size_t i = 0; i < count; i++) {
@@ -482,6 +510,9 @@ enum err api_client_set_addresses(
 enum err api_client_create(const struct api_client_options *options, struct api_client **out_client)
 {
     struct api_client *client = calloc(1, sizeof *client);
+    size_t slots_count =
+        API_CLIENT_CALLS_MAX +
+        (options->streams_max != 0 ? options->streams_max : API_CLIENT_STREAMS_MAX);
     enum err err;
 
     if (client == NULL) {
@@ -489,13 +520,22 @@ enum err api_client_create(const struct api_client_options *options, struct api_
     }
     client->env = options->env;
     client->tls = options->tls;
+    client->attempts_max = options->attempts_max;
+    client->is_read_only = options->is_read_only;
+    client->on_unauthorized = options->on_unauthorized;
+    client->data = options->data;
     list_init(&client->waiting);
-    for (size_t i = 0; i < SLOTS; i++) {
+    buffer_init(&client->authorization, AUTHORIZATION_MAX);
+    client->prefix = strdup(options->prefix != NULL ? options->prefix : "");
+    client->slots = calloc(slots_count, sizeof *client->slots);
+    client->slots_count = client->slots != NULL ? slots_count : 0;
+    for (size_t i = 0; i < client->slots_count; i++) {
         client->slots[i].client = client;
     }
     client->agent = strdup(options->agent);
     client->server_name = options->server_name == NULL ? NULL : strdup(options->server_name);
-    err = client->agent == NULL || (options->server_name != NULL && client->server_name == NULL)
+    err = client->agent == NULL || client->prefix == NULL || client->slots == NULL ||
+                  (options->server_name != NULL && client->server_name == NULL)
               ? ERR_NO_MEMORY
               : api_client_set_addresses(client, options->addresses, options->addresses_count);
     if (err == ERR_OK) {
@@ -518,7 +558,7 @@ void api_client_destroy(struct api_client **pointer)
     if (client == NULL) {
         return;
     }
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         struct slot *slot = &client->slots[i];
         api_connection_destroy(&slot->connection);
         if (slot->request != NULL) {
@@ -529,9 +569,33 @@ void api_client_destroy(struct api_client **pointer)
         free_request(client, LIST_ITEM(link, struct api_request, link));
     }
     env_timer_destroy(&client->timer);
+    buffer_deinit(&client->authorization);
+    free(client->slots);
+    free(client->prefix);
     free(client->agent);
     free(client->server_name);
     free(client);
+}
+
+enum err api_client_set_authorization(struct api_client *client, struct bytes value)
+{
+    const struct bytes parts[] = {
+        bytes_of_string("Authorization: "), value, bytes_of_string("\r\n")};
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < value.size; i++) {
+        if (value.base[i] < ' ' || value.base[i] > '~') {
+            return ERR_INVALID;
+        }
+    }
+    buffer_clear(&client->authorization);
+    for (size_t i = 0; value.size > 0 && err == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
+        err = buffer_append(&client->authorization, parts[i].base, parts[i].size);
+    }
+    if (err != ERR_OK) {
+        buffer_clear(&client->authorization);
+    }
+    return err;
 }
 
 enum err api_client_ask(
@@ -544,7 +608,10 @@ enum err api_client_ask(
     if (client->count >= API_CLIENT_WAITING_MAX) {
         return ERR_TOO_MANY;
     }
-    if (strlen(ask->target) >= API_CLIENT_TARGET_MAX) {
+    if (client->is_read_only && strcmp(ask->method, "GET") != 0) {
+        return ERR_FORBIDDEN;
+    }
+    if (strlen(client->prefix) + strlen(ask->target) >= API_CLIENT_TARGET_MAX) {
         return ERR_TOO_BIG;
     }
     request = calloc(1, sizeof *request);
@@ -560,6 +627,7 @@ enum err api_client_ask(
     request->timeout_ms = ask->timeout_ms != 0 ? ask->timeout_ms : timeout_ms;
     request->deadline_ms = env_now_ms(client->env) + request->timeout_ms;
     request->on_line = ask->on_line;
+    request->on_begun = ask->on_begun;
     request->on_answered = ask->on_answered;
     request->data = ask->data;
     if (ask->body != NULL) {
@@ -587,7 +655,7 @@ void api_client_cancel(struct api_client *client, struct api_request **pointer)
     if (request == NULL) {
         return;
     }
-    for (size_t i = 0; i < SLOTS; i++) {
+    for (size_t i = 0; i < client->slots_count; i++) {
         if (client->slots[i].request == request) {
             client->slots[i].request = NULL;
             client->slots[i].is_doomed = true;

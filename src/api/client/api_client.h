@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A client of the Kubernetes API that this project serves: requests, answers and watches over
+ * A client of the Kubernetes API: requests, answers and watches over
  * HTTP/1.1 and TLS, on the loop, to whichever of several servers answers.
  *
  * A request goes to the server that answered last. Where that one cannot be reached the next one is
@@ -46,6 +46,12 @@ struct api_client_options {
     const char *agent;       /* User-Agent. */
     const char *const *addresses;
     size_t addresses_count; /* At least 1. */
+    const char *prefix;     /* Of every target, such as "/k8s/clusters/a"; NULL: none. */
+    unsigned streams_max;   /* 0: API_CLIENT_STREAMS_MAX. */
+    unsigned attempts_max;  /* Of a request that gets no response; 0: until its timeout. */
+    bool is_read_only;      /* Refuse every method but GET. */
+    void (*on_unauthorized)(void *data); /* A request got 401; NULL: nobody wants to know. */
+    void *data;
 };
 
 /* What became of a request. Everything lives until the callback returns. */
@@ -54,6 +60,7 @@ struct api_outcome {
     unsigned code;           /* HTTP; 0 where no server answered. */
     const struct doc *doc;   /* The body; NULL where it was none. */
     struct arena *arena;     /* What `doc` lies in; NULL without. */
+    struct bytes body;       /* As it came. */
     const char *text;        /* For people, where result is not ERR_OK. */
     uint64_t retry_after_ms; /* What the server asks to wait; 0: not told. */
 };
@@ -69,7 +76,8 @@ struct api_ask {
     const struct doc *body;   /* NULL: none. A binary is sent as it is. */
     uint32_t timeout_ms;      /* Until the answer, of streams until the next bytes; 0: default. */
     api_line_fn on_line;      /* Makes it a stream: called for each line of an answer with 200. */
-    api_answered_fn on_answered; /* Streams: it has ended. NULL: nobody wants to know. */
+    void (*on_begun)(void *data); /* The stream has got its 200; may be NULL. */
+    api_answered_fn on_answered;  /* Streams: it has ended. NULL: nobody wants to know. */
     void *data;
 };
 
@@ -84,8 +92,12 @@ void api_client_destroy(struct api_client **client);
 MUST_USE enum err api_client_set_addresses(
     struct api_client *client, const char *const *addresses, size_t count);
 
-/* `out_request` (may be NULL) is valid until on_answered is called. ERR_TOO_MANY, ERR_TOO_BIG,
- * ERR_NO_MEMORY. */
+/* Send this Authorization header from now on; empty: none. It is copied. ERR_INVALID: it is not
+ * one line of ASCII; ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err api_client_set_authorization(struct api_client *client, struct bytes value);
+
+/* `out_request` (may be NULL) is valid until on_answered is called. ERR_FORBIDDEN: the client is
+ * read-only; ERR_TOO_MANY, ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err api_client_ask(
     struct api_client *client, const struct api_ask *ask, struct api_request **out_request);
 

@@ -4,19 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/auto.h"
-#include "base/doc_json.h"
 #include "base/map.h"
 #include "base/text.h"
-#include "base/trace.h"
-
-enum { PAUSE_FIRST_MS = 100, PAUSE_MAX_MS = 5000, REVISION_MAX = 32, WATCH_S = 300 };
-
-enum {
-    TOKEN_MAX = 2048, /* Of a `continue` token. */
-    PAGE_SHRINK = 8,  /* After a page that could not be read, the next is this much smaller. */
-    PAGE_SMALL_SIZE = 16 << 20 /* Bytes of memory of a page below which the next may be larger. */
-};
 
 struct item {
     char key[REFLECTOR_KEY_MAX];
@@ -27,23 +16,11 @@ struct item {
 
 struct reflector {
     struct reflector_options options;
-    char *path;
-    char *query;
-    struct env_timer *timer;
-    struct api_request *request;
+    struct list_watch *watch;
     struct map items;
     uint64_t round;
-    char revision[REVISION_MAX]; /* "": list first. */
-    char token[TOKEN_MAX];       /* Of the next page; "": the first. */
-    uint32_t page_size;
-    uint64_t pause_ms;
     bool is_synced;
-    bool was_heard; /* The present watch has told of something. */
-    bool is_gone;   /* It told that the revision is gone. */
 };
-
-static void list(struct reflector *reflector);
-static void watch(struct reflector *reflector);
 
 static void free_item(struct item *item)
 {
@@ -127,121 +104,6 @@ static void take_gone(struct reflector *reflector, const struct doc *object)
     }
 }
 
-static void take_revision(struct reflector *reflector, const struct doc *object)
-{
-    struct bytes revision = text_at(object, "metadata.resourceVersion");
-
-    if (revision.size > 0 && revision.size < REVISION_MAX) {
-        snprintf(reflector->revision, REVISION_MAX, "%.*s", TEXT_OF(revision));
-    }
-}
-
-/* -- Waiting ----------------------------------------------------------------------------------- */
-
-static void on_timer_expired(void *data)
-{
-    struct reflector *reflector = data;
-
-    if (reflector->revision[0] == '\0') {
-        list(reflector);
-    } else {
-        watch(reflector);
-    }
-}
-
-static void pause_for(struct reflector *reflector, uint64_t at_least_ms)
-{
-    uint64_t delay_ms = reflector->pause_ms > at_least_ms ? reflector->pause_ms : at_least_ms;
-
-    reflector->pause_ms =
-        reflector->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : reflector->pause_ms * 2;
-    env_timer_start(reflector->timer, delay_ms, 0);
-}
-
-/* -- Watching ---------------------------------------------------------------------------------- */
-
-static void on_line(void *data, struct bytes line)
-{
-    struct reflector *reflector = data;
-    AUTO(arena_deinit) struct arena arena = {0};
-    const struct doc *object;
-    struct bytes type;
-    struct doc doc;
-    enum err err = ERR_OK;
-
-    arena_init(&arena, REFLECTOR_OBJECT_MAX);
-    if (line.size == 0 || reflector->is_gone) {
-        return;
-    }
-    if (doc_json_decode(line, &arena, &doc, NULL) != ERR_OK) {
-        reflector->is_gone = true; /* A change is lost: list again. */
-        return;
-    }
-    type = text_at(&doc, "type");
-    object = doc_lookup(&doc, "object");
-    if (text_is(type, "ERROR")) {
-        const struct doc *code = doc_lookup(object, "code");
-        reflector->is_gone = code != NULL && code->type == DOC_INT && code->integer == 410;
-        return;
-    }
-    reflector->was_heard = true;
-    reflector->pause_ms = PAUSE_FIRST_MS;
-    if (text_is(type, "ADDED") || text_is(type, "MODIFIED")) {
-        err = take(reflector, object);
-    } else if (text_is(type, "DELETED")) {
-        take_gone(reflector, object);
-    }
-    if (err == ERR_OK) {
-        take_revision(reflector, object);
-    } else {
-        reflector->is_gone = true; /* It could not be kept: begin anew. */
-    }
-}
-
-static void on_watch_ended(void *data, const struct api_outcome *outcome)
-{
-    struct reflector *reflector = data;
-
-    reflector->request = NULL;
-    if (reflector->is_gone || outcome->result == ERR_GONE) {
-        reflector->revision[0] = '\0';
-    }
-    if (outcome->result == ERR_OK && reflector->was_heard) {
-        env_timer_start(reflector->timer, 0, 0);
-        return;
-    }
-    pause_for(reflector, outcome->retry_after_ms);
-}
-
-static void ask(struct reflector *reflector, const char *target, api_line_fn on_each,
-    api_answered_fn on_answered)
-{
-    struct api_ask request = {.method = "GET",
-        .target = target,
-        .on_line = on_each,
-        .on_answered = on_answered,
-        .data = reflector};
-
-    if (api_client_ask(reflector->options.client, &request, &reflector->request) != ERR_OK) {
-        pause_for(reflector, 0);
-    }
-}
-
-static void watch(struct reflector *reflector)
-{
-    char target[API_CLIENT_TARGET_MAX];
-
-    snprintf(target, sizeof target,
-        "%s?%s%swatch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
-        reflector->path, reflector->query, reflector->query[0] != '\0' ? "&" : "", WATCH_S,
-        reflector->revision);
-    reflector->was_heard = false;
-    reflector->is_gone = false;
-    ask(reflector, target, on_line, on_watch_ended);
-}
-
-/* -- Listing ----------------------------------------------------------------------------------- */
-
 /* Drop what the list did not have. */
 static void forget_unseen(struct reflector *reflector)
 {
@@ -257,89 +119,48 @@ static void forget_unseen(struct reflector *reflector)
     }
 }
 
-static enum err take_page(struct reflector *reflector, const struct api_outcome *outcome)
+static void on_list_begun(void *data, struct bytes revision)
 {
-    const struct doc *items = doc_lookup(outcome->doc, "items");
-    struct bytes token = text_at(outcome->doc, "metadata.continue");
-    enum err err = outcome->result;
-
-    if (err == ERR_OK && (items == NULL || token.size >= TOKEN_MAX)) {
-        return outcome->doc == NULL ? ERR_TOO_BIG : ERR_MALFORMED;
-    }
-    for (uint32_t i = 0; err == ERR_OK && items->type == DOC_ARRAY && i < items->count; i++) {
-        err = take(reflector, &items->elements[i]);
-    }
-    if (err == ERR_OK) {
-        snprintf(reflector->token, TOKEN_MAX, "%.*s", TEXT_OF(token));
-    }
-    return err;
+    (void)revision;
+    ((struct reflector *)data)->round++;
 }
 
-/* A page that was too large, or too slow, is asked for again with fewer objects. After any other
- * failure the list begins again. */
-static void fail_page(struct reflector *reflector, const struct api_outcome *outcome, enum err err)
+static enum err on_object(void *data, enum list_watch_event event, const struct doc *object)
 {
-    bool is_large = (err == ERR_TOO_BIG || err == ERR_TIMEOUT) && reflector->page_size > 1;
-
-    if (is_large) {
-        reflector->page_size = (reflector->page_size + PAGE_SHRINK - 1) / PAGE_SHRINK;
-    } else {
-        reflector->token[0] = '\0';
+    if (event != LIST_WATCH_DELETED) {
+        return take(data, object);
     }
-    trace(is_large && err == ERR_TOO_BIG ? TRACE_DEBUG : TRACE_WARNING, "client",
-        "cannot list %s: %s", reflector->path,
-        outcome->result != ERR_OK ? outcome->text : err_text(err));
-    pause_for(reflector, outcome->retry_after_ms);
+    take_gone(data, object);
+    return ERR_OK;
 }
 
-static void on_listed(void *data, const struct api_outcome *outcome)
+static enum err on_listed(void *data)
 {
     struct reflector *reflector = data;
-    enum err err = take_page(reflector, outcome);
 
-    reflector->request = NULL;
-    if (err != ERR_OK) {
-        fail_page(reflector, outcome, err);
-        return;
-    }
-    if (outcome->arena->size < PAGE_SMALL_SIZE) {
-        reflector->page_size = reflector->page_size < REFLECTOR_PAGE_MAX / 2
-                                   ? 2 * reflector->page_size
-                                   : REFLECTOR_PAGE_MAX;
-    }
-    if (reflector->token[0] != '\0') {
-        reflector->pause_ms = PAUSE_FIRST_MS;
-        env_timer_start(reflector->timer, 0, 0);
-        return;
-    }
     forget_unseen(reflector);
-    take_revision(reflector, outcome->doc);
-    reflector->pause_ms = PAUSE_FIRST_MS;
-    env_timer_start(reflector->timer, 0, 0);
     if (!reflector->is_synced) {
         reflector->is_synced = true;
         if (reflector->options.hooks->on_synced != NULL) {
             reflector->options.hooks->on_synced(reflector->options.data);
         }
     }
-}
-
-static void list(struct reflector *reflector)
-{
-    char target[API_CLIENT_TARGET_MAX];
-
-    reflector->round += reflector->token[0] == '\0';
-    snprintf(target, sizeof target, "%s?%s%slimit=%u%s%s", reflector->path, reflector->query,
-        reflector->query[0] != '\0' ? "&" : "", reflector->page_size,
-        reflector->token[0] != '\0' ? "&continue=" : "", reflector->token);
-    ask(reflector, target, NULL, on_listed);
+    return ERR_OK;
 }
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
 enum err reflector_create(const struct reflector_options *options, struct reflector **out_reflector)
 {
+    static const struct list_watch_hooks hooks = {
+        .on_list_begun = on_list_begun, .on_object = on_object, .on_listed = on_listed};
     struct reflector *reflector = calloc(1, sizeof *reflector);
+    const struct list_watch_options watch = {.env = options->env,
+        .client = options->client,
+        .path = options->path,
+        .query = options->query,
+        .hooks = &hooks,
+        .data = reflector};
     uint8_t seed[SIPHASH_KEY_SIZE];
     enum err err;
 
@@ -347,25 +168,13 @@ enum err reflector_create(const struct reflector_options *options, struct reflec
         return ERR_NO_MEMORY;
     }
     reflector->options = *options;
-    reflector->path = strdup(options->path);
-    reflector->query = strdup(options->query == NULL ? "" : options->query);
-    reflector->pause_ms = PAUSE_FIRST_MS;
-    reflector->page_size = REFLECTOR_PAGE_MAX;
     env_random(options->env, seed, sizeof seed);
     map_init(&reflector->items, seed, MAP_COUNT_MAX);
-    err = reflector->path == NULL || reflector->query == NULL ? ERR_NO_MEMORY : ERR_OK;
-    if (err == ERR_OK && strlen(reflector->path) + strlen(reflector->query) >
-                             API_CLIENT_TARGET_MAX - TOKEN_MAX - 256) {
-        err = ERR_TOO_BIG;
-    }
-    if (err == ERR_OK) {
-        err = env_timer_create(options->env, on_timer_expired, reflector, &reflector->timer);
-    }
+    err = list_watch_create(&watch, &reflector->watch);
     if (err != ERR_OK) {
         reflector_destroy(&reflector);
         return err;
     }
-    env_timer_start(reflector->timer, 0, 0);
     *out_reflector = reflector;
     return ERR_OK;
 }
@@ -381,15 +190,12 @@ void reflector_destroy(struct reflector **pointer)
     if (reflector == NULL) {
         return;
     }
-    api_client_cancel(reflector->options.client, &reflector->request);
-    env_timer_destroy(&reflector->timer);
+    list_watch_destroy(&reflector->watch);
     while (map_next(&reflector->items, &cursor, &key, &value)) {
         (void)map_remove(&reflector->items, key);
         free_item(value);
     }
     map_deinit(&reflector->items);
-    free(reflector->path);
-    free(reflector->query);
     free(reflector);
 }
 

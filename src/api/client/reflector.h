@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A local copy of one kind of objects of the API, kept up to date: list, then watch from there, and
- * so on from the revision reached; where that is gone (410), list again.
- *
- *   LISTING ──▶ WATCHING ──▶ WATCHING (from the last revision)
- *      ▲ └──▶ PAUSING ◀──┘
- *      └────────┘
+ * A local copy of one kind of objects of the API, kept up to date by list and watch.
  *
  * Owner    create/destroy; the objects belong to the reflector.
  * Thread   loop thread.
@@ -18,10 +13,10 @@
 #ifndef API_CLIENT_REFLECTOR_H
 #define API_CLIENT_REFLECTOR_H
 
-#include "api/client/api_client.h"
+#include "api/client/list_watch.h"
 
-#define REFLECTOR_PAGE_MAX 500
-#define REFLECTOR_OBJECT_MAX (256u << 20)
+#define REFLECTOR_PAGE_MAX LIST_WATCH_PAGE_MAX
+#define REFLECTOR_OBJECT_MAX LIST_WATCH_OBJECT_MAX
 #define REFLECTOR_KEY_MAX 512
 
 struct reflector;

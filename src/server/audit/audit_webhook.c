@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "history/audit/audit_event.h"
-#include "server/audit/audit_kubeconfig.h"
+#include "server/remote/client_config.h"
 
 #define LIST_HEAD                                                                                  \
     "{\"kind\":\"EventList\",\"apiVersion\":\"audit.k8s.io/v1\",\"metadata\":{},\"items\":["
@@ -78,7 +78,7 @@ static bool add_header(struct audit_webhook *webhook, struct bytes ended)
 }
 
 static bool configure(
-    struct audit_webhook *webhook, const struct audit_kubeconfig *config, struct arena *arena)
+    struct audit_webhook *webhook, const struct client_config *config, struct arena *arena)
 {
     typeof(curl_easy_setopt) *set = webhook->lib.curl_easy_setopt;
     struct bytes token = config->token.data;
@@ -115,8 +115,9 @@ static bool configure(
 static enum err load(struct audit_webhook *webhook, struct error *error)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    struct audit_kubeconfig config;
-    enum err err = audit_kubeconfig_load(webhook->env, webhook->path, &arena, &config, error);
+    struct client_config config;
+    enum err err = client_config_load(
+        webhook->env, webhook->path, &(struct client_config_options){0}, &arena, &config, error);
 
     disconnect(webhook);
     if (err != ERR_OK) {

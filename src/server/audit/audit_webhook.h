@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An audit sink that posts EventLists to the URL of a kubeconfig (audit_kubeconfig.h).
+ * An audit sink that posts EventLists to the URL of a kubeconfig (client_config.h).
  *
  * Only a response with a code of 2xx accepts the events. After 413, requests get smaller; a single
  * event is then sent without its objects. The kubeconfig and its files are read again after a
@@ -22,7 +22,7 @@
 #define AUDIT_WEBHOOK_SECONDS 30
 #define AUDIT_WEBHOOK_RELOAD_MS 60000
 
-/* `path` must stay. Does not contact the webhook. Errors as audit_kubeconfig_load() and
+/* `path` must stay. Does not contact the webhook. Errors as client_config_load() and
  * libcurl_load(). */
 MUST_USE enum err audit_webhook_create(
     struct env *env, const char *path, struct audit_sink **out_sink, struct error *error);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/audit/audit_kubeconfig.h"
+#include "server/remote/client_config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -30,7 +30,7 @@ static int teardown(void **cmocka_state)
     return 0;
 }
 
-static struct audit_kubeconfig config;
+static struct client_config config;
 static struct error error;
 
 static enum err load(const char *text)
@@ -38,8 +38,8 @@ static enum err load(const char *text)
     AUTO(env_posix_destroy) struct env *env = NULL;
 
     assert_int_equal(env_posix_create(&env), ERR_OK);
-    return audit_kubeconfig_load(
-        env, audit_rig_write(&rig, "config", text), yaml_doc_arena(), &config, &error);
+    return client_config_load(env, audit_rig_write(&rig, "config", text),
+        &(struct client_config_options){0}, yaml_doc_arena(), &config, &error);
 }
 
 static void the_current_context_selects_cluster_and_user(void **cmocka_state)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/audit/audit_kubeconfig.h"
+#include "server/remote/client_config.h"
 
 #include "base/auto.h"
 #include "base/base64.h"
@@ -37,9 +37,9 @@ static enum err keep(struct arena *arena, struct bytes bytes, struct bytes *out_
 
 /* The field `key` names a file, and KEY-data has its content in base64. */
 static enum err decode_pem(const struct doc *map, const char *key, struct arena *arena,
-    struct audit_kubeconfig_value *out_value, struct error *error)
+    struct client_config_value *out_value, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer data = {.size_max = AUDIT_KUBECONFIG_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer data = {.size_max = CLIENT_CONFIG_SIZE_MAX};
     const struct doc *encoded = doc_get(map, text_format(arena, "%s-data", key));
 
     out_value->file = tree_text(map, key);
@@ -56,20 +56,25 @@ static enum err decode_pem(const struct doc *map, const char *key, struct arena 
     return ERR_OK;
 }
 
-static bool is_given(const struct audit_kubeconfig_value *value)
+static bool is_given(const struct client_config_value *value)
 {
     return value->data.size + value->file.size > 0;
 }
 
-static enum err decode_cluster(const struct doc *cluster, struct arena *arena,
-    struct audit_kubeconfig *config, struct error *error)
+static enum err decode_cluster(const struct doc *cluster, bool is_api, struct arena *arena,
+    struct client_config *config, struct error *error)
 {
-    static const struct config_key keys[] = {{"server", DOC_STRING}, {"proxy-url", DOC_STRING},
-        {"certificate-authority", DOC_STRING}, {"certificate-authority-data", DOC_STRING},
-        {"insecure-skip-tls-verify", DOC_BOOL}, {"disable-compression", DOC_BOOL},
-        {"extensions", DOC_ARRAY}, {0}};
-    enum err err = config_shape_check(cluster, keys, ITEMS_MAX, error);
+    static const struct config_key keys[] = {{"tls-server-name", DOC_STRING},
+        {"server", DOC_STRING}, {"proxy-url", DOC_STRING}, {"certificate-authority", DOC_STRING},
+        {"certificate-authority-data", DOC_STRING}, {"insecure-skip-tls-verify", DOC_BOOL},
+        {"disable-compression", DOC_BOOL}, {"extensions", DOC_ARRAY}, {0}};
+    const struct doc *extension = tree_at(
+        find_item(cluster, "extensions", bytes_of_string("client.authentication.k8s.io/exec")),
+        "extension");
+    enum err err = config_shape_check(cluster, is_api ? keys : keys + 1, ITEMS_MAX, error);
 
+    config->exec_config = extension != NULL ? *extension : doc_null();
+    config->server_name = tree_text(cluster, "tls-server-name");
     config->server = tree_text(cluster, "server");
     config->proxy = tree_text(cluster, "proxy-url");
     config->skips_verification = tree_is_true(cluster, "insecure-skip-tls-verify");
@@ -89,15 +94,51 @@ static enum err decode_cluster(const struct doc *cluster, struct arena *arena,
     return ERR_OK;
 }
 
-static enum err decode_user(const struct doc *user, struct arena *arena,
-    struct audit_kubeconfig *config, struct error *error)
+static enum err check_exec(const struct doc *exec, struct error *error)
 {
-    static const struct config_key keys[] = {{"client-certificate", DOC_STRING},
-        {"client-certificate-data", DOC_STRING}, {"client-key", DOC_STRING},
-        {"client-key-data", DOC_STRING}, {"token", DOC_STRING}, {"tokenFile", DOC_STRING},
-        {"username", DOC_STRING}, {"password", DOC_STRING}, {"extensions", DOC_ARRAY}, {0}};
-    enum err err = config_shape_check(user, keys, ITEMS_MAX, error);
+    static const struct config_key keys[] = {{"apiVersion", DOC_STRING}, {"command", DOC_STRING},
+        {"args", DOC_ARRAY}, {"env", DOC_ARRAY}, {"installHint", DOC_STRING},
+        {"provideClusterInfo", DOC_BOOL}, {"interactiveMode", DOC_STRING}, {0}};
+    const struct doc *args = tree_at(exec, "args");
+    struct bytes version = tree_text(exec, "apiVersion");
+    enum err err = config_shape_check(exec, keys, ITEMS_MAX, error);
 
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!text_is(version, "client.authentication.k8s.io/v1") &&
+        !text_is(version, "client.authentication.k8s.io/v1beta1")) {
+        return error_set(
+            error, ERR_INVALID, "apiVersion: expected client.authentication.k8s.io/v1 or v1beta1");
+    }
+    if (tree_text(exec, "command").size == 0) {
+        return error_set(error, ERR_INVALID, "command is required");
+    }
+    for (uint32_t i = 0; i < tree_count(args); i++) {
+        if (args->elements[i].type != DOC_STRING) {
+            return error_set(error, ERR_INVALID, "args[%u]: expected a string", i);
+        }
+    }
+    return text_is(tree_text(exec, "interactiveMode"), "Always")
+               ? error_set(error, ERR_INVALID, "interactiveMode: Always is not supported")
+               : ERR_OK;
+}
+
+static enum err decode_user(const struct doc *user, bool is_api, struct arena *arena,
+    struct client_config *config, struct error *error)
+{
+    static const struct config_key keys[] = {{"exec", DOC_OBJECT},
+        {"client-certificate", DOC_STRING}, {"client-certificate-data", DOC_STRING},
+        {"client-key", DOC_STRING}, {"client-key-data", DOC_STRING}, {"token", DOC_STRING},
+        {"tokenFile", DOC_STRING}, {"username", DOC_STRING}, {"password", DOC_STRING},
+        {"extensions", DOC_ARRAY}, {0}};
+    enum err err = config_shape_check(user, is_api ? keys : keys + 1, ITEMS_MAX, error);
+
+    if (err == ERR_OK && tree_at(user, "exec") != NULL) {
+        config->exec = *tree_at(user, "exec");
+        err = check_exec(&config->exec, error);
+        error_prefix(error, "exec");
+    }
     config->token.data = tree_text(user, "token");
     config->token.file = tree_text(user, "tokenFile");
     config->username = tree_text(user, "username");
@@ -120,10 +161,11 @@ static enum err decode_user(const struct doc *user, struct arena *arena,
     return ERR_OK;
 }
 
-static enum err decode_context(const struct doc *doc, struct arena *arena,
-    struct audit_kubeconfig *config, struct error *error)
+static enum err decode_context(const struct doc *doc, const struct client_config_options *options,
+    struct arena *arena, struct client_config *config, struct error *error)
 {
-    struct bytes name = tree_text(doc, "current-context");
+    struct bytes name = options->context != NULL ? bytes_of_string(options->context)
+                                                 : tree_text(doc, "current-context");
     const struct doc *context = tree_at(find_item(doc, "contexts", name), "context");
     const struct doc *cluster = find_item(doc, "clusters", tree_text(context, "cluster"));
     struct bytes user_name = tree_text(context, "user");
@@ -141,27 +183,28 @@ static enum err decode_context(const struct doc *doc, struct arena *arena,
     if (user == NULL && user_name.size > 0) {
         return error_set(error, ERR_INVALID, "there is no user \"%.*s\"", TEXT_OF(user_name));
     }
-    err = decode_cluster(tree_at(cluster, "cluster"), arena, config, error);
+    config->context = tree_text(find_item(doc, "contexts", name), "name");
+    err = decode_cluster(tree_at(cluster, "cluster"), options->is_api, arena, config, error);
     if (err != ERR_OK) {
         error_prefix(error, "cluster");
         return err;
     }
-    err = decode_user(tree_at(user, "user"), arena, config, error);
+    err = decode_user(tree_at(user, "user"), options->is_api, arena, config, error);
     if (err != ERR_OK) {
         error_prefix(error, "user");
     }
     return err;
 }
 
-enum err audit_kubeconfig_decode(struct bytes text, struct arena *arena,
-    struct audit_kubeconfig *out_config, struct error *error)
+enum err client_config_decode(struct bytes text, const struct client_config_options *options,
+    struct arena *arena, struct client_config *out_config, struct error *error)
 {
-    struct audit_kubeconfig config = {0};
+    struct client_config config = {0};
     struct doc doc;
     enum err err = doc_yaml_decode(text, arena, &doc, error);
 
     if (err == ERR_OK) {
-        err = decode_context(&doc, arena, &config, error);
+        err = decode_context(&doc, options, arena, &config, error);
     }
     if (err == ERR_OK) {
         *out_config = config;
@@ -178,9 +221,9 @@ struct loading {
 };
 
 static enum err load_value(
-    const struct loading *loading, struct audit_kubeconfig_value *value, struct error *error)
+    const struct loading *loading, struct client_config_value *value, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer content = {.size_max = AUDIT_KUBECONFIG_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer content = {.size_max = CLIENT_CONFIG_SIZE_MAX};
     struct bytes dir = text_begins(value->file, "/") ? bytes_of_string("") : loading->dir;
     struct bytes path;
     enum err err;
@@ -202,7 +245,7 @@ static enum err load_value(
 }
 
 static enum err load_pem(const struct loading *loading, const char *name,
-    struct audit_kubeconfig_value *value, struct error *error)
+    struct client_config_value *value, struct error *error)
 {
     static const char mark[] = "-----BEGIN ";
     enum err err = load_value(loading, value, error);
@@ -215,7 +258,7 @@ static enum err load_pem(const struct loading *loading, const char *name,
 }
 
 static enum err load_token(
-    const struct loading *loading, struct audit_kubeconfig_value *value, struct error *error)
+    const struct loading *loading, struct client_config_value *value, struct error *error)
 {
     struct bytes *token = &value->data;
     enum err err = load_value(loading, value, error);
@@ -234,21 +277,22 @@ static enum err load_token(
     return err;
 }
 
-enum err audit_kubeconfig_load(struct env *env, const char *path, struct arena *arena,
-    struct audit_kubeconfig *out_config, struct error *error)
+enum err client_config_load(struct env *env, const char *path,
+    const struct client_config_options *options, struct arena *arena,
+    struct client_config *out_config, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = AUDIT_KUBECONFIG_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = CLIENT_CONFIG_SIZE_MAX};
     const char *slash = strrchr(path, '/');
     const struct loading loading = {.env = env,
         .arena = arena,
         .dir = bytes_of(path, slash != NULL ? (size_t)(slash - path) + 1 : 0)};
-    struct audit_kubeconfig config;
+    struct client_config config;
     enum err err = data_dir_read_path(env, path, &text, error);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = audit_kubeconfig_decode(buffer_bytes(&text), arena, &config, error);
+    err = client_config_decode(buffer_bytes(&text), options, arena, &config, error);
     if (err == ERR_OK) {
         err = load_pem(&loading, "certificate-authority", &config.authority, error);
     }

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds, by discovery, the resources of an API server that can be listed and watched.
+ *
+ * Each is returned once, in the version that reckon stores if the server has that, and otherwise
+ * in the server's preferred one. Metrics and the group reckon.dev are left out.
+ *
+ * Owner    create/destroy; the result belongs to it.
+ * Thread   loop thread.
+ * Limit    API_RESOURCES_MAX resources.
+ * Promise  on_done is called once, unless it is destroyed first, and must not destroy it.
+ */
+#ifndef API_CLIENT_API_RESOURCES_H
+#define API_CLIENT_API_RESOURCES_H
+
+#include "api/client/api_client.h"
+#include "schema/schema.h"
+
+#define API_RESOURCES_MAX 2000
+
+struct api_resources;
+
+struct api_resource {
+    struct bytes group, version, plural, kind_name;
+    const struct schema_kind *kind; /* NULL: it is not built into reckon in this version. */
+    bool is_namespaced;
+    struct bytes failure; /* If set, this stands for a group version that could not be read. */
+};
+
+/* `error` has ERR_OK if the groups could be listed. */
+typedef void (*api_resources_fn)(void *data, const struct error *error);
+
+/* Begin at once. Errors as api_client_ask(). */
+MUST_USE enum err api_resources_create(struct api_client *client, api_resources_fn on_done,
+    void *data, struct api_resources **out_resources);
+
+/* Leaves NULL; accepts NULL inside. */
+void api_resources_destroy(struct api_resources **resources);
+
+/* NULL after the last one. */
+const struct api_resource *api_resources_at(const struct api_resources *resources, size_t place);
+
+/* The path of the collection, ended by zero; in all namespaces if `namespace` is empty. Empty
+ * without memory, or if a name could not stand in a path. */
+struct bytes api_resource_path(
+    const struct api_resource *resource, struct bytes namespace, struct arena *arena);
+
+/* "deployments.apps", or the group version of a failure. Empty without memory. */
+struct bytes api_resource_name(const struct api_resource *resource, struct arena *arena);
+
+/* The version in which to read the objects of a CRD: if it is served, the storage version, which
+ * needs no conversion. Empty if none is served. */
+struct bytes api_resource_version(const struct doc *definition);
+
+#endif

@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/client/list_watch.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/json_slice.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "schema/tree.h"
+
+enum { PAUSE_FIRST_MS = 100, PAUSE_MAX_MS = 5000, REVISION_MAX = 32, WATCH_S = 300 };
+
+/* A watch without bookmarks has to end before the client takes its silence for a failure. */
+enum { MONITORED_WATCH_S = 120 };
+
+enum {
+    TOKEN_MAX = 2048, /* Of a `continue` token. */
+    PAGE_SHRINK = 8,  /* After a page that could not be read, the next is this much smaller. */
+    PAGE_SMALL_SIZE = 16 << 20, /* Bytes of memory of a page below which the next may be larger. */
+    SHORT_WATCH_MS = 1000,      /* An empty watch that ends sooner has failed. */
+    HTTP_GONE = 410
+};
+
+struct list_watch {
+    struct list_watch_options options;
+    char *path;
+    char *query;
+    struct env_timer *timer;
+    struct api_request *request;
+    char revision[REVISION_MAX]; /* "": list first. */
+    char exact[REVISION_MAX];    /* Of the next list; "": the newest. */
+    char token[TOKEN_MAX];       /* Of the next page; "": the first. */
+    uint32_t page_size;
+    uint64_t pause_ms;
+    uint64_t begun_ms;   /* When the present watch was accepted; 0: it was not. */
+    uint64_t current_ms; /* Wall time until which all changes were delivered. */
+    bool was_heard;      /* The present watch has told of something. */
+    bool is_gone;        /* It has lost a change, or told that the revision is gone. */
+    unsigned code;       /* Of its ERROR event; 0: there was none. */
+    struct error error;  /* What that event said, or why a change was lost. */
+};
+
+static struct bytes metadata_text(const struct doc *object, const char *key)
+{
+    return tree_text(tree_at(object, "metadata"), key);
+}
+
+static void take_revision(struct list_watch *watch, const struct doc *object)
+{
+    struct bytes revision = metadata_text(object, "resourceVersion");
+
+    if (revision.size > 0 && revision.size < REVISION_MAX) {
+        (void)snprintf(watch->revision, REVISION_MAX, "%.*s", TEXT_OF(revision));
+    }
+}
+
+static void pause_for(struct list_watch *watch, uint64_t at_least_ms)
+{
+    uint64_t delay_ms = watch->pause_ms > at_least_ms ? watch->pause_ms : at_least_ms;
+
+    watch->pause_ms = watch->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : watch->pause_ms * 2;
+    env_timer_start(watch->timer, delay_ms, 0);
+}
+
+static void report(struct list_watch *watch, unsigned code, const char *text, uint64_t after_ms)
+{
+    const struct list_watch_failure failure = {
+        .code = code, .text = text, .since_ms = watch->current_ms};
+    uint64_t pause_ms = watch->options.hooks->on_failed(watch->options.data, &failure);
+
+    watch->revision[0] = '\0';
+    pause_for(watch, pause_ms > after_ms ? pause_ms : after_ms);
+}
+
+/* -- Objects that cannot be decoded ------------------------------------------------------------ */
+
+/* An object with only the strings of its metadata that identify it or continue a list. */
+static enum err read_reference(struct bytes text, struct arena *arena, struct doc *out_reference)
+{
+    static const char *const keys[] = {"name", "namespace", "resourceVersion", "continue"};
+    struct bytes given = json_slice_member(text, "metadata");
+    struct doc metadata = doc_object(), value;
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        if (doc_json_decode(json_slice_member(given, keys[i]), arena, &value, NULL) == ERR_OK) {
+            tree_set(&tree, &metadata, keys[i], value);
+        }
+    }
+    *out_reference = doc_object();
+    tree_set(&tree, out_reference, "metadata", metadata);
+    return metadata.count == 0 ? ERR_MALFORMED : tree.err;
+}
+
+static enum err take_text(struct list_watch *watch, enum list_watch_event event, struct bytes text)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = LIST_WATCH_OBJECT_MAX};
+    const struct list_watch_hooks *hooks = watch->options.hooks;
+    struct doc object;
+    enum err cause = doc_json_decode(text, &arena, &object, NULL), err;
+
+    if (cause == ERR_OK) {
+        err = hooks->on_object(watch->options.data, event, &object);
+    } else {
+        arena_reset(&arena);
+        err = read_reference(text, &arena, &object);
+        if (err == ERR_OK) {
+            err = hooks->on_unreadable(watch->options.data, event, &object, err_text(cause));
+        }
+    }
+    if (err == ERR_OK && event != LIST_WATCH_LISTED) {
+        take_revision(watch, &object);
+    }
+    return err;
+}
+
+/* -- Watching ---------------------------------------------------------------------------------- */
+
+static enum err take_event(struct list_watch *watch, const struct doc *event)
+{
+    const struct doc *object = tree_at(event, "object");
+    struct bytes type = tree_text(event, "type");
+    bool is_deleted = text_is(type, "DELETED");
+    enum err err = ERR_OK;
+
+    if (text_is(type, "ERROR")) {
+        watch->code = (unsigned)tree_int(object, "code");
+        watch->is_gone = watch->code == HTTP_GONE;
+        (void)error_set(&watch->error, ERR_IO, "%.*s", TEXT_OF(tree_text(object, "message")));
+        return ERR_OK;
+    }
+    watch->was_heard = true;
+    watch->pause_ms = PAUSE_FIRST_MS;
+    if (is_deleted || text_is(type, "ADDED") || text_is(type, "MODIFIED")) {
+        err = watch->options.hooks->on_object(
+            watch->options.data, is_deleted ? LIST_WATCH_DELETED : LIST_WATCH_CHANGED, object);
+    }
+    if (err == ERR_OK) {
+        take_revision(watch, object);
+    }
+    return err;
+}
+
+static void on_watch_ended(void *data, const struct api_outcome *outcome)
+{
+    struct list_watch *watch = data;
+    bool has_lasted =
+        watch->was_heard ||
+        (watch->begun_ms != 0 && env_now_ms(watch->options.env) - watch->begun_ms > SHORT_WATCH_MS);
+    bool is_told = watch->error.code != ERR_OK;
+
+    watch->request = NULL;
+    if (watch->is_gone || outcome->result == ERR_GONE) {
+        watch->revision[0] = '\0';
+    }
+    if (has_lasted && !watch->is_gone && outcome->result != ERR_TIMEOUT) {
+        watch->current_ms = env_wall_ms(watch->options.env);
+    }
+    if (watch->options.hooks->on_failed == NULL) {
+        if (outcome->result == ERR_OK && watch->was_heard) {
+            env_timer_start(watch->timer, 0, 0);
+        } else {
+            pause_for(watch, outcome->retry_after_ms);
+        }
+    } else if (is_told) {
+        report(watch, watch->code, watch->error.text, 0);
+    } else if (outcome->result != ERR_OK) {
+        report(watch, outcome->code, outcome->text, outcome->retry_after_ms);
+    } else if (!has_lasted) {
+        report(watch, 0, "the server ended the watch at once", 0);
+    } else {
+        env_timer_start(watch->timer, 0, 0);
+    }
+}
+
+static void on_line(void *data, struct bytes line)
+{
+    struct list_watch *watch = data;
+    AUTO(arena_deinit) struct arena arena = {.size_max = LIST_WATCH_OBJECT_MAX};
+    struct doc event;
+    enum err err;
+
+    if (line.size == 0 || watch->is_gone) {
+        return;
+    }
+    err = doc_json_decode(line, &arena, &event, NULL);
+    if (err == ERR_OK) {
+        err = take_event(watch, &event);
+    } else if (watch->options.hooks->on_unreadable != NULL) {
+        bool is_deleted = text_is(json_slice_member(line, "type"), "\"DELETED\"");
+
+        err = take_text(watch, is_deleted ? LIST_WATCH_DELETED : LIST_WATCH_CHANGED,
+            json_slice_member(line, "object"));
+    }
+    if (err == ERR_OK) {
+        watch->current_ms = watch->code == 0 ? env_wall_ms(watch->options.env) : watch->current_ms;
+        return;
+    }
+    watch->is_gone = true;
+    (void)error_set(&watch->error, err, "a change was lost: %s", err_text(err));
+    api_client_cancel(watch->options.client, &watch->request);
+    on_watch_ended(watch, &(struct api_outcome){.result = err});
+}
+
+static void on_watch_begun(void *data)
+{
+    struct list_watch *watch = data;
+
+    watch->begun_ms = env_now_ms(watch->options.env);
+    if (watch->options.hooks->on_watching != NULL) {
+        watch->options.hooks->on_watching(watch->options.data);
+    }
+}
+
+/* -- Listing ----------------------------------------------------------------------------------- */
+
+static enum err take_page(struct list_watch *watch, const struct api_outcome *outcome)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = LIST_WATCH_OBJECT_MAX};
+    const struct list_watch_hooks *hooks = watch->options.hooks;
+    const struct doc *page = outcome->doc, *items = doc_lookup(page, "items");
+    struct bytes texts = {0}, text;
+    struct doc reference;
+    enum err err = ERR_OK;
+
+    if (page == NULL && hooks->on_unreadable != NULL) {
+        texts = json_slice_member(outcome->body, "items");
+        err = read_reference(outcome->body, &arena, &reference);
+        page = &reference;
+    }
+    if (err != ERR_OK || (items == NULL && texts.size == 0) ||
+        metadata_text(page, "continue").size >= TOKEN_MAX) {
+        return page == NULL ? ERR_TOO_BIG : ERR_MALFORMED;
+    }
+    if (watch->token[0] == '\0') {
+        hooks->on_list_begun(watch->options.data, metadata_text(page, "resourceVersion"));
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(items) && items->type == DOC_ARRAY; i++) {
+        err = hooks->on_object(watch->options.data, LIST_WATCH_LISTED, &items->elements[i]);
+    }
+    while (err == ERR_OK && json_slice_next(&texts, &text)) {
+        err = take_text(watch, LIST_WATCH_LISTED, text);
+    }
+    if (err == ERR_OK) {
+        (void)snprintf(watch->token, TOKEN_MAX, "%.*s", TEXT_OF(metadata_text(page, "continue")));
+    }
+    if (err == ERR_OK && watch->token[0] == '\0') {
+        take_revision(watch, page);
+        err = hooks->on_listed(watch->options.data);
+    }
+    return err;
+}
+
+/* A page that was too large, or too slow, is asked for again with fewer objects. After any other
+ * failure the list begins again. */
+static void fail_page(struct list_watch *watch, const struct api_outcome *outcome, enum err err)
+{
+    bool is_large = (err == ERR_TOO_BIG || err == ERR_TIMEOUT) && watch->page_size > 1;
+    const char *text = outcome->result != ERR_OK ? outcome->text : err_text(err);
+
+    watch->revision[0] = '\0';
+    if (is_large) {
+        watch->page_size = (watch->page_size + PAGE_SHRINK - 1) / PAGE_SHRINK;
+    } else {
+        watch->token[0] = '\0';
+        watch->exact[0] = '\0';
+    }
+    if (watch->options.hooks->on_failed != NULL) {
+        report(watch, outcome->code, text, outcome->retry_after_ms);
+        return;
+    }
+    trace(is_large && err == ERR_TOO_BIG ? TRACE_DEBUG : TRACE_WARNING, "client",
+        "cannot list %s: %s", watch->path, text);
+    pause_for(watch, outcome->retry_after_ms);
+}
+
+static void on_page(void *data, const struct api_outcome *outcome)
+{
+    struct list_watch *watch = data;
+    uint32_t page_max = watch->options.page_max;
+    enum err err = outcome->result == ERR_OK ? take_page(watch, outcome) : outcome->result;
+
+    watch->request = NULL;
+    if (err != ERR_OK) {
+        fail_page(watch, outcome, err);
+        return;
+    }
+    if (outcome->arena != NULL && outcome->arena->size < PAGE_SMALL_SIZE) {
+        watch->page_size = watch->page_size < page_max / 2 ? 2 * watch->page_size : page_max;
+    }
+    watch->pause_ms = PAUSE_FIRST_MS;
+    if (watch->token[0] != '\0' || !watch->options.is_once) {
+        env_timer_start(watch->timer, 0, 0);
+    }
+    if (watch->token[0] == '\0') {
+        watch->exact[0] = '\0';
+        watch->current_ms = env_wall_ms(watch->options.env);
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+static void on_timer_expired(void *data)
+{
+    struct list_watch *watch = data;
+    char target[API_CLIENT_TARGET_MAX];
+    struct api_ask ask = {.method = "GET", .target = target, .data = watch};
+    const char *separator = watch->query[0] != '\0' ? "&" : "";
+
+    if (watch->revision[0] == '\0') {
+        const char *name = watch->token[0] != '\0' ? "&continue="
+                           : watch->exact[0] != '\0'
+                               ? "&resourceVersionMatch=Exact&resourceVersion="
+                               : "";
+
+        (void)snprintf(target, sizeof target, "%s?%s%slimit=%u%s%s", watch->path, watch->query,
+            separator, watch->page_size, name,
+            watch->token[0] != '\0' ? watch->token : watch->exact);
+        ask.timeout_ms = watch->options.timeout_ms;
+        ask.on_answered = on_page;
+    } else {
+        (void)snprintf(target, sizeof target,
+            "%s?%s%swatch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
+            watch->path, watch->query, separator,
+            watch->options.hooks->on_failed != NULL ? MONITORED_WATCH_S : WATCH_S, watch->revision);
+        watch->was_heard = watch->is_gone = false;
+        watch->begun_ms = 0;
+        watch->code = 0;
+        watch->error = (struct error){0};
+        ask.on_begun = on_watch_begun;
+        ask.on_line = on_line;
+        ask.on_answered = on_watch_ended;
+    }
+    if (api_client_ask(watch->options.client, &ask, &watch->request) != ERR_OK) {
+        pause_for(watch, 0);
+    }
+}
+
+enum err list_watch_create(const struct list_watch_options *options, struct list_watch **out_watch)
+{
+    struct list_watch *watch = calloc(1, sizeof *watch);
+    enum err err;
+
+    if (watch == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    watch->options = *options;
+    watch->options.page_max = options->page_max != 0 ? options->page_max : LIST_WATCH_PAGE_MAX;
+    watch->page_size = watch->options.page_max;
+    watch->pause_ms = PAUSE_FIRST_MS;
+    watch->path = strdup(options->path);
+    watch->query = strdup(options->query == NULL ? "" : options->query);
+    if (options->revision.size > 0) {
+        (void)snprintf(watch->exact, REVISION_MAX, "%.*s", TEXT_OF(options->revision));
+    }
+    err = watch->path == NULL || watch->query == NULL ? ERR_NO_MEMORY : ERR_OK;
+    if (err == ERR_OK &&
+        strlen(watch->path) + strlen(watch->query) > API_CLIENT_TARGET_MAX - TOKEN_MAX - 256) {
+        err = ERR_TOO_BIG;
+    }
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_timer_expired, watch, &watch->timer);
+    }
+    if (err != ERR_OK) {
+        list_watch_destroy(&watch);
+        return err;
+    }
+    env_timer_start(watch->timer, 0, 0);
+    *out_watch = watch;
+    return ERR_OK;
+}
+
+void list_watch_destroy(struct list_watch **pointer)
+{
+    struct list_watch *watch = *pointer;
+
+    *pointer = NULL;
+    if (watch == NULL) {
+        return;
+    }
+    api_client_cancel(watch->options.client, &watch->request);
+    env_timer_destroy(&watch->timer);
+    free(watch->path);
+    free(watch->query);
+    free(watch);
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Follows one resource of the API: list, then watch from there, and so on from the revision
+ * reached. If that is gone (410), list again. It keeps no objects.
+ *
+ *   LISTING ──▶ WATCHING ──▶ WATCHING (from the last revision)
+ *      ▲ └──▶ PAUSING ◀──┘
+ *      └────────┘
+ *
+ * Owner    create/destroy. What a hook is given lives until it returns.
+ * Thread   loop thread.
+ * Limit    LIST_WATCH_OBJECT_MAX bytes of memory for an object. Lists come in pages of at most
+ *          LIST_WATCH_PAGE_MAX objects, fewer where they are large.
+ * Promise  hooks must not destroy the list_watch.
+ */
+#ifndef API_CLIENT_LIST_WATCH_H
+#define API_CLIENT_LIST_WATCH_H
+
+#include "api/client/api_client.h"
+
+#define LIST_WATCH_PAGE_MAX 500
+#define LIST_WATCH_OBJECT_MAX (256u << 20)
+
+struct list_watch;
+
+enum list_watch_event { LIST_WATCH_LISTED, LIST_WATCH_CHANGED, LIST_WATCH_DELETED };
+
+struct list_watch_failure {
+    unsigned code; /* HTTP; 0: no server responded. */
+    const char *text;
+    uint64_t since_ms; /* Wall time until which all changes were delivered; 0: never. */
+};
+
+/* All but the first three may be NULL. */
+struct list_watch_hooks {
+    /* A list begins, or begins again. */
+    void (*on_list_begun)(void *data, struct bytes revision);
+    /* After an error the resource is listed again. */
+    enum err (*on_object)(void *data, enum list_watch_event event, const struct doc *object);
+    enum err (*on_listed)(void *data);
+    /* The server has accepted a watch. */
+    void (*on_watching)(void *data);
+    /* An object exceeds the limits of a document. `reference` has its name, namespace and
+     * resourceVersion. Without this hook, such an object fails its list or watch. */
+    enum err (*on_unreadable)(
+        void *data, enum list_watch_event event, const struct doc *reference, const char *why);
+    /* Returns the least pause before the next attempt. With this hook, every failure leads to a new
+     * list, since a resumed watch does not tell when it has caught up. */
+    uint64_t (*on_failed)(void *data, const struct list_watch_failure *failure);
+};
+
+struct list_watch_options {
+    struct env *env;
+    struct api_client *client; /* Outlives the list_watch. */
+    const char *path;          /* "/api/v1/pods"; copied. */
+    const char *query;         /* "fieldSelector=..."; NULL: none; copied. */
+    struct bytes revision;     /* List exactly this one if the server can; empty: the newest. */
+    uint32_t page_max;         /* 0: LIST_WATCH_PAGE_MAX. */
+    uint32_t timeout_ms;       /* Of a page; 0: the client's default. */
+    bool is_once;              /* Stop after the first list. */
+    const struct list_watch_hooks *hooks;
+    void *data;
+};
+
+/* Begin at once. ERR_NO_MEMORY, ERR_TOO_BIG. */
+MUST_USE enum err list_watch_create(
+    const struct list_watch_options *options, struct list_watch **out_watch);
+
+/* Leaves NULL; accepts NULL inside. */
+void list_watch_destroy(struct list_watch **watch);
+
+#endif

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/remote/remote_impl.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/client/api_resources.h"
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/doc_json.h"
+#include "base/env_address.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "schema/moment.h"
+#include "schema/tree.h"
+#include "security/pki.h"
+
+enum {
+    ARENA_MAX = 64 << 20,
+    URL_MAX = 1024,
+    RELOAD_MS = 60000,
+    RETRY_MS = 5000, /* After a failure. */
+    PAUSE_MS = 1000, /* At least, between two attempts. */
+    EARLY_MS = 30000 /* Before a credential expires. */
+};
+
+struct remote {
+    struct remote_options options;
+    char context[URL_MAX], server[URL_MAX], prefix[URL_MAX];
+    char host[ENV_HOST_MAX], address[ENV_ADDRESS_MAX];
+    struct arena arena;
+    struct client_config config;
+    struct tls_context *tls;
+    struct api_client *client;
+    struct env_timer *timer;
+    struct remote_plugin plugin;
+    bool is_due;      /* The credentials are being renewed, or will be in a moment. */
+    bool is_creating; /* remote_create() waits for the plugin. */
+    struct error error;
+};
+
+static bool is_secure(const struct remote *remote)
+{
+    return strncmp(remote->server, "https://", strlen("https://")) == 0;
+}
+
+static enum err split_url(struct remote *remote, struct error *error)
+{
+    const char *authority = strstr(remote->server, "://") + strlen("://");
+    size_t size = strcspn(authority, "/"), prefix_size = strlen(authority + size);
+    const char *colon = memrchr(authority, ':', size);
+    bool has_port = colon != NULL && authority[size - 1] != ']';
+    uint16_t port;
+
+    for (const char *at = authority; *at != '\0'; at++) {
+        if (*at <= ' ' || *at > '~' || strchr("@?#", *at) != NULL) {
+            return error_set(error, ERR_INVALID, "server: expected a host, a port and a path");
+        }
+    }
+    prefix_size -= prefix_size > 0 && authority[size + prefix_size - 1] == '/';
+    (void)snprintf(remote->prefix, URL_MAX, "%.*s", (int)prefix_size, authority + size);
+    (void)snprintf(remote->address, ENV_ADDRESS_MAX, "%.*s%s", (int)size, authority,
+        has_port            ? ""
+        : is_secure(remote) ? ":443"
+                            : ":80");
+    return env_address_split(remote->address, remote->host, &port, error);
+}
+
+static enum err load(struct remote *remote, struct error *error)
+{
+    const struct client_config_options options = {
+        .context = remote->context[0] != '\0' ? remote->context : remote->options.context,
+        .is_api = true};
+    const struct client_config *config = &remote->config;
+    const char *path = remote->options.kubeconfig;
+    enum err err;
+
+    arena_reset(&remote->arena);
+    err = client_config_load(
+        remote->options.env, path, &options, &remote->arena, &remote->config, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (config->proxy.size > 0) {
+        return error_set(error, ERR_INVALID, "%s: cluster: proxy-url is not supported", path);
+    }
+    if (config->server.size >= URL_MAX || config->context.size >= URL_MAX) {
+        return error_set(error, ERR_INVALID, "%s: the server or the context has more than %d bytes",
+            path, URL_MAX - 1);
+    }
+    if (remote->server[0] != '\0') {
+        return text_is(config->server, remote->server)
+                   ? ERR_OK
+                   : error_set(error, ERR_INVALID, "%s now names another server", path);
+    }
+    (void)snprintf(remote->server, URL_MAX, "%.*s", TEXT_OF(config->server));
+    (void)snprintf(remote->context, URL_MAX, "%.*s", TEXT_OF(config->context));
+    return split_url(remote, error);
+}
+
+/* -- Credentials ------------------------------------------------------------------------------- */
+
+static enum err set_tls(struct remote *remote, struct error *error)
+{
+    const struct client_config *config = &remote->config;
+    struct tls_options options = {.authority = config->authority.data,
+        .certificate = config->certificate.data,
+        .key = config->key.data,
+        .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
+        .trusts_anybody = config->skips_verification,
+        .allows_tls12 = true};
+    char name[ENV_HOST_MAX];
+
+    (void)snprintf(name, sizeof name, "%.*s", TEXT_OF(config->server_name));
+    if (!config->skips_verification) {
+        options.host = name[0] != '\0' ? name : remote->host;
+    }
+    return remote->tls == NULL ? tls_context_create(&options, &remote->tls, error)
+                               : tls_context_renew(remote->tls, &options, error);
+}
+
+static enum err set_header(struct remote *remote, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer basic = {.size_max = CLIENT_CONFIG_SIZE_MAX};
+    const struct client_config *config = &remote->config;
+    struct bytes value = {0};
+    enum err err = ERR_OK;
+
+    if (config->token.data.size > 0) {
+        value = text_format(&remote->arena, "Bearer %.*s", TEXT_OF(config->token.data));
+    } else if (config->username.size > 0) {
+        err = base64_encode(text_format(&remote->arena, "%.*s:%.*s", TEXT_OF(config->username),
+                                TEXT_OF(config->password)),
+            &basic);
+        value = text_format(&remote->arena, "Basic %.*s", TEXT_OF(buffer_bytes(&basic)));
+    }
+    if (err == ERR_OK) {
+        err = api_client_set_authorization(remote->client, value);
+    }
+    return err == ERR_OK
+               ? ERR_OK
+               : error_set(error, ERR_INVALID, "token: expected a line of at most 64 KiB of ASCII");
+}
+
+static enum err use_credentials(struct remote *remote, struct error *error)
+{
+    enum err err = set_tls(remote, error);
+
+    return err == ERR_OK ? set_header(remote, error) : err;
+}
+
+/* `out_after_ms` is when the plugin has to run again; 0: only after a 401. */
+static enum err read_credential(struct remote *remote, uint64_t *out_after_ms, struct error *error)
+{
+    struct client_config *config = &remote->config;
+    const struct doc *status;
+    struct moment end;
+    struct doc doc;
+
+    if (doc_json_decode(buffer_bytes(&remote->plugin.output), &remote->arena, &doc, NULL) !=
+            ERR_OK ||
+        !text_is(tree_text(&doc, "kind"), "ExecCredential")) {
+        return error_set(error, ERR_MALFORMED, "it did not print an ExecCredential in JSON");
+    }
+    status = tree_at(&doc, "status");
+    config->token.data = tree_text(status, "token");
+    config->certificate.data = tree_text(status, "clientCertificateData");
+    config->key.data = tree_text(status, "clientKeyData");
+    if (config->token.data.size + config->certificate.data.size == 0) {
+        return error_set(error, ERR_MALFORMED, "it printed neither a token nor a certificate");
+    }
+    *out_after_ms = 0;
+    if (moment_parse(tree_text(status, "expirationTimestamp"), &end) == ERR_OK) {
+        int64_t left_ms = end.seconds * 1000 - (int64_t)env_wall_ms(remote->options.env);
+        int64_t after_ms = left_ms > 2L * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2;
+
+        *out_after_ms = after_ms > PAUSE_MS ? (uint64_t)after_ms : PAUSE_MS;
+    }
+    return use_credentials(remote, error);
+}
+
+static void end_renewal(struct remote *remote, const struct error *error, uint64_t after_ms)
+{
+    remote->error = *error;
+    remote->is_due = error->code != ERR_OK;
+    if (error->code != ERR_OK && (!remote->is_creating || remote->options.is_patient)) {
+        trace(TRACE_WARNING, "client", "cannot renew the credentials: %s", error->text);
+    }
+    if (error->code != ERR_OK || after_ms > 0) {
+        env_timer_start(remote->timer, error->code != ERR_OK ? RETRY_MS : after_ms, 0);
+    }
+}
+
+static void end_plugin(struct remote *remote, struct error *error, uint64_t after_ms)
+{
+    remote_plugin_stop(&remote->plugin);
+    error_prefix(
+        error, "credential plugin %.*s", TEXT_OF(tree_text(&remote->config.exec, "command")));
+    end_renewal(remote, error, after_ms);
+}
+
+static void on_plugin_done(struct remote_plugin *plugin)
+{
+    struct remote *remote = LIST_ITEM(plugin, struct remote, plugin);
+    struct error error = plugin->error;
+    uint64_t after_ms = 0;
+
+    if (error.code == ERR_OK) {
+        (void)read_credential(remote, &after_ms, &error);
+    }
+    end_plugin(remote, &error, after_ms);
+    if (remote->is_creating) {
+        env_posix_stop(remote->options.env);
+    }
+}
+
+/* As in kubectl, a token or a certificate takes precedence over a plugin. */
+static void renew(struct remote *remote)
+{
+    const struct client_config *config = &remote->config;
+    struct bytes hint = tree_text(&config->exec, "installHint");
+    struct error error = {0}, cause = {0};
+
+    remote->is_due = true;
+    if (!is_secure(remote)) {
+        return;
+    }
+    if (config->exec.type == DOC_NULL ||
+        config->token.data.size + config->certificate.data.size + config->username.size > 0) {
+        (void)use_credentials(remote, &error);
+        end_renewal(remote, &error, RELOAD_MS);
+    } else if (remote_plugin_start(&remote->plugin, remote->options.env, remote->options.kubeconfig,
+                   config, &cause) != ERR_OK) {
+        (void)error_set(
+            &error, ERR_INVALID, "%s%s%.*s", cause.text, hint.size > 0 ? ". " : "", TEXT_OF(hint));
+        end_plugin(remote, &error, 0);
+    }
+}
+
+static void on_timer_expired(void *data)
+{
+    struct error error = {0};
+
+    if (load(data, &error) == ERR_OK) {
+        renew(data);
+    } else {
+        end_renewal(data, &error, 0);
+    }
+}
+
+static void on_unauthorized(void *data)
+{
+    struct remote *remote = data;
+
+    if (!remote->is_due) {
+        remote->is_due = true;
+        env_timer_start(remote->timer, PAUSE_MS, 0);
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+static enum err start(struct remote *remote, struct error *error)
+{
+    const char *const addresses[] = {remote->address};
+    struct api_client_options client = {.env = remote->options.env,
+        .agent = remote->options.agent,
+        .addresses = addresses,
+        .addresses_count = 1,
+        .prefix = remote->prefix,
+        .streams_max = API_RESOURCES_MAX,
+        .attempts_max = 2, /* The first may meet an idle connection that was closed. */
+        .is_read_only = true,
+        .on_unauthorized = on_unauthorized,
+        .data = remote};
+    enum err err = load(remote, error);
+
+    if (err == ERR_OK && is_secure(remote)) {
+        err = set_tls(remote, error);
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    client.tls = remote->tls;
+    err = api_client_create(&client, &remote->client);
+    if (err == ERR_OK) {
+        err = env_timer_create(client.env, on_timer_expired, remote, &remote->timer);
+    }
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    remote->is_creating = true;
+    renew(remote);
+    if (remote->plugin.timer != NULL) {
+        env_posix_run(client.env);
+    }
+    remote->is_creating = false;
+    return remote->error.code == ERR_OK || remote->options.is_patient
+               ? ERR_OK
+               : error_set(error, remote->error.code, "%s", remote->error.text);
+}
+
+enum err remote_create(
+    const struct remote_options *options, struct remote **out_remote, struct error *error)
+{
+    struct remote *remote = calloc(1, sizeof *remote);
+    enum err err;
+
+    if (remote == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    remote->options = *options;
+    remote->plugin.on_done = on_plugin_done;
+    arena_init(&remote->arena, ARENA_MAX);
+    err = start(remote, error);
+    if (err != ERR_OK) {
+        remote_destroy(&remote);
+        return err;
+    }
+    *out_remote = remote;
+    return ERR_OK;
+}
+
+void remote_destroy(struct remote **pointer)
+{
+    struct remote *remote = *pointer;
+
+    *pointer = NULL;
+    if (remote == NULL) {
+        return;
+    }
+    remote_plugin_stop(&remote->plugin);
+    env_timer_destroy(&remote->timer);
+    api_client_destroy(&remote->client);
+    tls_context_destroy(&remote->tls);
+    arena_deinit(&remote->arena);
+    free(remote);
+}
+
+struct api_client *remote_client(const struct remote *remote)
+{
+    return remote->client;
+}
+
+const char *remote_server(const struct remote *remote)
+{
+    return remote->server;
+}
