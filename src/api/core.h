@@ -76,6 +76,7 @@ enum core_write_kind {
     CORE_WRITE_ORIGIN,    /* Operations, then where they come from (state/origin.h). */
     CORE_WRITE_PACKED,    /* The same, packed (state/command_pack.h). */
     CORE_WRITE_ACCESS,    /* None: behind them stands what the actor is let into. */
+    CORE_WRITE_AUDIT,     /* Audit records of a mirror's source; they are never committed. */
     CORE_WRITE_HEARTBEAT, /* One that only renews times: it is heard, and never committed. */
 };
 

@@ -11,6 +11,7 @@
 #include "api/exchange_special.h"
 #include "api/history/exchange_backtest.h"
 #include "api/identity/exchange_identity.h"
+#include "api/mirror/exchange_mirror.h"
 #include "api/registered/registered_discovery.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/check.h"
@@ -197,6 +198,7 @@ static void dispatch_record(struct exchange *exchange)
         {"history", "GET", exchange_tell},
         {"incidents", "GET", exchange_tell},
         {"log", "GET", exchange_prove},
+        {"mirror", "GET", exchange_mirror_status},
         {"rollback", "POST", exchange_roll_back},
         {"why", "GET", exchange_tell},
     };
@@ -239,7 +241,7 @@ static void dispatch(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
 
-    if (!exchange_past_allow(exchange)) {
+    if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange)) {
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&
@@ -296,7 +298,9 @@ static void authorize_node_again(struct exchange *exchange)
 
 static void authorize(struct exchange *exchange)
 {
-    if (exchange_is_authorized(exchange)) {
+    if (exchange_mirror_is_audit(exchange)) {
+        exchange_mirror_take_audit(exchange);
+    } else if (exchange_is_authorized(exchange)) {
         dispatch(exchange);
     } else if (exchange->route.place == ROUTE_OBJECTS && !exchange->past.is_asked &&
                exchange_is_node(exchange)) {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "schema/discovery.h"
 #include "state/fork.h"
+#include "state/mirror.h"
 
 /* -- Version ----------------------------------------------------------------------------------- */
 
@@ -16,7 +17,8 @@ static struct doc version_of(struct exchange *exchange, struct tree *tree)
     char title[FORK_TITLE_MAX];
 
     if (!view_is_fork(exchange->shared->window.view, &origin)) {
-        return doc_text(EXCHANGE_VERSION);
+        return doc_text(view_is_mirror(exchange->shared->window.view) ? EXCHANGE_VERSION "-mirror"
+                                                                      : EXCHANGE_VERSION);
     }
     fork_title(&origin, title);
     return tree_format(tree, EXCHANGE_VERSION "-%s", title);

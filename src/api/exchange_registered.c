@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 
 #define GROUP "apiregistration.k8s.io"
@@ -66,7 +67,7 @@ static uint32_t read_versions(struct exchange *exchange, struct version versions
     const struct object *object;
     uint32_t count = 0;
 
-    if (!list_all(exchange, &list)) {
+    if (view_is_mirror(exchange->shared->window.view) || !list_all(exchange, &list)) {
         return 0;
     }
     while (count < GROUPS_MAX && (object = view_list_next(&list)) != NULL) {

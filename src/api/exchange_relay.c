@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "state/fork.h"
+#include "state/mirror.h"
 
 /* -- Which headers go on ----------------------------------------------------------------------- */
 
@@ -333,6 +334,11 @@ static bool is_refused(struct exchange *exchange)
 {
     struct fork_origin origin;
 
+    if (view_is_mirror(exchange->shared->window.view)) {
+        exchange_refuse(exchange, 503, "ServiceUnavailable",
+            "this is a mirror: it does not connect to nodes, pods or aggregated API servers");
+        return true;
+    }
     if (!view_is_fork(exchange->shared->window.view, &origin)) {
         return false;
     }

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/ref.h"
+#include "state/mirror.h"
 
 enum { CHANGE_OVERHEAD = 256 }; /* Bytes counted for a change beside its objects. */
 
@@ -137,6 +138,18 @@ static enum err grow(struct feed_window *window)
     return ERR_OK;
 }
 
+/* A mirror has few watchers, and is meant to be small. Older changes come from the log. */
+static bool is_full(const struct feed_window *window)
+{
+    enum { MIRROR_CHANGES_MAX = 1000, MIRROR_SIZE_MAX = 4 << 20 };
+
+    if (window->changes > FEED_WINDOW_CHANGES_MAX || window->size > FEED_WINDOW_SIZE_MAX) {
+        return true;
+    }
+    return (window->changes > MIRROR_CHANGES_MAX || window->size > MIRROR_SIZE_MAX) &&
+           view_is_mirror(window->view);
+}
+
 void feed_window_push(struct feed_window *window, struct feed_batch *batch, bool *out_is_reset)
 {
     view_unref(window->view);
@@ -153,8 +166,7 @@ void feed_window_push(struct feed_window *window, struct feed_batch *batch, bool
     *slot(window, window->next++) = batch;
     window->changes += batch->changes.count;
     window->size += batch->size;
-    while (window->next - window->first > 1 &&
-           (window->changes > FEED_WINDOW_CHANGES_MAX || window->size > FEED_WINDOW_SIZE_MAX)) {
+    while (window->next - window->first > 1 && is_full(window)) {
         drop(window);
     }
 }

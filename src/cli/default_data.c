@@ -60,7 +60,7 @@ void default_data_find(struct env *env, const struct default_data_variables *var
     const char *found = NULL;
     bool uses_server_port = subcommand->has[FLAG_cert];
     bool uses_api = subcommand->has[FLAG_login] && subcommand->has[FLAG_data] &&
-                    subcommand->id != SUBCOMMAND_fork;
+                    subcommand->id != SUBCOMMAND_fork && subcommand->id != SUBCOMMAND_mirror;
 
     if (arguments->data != NULL) {
         parent = arguments->data;

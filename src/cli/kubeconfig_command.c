@@ -167,6 +167,11 @@ static void name_cluster(const struct arguments *arguments, struct env *env, str
         fork_title(&origin, config->title);
         snprintf(config->user, sizeof config->user, "%s", config->title);
     }
+    if (arguments->data != NULL &&
+        data_dir_read(env, arguments->data, DATA_FILE_MIRROR, &mark, NULL) == ERR_OK) {
+        snprintf(config->title, sizeof config->title, "mirror");
+        snprintf(config->user, sizeof config->user, "mirror");
+    }
     if (arguments->user != NULL) {
         snprintf(config->user, sizeof config->user, "%s@%s", arguments->user, config->title);
         config->holder = arguments->user;

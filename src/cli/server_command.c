@@ -2,6 +2,8 @@
 /*
  * reckon server: runs until it is told to stop, or must.
  */
+#include "cli/server_command.h"
+
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -70,13 +72,19 @@ static void on_signal(void *data, int number)
     }
 }
 
-static enum exit_code finish(const struct arguments *arguments, const struct error *error)
+enum exit_code server_command_finish(
+    const struct arguments *arguments, const char *name, const struct error *error)
 {
-    daemon_log_end(arguments, "server", error);
+    daemon_log_end(arguments, name, error);
     if (error->code == ERR_OK) {
         return EXIT_CODE_OK;
     }
     return error->code == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+}
+
+static enum exit_code finish(const struct arguments *arguments, const struct error *error)
+{
+    return server_command_finish(arguments, "server", error);
 }
 
 static enum err run_in(struct running *running, const struct server_options *options)
@@ -187,8 +195,13 @@ static bool has_valid_flags(const struct arguments *arguments)
 /* What is tried in a fork is nobody's log. */
 static enum err enter_world(struct env *env, struct server_options *options, struct error *error)
 {
+    AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
     enum err err = fork_world_enter(env, options->dir, &options->is_fork, error);
 
+    if (err == ERR_OK && data_dir_read(env, options->dir, DATA_FILE_MIRROR, &key, NULL) == ERR_OK) {
+        return error_set(
+            error, ERR_INVALID, "%s is a mirror: run it with reckon mirror", options->dir);
+    }
     if (err == ERR_OK && options->is_fork && options->audit != NULL) {
         return error_set(
             error, ERR_INVALID, "%s is a fork, and forks deliver no audit events", options->dir);
@@ -251,12 +264,26 @@ static struct cluster_config_input cluster_flags(const struct arguments *argumen
         .node_mask6 = arguments->node_cidr_mask_size_ipv6};
 }
 
+void server_command_serve(struct env *env, const struct arguments *arguments,
+    struct server_options options, struct error *error)
+{
+    struct running running = {.env = env};
+
+    options.retention_ms = retention_ms(arguments);
+    options.retention_bytes = arguments->retention_size << 20;
+    options.on_stopped = on_stopped;
+    options.on_serving = on_serving;
+    options.data = &running;
+    (void)run_in(&running, &options);
+    *error = running.error;
+}
+
 enum exit_code run_server(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer token = {0};
     AUTO(audit_flags_deinit) struct audit_flags audit = {0};
-    struct running running = {0};
+    struct error error = {0};
     struct backup_settings backup;
     char machine_address[HOST_TEXT_MAX];
     const struct oidc_flags oidc = oidc_flags(arguments);
@@ -279,13 +306,8 @@ enum exit_code run_server(const struct arguments *arguments)
         .certificate_ms = arguments->certificate_minutes * 60 * 1000,
         .journal_size = arguments->journal_size << 20,
         .state_quota = state_quota(arguments),
-        .retention_ms = retention_ms(arguments),
-        .retention_bytes = arguments->retention_size << 20,
         .heartbeat_ms = (uint32_t)arguments->heartbeat_ms,
-        .election_ms = (uint32_t)arguments->election_ms,
-        .on_stopped = on_stopped,
-        .on_serving = on_serving,
-        .data = &running};
+        .election_ms = (uint32_t)arguments->election_ms};
 
     if (!has_valid_flags(arguments)) {
         return EXIT_CODE_USAGE;
@@ -296,27 +318,26 @@ enum exit_code run_server(const struct arguments *arguments)
         fprintf(stderr, "reckon server: out of memory\n");
         return EXIT_CODE_FAILED;
     }
-    running.env = env;
     daemon_log_begin(env, arguments);
-    if (audit_flags_load(&audit, env, arguments, &running.error) != ERR_OK) {
-        daemon_log_end(arguments, "server", &running.error);
+    if (audit_flags_load(&audit, env, arguments, &error) != ERR_OK) {
+        daemon_log_end(arguments, "server", &error);
         return EXIT_CODE_USAGE;
     }
     options.audit = audit.settings.sinks_count > 0 ? &audit.settings : NULL;
-    if (enter_world(env, &options, &running.error) != ERR_OK) {
-        return finish(arguments, &running.error);
+    if (enter_world(env, &options, &error) != ERR_OK) {
+        return finish(arguments, &error);
     }
-    if (read_backup(env, arguments, &backup, &options, &running.error) != ERR_OK) {
-        (void)finish(arguments, &running.error);
+    if (read_backup(env, arguments, &backup, &options, &error) != ERR_OK) {
+        (void)finish(arguments, &error);
         return EXIT_CODE_USAGE;
     }
     buffer_init(&token, TOKEN_TEXT_MAX + 64);
     if (arguments->join != NULL || arguments->token_file != NULL) {
-        if (read_token(env, arguments, &token, &running.error) != ERR_OK) {
-            return finish(arguments, &running.error);
+        if (read_token(env, arguments, &token, &error) != ERR_OK) {
+            return finish(arguments, &error);
         }
         options.token = (const char *)token.base;
     }
-    (void)run_in(&running, &options);
-    return finish(arguments, &running.error);
+    server_command_serve(env, arguments, options, &error);
+    return finish(arguments, &error);
 }

@@ -21,10 +21,11 @@
 #include "server/data_dir.h"
 #include "server/log_core.h"
 #include "server/metric_reader.h"
+#include "server/mirror/mirror_host.h"
 #include "server/oidc/oidc_host.h"
 #include "server/seal_keeper.h"
-#include "state/fork.h"
 #include "state/level.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/view_config.h"
 #include "writer/admission/service_alloc.h"
@@ -133,7 +134,7 @@ static void on_state_known(struct replica_read *read, enum err result)
 
 void api_host_lead(struct api_host *host)
 {
-    if (host->is_beginning) {
+    if (host->is_beginning || host->options.mirror != NULL) {
         return;
     }
     host->leading = (struct replica_read){.on_done = on_state_known};
@@ -434,7 +435,7 @@ static enum err start_fronts(struct api_host *host)
     return err;
 }
 
-/* A fork asks nobody. */
+/* A fork or a mirror asks nobody. */
 static struct view *view_of_leader(void *data)
 {
     const struct api_host *host = data;
@@ -442,7 +443,7 @@ static struct view *view_of_leader(void *data)
     struct replica_status status;
 
     replica_status(host->options.replica, &status);
-    if (status.role != REPLICA_LEADER || view_is_fork(view, NULL)) {
+    if (status.role != REPLICA_LEADER || view_is_copy(view)) {
         view_release(&view);
     }
     return view;
@@ -473,6 +474,19 @@ static enum err follow_manifests(struct api_host *host, struct error *error)
     return host->options.manifests == NULL
                ? ERR_OK
                : manifest_dir_create(host->options.manifests, &client, &host->manifests, error);
+}
+
+static enum err follow_source(struct api_host *host)
+{
+    const struct mirror_host_options options = {.env = host->options.env,
+        .replica = host->options.replica,
+        .machine = host->options.machine,
+        .roots = seal_keeper_roots(host->seals),
+        .settings = host->options.mirror,
+        .on_failed = host->options.on_mirror_failed,
+        .data = host->options.data};
+
+    return options.settings == NULL ? ERR_OK : mirror_host_create(&options, &host->core.mirror);
 }
 
 static enum err make_authenticators(struct api_host *host, struct error *error)
@@ -539,7 +553,8 @@ static enum err begin(struct api_host *host, struct error *error)
     front_set_seal_keys(host->fronts[0].front, seal_keeper_roots(host->seals));
     front_set_relay_tls(host->fronts[0].front, host->node_tls, host->pod_tls);
     front_set_proxy_tls(host->fronts[0].front, host->proxy_tls);
-    err = start_fronts(host);
+    err = follow_source(host);
+    err = err == ERR_OK ? start_fronts(host) : err;
     err = err == ERR_OK ? make_metric_reader(host) : err;
     return err == ERR_OK ? err
                          : error_set(error, err, "cannot start the API server: %s", err_text(err));
@@ -607,6 +622,7 @@ void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *
     host->data = data;
     manifest_dir_destroy(&host->manifests);
     metric_reader_destroy(&host->metrics);
+    mirror_host_close(host->core.mirror);
     seal_keeper_close(host->seals);
     oidc_host_close(host->oidc);
     core_close(host->core.core);
@@ -633,6 +649,7 @@ void api_host_destroy(struct api_host **pointer)
         front_destroy(&host->fronts[i].front);
         env_posix_destroy(&host->fronts[i].env);
     }
+    mirror_host_destroy(&host->core.mirror);
     log_core_deinit(&host->core);
     tls_context_destroy(&host->tls);
     tls_context_destroy(&host->node_tls);

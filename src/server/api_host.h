@@ -15,6 +15,7 @@
 #include "server/state_machine.h"
 
 struct api_host;
+struct mirror_settings;
 
 struct api_host_options {
     struct env *env;
@@ -37,6 +38,9 @@ struct api_host_options {
     /* The machine's IP address, advertised for an API on all interfaces where `advertise` is a
      * loopback address. NULL or "": it has none. */
     const char *machine_address;
+    /* Makes it the API of a mirror, which follows its source; NULL: that of a cluster. */
+    const struct mirror_settings *mirror;
+    void (*on_mirror_failed)(void *data, const struct error *error);
     /* Appends what the server tells Prometheus of itself. */
     enum err (*on_figures_asked)(void *data, struct buffer *out);
     void *data;

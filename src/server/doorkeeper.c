@@ -13,6 +13,7 @@
 #include "server/join_record.h"
 #include "server/node_claim.h"
 #include "state/fork.h"
+#include "state/mirror.h"
 #include "state/object.h"
 
 enum { BODY_MAX = 64 << 10, REPLY_MAX = 256 << 10, ATTEMPTS_MAX = 4 * DOORKEEPER_MAX };
@@ -501,6 +502,10 @@ static bool is_refused(struct asking *asking)
     struct fork_origin origin;
     struct error error = {0};
 
+    if (view_is_mirror(view)) {
+        finish_err(asking, ERR_FORBIDDEN, "this is a mirror: servers and nodes cannot join it");
+        return true;
+    }
     if (!view_is_fork(view, &origin)) {
         return false;
     }

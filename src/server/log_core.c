@@ -10,6 +10,7 @@
 #include "server/history/past_reader.h"
 #include "server/history/query_host.h"
 #include "server/join_record.h"
+#include "server/mirror/mirror_host.h"
 
 _Static_assert(CORE_ID_SIZE == ENTRY_ID_SIZE, "an id is an id");
 
@@ -55,7 +56,7 @@ static enum err encode_actor(const struct core_actor *from, struct buffer *out)
     return actor_encode(&actor, out);
 }
 
-static enum err propose(void *data, struct core_write *write)
+static enum err propose_entry(void *data, struct core_write *write)
 {
     static const enum command_kind kinds[] = {[CORE_WRITE_OBJECTS] = COMMAND_OBJECTS,
         [CORE_WRITE_ORIGIN] = COMMAND_ORIGIN,
@@ -86,6 +87,19 @@ static enum err propose(void *data, struct core_write *write)
         free(writing);
     }
     return err;
+}
+
+static enum err propose(void *data, struct core_write *write)
+{
+    struct mirror_host *mirror = ((struct log_core *)data)->mirror;
+
+    if (write->kind == CORE_WRITE_AUDIT && mirror != NULL) {
+        core_written(write, mirror_host_take_audit(mirror, write->body), false, 0, 0);
+        return ERR_OK;
+    }
+    return write->kind == CORE_WRITE_AUDIT || (mirror != NULL && write->kind != CORE_WRITE_ACCESS)
+               ? ERR_FORBIDDEN
+               : propose_entry(data, write);
 }
 
 static void find_leader_api(const struct log_core *log_core, char out[ENV_ADDRESS_MAX])

@@ -26,7 +26,8 @@ struct log_core {
     /* The same: appends what the server tells of itself; NULL: nothing. */
     enum err (*on_figures_asked)(void *data, struct buffer *out);
     void *figures_data;
-    struct buffer causes; /* Encoded: none. */
+    struct mirror_host *mirror; /* The same; if set, the API writes no objects. */
+    struct buffer causes;       /* Encoded: none. */
     struct state_machine_listener listener;
 };
 

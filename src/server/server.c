@@ -11,6 +11,7 @@
 #include "server/api_address.h"
 #include "server/data_dir.h"
 #include "server/server_impl.h"
+#include "state/mirror.h"
 
 enum {
     TRANSFER_MS = 2000,
@@ -145,7 +146,9 @@ static void on_role_changed(void *data, const struct replica_status *status)
     if (status->role == REPLICA_LEADER && server->api != NULL) {
         api_host_lead(server->api);
     }
-    reactor_host_follow(server->reactors);
+    if (server->reactors != NULL) {
+        reactor_host_follow(server->reactors);
+    }
 }
 
 static void on_applied(void *data, uint64_t index, uint64_t revision)
@@ -159,7 +162,7 @@ static void on_applied(void *data, uint64_t index, uint64_t revision)
     }
 }
 
-static void on_replica_stopped(void *data, const struct error *error)
+static void on_part_failed(void *data, const struct error *error)
 {
     server_fail(data, error);
 }
@@ -274,7 +277,7 @@ static enum err make_replica(struct server *server, struct error *error)
     static const struct replica_callbacks callbacks = {.on_restored = on_restored,
         .on_role_changed = on_role_changed,
         .on_applied = on_applied,
-        .on_stopped = on_replica_stopped,
+        .on_stopped = on_part_failed,
         .may_give_history = may_give_history};
     struct peers_options peers = {.id = server->identity.server_id,
         .address = server->address,
@@ -390,11 +393,6 @@ static void on_config_known(void *data)
     }
 }
 
-static void on_config_refused(void *data, const struct error *error)
-{
-    server_fail(data, error);
-}
-
 static enum err keep_config(struct server *server, struct error *error)
 {
     const struct config_keeper_options options = {.env = server->env,
@@ -402,7 +400,7 @@ static enum err keep_config(struct server *server, struct error *error)
         .machine = server->machine,
         .flags = server->options.cluster,
         .on_known = on_config_known,
-        .on_refused = on_config_refused,
+        .on_refused = on_part_failed,
         .data = server};
     enum err err = config_keeper_create(&options, &server->config);
 
@@ -459,6 +457,8 @@ static enum err make_api(struct server *server, struct error *error)
         .tls_sans = server->options.tls_sans,
         .advertise = server->address,
         .machine_address = server->options.machine_address,
+        .mirror = server->options.mirror,
+        .on_mirror_failed = on_part_failed,
         .on_figures_asked = on_metrics_asked,
         .data = server};
     enum err err = api_host_create(&options, &server->api, error);
@@ -476,15 +476,25 @@ static enum err make_api(struct server *server, struct error *error)
     return err;
 }
 
+/* Controllers would take the nodes of a mirror's source for dead. */
 static enum err make_reactors(struct server *server, struct error *error)
 {
+    AUTO(view_release) struct view *view = state_view(state_machine_state(server->machine));
     struct reactor_host_options options = {.env = server->env,
         .api = &server->api,
         .replica = server->replica,
         .machine = server->machine,
         .authority = &server->authority};
-    enum err err = reactor_host_create(&options, &server->reactors);
+    enum err err;
 
+    if (server->options.mirror != NULL) {
+        return ERR_OK;
+    }
+    if (view_is_mirror(view)) {
+        return error_set(
+            error, ERR_INVALID, "%s is a mirror: run it with reckon mirror", server->options.dir);
+    }
+    err = reactor_host_create(&options, &server->reactors);
     return err == ERR_OK ? err : error_set(error, err, "cannot start: %s", err_text(err));
 }
 

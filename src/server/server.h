@@ -19,6 +19,7 @@
 
 struct audit_settings;
 struct backup_settings;
+struct mirror_settings;
 struct server;
 
 struct server_options {
@@ -45,6 +46,7 @@ struct server_options {
     uint64_t state_quota;     /* Bytes (state/size_quota.h); 0: none. */
     const struct backup_settings *backup; /* NULL: no continuous backup. */
     const struct audit_settings *audit;   /* NULL: no audit events are delivered. */
+    const struct mirror_settings *mirror; /* NULL: it is no mirror. A mirror needs `api`. */
     uint64_t retention_ms;
     uint64_t retention_bytes;
     uint32_t heartbeat_ms; /* 0: the replica's default, as the next. */

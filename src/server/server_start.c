@@ -15,7 +15,7 @@
 enum { FIRST_SERVER_ID = 1 };
 
 #define LISTEN_DEFAULT "127.0.0.1:7420"
-#define LISTEN_ANY "127.0.0.1:0" /* Of forks: there may be many, and no member looks for them. */
+#define LISTEN_ANY "127.0.0.1:0" /* Of forks and mirrors, which have no other members. */
 
 /* -- A new cluster ----------------------------------------------------------------------------- */
 
@@ -125,6 +125,11 @@ static bool is_wildcard(const char *host)
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
+static bool is_alone(const struct server *server)
+{
+    return server->options.is_fork || server->options.mirror != NULL;
+}
+
 static enum err bind_address(struct server *server, struct error *error)
 {
     const char *wanted = server->options.listen;
@@ -133,7 +138,7 @@ static enum err bind_address(struct server *server, struct error *error)
     enum err err;
 
     if (wanted == NULL) {
-        wanted = server->options.is_fork   ? LISTEN_ANY
+        wanted = is_alone(server)          ? LISTEN_ANY
                  : server->saved.count > 0 ? server->saved.list[0]
                                            : LISTEN_DEFAULT;
     }
@@ -187,7 +192,7 @@ static enum err open_store(struct server *server, struct error *error)
  * another directory. */
 static enum err check_return(const struct server *server, struct error *error)
 {
-    if (server->saved.count > 0 && !server->options.is_fork &&
+    if (server->saved.count > 0 && !is_alone(server) &&
         strcmp(server->saved.list[0], server->address) != 0) {
         return error_set(error, ERR_INVALID,
             "the cluster knows this server as %s, not %s; to move a cluster's only server, run "

@@ -38,6 +38,7 @@ MAY_INCLUDE = {
     "api": ["base", "schema", "crd", "security", "writer", "history/diff", "history/rollback",
             "history/fork", "history/query/query", "state/view", "state/command", "state/change",
             "state/object", "state/level", "state/origin", "state/when", "state/fork",
+            "state/mirror",
             "state/image", "state/registry"],
     "controllers": ["base", "schema", "writer", "state/view", "state/command", "state/change",
                     "state/object", "state/level", "state/origin", "state/fork", "state/occupancy",

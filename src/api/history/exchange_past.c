@@ -4,6 +4,7 @@
 #include "api/exchange_access.h"
 #include "api/exchange_impl.h"
 #include "api/history/past_access.h"
+#include "api/mirror/exchange_mirror.h"
 #include "api/seal_keys.h"
 #include "base/text.h"
 #include "base/timestamp.h"
@@ -189,6 +190,7 @@ void exchange_past_read_done(struct exchange *exchange)
         exchange_warn(
             exchange, text_format(&exchange->arena, "as of revision %llu, %.*s",
                           (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange))));
+        exchange_mirror_warn_of_gap(exchange);
     }
     if (past_read->other_revision != 0 && exchange->route.kind != NULL) {
         exchange_warn(exchange,

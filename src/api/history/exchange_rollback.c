@@ -13,6 +13,7 @@
 #include "api/history/past_access.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "state/mirror.h"
 
 #define NS_PER_MS UINT64_C(1000000)
 
@@ -413,6 +414,7 @@ void exchange_roll_back(struct exchange *exchange)
         !exchange_rollback_authorize_scope(exchange, NULL)) {
         return;
     }
+    exchange->is_dry_run = exchange->is_dry_run || view_is_mirror(exchange->shared->window.view);
     name_command(exchange);
     exchange_rollback_take_slot(exchange, exchange_rollback_start);
 }

@@ -6,8 +6,10 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "history/diff/diff.h"
+#include "history/rollback/rollback_manifests.h"
 #include "schema/builtin.h"
 #include "state/level.h"
+#include "state/mirror.h"
 
 /* Additional memory for the response, which must not fail after the entry is committed. */
 #define ANSWER_MAX ((size_t)96 << 20)
@@ -156,6 +158,17 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
     tree_set(tree, answer, "consequences", list);
 }
 
+static void show_manifests(struct tree *tree, const struct rollback *plan, struct doc *answer)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
+
+    if (tree->err == ERR_OK) {
+        tree->err = rollback_manifests_write(plan, tree->arena, &text);
+    }
+    tree_set(tree, answer, "mirror", doc_bool(true));
+    tree_set(tree, answer, "manifests", tree_copy_text(tree, buffer_bytes(&text)));
+}
+
 void exchange_rollback_answer(struct exchange *exchange, uint64_t revision)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -183,6 +196,9 @@ void exchange_rollback_answer(struct exchange *exchange, uint64_t revision)
     }
     tree_set(&tree, &shown, "changes", changes);
     show_consequences(exchange, &tree, &shown);
+    if (view_is_mirror(exchange->shared->window.view)) {
+        show_manifests(&tree, plan, &shown);
+    }
     if (tree.err != ERR_OK) {
         exchange_fail_err(exchange, tree.err);
     } else {

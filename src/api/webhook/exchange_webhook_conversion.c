@@ -6,7 +6,7 @@
 #include "api/exchange_choice.h"
 #include "base/auto.h"
 #include "base/text.h"
-#include "state/fork.h"
+#include "state/mirror.h"
 #include "state/object_custom.h"
 #include "writer/webhook/webhook_conversion.h"
 
@@ -34,7 +34,7 @@ static bool has_webhook(const struct exchange *exchange)
 
 static bool calls_nobody(const struct exchange *exchange)
 {
-    return exchange->past.is_asked || view_is_fork(exchange->shared->window.view, NULL);
+    return exchange->past.is_asked || view_is_copy(exchange->shared->window.view);
 }
 
 static bool reads_only_metadata(const struct exchange *exchange)

@@ -9,6 +9,7 @@
 #include "log/entry.h"
 #include "server/data_dir.h"
 #include "state/fork.h"
+#include "state/mirror.h"
 
 void fork_world_begin(struct env *env, uint64_t time_ms)
 {
@@ -38,7 +39,7 @@ static enum err read_time(
     return first > last ? ERR_OK : past_log_read(log, first, note_time, last_ms);
 }
 
-static enum err read_time_of_dir(
+enum err fork_world_read_time(
     struct env *env, const char *dir, uint64_t *last_ms, struct error *error)
 {
     AUTO(data_log_close) struct data_log data_log = {0};
@@ -69,7 +70,7 @@ enum err fork_world_enter(struct env *env, const char *dir, bool *out_is_fork, s
     }
     if (err == ERR_OK) {
         env_posix_seclude();
-        err = read_time_of_dir(env, dir, &origin.time_ms, error);
+        err = fork_world_read_time(env, dir, &origin.time_ms, error);
     }
     if (err == ERR_OK) {
         fork_world_begin(env, origin.time_ms);
@@ -102,6 +103,9 @@ static enum err restore(
     struct fork_origin origin;
     enum err err = read_view(log, &view);
 
+    if (err == ERR_OK && view_is_mirror(view)) {
+        return data_dir_write(env, dir, DATA_FILE_MIRROR, bytes_of_string(""), error);
+    }
     if (err == ERR_NOT_FOUND || (err == ERR_OK && !view_is_fork(view, &origin))) {
         return ERR_OK;
     }

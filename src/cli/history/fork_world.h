@@ -17,13 +17,18 @@
 MUST_USE enum err fork_world_enter(
     struct env *env, const char *dir, bool *out_is_fork, struct error *error);
 
+/* Raise `*last_ms` to the time of the last entry in `dir`. Errors as data_log_open(). */
+MUST_USE enum err fork_world_read_time(
+    struct env *env, const char *dir, uint64_t *last_ms, struct error *error);
+
 /* Start the wall clock at this Unix time. */
 void fork_world_begin(struct env *env, uint64_t time_ms);
 
 /*
  * If the archive restored from a backup into `dir` belongs to a fork, mark the directory as a fork
  * and start the clock where its log ends. The restored cluster is then a fork again, and its
- * certificates are valid at that time. Fails with disk errors, which `error` describes.
+ * certificates are valid at that time. A mirror is marked as one too. Fails with disk errors, which
+ * `error` describes.
  */
 MUST_USE enum err fork_world_restore(struct env *env, const char *dir, struct error *error);
 

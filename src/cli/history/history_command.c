@@ -291,6 +291,8 @@ void history_command_add_who(struct history_writing *writing, const struct doc *
     const struct doc *because = doc_get(who, bytes_of_string("because"));
     const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
     struct bytes reactor = tree_text(who, "reactor");
+    struct bytes name = reactor.size > 0 ? reactor : tree_text(who, "user");
+    struct bytes source = tree_text(who, "authorSource");
     struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
 
     if (login.size > 0) {
@@ -299,7 +301,10 @@ void history_command_add_who(struct history_writing *writing, const struct doc *
                 writing->tree.arena, "%.*s: %.*s", TEXT_OF(tree_text(who, "user")), TEXT_OF(login)),
             doc_null());
     }
-    text_table_add(&writing->table, reactor.size > 0 ? reactor : tree_text(who, "user"));
+    text_table_add(&writing->table, text_format(writing->tree.arena, "%.*s%s", TEXT_OF(name),
+                                        text_is(source, "audit")          ? " (audit)"
+                                        : text_is(source, "fieldManager") ? " (field manager)"
+                                                                          : ""));
     if (tree_text(who, rule).size > 0) {
         text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));
     } else if (tree_int(because, "revision") != 0) {

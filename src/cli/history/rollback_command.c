@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "cli/history/kubectl_call.h"
 #include "cli/history/plan_print.h"
+#include "cli/shown_print.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
 #include "server/data_dir.h"
@@ -314,9 +315,38 @@ static void print_summary(const struct rollback *rollback, const struct doc *ans
     print_outcome(rollback, answer);
 }
 
+/* Only the manifests go to standard output, so that it can be piped to kubectl. */
+static void print_manifests(struct rollback *rollback, const struct doc *answer)
+{
+    const struct doc *consequences = tree_at(answer, "consequences");
+    struct bytes manifests = tree_text(answer, "manifests");
+
+    shown_text_print(stdout, manifests, true);
+    for (uint32_t i = 0; i < tree_count(consequences); i++) {
+        const struct doc *one = &consequences->elements[i];
+
+        shown_text_print(stderr,
+            text_format(&rollback->arena, "Consequence: %.*s %.*s/%.*s %.*s",
+                TEXT_OF(tree_text(one, "effect")), TEXT_OF(tree_text(one, "kind")),
+                TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why"))),
+            false);
+        fprintf(stderr, "\n");
+    }
+    if (manifests.size == 0) {
+        fprintf(stderr, "Nothing to roll back.\n");
+        return;
+    }
+    fprintf(stderr,
+        "This is a mirror: nothing was changed. In the source cluster, run kubectl apply -f on\n"
+        "these manifests, then kubectl replace -f to remove the fields that were added since.\n"
+        "Deletions are listed as comments.\n");
+}
+
 static void print_answer(struct rollback *rollback, const struct doc *answer)
 {
-    if (!rollback->arguments->json) {
+    if (!rollback->arguments->json && tree_is_true(answer, "mirror")) {
+        print_manifests(rollback, answer);
+    } else if (!rollback->arguments->json) {
         plan_print(&(struct plan_print){.arena = &rollback->arena,
                        .has_namespaces = rollback->arguments->operands_count == 0,
                        .is_forward = has_changes(rollback)},
@@ -463,7 +493,8 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
     }
     if (err == ERR_OK) {
         print_answer(&rollback, &answer);
-        err = arguments->dry_run ? ERR_OK : replace(&rollback, &answer);
+        err = arguments->dry_run || tree_is_true(&answer, "mirror") ? ERR_OK
+                                                                    : replace(&rollback, &answer);
     }
     if (err != ERR_OK && err != ERR_REFUSED) { /* kubectl has printed that one. */
         fprintf(stderr, "reckon %s: %s\n", rollback.name, rollback.error.text);

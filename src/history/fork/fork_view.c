@@ -62,7 +62,7 @@ static enum err drop_all(struct making *making, const char *resource)
 static enum err drop_foreign(struct making *making, bool has_secrets)
 {
     static const char *const resources[] = {"apiservers", "authorities", "jointokens", "levels",
-        "nodetokens", "revocations", "servers", "signingkeys", "sealkeys"};
+        "mirrors", "nodetokens", "revocations", "servers", "signingkeys", "sealkeys"};
     size_t count = sizeof resources / sizeof resources[0] - (has_secrets ? 1 : 0);
     enum err err = ERR_OK;
 

@@ -7,6 +7,7 @@
 #include "base/timestamp.h"
 #include "history/diff/diff_patch.h"
 #include "schema/builtin.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
@@ -113,6 +114,9 @@ struct doc query_who(
     set_text(tree, &who, "user", actor->user);
     set_text(tree, &who, "with", program_of(actor));
     set_text(tree, &who, "reactor", causes->reactor);
+    if (mirror_author_source(actor->method) != NULL) {
+        tree_set(tree, &who, "authorSource", doc_text(mirror_author_source(actor->method)));
+    }
     set_cause(history_query, tree, causes, &who);
     if (change->origin != NULL && change->origin->has_request) {
         set_text(tree, &who, "verb", change->origin->request.verb);

@@ -2,9 +2,11 @@
 #include "history/query/query_blame.h"
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "schema/field_merge.h"
 #include "schema/patch_json.h"
 #include "schema/places.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 #include "writer/webhook/webhook_record.h"
@@ -21,6 +23,7 @@ struct blaming {
     struct doc *who;      /* For each field; null while it is open. */
     uint32_t open;        /* Fields whose version was not found yet. */
     struct doc deleted;   /* Who did it; null. */
+    uint64_t initial;     /* The revision at which a mirror first saw the object; 0: none did. */
 };
 
 static struct diff_field *field_at(struct blaming *blaming, struct bytes path)
@@ -190,6 +193,10 @@ static enum err on_change(void *data, const struct past_change *change)
     if (blaming->object == NULL) {
         err = open_fields(blaming, change->after);
     }
+    if (text_is(change->header->actor.method, MIRROR_BY_INITIAL)) {
+        blaming->initial = change->revision;
+        return err == ERR_OK ? ERR_CANCELED : err;
+    }
     return err == ERR_OK && change->after != NULL ? take_changed(blaming, change) : err;
 }
 
@@ -220,7 +227,12 @@ static struct doc older(struct blaming *blaming, uint64_t before, const struct d
 {
     struct doc who = doc_object();
 
-    tree_set(blaming->tree, &who, "before", doc_int((int64_t)before));
+    tree_set(
+        blaming->tree, &who, "before", doc_uint(blaming->initial != 0 ? blaming->initial : before));
+    if (blaming->initial != 0) {
+        tree_set(blaming->tree, &who, "authorSource",
+            doc_text(manager != NULL ? "fieldManager" : "none"));
+    }
     tree_set_some(blaming->tree, &who, "user", tree_text(manager, "manager"));
     tree_set_some(blaming->tree, &who, "time", tree_text(manager, "time"));
     return who;
@@ -335,7 +347,7 @@ enum err query_blame_make(const struct history_query *history_query, struct byte
     tree_init(&tree, arena);
     arena_init(&blaming.scratch, SCRATCH_MAX);
     err = past_changes(history_query->log, &walk);
-    err = err == ERR_CANCELED && blaming.open == 0 ? ERR_OK : err;
+    err = err == ERR_CANCELED && (blaming.open == 0 || blaming.initial != 0) ? ERR_OK : err;
     if (err == ERR_OK && blaming.object == NULL) {
         err = find_unchanged(&blaming, &walk.scope, to);
     }

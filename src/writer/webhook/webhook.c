@@ -8,7 +8,7 @@
 #include "schema/builtin.h"
 #include "schema/patch_json.h"
 #include "schema/syntax.h"
-#include "state/fork.h"
+#include "state/mirror.h"
 #include "state/object_doc.h"
 #include "writer/admission/dynamic/admission_conditions.h"
 #include "writer/admission/dynamic/admission_match.h"
@@ -287,7 +287,7 @@ static enum err match(struct invocation *invocation, bool *out_is_match)
         err = test_conditions(invocation, out_is_match);
     }
     if (err == ERR_OK && *out_is_match &&
-        (source->webhook_cache == NULL || view_is_fork(source->view, NULL))) {
+        (source->webhook_cache == NULL || view_is_copy(source->view))) {
         *out_is_match = false;
         admission_chain_warn(chain,
             text_format(invocation->arena,

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_validate.h"
-#include "state/fork.h"
+#include "state/mirror.h"
 #include "state/object_custom.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -338,7 +338,7 @@ static struct object *definition_of(const struct writing *writing, const struct 
 bool webhook_conversion_is_used(const struct writing *writing, const struct schema_kind *kind)
 {
     return kind->custom != NULL && kind->custom->has_conversion_webhook &&
-           writing->source.webhook_cache != NULL && !view_is_fork(writing->source.view, NULL) &&
+           writing->source.webhook_cache != NULL && !view_is_copy(writing->source.view) &&
            definition_of(writing, kind) != NULL;
 }
 

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/mirror/exchange_mirror.h"
+
+#include "api/exchange_access.h"
+#include "api/mirror/source_audit.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "state/mirror.h"
+#include "state/object_peek.h"
+#include "state/registry/type_registry.h"
+
+/* A review is a question that is sent with POST. */
+static bool is_write(const struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+
+    if (route->place == ROUTE_RECORD) {
+        return text_is(exchange->head.method, "POST") && !text_is(route->document, "rollback") &&
+               !text_is(route->document, "backtest");
+    }
+    return route->place == ROUTE_OBJECTS && route->verb >= ROUTE_CREATE &&
+           strcmp(route->kind->group, "authentication.k8s.io") != 0 &&
+           strcmp(route->kind->group, "authorization.k8s.io") != 0;
+}
+
+bool exchange_mirror_allow(struct exchange *exchange)
+{
+    const struct object *mirror = mirror_find(exchange->shared->window.view);
+    struct bytes since;
+
+    if (mirror == NULL) {
+        return true;
+    }
+    if (is_write(exchange)) {
+        exchange_fail(exchange, failure_make(&exchange->arena, 405, "MethodNotAllowed",
+                                    "this is a read-only mirror of %.*s",
+                                    TEXT_OF(object_peek_text(mirror, "status", "server"))));
+        return false;
+    }
+    since = object_peek_text(mirror, "status", "staleSince");
+    if (since.size > 0 && !exchange->past.is_asked &&
+        (exchange->route.place == ROUTE_OBJECTS || exchange->route.place == ROUTE_RECORD)) {
+        exchange_warn(exchange,
+            text_format(&exchange->arena, "the mirror is out of sync since %.*s", TEXT_OF(since)));
+    }
+    return true;
+}
+
+void exchange_mirror_warn_of_gap(struct exchange *exchange)
+{
+    const struct when *when = &exchange->past.when;
+    uint64_t time_ms = when->revision != 0 ? exchange->past.past_read.time_ms : when->time_ms;
+    const struct doc *gap;
+    struct doc status;
+
+    if (mirror_read(exchange->shared->window.view, &exchange->arena, &status) != ERR_OK) {
+        return;
+    }
+    gap = mirror_gap_at(&status, time_ms);
+    if (gap != NULL) {
+        exchange_warn(exchange,
+            text_format(&exchange->arena,
+                "this lies in a gap of the mirror that began at %.*s: the source may have differed",
+                TEXT_OF(tree_text(gap, "from"))));
+    }
+}
+
+/* -- The status -------------------------------------------------------------------------------- */
+
+static bool list_resource(
+    struct view_list *list, const struct view *view, struct bytes group, struct bytes resource)
+{
+    struct object_key_range range;
+
+    return object_key_range_of(group, resource, bytes_of(NULL, 0), &range) == ERR_OK &&
+           view_list_init(list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK;
+}
+
+/* Compiling a schema is for API threads, so this is not in the stored status. */
+static void add_unserved(struct tree *tree, const struct view *view, struct doc *problems)
+{
+    struct view_list definitions, objects;
+    struct object *definition;
+    bool is_listed = list_resource(
+        &definitions, view, bytes_of_string(CRD_GROUP), bytes_of_string(CRD_RESOURCE));
+
+    while (is_listed && (definition = view_list_next(&definitions)) != NULL) {
+        struct doc problem = doc_object();
+        struct bytes group, plural;
+        struct object_key key;
+
+        if (object_key_decode(object_key_encoded(definition), &key) != ERR_OK) {
+            continue;
+        }
+        group = key.name;
+        if (text_next(&group, '.', &plural) && list_resource(&objects, view, group, plural) &&
+            view_list_next(&objects) != NULL && registry_entry_compile(definition) == NULL) {
+            tree_set(tree, &problem, "resource", doc_string(key.name));
+            tree_set(tree, &problem, "message",
+                doc_text("recorded but not served: reckon cannot compile its CRD"));
+            tree_append(tree, problems, problem);
+        }
+    }
+}
+
+void exchange_mirror_status(struct exchange *exchange)
+{
+    const struct view *view = exchange->shared->window.view;
+    struct doc status, problems;
+    struct tree tree;
+
+    if (!exchange_choose_media(exchange, MEDIA_CAN_CODES)) {
+        return;
+    }
+    tree_init(&tree, &exchange->arena);
+    tree.err = mirror_read(view, &exchange->arena, &status);
+    if (tree.err == ERR_NOT_FOUND) {
+        exchange_refuse(exchange, 404, "NotFound", "this cluster is not a mirror");
+        return;
+    }
+    if (tree.err == ERR_OK) {
+        problems = tree_shallow(&tree, tree_at(&status, "problems"));
+        add_unserved(&tree, view, &problems);
+        tree_set(&tree, &status, "problems", problems);
+    }
+    if (tree.err != ERR_OK) {
+        exchange_fail_err(exchange, tree.err);
+    } else {
+        exchange_answer(exchange, 200, &status);
+    }
+}
+
+/* -- Audit events ------------------------------------------------------------------------------ */
+
+bool exchange_mirror_is_audit(const struct exchange *exchange)
+{
+    return exchange->route.place == ROUTE_PATHS && text_is(exchange->head.method, "POST") &&
+           view_is_mirror(exchange->shared->window.view);
+}
+
+static void on_taken(struct core_write *write)
+{
+    struct exchange *exchange = LIST_ITEM(write, struct exchange, write);
+    const struct doc nothing = doc_object();
+
+    if (!exchange_stop_waiting(exchange)) {
+        return;
+    }
+    if (write->result != ERR_OK) {
+        exchange_fail_err(exchange, write->result);
+    } else {
+        exchange_answer(exchange, 200, &nothing);
+    }
+}
+
+static void pass_on(struct exchange *exchange)
+{
+    exchange->write = (struct core_write){
+        .kind = CORE_WRITE_AUDIT, .body = buffer_bytes(&exchange->command), .on_done = on_taken};
+    core_write(exchange->shared->core, exchange->shared->env, &exchange->write);
+}
+
+/* The roles on a mirror are those of its source, and say nothing about this. */
+static bool is_audit_source(const struct exchange *exchange)
+{
+    for (unsigned i = 0; i < exchange->actor.groups_count; i++) {
+        if (text_is(exchange->actor.groups[i], SOURCE_AUDIT_GROUP)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void exchange_mirror_take_audit(struct exchange *exchange)
+{
+    struct rbac_action action = exchange_action(exchange);
+    struct doc records;
+    enum err err;
+
+    if (!is_audit_source(exchange)) {
+        exchange_forbid(exchange, &action);
+        return;
+    }
+    err = source_audit_decode(buffer_bytes(&exchange->body), &exchange->arena, &records);
+    if (err == ERR_OK) {
+        err = doc_msgpack_encode(&records, DOC_WALK_AS_IS, &exchange->command);
+    }
+    if (err == ERR_MALFORMED) {
+        exchange_refuse(
+            exchange, 400, "BadRequest", "expected an EventList of audit.k8s.io/v1 in JSON");
+    } else if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+    } else {
+        exchange_wait(exchange, pass_on);
+    }
+}

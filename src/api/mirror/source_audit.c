@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/mirror/source_audit.h"
+
+#include "api/http/url.h"
+#include "base/doc_json.h"
+#include "base/json_slice.h"
+#include "base/text.h"
+#include "schema/schema.h"
+#include "schema/tree.h"
+#include "state/mirror.h"
+
+/* Only the members that are needed are decoded, so that no body can make the event unreadable. */
+static struct doc read_member(struct tree *tree, struct bytes text, const char *key)
+{
+    struct doc value;
+    enum err err = doc_json_decode(json_slice_member(text, key), tree->arena, &value, NULL);
+
+    tree->err = tree->err == ERR_OK && err == ERR_NO_MEMORY ? err : tree->err;
+    return err == ERR_OK ? value : doc_null();
+}
+
+static struct doc read_event(struct tree *tree, struct bytes text)
+{
+    static const char *const keys[] = {"impersonatedUser", "objectRef", "requestURI",
+        "responseStatus", "sourceIPs", "stage", "stageTimestamp", "user", "userAgent", "verb"};
+    struct bytes metadata =
+        json_slice_member(json_slice_member(text, "responseObject"), "metadata");
+    struct doc event = doc_object();
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        tree_set(tree, &event, keys[i], read_member(tree, text, keys[i]));
+    }
+    tree_set(tree, &event, "name", read_member(tree, metadata, "name"));
+    tree_set(tree, &event, "resourceVersion", read_member(tree, metadata, "resourceVersion"));
+    return event;
+}
+
+/* NULL if the request changes no object. */
+static const char *change_of(struct bytes verb, struct bytes subresource)
+{
+    static const char *const parts[] = {"", "approval", "binding", "ephemeralcontainers",
+        "finalize", "resize", "scale", "status", NULL};
+
+    if (text_is(verb, "delete") || text_is(verb, "deletecollection") ||
+        (text_is(verb, "create") && text_is(subresource, "eviction"))) {
+        return "delete";
+    }
+    if (!schema_list_has(parts, subresource)) {
+        return NULL;
+    }
+    if (text_is(verb, "create")) {
+        return subresource.size == 0 ? "create" : "update";
+    }
+    return text_is(verb, "update") || text_is(verb, "patch") ? "update" : NULL;
+}
+
+static struct doc key_of(struct tree *tree, const struct doc *event)
+{
+    const struct doc *reference = tree_at(event, "objectRef");
+    struct bytes group = tree_text(reference, "apiGroup"), name = tree_text(reference, "name");
+    struct bytes resource = tree_text(reference, "resource");
+    bool is_namespace = group.size == 0 && text_is(resource, "namespaces");
+    struct bytes namespace = is_namespace ? bytes_of_string("") : tree_text(reference, "namespace");
+
+    group = text_is(group, "events.k8s.io") ? bytes_of_string("") : group;
+    name = name.size > 0 ? name : tree_text(event, "name");
+    return tree_format(tree, "%.*s/%.*s/%.*s/%.*s", TEXT_OF(group), TEXT_OF(resource),
+        TEXT_OF(namespace), TEXT_OF(name));
+}
+
+static void set_user(struct tree *tree, const struct doc *event, struct doc *record)
+{
+    const struct doc *real = tree_at(event, "user"), *user = tree_at(event, "impersonatedUser");
+    const struct doc *address = tree_at(event, "sourceIPs.0");
+
+    if (user != NULL) {
+        tree_set_some(tree, record, "impersonator", tree_text(real, "username"));
+    }
+    user = user != NULL ? user : real;
+    tree_set_some(tree, record, "user", tree_text(user, "username"));
+    if (tree_at(user, "groups") != NULL && tree_at(user, "groups")->type == DOC_ARRAY) {
+        tree_set(tree, record, "groups", *tree_at(user, "groups"));
+    }
+    if (address != NULL) {
+        tree_set(tree, record, "address", *address);
+    }
+}
+
+static void add_record(struct tree *tree, const struct doc *event, struct doc *records)
+{
+    struct bytes verb = tree_text(event, "verb"), agent = tree_text(event, "userAgent"), manager;
+    struct bytes subresource = tree_text(tree_at(event, "objectRef"), "subresource");
+    int64_t code = tree_int(tree_at(event, "responseStatus"), "code");
+    const char *change = change_of(verb, subresource);
+    struct doc record = doc_object();
+    uint64_t revision;
+    struct url url;
+
+    if (change == NULL || code < 200 || code > 299 ||
+        !text_is(tree_text(event, "stage"), "ResponseComplete") ||
+        url_decode(tree_text(event, "requestURI"), tree->arena, &url) != ERR_OK ||
+        url_has_parameter(&url, "dryRun")) {
+        return;
+    }
+    tree_set(tree, &record, "key", key_of(tree, event));
+    /* An apply or an update may create the object. */
+    tree_set(tree, &record, "change",
+        doc_text(code == 201 && subresource.size == 0 ? "create" : change));
+    tree_set(tree, &record, "time", doc_uint(mirror_time_ms(event, "stageTimestamp")));
+    if (text_read_uint(tree_text(event, "resourceVersion"), &revision) && revision <= INT64_MAX) {
+        tree_set(tree, &record, "revision", doc_uint(revision));
+    }
+    set_user(tree, event, &record);
+    tree_set_some(tree, &record, "agent", agent);
+    manager = url_parameter(&url, "fieldManager");
+    if (manager.size == 0) {
+        (void)text_next(&agent, '/', &manager);
+    }
+    tree_set(
+        tree, &record, "manager", manager.size > 0 ? doc_string(manager) : doc_text("unknown"));
+    tree_set_some(tree, &record, "verb", verb);
+    tree_set_some(tree, &record, "subresource", subresource);
+    tree_append(tree, records, record);
+}
+
+enum err source_audit_decode(struct bytes text, struct arena *arena, struct doc *out_records)
+{
+    struct bytes items = json_slice_member(text, "items"), item;
+    struct doc records = doc_array();
+    struct tree tree;
+
+    if (!text_is(json_slice_member(text, "kind"), "\"EventList\"") ||
+        !text_is(json_slice_member(text, "apiVersion"), "\"audit.k8s.io/v1\"")) {
+        return ERR_MALFORMED;
+    }
+    tree_init(&tree, arena);
+    while (tree.err == ERR_OK && json_slice_next(&items, &item)) {
+        struct doc event = read_event(&tree, item);
+
+        add_record(&tree, &event, &records);
+    }
+    if (tree.err == ERR_OK) {
+        *out_records = records;
+    }
+    return tree.err;
+}

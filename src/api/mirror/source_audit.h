@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reduces the audit events of a mirror's source to what tells who changed an object.
+ *
+ * A record has `key` ("GROUP/RESOURCE/NAMESPACE/NAME", with an empty name if the event has none),
+ * `change` (create, update or delete), `time` in milliseconds, `revision` if the event has the
+ * response, and `user`, `groups`, `impersonator`, `address`, `agent`, `manager`, `verb` and
+ * `subresource`.
+ *
+ * Owner    results belong to the arena, and share texts with the input.
+ * Thread   any: pure functions.
+ * Promise  nothing of a request's or a response's body is kept but the name and the revision.
+ */
+#ifndef API_MIRROR_SOURCE_AUDIT_H
+#define API_MIRROR_SOURCE_AUDIT_H
+
+#include "base/doc.h"
+#include "base/error.h"
+
+/* Members of this group may send a mirror audit events. */
+#define SOURCE_AUDIT_GROUP "reckon:audit-sources"
+
+/* The records, an array, of the successful writes in an EventList of audit.k8s.io/v1 in JSON.
+ * ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err source_audit_decode(
+    struct bytes text, struct arena *arena, struct doc *out_records);
+
+#endif

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon mirror: runs a server that records the history of another cluster.
+ * reckon mirror status: shows what it has and has not recorded.
+ */
+#include <stdio.h>
+
+#include "agent/host/host_linux.h"
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/env_posix.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "cli/admin_api.h"
+#include "cli/daemon_log.h"
+#include "cli/history/fork_world.h"
+#include "cli/history/kubectl_call.h"
+#include "cli/remote/remote.h"
+#include "cli/server_command.h"
+#include "cli/shown_print.h"
+#include "cli/text_table.h"
+#include "schema/tree.h"
+#include "security/pki.h"
+#include "server/data_dir.h"
+#include "server/mirror/mirror_host.h"
+#include "server/oidc/oidc_config.h"
+
+#define API_DEFAULT "127.0.0.1:7443"
+#define JOURNAL_SIZE (UINT64_C(16) << 20)
+
+enum { ARENA_MAX = 64 << 20 };
+
+/* `out_is_new`: nothing has been recorded in `dir`. */
+static enum err read_dir(struct env *env, const char *dir, struct mirror_settings *settings,
+    bool *out_is_new, struct error *error)
+{
+    AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
+    enum err err = data_dir_read(env, dir, DATA_FILE_MIRROR, &text, error);
+
+    *out_is_new = err == ERR_NOT_FOUND;
+    if (err == ERR_OK && text.size == sizeof settings->digest_key) {
+        memcpy(settings->digest_key, text.base, text.size);
+    } else {
+        env_random(env, settings->digest_key, sizeof settings->digest_key);
+    }
+    if (err == ERR_NOT_FOUND &&
+        data_dir_read(env, dir, DATA_FILE_AUTHORITY_CERTIFICATE, &text, NULL) != ERR_NOT_FOUND) {
+        return error_set(error, ERR_INVALID,
+            "%s belongs to a cluster: give the mirror a --data directory of its own", dir);
+    }
+    if (err == ERR_OK) {
+        err = fork_world_read_time(env, dir, &settings->stopped_ms, error);
+    }
+    if (err == ERR_NOT_FOUND) {
+        *error = (struct error){0};
+        return ERR_OK;
+    }
+    return err;
+}
+
+/* A mirror that has a history serves it also while its source is down. A new one needs the source.
+ */
+static enum err check_source(struct env *env, struct remote *remote, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const struct api_ask ask = {.method = "GET", .target = "/api"};
+    struct doc versions;
+    enum err err = admin_api_request(env, remote_client(remote), ask, &arena, &versions, error);
+
+    error_prefix(error, "cannot read %s", remote_server(remote));
+    return err;
+}
+
+static enum err open_source(struct env *env, const struct arguments *arguments,
+    struct mirror_settings *settings, struct remote **out_remote, struct error *error)
+{
+    struct remote_options options = {.env = env,
+        .kubeconfig = arguments->login,
+        .context = arguments->context,
+        .agent = "reckon-mirror/" RECKON_VERSION};
+    bool is_new;
+    enum err err = read_dir(env, arguments->data, settings, &is_new, error);
+
+    options.is_patient = !is_new;
+    err = err == ERR_OK ? remote_create(&options, out_remote, error) : err;
+    err = err == ERR_OK && is_new ? check_source(env, *out_remote, error) : err;
+    err = err == ERR_OK ? data_dir_make(env, arguments->data, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    settings->client = remote_client(*out_remote);
+    settings->server = remote_server(*out_remote);
+    return data_dir_update(env, arguments->data, DATA_FILE_MIRROR,
+        bytes_of(settings->digest_key, sizeof settings->digest_key), error);
+}
+
+enum exit_code run_mirror(const struct arguments *arguments)
+{
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(remote_destroy) struct remote *remote = NULL;
+    const struct oidc_flags oidc = {.authentication_config = arguments->authentication_config};
+    struct mirror_settings settings = {.keeps_secrets = arguments->with_secrets};
+    char machine_address[HOST_TEXT_MAX];
+    const struct server_options options = {.dir = arguments->data,
+        .metrics = arguments->metrics,
+        .api = arguments->api != NULL ? arguments->api : API_DEFAULT,
+        .machine_address = machine_address,
+        .token_auth_file = arguments->token_auth_file,
+        .oidc = oidc_config_is_wanted(&oidc) ? &oidc : NULL,
+        .tls_sans = arguments_list(&arguments->tls_san),
+        .witness = arguments->witness,
+        .journal_size = JOURNAL_SIZE,
+        .mirror = &settings};
+    struct error error = {0};
+
+    if (arguments->data == NULL || arguments->login == NULL) {
+        fprintf(stderr, "reckon mirror: --kubeconfig and --data are required\n");
+        return EXIT_CODE_USAGE;
+    }
+    if (env_posix_create(&env) != ERR_OK) {
+        fprintf(stderr, "reckon mirror: out of memory\n");
+        return EXIT_CODE_FAILED;
+    }
+    host_linux_primary_address(machine_address);
+    daemon_log_begin(env, arguments);
+    if (open_source(env, arguments, &settings, &remote, &error) == ERR_OK) {
+        trace(TRACE_INFO, "mirror", "following %s; for kubectl, run: reckon kubeconfig --data %s",
+            settings.server, arguments->data);
+        server_command_serve(env, arguments, options, &error);
+    }
+    return server_command_finish(arguments, "mirror", &error);
+}
+
+/* -- The status -------------------------------------------------------------------------------- */
+
+static void add_line(struct text_table *table, const char *label, struct bytes text)
+{
+    text_table_add(table, bytes_of_string(label));
+    text_table_add(table, text);
+    text_table_end_line(table);
+}
+
+static struct bytes describe_gap(const struct doc *gap, struct arena *arena)
+{
+    const struct doc *resources = tree_at(gap, "resources");
+    struct bytes to = tree_at(gap, "to") != NULL ? tree_text(gap, "to") : bytes_of_string("now");
+    struct bytes text = text_format(arena, "%.*s to %.*s: %.*s", TEXT_OF(tree_text(gap, "from")),
+        TEXT_OF(to), TEXT_OF(tree_text(gap, "reason")));
+
+    for (uint32_t i = 0; i < tree_count(resources); i++) {
+        text = text_format(arena, "%.*s%s%.*s%s", TEXT_OF(text), i == 0 ? " (only " : ", ",
+            TEXT_OF(doc_bytes(&resources->elements[i])), i + 1 == resources->count ? ")" : "");
+    }
+    return text;
+}
+
+static struct bytes describe_problem(const struct doc *problem, struct arena *arena)
+{
+    struct bytes name = tree_text(problem, "name"), namespace = tree_text(problem, "namespace");
+
+    return text_format(arena, "%.*s%s%.*s%s%.*s: %.*s", TEXT_OF(tree_text(problem, "resource")),
+        name.size > 0 ? "/" : "", TEXT_OF(name), namespace.size > 0 ? " -n " : "",
+        TEXT_OF(namespace), TEXT_OF(tree_text(problem, "message")));
+}
+
+static enum err write_status(const struct doc *status, struct arena *arena, struct buffer *out)
+{
+    AUTO(text_table_deinit) struct text_table table = {0};
+    const struct doc *gaps = tree_at(status, "gaps"), *problems = tree_at(status, "problems");
+    struct bytes stale = tree_text(status, "staleSince");
+
+    text_table_init(&table);
+    add_line(&table, "Source:", tree_text(status, "server"));
+    add_line(&table, "State:",
+        stale.size > 0 ? text_format(arena, "out of sync since %.*s", TEXT_OF(stale))
+                       : text_format(arena, "in sync, at most %lld s behind",
+                             (long long)tree_int(status, "delaySeconds")));
+    add_line(&table, "Since:", tree_text(status, "since"));
+    add_line(&table, "Authors:",
+        bytes_of_string(text_is(tree_text(status, "authors"), "audit")
+                            ? "from audit events, else from field managers"
+                            : "from field managers; no audit events have arrived"));
+    add_line(&table, "Secrets:",
+        bytes_of_string(tree_is_true(status, "secrets") ? "with values" : "without values"));
+    for (uint32_t i = 0; i < tree_count(gaps); i++) {
+        add_line(&table, "Gap:", describe_gap(&gaps->elements[i], arena));
+    }
+    for (uint32_t i = 0; i < tree_count(problems); i++) {
+        add_line(&table, "Problem:", describe_problem(&problems->elements[i], arena));
+    }
+    return text_table_write(&table, out);
+}
+
+enum exit_code run_mirror_status(const struct arguments *arguments)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = ARENA_MAX};
+    const struct kubectl_call call = {
+        .kubeconfig = arguments->login, .context = arguments->context, .data = arguments->data};
+    struct error error = {0};
+    struct doc status;
+    enum err err =
+        kubectl_call_raw(&call, "/record/mirror", bytes_of(NULL, 0), &arena, &status, &error);
+
+    if (err == ERR_OK && arguments->json) {
+        err = doc_json_encode(&status, DOC_JSON_COMPACT, &text);
+        err = err == ERR_OK ? buffer_append(&text, "\n", 1) : err;
+    } else if (err == ERR_OK) {
+        err = write_status(&status, &arena, &text);
+    }
+    if (err == ERR_OK) {
+        shown_text_print(stdout, buffer_bytes(&text), true);
+    } else if (err != ERR_REFUSED) { /* kubectl has printed that one. */
+        fprintf(stderr, "reckon mirror status: %s\n",
+            error.code != ERR_OK ? error.text : err_text(err));
+    }
+    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What `reckon server` and `reckon mirror` share: running a server until it stops.
+ *
+ * Thread   the main thread.
+ */
+#ifndef CLI_SERVER_COMMAND_H
+#define CLI_SERVER_COMMAND_H
+
+#include "cli/arguments.h"
+#include "server/server.h"
+
+/* Run it until a signal or a failure, which `error` has then. Sets the callbacks of `options`, and
+ * its retention from the flags. */
+void server_command_serve(struct env *env, const struct arguments *arguments,
+    struct server_options options, struct error *error);
+
+/* End the daemon log of the subcommand `name`, and return the exit code for `error`. */
+enum exit_code server_command_finish(
+    const struct arguments *arguments, const char *name, const struct error *error);
+
+#endif

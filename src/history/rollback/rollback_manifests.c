@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_manifests.h"
+
+#include "base/doc_yaml.h"
+#include "base/shown_text.h"
+#include "base/text.h"
+#include "history/rollback/doc_path.h"
+#include "schema/builtin.h"
+#include "state/mirror.h"
+#include "state/object_doc.h"
+
+static bool lacks_values(const struct rollback_step *step)
+{
+    const struct doc *data =
+        step->kind->builtin == KIND_SECRET ? tree_at(&step->wanted, "data") : NULL;
+
+    for (uint32_t i = 0; i < tree_count(data); i++) {
+        if (data->members[i].value.type == DOC_STRING &&
+            text_begins(doc_bytes(&data->members[i].value), MIRROR_OMITTED)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The source gives a recreated owner a new uid, and would collect what names the old one. */
+static void drop_owners(struct tree *tree, const struct rollback_step *step, struct doc *metadata)
+{
+    if (step->verb == ROLLBACK_UNDELETE && tree->err == ERR_OK) {
+        (void)doc_object_remove(metadata, bytes_of_string("ownerReferences"));
+    }
+}
+
+/* A Job's selector is generated from its uid. */
+static void drop_job_identity(struct tree *tree, struct doc *job)
+{
+    static const char *const paths[] = {"spec selector", "metadata labels controller-uid",
+        "metadata labels batch.kubernetes.io/controller-uid",
+        "spec template metadata labels controller-uid",
+        "spec template metadata labels batch.kubernetes.io/controller-uid"};
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        doc_path_set(tree, job, paths[i], NULL);
+    }
+}
+
+static struct doc manifest_of(struct tree *tree, const struct rollback_step *step)
+{
+    static const char *const kept[] = {"labels", "annotations", "ownerReferences", "finalizers"};
+    const struct doc *wanted = &step->wanted;
+    struct doc manifest = doc_object(), metadata = doc_object();
+
+    tree_set_some(tree, &metadata, "name", step->key.name);
+    tree_set_some(tree, &metadata, "namespace", step->key.namespace);
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        const struct doc *value = tree_at(tree_at(wanted, "metadata"), kept[i]);
+
+        if (value != NULL) {
+            tree_set(tree, &metadata, kept[i], *value);
+        }
+    }
+    drop_owners(tree, step, &metadata);
+    tree_set_some(tree, &manifest, "apiVersion", object_doc_version(step->kind, tree->arena));
+    tree_set(tree, &manifest, "kind", doc_text(step->kind->kind));
+    tree_set(tree, &manifest, "metadata", metadata);
+    for (uint32_t i = 0; i < wanted->count; i++) {
+        struct bytes key = doc_key(&wanted->members[i]);
+
+        if (doc_get(&manifest, key) == NULL && !text_is(key, "status")) {
+            tree_set_bytes(tree, &manifest, key, wanted->members[i].value);
+        }
+    }
+    if (step->verb == ROLLBACK_UNDELETE && step->kind->builtin == KIND_JOB &&
+        !tree_is_true(tree_at(wanted, "spec"), "manualSelector")) {
+        drop_job_identity(tree, &manifest);
+    }
+    return manifest;
+}
+
+static enum err write_comment(const struct rollback_step *step, const char *what, struct bytes why,
+    struct arena *arena, struct buffer *out)
+{
+    struct bytes line = text_format(arena, "# %s %s%s%s/%.*s%s%.*s%s%.*s", what,
+        step->kind->singular, step->kind->custom != NULL ? "." : "",
+        step->kind->custom != NULL ? step->kind->group : "", TEXT_OF(step->key.name),
+        step->key.namespace.size > 0 ? " -n " : "", TEXT_OF(step->key.namespace),
+        why.size > 0 ? ": " : "", TEXT_OF(why));
+    enum err err = line.size == 0 ? ERR_NO_MEMORY : shown_text_append(line, false, out);
+
+    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+}
+
+static enum err write_step(
+    const struct rollback_step *step, struct arena *arena, struct buffer *out)
+{
+    struct doc manifest;
+    struct tree tree;
+    enum err err;
+
+    if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
+        return write_comment(step, "kubectl delete", bytes_of(NULL, 0), arena, out);
+    }
+    if (step->verb == ROLLBACK_REFUSE || lacks_values(step)) {
+        return write_comment(step, "No manifest for",
+            step->verb == ROLLBACK_REFUSE ? step->why
+                                          : bytes_of_string("the mirror did not record its values"),
+            arena, out);
+    }
+    tree_init(&tree, arena);
+    manifest = manifest_of(&tree, step);
+    err = tree.err == ERR_OK ? buffer_append(out, "---\n", strlen("---\n")) : tree.err;
+    return err == ERR_OK ? doc_yaml_encode(&manifest, out) : err;
+}
+
+enum err rollback_manifests_write(
+    const struct rollback *plan, struct arena *arena, struct buffer *out)
+{
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+        struct arena_mark mark = arena_mark(arena);
+
+        err = write_step(&plan->steps[i], arena, out);
+        arena_release(arena, mark);
+    }
+    return err;
+}

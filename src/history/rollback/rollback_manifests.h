@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A rollback plan as manifests, for the source of a mirror.
+ *
+ * Thread   any: pure functions.
+ * Promise  a Secret whose values the mirror left out gets a comment and no manifest.
+ */
+#ifndef HISTORY_ROLLBACK_ROLLBACK_MANIFESTS_H
+#define HISTORY_ROLLBACK_ROLLBACK_MANIFESTS_H
+
+#include "base/buffer.h"
+#include "history/rollback/rollback.h"
+
+/* Append a YAML document for each object to write, and a comment for every other step.
+ * ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err rollback_manifests_write(
+    const struct rollback *plan, struct arena *arena, struct buffer *out);
+
+#endif

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/mirror/mirror_audit.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "schema/tree.h"
+
+enum {
+    RECORD_MAX = 32 << 10,
+    SEARCH_MAX = 4096, /* Records of one key. */
+    MARGIN_MS = 1000,
+    KEEP_MS = 5000 /* Beyond the delay. */
+};
+
+struct record {
+    struct list link;
+    struct record *older, *newer; /* With the same key. */
+    uint64_t arrival_ms, time_ms, revision;
+    struct bytes key, change, user, manager, packed; /* In `texts`. */
+    size_t size;
+    uint8_t texts[];
+};
+
+void mirror_audit_init(struct mirror_audit *audit, const uint8_t seed[SIPHASH_KEY_SIZE])
+{
+    *audit = (struct mirror_audit){0};
+    map_init(&audit->newest, seed, MAP_COUNT_MAX);
+    list_init(&audit->records);
+}
+
+static struct record *oldest_of(const struct mirror_audit *audit)
+{
+    return list_is_empty(&audit->records) ? NULL
+                                          : LIST_ITEM(audit->records.next, struct record, link);
+}
+
+static void drop_oldest(struct mirror_audit *audit)
+{
+    struct record *record = LIST_ITEM(list_pop_front(&audit->records), struct record, link);
+
+    if (record->newer != NULL) {
+        record->newer->older = NULL;
+    } else {
+        (void)map_remove(&audit->newest, record->key);
+    }
+    audit->size -= record->size;
+    free(record);
+}
+
+void mirror_audit_deinit(struct mirror_audit *audit)
+{
+    while (audit->size > 0) {
+        drop_oldest(audit);
+    }
+    map_deinit(&audit->newest);
+}
+
+static struct bytes store(uint8_t **at, struct bytes text)
+{
+    struct bytes copy = bytes_of(*at, text.size);
+
+    if (text.size > 0) {
+        memcpy(*at, text.base, text.size);
+    }
+    *at += text.size;
+    return copy;
+}
+
+static enum err add(struct mirror_audit *audit, const struct doc *doc, uint64_t now_ms)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = RECORD_MAX};
+    struct bytes key = tree_text(doc, "key"), change = tree_text(doc, "change");
+    struct bytes user = tree_text(doc, "user"), manager = tree_text(doc, "manager");
+    enum err err = doc_msgpack_encode(doc, DOC_WALK_AS_IS, &packed);
+    size_t size =
+        sizeof(struct record) + key.size + change.size + user.size + manager.size + packed.size;
+    struct record *record;
+    uint8_t *at;
+
+    if (err != ERR_OK) {
+        return err == ERR_NO_MEMORY ? err : ERR_OK; /* Its change gets a field manager. */
+    }
+    record = malloc(size);
+    if (record == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *record = (struct record){.older = map_get(&audit->newest, key),
+        .arrival_ms = now_ms,
+        .time_ms = (uint64_t)tree_int(doc, "time"),
+        .revision = (uint64_t)tree_int(doc, "revision"),
+        .size = size};
+    at = record->texts;
+    record->key = store(&at, key);
+    record->change = store(&at, change);
+    record->user = store(&at, user);
+    record->manager = store(&at, manager);
+    record->packed = store(&at, buffer_bytes(&packed));
+    err = map_set(&audit->newest, record->key, record);
+    if (err != ERR_OK) {
+        free(record);
+        return err;
+    }
+    if (record->older != NULL) {
+        record->older->newer = record;
+    }
+    list_push_back(&audit->records, &record->link);
+    audit->size += size;
+    return ERR_OK;
+}
+
+enum err mirror_audit_add(struct mirror_audit *audit, const struct doc *records, uint64_t now_ms)
+{
+    enum err err = ERR_OK;
+
+    if (now_ms - audit->period_ms > MIRROR_AUDIT_PERIOD_MS) {
+        audit->period_ms = now_ms;
+        audit->late_ms[1] = audit->late_ms[0];
+        audit->late_ms[0] = 0;
+    }
+    for (uint32_t i = 0; i < records->count && err == ERR_OK; i++) {
+        uint64_t time_ms = (uint64_t)tree_int(&records->elements[i], "time");
+
+        if (time_ms < now_ms && now_ms - time_ms > audit->late_ms[0]) {
+            audit->late_ms[0] = now_ms - time_ms;
+        }
+        err = add(audit, &records->elements[i], now_ms);
+    }
+    while (audit->size > MIRROR_AUDIT_SIZE_MAX ||
+           (audit->size > 0 &&
+               oldest_of(audit)->arrival_ms + mirror_audit_delay_ms(audit) + KEEP_MS < now_ms)) {
+        drop_oldest(audit);
+    }
+    return err;
+}
+
+uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit)
+{
+    uint64_t late_ms =
+        audit->late_ms[0] > audit->late_ms[1] ? audit->late_ms[0] : audit->late_ms[1];
+    uint64_t delay_ms = (late_ms + MARGIN_MS + 999) / 1000 * 1000;
+
+    return delay_ms < MIRROR_AUDIT_DELAY_MIN_MS   ? MIRROR_AUDIT_DELAY_MIN_MS
+           : delay_ms > MIRROR_AUDIT_DELAY_MAX_MS ? MIRROR_AUDIT_DELAY_MAX_MS
+                                                  : delay_ms;
+}
+
+/* -- The search -------------------------------------------------------------------------------- */
+
+struct search {
+    const struct mirror_audit_change *change;
+    const struct record *exact, *likely;
+    bool is_ambiguous;
+};
+
+/* The response to a deletion need not have the revision of the deletion. */
+static bool is_likely(const struct record *record, const struct mirror_audit_change *change)
+{
+    return text_is(record->change, change->change) &&
+           (record->revision == 0 || text_is(record->change, "delete")) &&
+           record->time_ms + MIRROR_AUDIT_WINDOW_MS >= change->seen_ms &&
+           record->time_ms <= change->seen_ms + MIRROR_AUDIT_WINDOW_MS &&
+           (change->manager.size == 0 || bytes_are_equal(record->manager, change->manager));
+}
+
+static void search_records(struct search *search, const struct record *record)
+{
+    const struct mirror_audit_change *change = search->change;
+
+    for (unsigned count = 0; record != NULL && count < SEARCH_MAX;
+         record = record->older, count++) {
+        if (record->revision != 0 && record->revision == change->revision) {
+            /* A later write that changed nothing gets the same revision in its response. */
+            if ((change->manager.size == 0 || bytes_are_equal(record->manager, change->manager)) &&
+                (search->exact == NULL || record->time_ms <= search->exact->time_ms)) {
+                search->exact = record;
+            }
+        } else if (is_likely(record, change)) {
+            search->is_ambiguous |=
+                search->likely != NULL && !bytes_are_equal(search->likely->user, record->user);
+            search->likely = record;
+        }
+    }
+    search->is_ambiguous |= record != NULL;
+}
+
+bool mirror_audit_find(const struct mirror_audit *audit, const struct mirror_audit_change *change,
+    struct arena *arena, struct doc *out_record)
+{
+    const struct object_key *key = &change->key;
+    struct search search = {.change = change};
+    const struct record *found;
+    struct bytes text;
+
+    if (audit->size == 0) {
+        return false;
+    }
+    text = text_format(arena, "%.*s/%.*s/%.*s/%.*s", TEXT_OF(key->group), TEXT_OF(key->resource),
+        TEXT_OF(key->namespace), TEXT_OF(key->name));
+    if (text.size == 0) {
+        return false;
+    }
+    search_records(&search, map_get(&audit->newest, text));
+    if (search.exact == NULL && search.likely == NULL &&
+        (strcmp(change->change, "delete") == 0 ||
+            (strcmp(change->change, "create") == 0 && change->is_generated))) {
+        text.size -= key->name.size;
+        search_records(&search, map_get(&audit->newest, text));
+    }
+    found = search.exact != NULL ? search.exact : search.is_ambiguous ? NULL : search.likely;
+    return found != NULL && doc_msgpack_decode(found->packed, arena, out_record, NULL) == ERR_OK;
+}

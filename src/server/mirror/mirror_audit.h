@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Recent audit records of a mirror's source (api/mirror/source_audit.h), and the search for the one
+ * that explains a change.
+ *
+ * A record with a revision explains exactly the change with that revision. One without must fit in
+ * object, kind of change, field manager and time, and no record of another user may fit as well.
+ *
+ * Owner    init/deinit; the caller's storage.
+ * Thread   one; pure functions.
+ * Limit    MIRROR_AUDIT_SIZE_MAX bytes of records; the oldest go first.
+ */
+#ifndef SERVER_MIRROR_MIRROR_AUDIT_H
+#define SERVER_MIRROR_MIRROR_AUDIT_H
+
+#include "base/doc.h"
+#include "base/list.h"
+#include "base/map.h"
+#include "state/object_key.h"
+
+#define MIRROR_AUDIT_SIZE_MAX (32u << 20)
+#define MIRROR_AUDIT_WINDOW_MS 1500 /* Between an event's time and the arrival of its change. */
+#define MIRROR_AUDIT_DELAY_MIN_MS 2000
+#define MIRROR_AUDIT_DELAY_MAX_MS 35000
+#define MIRROR_AUDIT_PERIOD_MS 600000 /* The delay follows the events of one or two of these. */
+
+struct mirror_audit {
+    struct map newest; /* Of the records with a key. */
+    struct list records;
+    size_t size;
+    uint64_t period_ms;  /* When the present period began. */
+    uint64_t late_ms[2]; /* The oldest arrival of an event, in this period and the one before. */
+};
+
+struct mirror_audit_change {
+    struct object_key key;
+    const char *change;   /* "create", "update" or "delete". */
+    uint64_t revision;    /* In the source. */
+    uint64_t seen_ms;     /* Wall time of its arrival; 0: it was listed, and may be much older. */
+    struct bytes manager; /* Empty: it is not known. */
+    bool is_generated;    /* The object's name is. */
+};
+
+void mirror_audit_init(struct mirror_audit *audit, const uint8_t seed[SIPHASH_KEY_SIZE]);
+void mirror_audit_deinit(struct mirror_audit *audit);
+
+/* Keep an array of records that arrive at this wall time. ERR_NO_MEMORY. */
+MUST_USE enum err mirror_audit_add(
+    struct mirror_audit *audit, const struct doc *records, uint64_t now_ms);
+
+/* How long a change has to wait for its record, in whole seconds. */
+uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit);
+
+/* Decode the record of the change into the arena; false if there is none. */
+bool mirror_audit_find(const struct mirror_audit *audit, const struct mirror_audit_change *change,
+    struct arena *arena, struct doc *out_record);
+
+#endif

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/mirror/mirror_host_impl.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "base/trace.h"
+#include "state/mirror.h"
+#include "state/registry/type_registry.h"
+
+enum {
+    ORDER_DELAY_MS = 1000, /* For the changes of different watches to get in order. */
+    DISCOVERY_MS = 600000,
+    RETRY_MS = 2000,
+    NAMES_MAX = 16 << 20
+};
+
+static void set_delay(struct mirror_host *host, uint64_t delay_ms, bool has_audit)
+{
+    host->delay_ms = delay_ms;
+    mirror_status_set(&host->status, "authors", doc_text(has_audit ? "audit" : "fieldManager"));
+    mirror_status_set(&host->status, "delaySeconds", doc_uint((delay_ms + 999) / 1000));
+}
+
+/* -- Discovery --------------------------------------------------------------------------------- */
+
+static bool is_builtin_group(struct bytes group)
+{
+    size_t count;
+    const struct schema_group_version *versions = schema_group_versions(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (text_is(group, versions[i].group)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Custom resources are known once their CRDs are listed, so this follows a sync. */
+static void report_unknown(struct mirror_host *host)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
+    AUTO(view_release) struct view *view = state_view(state_machine_state(host->options.machine));
+    const struct api_resource *resource;
+
+    for (size_t i = 0; (resource = api_resources_at(host->discovered, i)) != NULL; i++) {
+        const struct mirror_subject subject = {.resource = api_resource_name(resource, &arena)};
+
+        if (resource->failure.size > 0) {
+            mirror_host_report(host, &subject,
+                text_format(&arena, "not followed: %.*s", TEXT_OF(resource->failure)));
+        } else if (map_get(&host->resources, subject.resource) == NULL &&
+                   registry_definition_or_tombstone(view, resource->group, resource->plural) ==
+                       NULL) {
+            mirror_host_report(host, &subject,
+                bytes_of_string("not followed: it is neither built into reckon nor defined by a "
+                                "CRD that the mirror has"));
+        }
+    }
+}
+
+static void forget_unknown(struct mirror_host *host)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
+    const struct api_resource *resource;
+
+    for (size_t i = 0;
+         host->discovered != NULL && (resource = api_resources_at(host->discovered, i)) != NULL;
+         i++) {
+        struct bytes name = api_resource_name(resource, &arena);
+
+        if (map_get(&host->resources, name) == NULL) {
+            mirror_status_clear(&host->status, name);
+        }
+    }
+}
+
+static void retry_discovery(struct mirror_host *host, const char *why)
+{
+    if (host->discovered == NULL) {
+        mirror_host_report(host, &(struct mirror_subject){.resource = bytes_of_string("discovery")},
+            bytes_of_string(why));
+    }
+    env_timer_start(host->discovery_timer, RETRY_MS, 0);
+}
+
+static void on_discovered(void *data, const struct error *error)
+{
+    struct mirror_host *host = data;
+    const struct api_resource *resource;
+    enum err err = ERR_OK;
+
+    if (error->code != ERR_OK) {
+        retry_discovery(host, error->text);
+        return;
+    }
+    for (size_t i = 0; err == ERR_OK && (resource = api_resources_at(host->discovery, i)) != NULL;
+         i++) {
+        if (resource->failure.size > 0 && is_builtin_group(resource->group)) {
+            retry_discovery(host, "the resources of a built-in API group cannot be read");
+            return;
+        }
+        err = resource->kind != NULL ? mirror_host_follow(host, resource, NULL) : ERR_OK;
+    }
+    if (err != ERR_OK) {
+        retry_discovery(host, err_text(err));
+        return;
+    }
+    mirror_status_clear(&host->status, bytes_of_string("discovery"));
+    forget_unknown(host);
+    api_resources_destroy(&host->discovered);
+    host->discovered = host->discovery;
+    host->discovery = NULL;
+    if (!mirror_status_has_gap(&host->status)) {
+        report_unknown(host);
+    }
+    mirror_host_settle(host);
+    mirror_host_wake(host);
+    env_timer_start(host->discovery_timer, DISCOVERY_MS, 0);
+}
+
+/* Clusters are told apart by the uid of kube-system, where that may be read. */
+static void on_identified(void *data, const struct api_outcome *outcome)
+{
+    struct mirror_host *host = data;
+    struct bytes uid = tree_text(tree_at(outcome->doc, "metadata"), "uid");
+    struct bytes known = tree_text(&host->status.fields, "cluster");
+    struct error error = {0};
+
+    host->request = NULL;
+    if (outcome->result != ERR_OK && outcome->code != 403 && outcome->code != 404) {
+        retry_discovery(host, outcome->text);
+        return;
+    }
+    if (uid.size > 0 && known.size > 0 && !bytes_are_equal(uid, known)) {
+        (void)error_set(&error, ERR_INVALID,
+            "%s is not the cluster that this mirror has recorded: use another --data directory",
+            host->options.settings->server);
+        host->options.on_failed(host->options.data, &error);
+        return;
+    }
+    if (uid.size > 0) {
+        mirror_status_set(&host->status, "cluster", doc_string(uid));
+    }
+    mirror_status_set(&host->status, "server", doc_text(host->options.settings->server));
+    if (api_resources_create(
+            host->options.settings->client, on_discovered, host, &host->discovery) != ERR_OK) {
+        retry_discovery(host, "out of memory");
+    }
+}
+
+static void on_discovery_due(void *data)
+{
+    struct mirror_host *host = data;
+    const struct api_ask ask = {.method = "GET",
+        .target = "/api/v1/namespaces/kube-system",
+        .on_answered = on_identified,
+        .data = host};
+
+    api_resources_destroy(&host->discovery);
+    if (api_client_ask(host->options.settings->client, &ask, &host->request) != ERR_OK) {
+        retry_discovery(host, "out of memory");
+    }
+}
+
+static void on_settled(void *data)
+{
+    struct mirror_host *host = data;
+
+    report_unknown(host);
+    if (mirror_host_add(host, (struct mirror_change){.type = MIRROR_SYNCED,
+                                  .generation = host->generation}) != ERR_OK) {
+        env_timer_start(host->settle_timer, RETRY_MS, 0);
+    }
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+static enum err begin_status(struct mirror_host *host)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = MIRROR_HOST_ARENA_MAX};
+    AUTO(view_release) struct view *view = state_view(state_machine_state(host->options.machine));
+    const struct mirror_settings *settings = host->options.settings;
+    uint64_t now_ms = env_wall_ms(host->options.env), delay_ms;
+    char now[TIMESTAMP_MS_SIZE + 1];
+    struct doc stored = doc_object();
+    enum err err = mirror_read(view, &arena, &stored);
+
+    mirror_status_init(&host->status, err == ERR_OK ? &stored : NULL);
+    if (err != ERR_OK && err != ERR_NOT_FOUND) {
+        return err;
+    }
+    delay_ms = (uint64_t)tree_int(&stored, "delaySeconds") * 1000;
+    if (err == ERR_OK) {
+        uint64_t stopped_ms = settings->stopped_ms != 0 && settings->stopped_ms < now_ms
+                                  ? settings->stopped_ms
+                                  : now_ms;
+
+        mirror_status_open_gap(&host->status, stopped_ms - delay_ms - MIRROR_HOST_MARGIN_MS,
+            bytes_of(NULL, 0), "the mirror was not running");
+    } else {
+        timestamp_write_ms(now_ms, now);
+        mirror_status_set(&host->status, "server", doc_text(settings->server));
+        mirror_status_set(&host->status, "since", doc_text(now));
+        mirror_status_open_gap(&host->status, now_ms, bytes_of(NULL, 0), "the first sync");
+    }
+    mirror_status_set(&host->status, "secrets", doc_bool(settings->keeps_secrets));
+    if (text_is(tree_text(&stored, "authors"), "audit")) {
+        set_delay(host, delay_ms, true);
+    } else {
+        set_delay(host, ORDER_DELAY_MS, false);
+    }
+    return host->status.tree.err;
+}
+
+enum err mirror_host_create(
+    const struct mirror_host_options *options, struct mirror_host **out_host)
+{
+    struct mirror_host *host = calloc(1, sizeof *host);
+    enum err err;
+
+    if (host == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    host->options = *options;
+    host->on_definition_gone = mirror_host_unfollow;
+    env_random(options->env, host->seed, sizeof host->seed);
+    mirror_queue_init(&host->queue);
+    mirror_audit_init(&host->audit, host->seed);
+    map_init(&host->resources, host->seed, MAP_COUNT_MAX);
+    seal_keys_init(&host->seal_keys, options->roots);
+    list_init(&host->proposals);
+    err = begin_status(host);
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, mirror_host_record, host, &host->timer);
+    }
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_settled, host, &host->settle_timer);
+    }
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_discovery_due, host, &host->discovery_timer);
+    }
+    if (err != ERR_OK) {
+        mirror_host_destroy(&host);
+        return err;
+    }
+    mirror_host_wake(host);
+    env_timer_start(host->discovery_timer, 0, 0);
+    *out_host = host;
+    return ERR_OK;
+}
+
+enum err mirror_host_take_audit(struct mirror_host *host, struct bytes records)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = MIRROR_HOST_ARENA_MAX};
+    struct doc list;
+    enum err err = doc_msgpack_decode(records, &arena, &list, NULL);
+
+    if (err != ERR_OK || list.type != DOC_ARRAY) {
+        return err != ERR_OK ? err : ERR_MALFORMED;
+    }
+    err = mirror_audit_add(&host->audit, &list, env_wall_ms(host->options.env));
+    set_delay(host, mirror_audit_delay_ms(&host->audit), true);
+    mirror_host_report(host, &(struct mirror_subject){.resource = bytes_of_string("audit")},
+        bytes_of_string(host->delay_ms < MIRROR_AUDIT_DELAY_MAX_MS
+                            ? ""
+                            : "events arrive too late to be waited for, or the clocks differ"));
+    if (host->status.is_changed) {
+        mirror_host_wake(host);
+    }
+    return err;
+}
+
+void mirror_host_close(struct mirror_host *host)
+{
+    uint32_t cursor = 0;
+    struct bytes name;
+    void *value;
+
+    if (host == NULL || host->is_closed) {
+        return;
+    }
+    host->is_closed = true;
+    while (map_next(&host->resources, &cursor, &name, &value)) {
+        mirror_host_unfollow(host, name, NULL);
+    }
+    api_client_cancel(host->options.settings->client, &host->request);
+    api_resources_destroy(&host->discovery);
+    env_timer_destroy(&host->discovery_timer);
+    env_timer_destroy(&host->settle_timer);
+    env_timer_destroy(&host->timer);
+}
+
+void mirror_host_destroy(struct mirror_host **pointer)
+{
+    struct mirror_host *host = *pointer;
+
+    *pointer = NULL;
+    if (host == NULL) {
+        return;
+    }
+    mirror_host_close(host);
+    api_resources_destroy(&host->discovered);
+    map_deinit(&host->resources);
+    seal_keys_deinit(&host->seal_keys);
+    mirror_audit_deinit(&host->audit);
+    mirror_queue_deinit(&host->queue);
+    mirror_status_deinit(&host->status);
+    free(host);
+}

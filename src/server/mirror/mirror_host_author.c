@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The author of a mirrored change: from an audit record, else from the field managers. */
+#include "server/mirror/mirror_host_impl.h"
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "history/replay/marker.h"
+#include "server/mirror/mirror_manager.h"
+#include "state/mirror.h"
+
+#define UNKNOWN "unknown"
+#define SYSTEM_ACCOUNT "system:serviceaccount:kube-system:"
+
+/* With these, the longest actor fits into an entry's header. */
+enum { TEXT_MAX = 512, GROUPS_MAX = 64, PACKED_MAX = 4096 };
+
+static struct bytes cut(struct bytes text)
+{
+    text.size = text.size < TEXT_MAX ? text.size : TEXT_MAX;
+    return bytes_of(text.base, utf8_valid_size(text));
+}
+
+static struct bytes pack_doc(struct tree *tree, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = PACKED_MAX};
+    const uint8_t *copy;
+
+    if (tree->err == ERR_OK) {
+        tree->err = doc_msgpack_encode(doc, DOC_WALK_CANONICAL, &packed);
+    }
+    copy = arena_copy(tree->arena, buffer_bytes(&packed));
+    tree->err = tree->err == ERR_OK && copy == NULL ? ERR_NO_MEMORY : tree->err;
+    return bytes_of(copy, copy != NULL ? packed.size : 0);
+}
+
+/* The controller that a user stands for; empty for people and their programs. */
+static struct bytes controller_of(struct bytes user, struct bytes manager)
+{
+    if (text_begins(user, "system:node:")) {
+        return user;
+    }
+    if (!text_begins(user, "system:") || !mirror_manager_is_component(manager)) {
+        return bytes_of(NULL, 0);
+    }
+    return text_begins(user, SYSTEM_ACCOUNT)
+               ? bytes_of(user.base + strlen(SYSTEM_ACCOUNT), user.size - strlen(SYSTEM_ACCOUNT))
+               : manager;
+}
+
+static void take_record(struct tree *tree, const struct doc *record, struct mirror_author *author)
+{
+    const struct doc *groups = tree_at(record, "groups");
+    struct doc details = doc_object(), impersonator = doc_object();
+    struct actor *actor = &author->actor;
+
+    actor->method = bytes_of_string(MIRROR_BY_AUDIT);
+    actor->user = cut(tree_text(record, "user"));
+    actor->source = cut(tree_text(record, "address"));
+    actor->agent = cut(tree_text(record, "agent"));
+    actor->command = cut(tree_text(record, "manager"));
+    for (uint32_t i = 0; i < tree_count(groups) && actor->groups_count < GROUPS_MAX; i++) {
+        if (groups->elements[i].type == DOC_STRING) {
+            actor->groups[actor->groups_count++] = cut(doc_bytes(&groups->elements[i]));
+        }
+    }
+    author->causes.reactor = controller_of(actor->user, actor->command);
+    author->origin.request.verb = cut(tree_text(record, "verb"));
+    author->origin.request.subresource = cut(tree_text(record, "subresource"));
+    if (tree_text(record, "impersonator").size > 0) {
+        tree_set_some(tree, &impersonator, "username", cut(tree_text(record, "impersonator")));
+        tree_set(tree, &details, "impersonator", impersonator);
+        author->origin.user = pack_doc(tree, &details);
+    }
+}
+
+static void take_manager(const struct doc *entry, struct mirror_author *author)
+{
+    struct bytes name = cut(tree_text(entry, "manager"));
+
+    author->actor.method = bytes_of_string(MIRROR_BY_FIELD_MANAGER);
+    author->actor.user = name.size > 0 ? name : bytes_of_string(UNKNOWN);
+    author->origin.request.subresource = cut(tree_text(entry, "subresource"));
+    if (mirror_manager_is_component(name)) {
+        author->causes.reactor = name;
+    }
+}
+
+/* What happens to an object that a controller manages is taken for automatic. */
+static void take_nobody(const struct doc *object, struct mirror_author *author)
+{
+    const struct doc *owners = tree_at(object, "metadata.ownerReferences");
+
+    author->actor.method = bytes_of_string(MIRROR_BY_NONE);
+    author->actor.user = bytes_of_string(UNKNOWN);
+    for (uint32_t i = 0; i < tree_count(owners) && owners->type == DOC_ARRAY; i++) {
+        if (tree_is_true(&owners->elements[i], "controller")) {
+            author->causes.reactor = author->actor.user;
+        }
+    }
+}
+
+static bool is_initial(const struct mirror_host *host, const struct mirror_change *change,
+    const struct doc *before, const struct doc *after)
+{
+    return change->is_listed && before == NULL &&
+           mirror_time_ms(tree_at(after, "metadata"), "creationTimestamp") <=
+               mirror_time_ms(&host->status.fields, "since");
+}
+
+static const char *change_of(const struct doc *before, const struct doc *after)
+{
+    if (before == NULL) {
+        return "create";
+    }
+    return after == NULL || (tree_at(after, "metadata.deletionTimestamp") != NULL &&
+                                tree_at(before, "metadata.deletionTimestamp") == NULL)
+               ? "delete"
+               : "update";
+}
+
+enum err mirror_host_find_author(const struct mirror_host *host, const struct mirror_change *change,
+    const struct doc *before, const struct doc *after, struct arena *arena,
+    struct mirror_author *out_author)
+{
+    const struct doc *manager = after != NULL ? mirror_manager_find(before, after, arena) : NULL;
+    struct mirror_audit_change wanted = {.change = change_of(before, after),
+        .revision = change->revision,
+        .seen_ms = change->is_listed ? 0 : change->seen_ms,
+        .manager = tree_text(manager, "manager"),
+        .is_generated = tree_at(after, "metadata.generateName") != NULL};
+    struct doc record, annotations = doc_object();
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    CHECK(object_key_decode(change->key, &wanted.key) == ERR_OK);
+    *out_author = (struct mirror_author){.origin = {.has_request = true}};
+    out_author->origin.request.verb = bytes_of_string(wanted.change);
+    out_author->origin.request.reason =
+        bytes_of_string(change->is_listed ? "found after a gap" : "");
+    if (is_initial(host, change, before, after)) {
+        out_author->actor.method = bytes_of_string(MIRROR_BY_INITIAL);
+        out_author->actor.user = bytes_of_string(MARKER_SERVER);
+        out_author->causes.reactor = bytes_of_string("mirror");
+        out_author->origin.request.reason = bytes_of_string("older than the mirror");
+    } else if (mirror_audit_find(&host->audit, &wanted, arena, &record)) {
+        take_record(&tree, &record, out_author);
+    } else if (manager != NULL) {
+        take_manager(manager, out_author);
+    } else {
+        take_nobody(after != NULL ? after : before, out_author);
+    }
+    if (change->pruned.size > 0) {
+        tree_set(&tree, &annotations, ORIGIN_PRUNED, doc_string(cut(change->pruned)));
+        out_author->origin.annotations = pack_doc(&tree, &annotations);
+    }
+    return tree.err;
+}

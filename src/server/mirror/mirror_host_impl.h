@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the parts of a mirror_host share.
+ *
+ * Owner    mirror_host.c; only the files mirror_host*.c include this.
+ * Thread   loop thread.
+ */
+#ifndef SERVER_MIRROR_MIRROR_HOST_IMPL_H
+#define SERVER_MIRROR_MIRROR_HOST_IMPL_H
+
+#include "api/client/api_resources.h"
+#include "log/entry.h"
+#include "server/mirror/mirror_audit.h"
+#include "server/mirror/mirror_host.h"
+#include "server/mirror/mirror_queue.h"
+#include "server/mirror/mirror_status.h"
+#include "state/origin.h"
+
+#define MIRROR_HOST_ARENA_MAX (256u << 20)
+#define MIRROR_HOST_BATCH_MAX 256 /* Entries that are proposed at once. */
+#define MIRROR_HOST_MARGIN_MS                                                                      \
+    1000 /* A gap begins this much early: changes may have been in flight. */
+
+struct mirror_host {
+    struct mirror_host_options options;
+    uint8_t seed[SIPHASH_KEY_SIZE];
+    struct mirror_status status;
+    struct mirror_queue queue;
+    struct mirror_audit audit;
+    uint64_t delay_ms; /* How long a change waits in the queue. */
+    bool is_closed;
+    /* mirror_host.c */
+    struct env_timer *discovery_timer;
+    struct api_request *request;
+    struct api_resources *discovery;
+    struct api_resources *discovered; /* NULL until the first discovery has ended. */
+    /* mirror_host_source.c */
+    struct map resources; /* By name. */
+    uint64_t resources_made;
+    struct env_timer *settle_timer;
+    uint64_t generation; /* Counts the losses of sync. */
+    /* mirror_host_log.c */
+    struct env_timer *timer;
+    struct seal_keys seal_keys;
+    struct list proposals;
+    unsigned waiting; /* Proposals of the present batch without an outcome. */
+    uint64_t retry_ms;
+    enum err last_failure;
+    /* The CRD with this uid has been deleted from the state. */
+    void (*on_definition_gone)(struct mirror_host *host, struct bytes name, const uint8_t *uid);
+};
+
+/* Who an entry is recorded for. Texts live in the arena. */
+struct mirror_author {
+    struct actor actor;
+    struct causes causes;
+    struct origin origin;
+};
+
+/* -- mirror_host_source.c ---------------------------------------------------------------------- */
+
+/* Follow a resource, unless that is done already. `uid` is that of its CRD, or NULL. */
+MUST_USE enum err mirror_host_follow(
+    struct mirror_host *host, const struct api_resource *resource, const uint8_t *uid);
+
+/* Stop following the resource of the CRD with this uid; NULL: the resource of any origin. */
+void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uint8_t *uid);
+
+/* If a gap is open and all resources are up to date, prepare to close it. */
+void mirror_host_settle(struct mirror_host *host);
+
+/* -- mirror_host_log.c ------------------------------------------------------------------------- */
+
+/* Queue a copy of the change, which takes its keys in any case. ERR_TOO_MANY, ERR_NO_MEMORY. */
+MUST_USE enum err mirror_host_add(struct mirror_host *host, struct mirror_change change);
+
+/* As mirror_status_report(), which is logged and recorded. */
+void mirror_host_report(
+    struct mirror_host *host, const struct mirror_subject *subject, struct bytes message);
+
+/* Record what is due, and the status if it has changed, in a later turn. */
+void mirror_host_wake(struct mirror_host *host);
+
+/* The callback of `timer`. */
+void mirror_host_record(void *data);
+
+/* -- mirror_host_author.c ---------------------------------------------------------------------- */
+
+/* `before` and `after` are the stored bodies, or NULL. ERR_NO_MEMORY, ERR_TOO_BIG. */
+MUST_USE enum err mirror_host_find_author(const struct mirror_host *host,
+    const struct mirror_change *change, const struct doc *before, const struct doc *after,
+    struct arena *arena, struct mirror_author *out_author);
+
+#endif

@@ -1,0 +1,462 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Records the changes of a mirror's queue. Each becomes one entry. A batch of them is proposed at
+ * once, and has each key at most once, because an entry is computed from the committed state.
+ */
+#include "server/mirror/mirror_host_impl.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "history/replay/marker.h"
+#include "log/client.h"
+#include "schema/builtin.h"
+#include "state/level.h"
+#include "state/mirror.h"
+#include "state/object_doc.h"
+#include "state/object_heartbeat.h"
+#include "writer/custom/custom_writing.h"
+
+enum { RETRY_MS = 1000, STARTING_MS = 50, BATCH_SIZE_MAX = 8 << 20 };
+
+struct mirror_proposal {
+    struct proposal proposal;
+    struct mirror_host *host;
+    struct list link;             /* In the batch; a heartbeat is in none. */
+    struct mirror_change *change; /* NULL: it is the status, or a heartbeat. */
+    enum err result;
+};
+
+/* One entry under construction. */
+struct draft {
+    struct mirror_host *host;
+    const struct view *view;
+    struct arena arena;
+    struct writing writing;
+    struct mirror_author author;
+    struct object_key key;
+    struct object *before;
+    struct doc old; /* Its stored body. */
+};
+
+void mirror_host_wake(struct mirror_host *host)
+{
+    if (!host->is_closed && host->waiting == 0) {
+        env_timer_start(host->timer, 0, 0);
+    }
+}
+
+enum err mirror_host_add(struct mirror_host *host, struct mirror_change change)
+{
+    bool was_empty = host->queue.size == 0;
+    struct mirror_change *copy;
+
+    change.due_ms = env_now_ms(host->options.env) + host->delay_ms;
+    change.seen_ms = env_wall_ms(host->options.env);
+    copy = host->queue.size < MIRROR_QUEUE_SIZE_MAX ? mirror_change_create(&change) : NULL;
+    if (copy == NULL) {
+        mirror_keys_destroy(&change.keys);
+        return host->queue.size < MIRROR_QUEUE_SIZE_MAX ? ERR_NO_MEMORY : ERR_TOO_MANY;
+    }
+    mirror_queue_add(&host->queue, copy);
+    if (was_empty || change.is_listed || host->queue.size > MIRROR_QUEUE_BUSY) {
+        mirror_host_wake(host);
+    }
+    return ERR_OK;
+}
+
+void mirror_host_report(
+    struct mirror_host *host, const struct mirror_subject *subject, struct bytes message)
+{
+    if (!mirror_status_report(&host->status, subject, message)) {
+        return;
+    }
+    if (message.size > 0) {
+        trace(TRACE_WARNING, "mirror", "%.*s%s%.*s%s%.*s: %.*s", TEXT_OF(subject->resource),
+            subject->name.size > 0 ? "/" : "", TEXT_OF(subject->name),
+            subject->namespace.size > 0 ? " -n " : "", TEXT_OF(subject->namespace),
+            TEXT_OF(message));
+    }
+    mirror_host_wake(host);
+}
+
+/* -- Proposals --------------------------------------------------------------------------------- */
+
+static void note_failure(struct mirror_host *host, enum err err)
+{
+    host->retry_ms = env_now_ms(host->options.env) + RETRY_MS;
+    if (err != host->last_failure && err != ERR_CONFLICT && !host->is_closed) {
+        trace(TRACE_WARNING, "mirror", "cannot record a change, trying again: %s", err_text(err));
+    }
+    host->last_failure = err;
+}
+
+/* What has failed returns to the queue, in its order. */
+static void end_batch(struct mirror_host *host)
+{
+    while (!list_is_empty(&host->proposals)) {
+        struct mirror_proposal *done =
+            LIST_ITEM(list_pop_front(&host->proposals), struct mirror_proposal, link);
+
+        if (done->result == ERR_OK) {
+            mirror_change_destroy(&done->change);
+        } else {
+            note_failure(host, done->result);
+            host->status.is_changed |= done->change == NULL;
+        }
+        if (done->change != NULL) {
+            mirror_queue_add_first(&host->queue, done->change);
+        }
+        free(done);
+    }
+    mirror_host_wake(host);
+}
+
+static void on_done(struct proposal *proposal, enum err result, bool is_committed, uint64_t index,
+    uint64_t revision)
+{
+    struct mirror_proposal *done = LIST_ITEM(proposal, struct mirror_proposal, proposal);
+
+    (void)is_committed;
+    (void)index;
+    (void)revision;
+    done->result = result;
+    if (proposal->kind == COMMAND_HEARTBEAT) {
+        free(done); /* The next one replaces it, also if it has failed. */
+    } else if (--done->host->waiting == 0) {
+        end_batch(done->host);
+    }
+}
+
+/* The proposal takes `change` on success, unless it is a heartbeat. */
+static enum err propose(struct draft *draft, struct mirror_change **change)
+{
+    AUTO(buffer_deinit) struct buffer actor = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer causes = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
+    struct mirror_host *host = draft->host;
+    bool is_heartbeat = draft->writing.is_heartbeat;
+    struct mirror_proposal *made;
+    enum err err = writing_encode(&draft->writing, &body);
+
+    if (err == ERR_OK && !is_heartbeat) {
+        err = origin_encode(&draft->author.origin, bytes_of(NULL, 0), &body);
+    }
+    err = err == ERR_OK ? actor_encode(&draft->author.actor, &actor) : err;
+    err = err == ERR_OK ? causes_encode(&draft->author.causes, &causes) : err;
+    made = err == ERR_OK ? calloc(1, sizeof *made) : NULL;
+    if (made == NULL) {
+        return err != ERR_OK ? err : ERR_NO_MEMORY;
+    }
+    made->host = host;
+    made->proposal = (struct proposal){.kind = is_heartbeat ? COMMAND_HEARTBEAT : COMMAND_ORIGIN,
+        .actor = buffer_bytes(&actor),
+        .causes = buffer_bytes(&causes),
+        .body = buffer_bytes(&body),
+        .on_done = on_done};
+    client_make_id(host->options.env, &made->proposal.id);
+    err = replica_propose(host->options.replica, &made->proposal);
+    if (err != ERR_OK) {
+        free(made);
+    } else if (!is_heartbeat) {
+        made->change = *change;
+        *change = NULL;
+        list_push_front(&host->proposals, &made->link);
+        host->waiting++;
+    }
+    return err;
+}
+
+/* -- Entries ----------------------------------------------------------------------------------- */
+
+static void fill_chance(void *data, void *base, size_t size)
+{
+    env_random(data, base, size);
+}
+
+static enum err begin_draft(struct draft *draft, const struct object_key *key)
+{
+    const struct writing_source source = {.view = draft->view,
+        .now_ms = env_wall_ms(draft->host->options.env),
+        .on_chance_wanted = fill_chance,
+        .data = draft->host->options.env,
+        .arena = &draft->arena};
+
+    arena_reset(&draft->arena);
+    writing_init(&draft->writing, &source);
+    draft->key = *key;
+    draft->before = view_get(draft->view, key);
+    return draft->before == NULL
+               ? ERR_OK
+               : doc_msgpack_decode(object_body(draft->before), &draft->arena, &draft->old, NULL);
+}
+
+static enum err add_put(struct draft *draft, const uint8_t *uid, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = OBJECT_BODY_MAX};
+    const struct object *before = draft->before;
+    struct operation operation = {.key = draft->key,
+        .uid = uid,
+        .is_expecting = true,
+        .expected_revision = before != NULL ? object_revision(before) : 0};
+    bool is_delta = false;
+    enum err err = before == NULL ? object_doc_pack(doc, &draft->arena, &payload)
+                                  : object_doc_pack_change(view_logged(draft->view, before), doc,
+                                        &draft->arena, &payload, &is_delta);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    operation.kind = is_delta ? OPERATION_DELTA : OPERATION_PUT;
+    operation.payload = bytes_of(arena_copy(&draft->arena, buffer_bytes(&payload)), payload.size);
+    return operation.payload.base == NULL ? ERR_NO_MEMORY
+                                          : writing_add(&draft->writing, &operation);
+}
+
+static enum err record_status(struct draft *draft)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {[OBJECT_UID_SIZE - 1] = 1};
+    const struct object_key key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME);
+    struct mirror_change *none = NULL;
+    const struct seal_key *seal = NULL;
+    struct doc body = doc_object(), status;
+    enum err err = begin_draft(draft, &key);
+
+    err = err == ERR_OK ? mirror_status_doc(&draft->host->status, &status) : err;
+    if (err != ERR_OK ||
+        (draft->before != NULL && doc_is_equal(tree_at(&draft->old, "status"), &status))) {
+        return err;
+    }
+    draft->author = (struct mirror_author){
+        .actor = {.user = bytes_of_string(MARKER_SERVER), .method = bytes_of_string("server")}};
+    err = doc_object_set(&body, &draft->arena, bytes_of_string("status"), status);
+    err = err == ERR_OK ? add_put(draft, uid, &body) : err;
+    err = err == ERR_OK ? seal_keys_current(&draft->host->seal_keys, draft->view, &seal) : err;
+    if (err == ERR_OK && seal == NULL) { /* A cluster gets its first key with its namespaces. */
+        err = seal_keys_make(&draft->writing, NULL, NULL, draft->host->options.roots->keys[0]);
+    }
+    err = err == ERR_OK ? propose(draft, &none) : err;
+    draft->host->status.is_changed = err != ERR_OK;
+    return err;
+}
+
+static enum err record_put(struct draft *draft, struct mirror_change **pointer)
+{
+    const struct mirror_change *change = *pointer;
+    const struct doc *old = draft->before != NULL ? &draft->old : NULL;
+    const struct seal_key *key = NULL;
+    struct doc doc;
+    enum err err = doc_msgpack_decode(change->body, &draft->arena, &doc, NULL);
+
+    if (err == ERR_OK && change->kind != NULL && secret_has(change->kind)) {
+        err = seal_keys_current(&draft->host->seal_keys, draft->view, &key);
+        if (err == ERR_OK) {
+            err = key != NULL ? secret_close(key, change->uid, &doc, &draft->arena, &doc)
+                              : ERR_UNAVAILABLE;
+        }
+    }
+    if (err != ERR_OK || doc_is_equal(old, &doc)) {
+        return err;
+    }
+    draft->writing.is_heartbeat = old != NULL && change->kind != NULL &&
+                                  object_heartbeat_is(&draft->writing.tree, &draft->key, &doc, old);
+    err = mirror_host_find_author(draft->host, change, old, &doc, &draft->arena, &draft->author);
+    err = err == ERR_OK ? add_put(draft, change->uid, &doc) : err;
+    return err == ERR_OK ? propose(draft, pointer) : err;
+}
+
+static bool is_definition(const struct mirror_change *change)
+{
+    return change->kind != NULL && change->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION;
+}
+
+static enum err record_deletion(struct draft *draft, struct mirror_change **pointer)
+{
+    const struct mirror_change *change = *pointer;
+    const struct operation operation = {.kind = OPERATION_DELETE,
+        .key = draft->key,
+        .is_expecting = true,
+        .expected_revision = object_revision(draft->before)};
+    struct doc definition;
+    enum err err = writing_add(&draft->writing, &operation);
+
+    if (err == ERR_OK && is_definition(change)) {
+        draft->host->on_definition_gone(draft->host, draft->key.name, object_uid(draft->before));
+        err = object_doc_of(draft->before, change->kind, 0, &draft->arena, &definition);
+        if (err == ERR_OK) {
+            err = custom_writing_drop_definition(&draft->writing, draft->before, &definition);
+        }
+    }
+    if (err == ERR_OK) {
+        err = mirror_host_find_author(
+            draft->host, change, &draft->old, NULL, &draft->arena, &draft->author);
+    }
+    return err == ERR_OK ? propose(draft, pointer) : err;
+}
+
+/* -- The queue --------------------------------------------------------------------------------- */
+
+static enum err queue_deletion(
+    struct mirror_host *host, const struct mirror_change *cause, const struct object *object)
+{
+    struct mirror_change *deletion =
+        mirror_change_create(&(struct mirror_change){.type = MIRROR_DELETE,
+            .is_listed = true,
+            .resource = cause->resource,
+            .kind = cause->kind,
+            .key = object_key_encoded(object)});
+
+    if (deletion == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    mirror_queue_add_first(&host->queue, deletion);
+    return ERR_OK;
+}
+
+static enum err sweep(struct draft *draft, const struct mirror_change *change)
+{
+    struct object_key_range range;
+    const struct object *object;
+    struct view_list list;
+    enum err err =
+        object_key_range_of(draft->key.group, draft->key.resource, bytes_of(NULL, 0), &range);
+
+    err = err == ERR_OK ? view_list_init(&list, draft->view, &range, bytes_of(NULL, 0), 0) : err;
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        if (map_get(&change->keys->map, object_key_encoded(object)) == NULL) {
+            err = queue_deletion(draft->host, change, object);
+        }
+    }
+    return err;
+}
+
+/* `*pointer` is out of the queue, and becomes NULL if it was proposed or has returned there. */
+static enum err record(struct draft *draft, struct mirror_change **pointer)
+{
+    struct mirror_change *change = *pointer;
+    struct mirror_host *host = draft->host;
+    struct object_key key;
+    enum err err;
+
+    if (change->type == MIRROR_SYNCED) {
+        if (change->generation == host->generation && mirror_status_has_gap(&host->status)) {
+            mirror_status_close_gap(&host->status, env_wall_ms(host->options.env));
+            trace(TRACE_INFO, "mirror", "in sync with %s", host->options.settings->server);
+        }
+        return ERR_OK;
+    }
+    CHECK(object_key_decode(change->key, &key) == ERR_OK);
+    err = begin_draft(draft, &key);
+    if (err != ERR_OK || change->type == MIRROR_SWEEP) {
+        return err == ERR_OK ? sweep(draft, change) : err;
+    }
+    if (change->type == MIRROR_DELETE) {
+        return draft->before == NULL ? ERR_OK : record_deletion(draft, pointer);
+    }
+    if (draft->before == NULL ||
+        memcmp(object_uid(draft->before), change->uid, OBJECT_UID_SIZE) == 0) {
+        return record_put(draft, pointer);
+    }
+    mirror_queue_add_first(&host->queue, change); /* It replaces an object of the same name. */
+    *pointer = NULL;
+    return queue_deletion(host, change, draft->before);
+}
+
+static bool depends_on(const struct mirror_change *change, const struct mirror_change *earlier)
+{
+    return change->type == MIRROR_SYNCED || bytes_are_equal(change->key, earlier->key) ||
+           (change->type == MIRROR_SWEEP && change->resource == earlier->resource) ||
+           (change->type == MIRROR_DELETE && is_definition(change)) ||
+           (earlier->type == MIRROR_DELETE && is_definition(earlier));
+}
+
+static bool fits_batch(const struct mirror_host *host, const struct mirror_change *change)
+{
+    size_t size = 0;
+
+    for (struct list *link = host->proposals.next; link != &host->proposals; link = link->next) {
+        const struct mirror_change *earlier = LIST_ITEM(link, struct mirror_proposal, link)->change;
+
+        if (earlier != NULL && depends_on(change, earlier)) {
+            return false;
+        }
+        size += earlier != NULL ? earlier->body.size : 0;
+    }
+    return size < BATCH_SIZE_MAX;
+}
+
+/* A change that can never be an entry is reported, and does not hold up the others. */
+static enum err record_first(struct draft *draft, struct mirror_change *first)
+{
+    AUTO(mirror_change_destroy) struct mirror_change *change = first;
+    struct mirror_host *host = draft->host;
+    enum err err;
+
+    mirror_queue_remove(&host->queue, change);
+    err = record(draft, &change);
+    if (change == NULL || err == ERR_OK) {
+        return err;
+    }
+    if (err == ERR_TOO_BIG || err == ERR_TOO_DEEP || err == ERR_MALFORMED || err == ERR_INVALID) {
+        const struct api_resource resource = {
+            .group = draft->key.group, .plural = draft->key.resource};
+
+        arena_reset(&draft->arena);
+        mirror_host_report(host,
+            &(struct mirror_subject){
+                api_resource_name(&resource, &draft->arena), draft->key.namespace, draft->key.name},
+            text_format(&draft->arena, "not recorded: %s", err_text(err)));
+        return ERR_OK;
+    }
+    mirror_queue_add_first(&host->queue, change);
+    change = NULL;
+    return err;
+}
+
+/* Returns how long to wait for the next change; UINT64_MAX: there is none. */
+static uint64_t record_due(struct mirror_host *host, const struct view *view)
+{
+    struct draft draft = {.host = host, .view = view, .arena = {.size_max = MIRROR_HOST_ARENA_MAX}};
+    uint64_t now_ms = env_now_ms(host->options.env), wait_ms = 0;
+    enum err err = host->status.is_changed ? record_status(&draft) : ERR_OK;
+
+    for (unsigned i = 0; err == ERR_OK && wait_ms == 0 && i < MIRROR_HOST_BATCH_MAX; i++) {
+        struct mirror_change *change = mirror_queue_first(&host->queue, now_ms, &wait_ms);
+
+        if (change == NULL || !fits_batch(host, change)) {
+            wait_ms = UINT64_MAX;
+        } else if (wait_ms == 0) {
+            err = record_first(&draft, change);
+        }
+    }
+    arena_deinit(&draft.arena);
+    if (err != ERR_OK) {
+        note_failure(host, err);
+    }
+    return host->status.is_changed ? 0 : wait_ms;
+}
+
+void mirror_host_record(void *data)
+{
+    struct mirror_host *host = data;
+    AUTO(view_release) struct view *view = state_view(state_machine_state(host->options.machine));
+    uint64_t now_ms = env_now_ms(host->options.env), wait_ms;
+
+    if (host->waiting > 0) {
+        return;
+    }
+    if (now_ms < host->retry_ms) {
+        wait_ms = host->retry_ms - now_ms;
+    } else if (view_level(view) < LEVEL_PRODUCTION) {
+        wait_ms = STARTING_MS;
+    } else {
+        wait_ms = record_due(host, view);
+    }
+    if (wait_ms != UINT64_MAX && host->waiting == 0) {
+        env_timer_start(host->timer, wait_ms, 0);
+    }
+}

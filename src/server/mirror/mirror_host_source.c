@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Follows the resources of a mirror's source, and knows which of them are out of sync. */
+#include "server/mirror/mirror_host_impl.h"
+
+#include <stdlib.h>
+
+#include "api/client/list_watch.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/trace.h"
+#include "base/uuid.h"
+#include "schema/builtin.h"
+#include "state/object_doc.h"
+
+enum {
+    NAMES_MAX = 1 << 20,
+    PAGE_MAX = 200,
+    PAGE_MS = 60000,
+    REFUSALS_MAX =
+        4, /* In a row; then the resource is a problem, and no longer keeps a gap open. */
+    REFUSED_PAUSE_MS = 10000,
+    SETTLE_MS = 500 /* For new watches to deliver what happened since their lists. */
+};
+
+struct followed {
+    struct mirror_host *host;
+    struct arena arena; /* Of the texts. */
+    struct api_resource resource;
+    struct bytes name; /* "deployments.apps". */
+    uint64_t number;
+    uint8_t uid[OBJECT_UID_SIZE]; /* Of its CRD. */
+    struct list_watch *watch;
+    struct mirror_keys *keys; /* Of the list that is under way. */
+    uint64_t list_revision;
+    uint64_t newest_revision; /* Of the objects that were received. */
+    uint64_t lost_ms;         /* Wall time since which it is out of sync; 0: it is in sync. */
+    unsigned refusals;
+    bool is_awaited; /* It keeps the gap open. */
+    bool is_ending;  /* Its CRD is being deleted. */
+    bool has_pruned; /* Its unknown fields have been reported. */
+};
+
+/* -- Gaps -------------------------------------------------------------------------------------- */
+
+static void open_gap(struct followed *followed, const char *reason)
+{
+    struct mirror_host *host = followed->host;
+
+    if (!mirror_status_has_gap(&host->status)) {
+        trace(TRACE_WARNING, "mirror", "out of sync: %.*s: %s", TEXT_OF(followed->name), reason);
+    }
+    followed->is_awaited = true;
+    host->generation++;
+    env_timer_stop(host->settle_timer);
+    mirror_status_open_gap(
+        &host->status, followed->lost_ms - MIRROR_HOST_MARGIN_MS, followed->name, reason);
+    mirror_host_wake(host);
+}
+
+void mirror_host_settle(struct mirror_host *host)
+{
+    uint32_t cursor = 0;
+    struct bytes name;
+    void *value;
+
+    if (host->is_closed || host->discovered == NULL || !mirror_status_has_gap(&host->status)) {
+        return;
+    }
+    while (map_next(&host->resources, &cursor, &name, &value)) {
+        if (((struct followed *)value)->is_awaited) {
+            return;
+        }
+    }
+    env_timer_start(host->settle_timer, SETTLE_MS, 0);
+}
+
+static void stop_awaiting(struct followed *followed)
+{
+    if (followed->is_awaited) {
+        followed->is_awaited = false;
+        mirror_host_settle(followed->host);
+    }
+}
+
+static void on_watching(void *data)
+{
+    struct followed *followed = data;
+
+    if (followed->refusals >= REFUSALS_MAX) {
+        mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
+            bytes_of(NULL, 0));
+    }
+    followed->lost_ms = 0;
+    followed->refusals = 0;
+    stop_awaiting(followed);
+}
+
+static uint64_t on_failed(void *data, const struct list_watch_failure *failure)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
+    struct followed *followed = data;
+    const struct schema_kind *kind = followed->resource.kind;
+    bool is_refusal = failure->code != 0 && failure->code != 401 && failure->code != 410 &&
+                      failure->code != 429 && failure->code < 502;
+    /* Watches of Events get no bookmarks, so quiet ones expire. The list shows what was missed. */
+    bool is_routine = failure->code == 410 && kind != NULL && kind->builtin == KIND_EVENT;
+
+    if (followed->is_ending && failure->code == 404) {
+        stop_awaiting(followed);
+        return REFUSED_PAUSE_MS;
+    }
+    if (followed->lost_ms == 0) {
+        followed->lost_ms = failure->since_ms;
+        if (!is_routine && !followed->is_ending) {
+            open_gap(followed, failure->text);
+        }
+    }
+    followed->refusals += is_refusal && followed->refusals < REFUSALS_MAX;
+    if (!is_refusal || followed->refusals < REFUSALS_MAX) {
+        return 0;
+    }
+    mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
+        text_format(&arena, "not followed: %s", failure->text));
+    stop_awaiting(followed);
+    return REFUSED_PAUSE_MS;
+}
+
+/* -- Objects ----------------------------------------------------------------------------------- */
+
+static uint64_t revision_of(struct bytes text)
+{
+    uint64_t revision = 0;
+
+    return text_read_uint(text, &revision) ? revision : 0;
+}
+
+static void on_list_begun(void *data, struct bytes revision)
+{
+    struct followed *followed = data;
+
+    mirror_keys_destroy(&followed->keys);
+    followed->keys = mirror_keys_create(followed->host->seed);
+    followed->list_revision = revision_of(revision);
+    if (followed->refusals < REFUSALS_MAX) {
+        mirror_status_clear(&followed->host->status, followed->name);
+        followed->has_pruned = false;
+    }
+}
+
+static enum err follow_definition(
+    struct mirror_host *host, const struct doc *definition, const uint8_t *uid)
+{
+    const struct doc *spec = tree_at(definition, "spec");
+    const struct doc *conditions = tree_at(definition, "status.conditions");
+    struct bytes name = tree_text(tree_at(definition, "metadata"), "name");
+    const struct api_resource resource = {.group = tree_text(spec, "group"),
+        .version = api_resource_version(definition),
+        .plural = tree_text(tree_at(spec, "names"), "plural")};
+    struct followed *followed;
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; i < tree_count(conditions) && resource.version.size > 0; i++) {
+        if (text_is(tree_text(&conditions->elements[i], "type"), "Established") &&
+            text_is(tree_text(&conditions->elements[i], "status"), "True")) {
+            err = mirror_host_follow(host, &resource, uid);
+        }
+    }
+    followed = map_get(&host->resources, name);
+    if (followed != NULL && followed->resource.kind == NULL) {
+        followed->is_ending = tree_at(definition, "metadata.deletionTimestamp") != NULL;
+    }
+    return err;
+}
+
+/* `error` is set only if the object does not fit. */
+static enum err queue_put(struct followed *followed, const struct doc *object,
+    struct mirror_change *change, struct arena *arena, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    const struct mirror_settings *settings = followed->host->options.settings;
+    const struct mirror_object_type type = {.kind = change->kind,
+        .version = followed->resource.version,
+        .digest_key = settings->keeps_secrets ? NULL : settings->digest_key};
+    struct doc stored;
+    enum err err;
+
+    if (!uuid_read(tree_text(tree_at(object, "metadata"), "uid"), change->uid)) {
+        return error_set(error, ERR_MALFORMED, "its uid is not a UUID");
+    }
+    err = mirror_object_convert(&type, object, arena, &stored, &change->pruned, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = object_doc_pack(&stored, arena, &body);
+    if (err != ERR_OK) {
+        return error_set(
+            error, err, "%s", err == ERR_TOO_BIG ? "it is larger than 2 MiB" : err_text(err));
+    }
+    change->body = buffer_bytes(&body);
+    err = mirror_host_add(followed->host, *change);
+    change->body = bytes_of(NULL, 0);
+    return err == ERR_OK && change->kind != NULL &&
+                   change->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION
+               ? follow_definition(followed->host, &stored, change->uid)
+               : err;
+}
+
+static enum err note_listed(struct followed *followed, const struct mirror_change *change)
+{
+    if (!followed->is_awaited && change->revision > followed->newest_revision) {
+        open_gap(followed, "its objects changed before it could be watched");
+    }
+    return followed->keys != NULL ? mirror_keys_add(followed->keys, change->key) : ERR_NO_MEMORY;
+}
+
+/* `error` says why the object cannot be recorded, if that is known already. */
+static enum err take(struct followed *followed, enum list_watch_event event,
+    const struct doc *object, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = MIRROR_HOST_ARENA_MAX};
+    const struct doc *metadata = tree_at(object, "metadata");
+    const struct object_key key = {followed->resource.group, followed->resource.plural,
+        tree_text(metadata, "namespace"), tree_text(metadata, "name")};
+    const struct mirror_subject subject = {followed->name, key.namespace, key.name};
+    struct mirror_change change = {.type = event == LIST_WATCH_DELETED ? MIRROR_DELETE : MIRROR_PUT,
+        .is_listed = event == LIST_WATCH_LISTED,
+        .resource = followed->number,
+        .revision = revision_of(tree_text(metadata, "resourceVersion")),
+        .kind = followed->resource.kind};
+    struct object_key_bytes encoded;
+    struct bytes problem = {0};
+    enum err err = ERR_OK;
+
+    if (object_key_encode(&key, &encoded) != ERR_OK) {
+        (void)error_set(error, ERR_INVALID, "its name is longer than 253 bytes, or is not text");
+    } else {
+        change.key = object_key_bytes_of(&encoded);
+        err = change.is_listed ? note_listed(followed, &change) : ERR_OK;
+        if (err == ERR_OK && change.type == MIRROR_DELETE) {
+            err = mirror_host_add(followed->host, change);
+        } else if (err == ERR_OK && error->code == ERR_OK) {
+            err = queue_put(followed, object, &change, &arena, error);
+        }
+    }
+    if (error->code != ERR_OK && change.type == MIRROR_PUT) {
+        problem = text_format(&arena, "not recorded: %s", error->text);
+        err = ERR_OK;
+    }
+    mirror_host_report(followed->host, &subject, problem);
+    if (change.pruned.size > 0 && !followed->has_pruned) {
+        followed->has_pruned = true;
+        mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
+            text_format(&arena, "fields that reckon does not know are left out: %.*s",
+                TEXT_OF(change.pruned)));
+    }
+    if (!change.is_listed) {
+        followed->newest_revision = change.revision;
+    }
+    return err;
+}
+
+static enum err on_object(void *data, enum list_watch_event event, const struct doc *object)
+{
+    struct error error = {0};
+
+    return take(data, event, object, &error);
+}
+
+static enum err on_unreadable(
+    void *data, enum list_watch_event event, const struct doc *reference, const char *why)
+{
+    struct error error = {0};
+
+    (void)error_set(&error, ERR_MALFORMED, "%s", why);
+    return take(data, event, reference, &error);
+}
+
+static enum err on_listed(void *data)
+{
+    struct followed *followed = data;
+    const struct object_key any = {.group = followed->resource.group,
+        .resource = followed->resource.plural,
+        .name = bytes_of_string("*")};
+    struct mirror_change sweep = {.type = MIRROR_SWEEP,
+        .is_listed = true,
+        .resource = followed->number,
+        .revision = followed->list_revision,
+        .kind = followed->resource.kind,
+        .keys = followed->keys};
+    struct object_key_bytes encoded;
+
+    if (followed->refusals >= REFUSALS_MAX) {
+        open_gap(followed, "the source refused to list or watch it");
+    }
+    followed->newest_revision = followed->list_revision;
+    if (sweep.keys == NULL || object_key_encode(&any, &encoded) != ERR_OK) {
+        return ERR_NO_MEMORY;
+    }
+    followed->keys = NULL;
+    sweep.key = object_key_bytes_of(&encoded);
+    return mirror_host_add(followed->host, sweep);
+}
+
+/* -- Resources --------------------------------------------------------------------------------- */
+
+static void destroy(struct followed *followed)
+{
+    list_watch_destroy(&followed->watch);
+    mirror_keys_destroy(&followed->keys);
+    arena_deinit(&followed->arena);
+    free(followed);
+}
+
+static enum err start(struct followed *followed, const struct api_resource *resource)
+{
+    static const struct list_watch_hooks hooks = {.on_list_begun = on_list_begun,
+        .on_object = on_object,
+        .on_listed = on_listed,
+        .on_watching = on_watching,
+        .on_unreadable = on_unreadable,
+        .on_failed = on_failed};
+    struct mirror_host *host = followed->host;
+    struct arena *arena = &followed->arena;
+    const struct list_watch_options options = {.env = host->options.env,
+        .client = host->options.settings->client,
+        .path = (const char *)api_resource_path(resource, bytes_of(NULL, 0), arena).base,
+        .page_max = PAGE_MAX,
+        .timeout_ms = PAGE_MS,
+        .hooks = &hooks,
+        .data = followed};
+    enum err err;
+
+    followed->resource =
+        (struct api_resource){.group = text_format(arena, "%.*s", TEXT_OF(resource->group)),
+            .version = text_format(arena, "%.*s", TEXT_OF(resource->version)),
+            .plural = text_format(arena, "%.*s", TEXT_OF(resource->plural)),
+            .kind = resource->kind};
+    followed->name = api_resource_name(resource, arena);
+    if (options.path == NULL || followed->resource.plural.size == 0 || followed->name.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    err = list_watch_create(&options, &followed->watch);
+    return err == ERR_OK ? map_set(&host->resources, followed->name, followed) : err;
+}
+
+enum err mirror_host_follow(
+    struct mirror_host *host, const struct api_resource *resource, const uint8_t *uid)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
+    struct bytes name = api_resource_name(resource, &arena);
+    struct followed *followed = map_get(&host->resources, name);
+    uint64_t number = followed != NULL ? followed->number : ++host->resources_made;
+    enum err err;
+
+    if (followed != NULL &&
+        (uid == NULL ? followed->resource.kind == resource->kind
+                     : followed->resource.kind != NULL ||
+                           (memcmp(uid, followed->uid, OBJECT_UID_SIZE) == 0 &&
+                               bytes_are_equal(followed->resource.version, resource->version)))) {
+        return ERR_OK;
+    }
+    if (text_is(resource->group, "reckon.dev") ||
+        (followed == NULL && host->resources.count >= API_RESOURCES_MAX)) {
+        mirror_host_report(host, &(struct mirror_subject){.resource = name},
+            bytes_of_string(
+                "not followed: its group is reserved, or there are too many resources"));
+        return ERR_OK;
+    }
+    mirror_host_unfollow(host, name, NULL);
+    followed = calloc(1, sizeof *followed);
+    if (followed == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *followed = (struct followed){.host = host,
+        .arena = {.size_max = NAMES_MAX},
+        .number = number,
+        .lost_ms = env_wall_ms(host->options.env)};
+    if (uid != NULL) {
+        memcpy(followed->uid, uid, OBJECT_UID_SIZE);
+    }
+    err = start(followed, resource);
+    if (err != ERR_OK) {
+        destroy(followed);
+    } else if (mirror_status_has_gap(&host->status)) {
+        open_gap(followed, "");
+    }
+    return err;
+}
+
+void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uint8_t *uid)
+{
+    struct followed *followed = map_get(&host->resources, name);
+
+    if (followed != NULL && (uid == NULL || memcmp(uid, followed->uid, OBJECT_UID_SIZE) == 0)) {
+        mirror_status_clear(&host->status, name);
+        (void)map_remove(&host->resources, name);
+        stop_awaiting(followed);
+        destroy(followed);
+    }
+}

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/mirror/mirror_manager.h"
+
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "schema/schema.h"
+#include "schema/tree.h"
+
+/* Elements compared per field manager. Beyond that, the times of the entries decide. */
+enum { WORK_MAX = 1 << 20 };
+
+/* A set of fields (FieldsV1), and the two values that it describes. */
+struct frame {
+    const struct doc *set, *before, *after;
+    uint32_t next;
+};
+
+struct search {
+    struct arena *arena;
+    uint32_t work;
+};
+
+static bool has_keys(const struct doc *element, const struct doc *keys)
+{
+    for (uint32_t i = 0; i < keys->count; i++) {
+        if (!doc_is_equal(doc_get(element, doc_key(&keys->members[i])), &keys->members[i].value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The part of `value` that "f:NAME", "k:KEYS" or "v:VALUE" names. */
+static const struct doc *find_part(
+    struct search *search, const struct doc *value, struct bytes step)
+{
+    struct bytes rest;
+    struct doc wanted;
+
+    if (value == NULL || step.size < 2) {
+        return NULL;
+    }
+    rest = bytes_of(step.base + 2, step.size - 2);
+    if (step.base[0] == 'f') {
+        return doc_get(value, rest);
+    }
+    if (value->type != DOC_ARRAY || doc_json_decode(rest, search->arena, &wanted, NULL) != ERR_OK) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < value->count; i++, search->work++) {
+        if (step.base[0] == 'k' && wanted.type == DOC_OBJECT
+                ? has_keys(&value->elements[i], &wanted)
+                : doc_is_equal(&value->elements[i], &wanted)) {
+            return &value->elements[i];
+        }
+    }
+    return NULL;
+}
+
+/* Whether the set has a field that was added or changed. */
+static bool owns_change(struct search *search, struct frame first)
+{
+    struct frame frames[DOC_DEPTH_MAX];
+    unsigned depth = first.set != NULL && first.set->type == DOC_OBJECT;
+
+    frames[0] = first;
+    while (depth > 0 && search->work < WORK_MAX) {
+        struct frame *frame = &frames[depth - 1], part = {0};
+        const struct doc_member *member;
+
+        if (frame->next == frame->set->count) {
+            depth--;
+            continue;
+        }
+        member = &frame->set->members[frame->next++];
+        part.set = &member->value;
+        part.before = find_part(search, frame->before, doc_key(member));
+        part.after = find_part(search, frame->after, doc_key(member));
+        if (part.set->type != DOC_OBJECT || part.after == NULL ||
+            doc_is_equal(part.before, part.after)) {
+            continue;
+        }
+        if (part.set->count == 0 || part.before == NULL) {
+            return true;
+        }
+        if (depth < DOC_DEPTH_MAX) {
+            frames[depth++] = part;
+        }
+    }
+    return false;
+}
+
+/* Whether the entry is new, or has another time than before. */
+static bool is_renewed(const struct doc *entry, const struct doc *former)
+{
+    static const char *const keys[] = {"manager", "operation", "subresource", "time"};
+
+    for (uint32_t i = 0; i < tree_count(former) && former->type == DOC_ARRAY; i++) {
+        size_t same = 0;
+
+        while (same < sizeof keys / sizeof keys[0] &&
+               bytes_are_equal(
+                   tree_text(entry, keys[same]), tree_text(&former->elements[i], keys[same]))) {
+            same++;
+        }
+        if (same == sizeof keys / sizeof keys[0]) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Of two equally likely entries: the later writer of a change, the earlier one of a new object. */
+static bool is_likelier(const struct doc *entry, const struct doc *best, bool is_new)
+{
+    int order = bytes_compare(tree_text(entry, "time"), tree_text(best, "time"));
+
+    return is_new ? order < 0 && tree_text(entry, "time").size > 0 : order > 0;
+}
+
+const struct doc *mirror_manager_find(
+    const struct doc *before, const struct doc *after, struct arena *arena)
+{
+    const struct doc *entries = tree_at(after, "metadata.managedFields");
+    const struct doc *former = tree_at(before, "metadata.managedFields"), *best = NULL;
+    unsigned best_score = 0;
+
+    for (uint32_t i = 0; i < tree_count(entries) && entries->type == DOC_ARRAY; i++) {
+        const struct doc *entry = &entries->elements[i];
+        const struct frame all = {
+            .set = tree_at(entry, "fieldsV1"), .before = before, .after = after};
+        struct search search = {.arena = arena};
+        unsigned score = (owns_change(&search, all) ? 4 : 0) + (is_renewed(entry, former) ? 2 : 0);
+
+        /* A controller's status follows from what somebody else did. */
+        score += score > 0 && !text_is(tree_text(entry, "subresource"), "status");
+        if (score > best_score ||
+            (score > 0 && score == best_score && is_likelier(entry, best, before == NULL))) {
+            best = entry;
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+bool mirror_manager_is_component(struct bytes name)
+{
+    static const char *const components[] = {"cloud-controller-manager",
+        "clusterrole-aggregation-controller", "k3s", "kube-apiserver", "kube-controller-manager",
+        "kube-scheduler", "kubelet", "kubelite", NULL};
+
+    return schema_list_has(components, name) || text_begins(name, "api-priority-and-fairness-");
+}

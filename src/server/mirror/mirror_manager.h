@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds the field manager that made a change, from the two versions of an object.
+ *
+ * Kubernetes makes whoever sets a field its owner. A removal leaves no owner, and shows only in
+ * the time of the writer's entry, if it has one.
+ *
+ * Thread   any: pure functions.
+ */
+#ifndef SERVER_MIRROR_MIRROR_MANAGER_H
+#define SERVER_MIRROR_MIRROR_MANAGER_H
+
+#include "base/doc.h"
+
+/* The entry of `after`'s metadata.managedFields; NULL if none accounts for the change. `before` is
+ * NULL for a new object. */
+const struct doc *mirror_manager_find(
+    const struct doc *before, const struct doc *after, struct arena *arena);
+
+/* Whether this field manager or program is a component of Kubernetes. */
+bool mirror_manager_is_component(struct bytes name);
+
+#endif

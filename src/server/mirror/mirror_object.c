@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/mirror/mirror_object.h"
+
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/sha256.h"
+#include "base/text.h"
+#include "schema/builtin.h"
+#include "schema/form.h"
+#include "schema/schema_decode.h"
+#include "schema/tree.h"
+#include "security/pki.h"
+#include "state/mirror.h"
+#include "state/object_custom.h"
+
+enum {
+    SHOWN_SIZE = 8,
+    VALUE_MAX = 4 << 20,
+    SEARCHED_MIN = 4, /* Bytes of a value; shorter ones occur in annotations by chance. */
+    PRUNED_MAX = 8
+};
+
+/* The key keeps weak values from being guessed; the uid hides that two Secrets share a value. */
+static struct doc digest_of(
+    struct tree *tree, const uint8_t *key, struct bytes uid, const struct doc_member *member)
+{
+    const struct bytes parts[] = {bytes_of(key, MIRROR_OBJECT_KEY_SIZE), uid, doc_key(member),
+        bytes_of_string("\n"),
+        member->value.type == DOC_STRING ? doc_bytes(&member->value) : bytes_of_string("")};
+    uint8_t hash[SHA256_SIZE];
+    char hex[2 * SHOWN_SIZE];
+
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
+    text_write_hex(bytes_of(hash, SHOWN_SIZE), hex);
+    return tree_format(tree, MIRROR_OMITTED "%.*s", (int)sizeof hex, hex); /* Also base64. */
+}
+
+static bool contains(struct bytes text, struct bytes part)
+{
+    return part.size >= SEARCHED_MIN && memmem(text.base, text.size, part.base, part.size) != NULL;
+}
+
+/* Tools keep copies of what they applied: as JSON, or compressed and in base64. */
+static bool may_reveal(const struct doc_member *annotation, const struct doc *data)
+{
+    AUTO(pki_secret_deinit) struct buffer plain = {.size_max = VALUE_MAX};
+    struct bytes text;
+
+    if (annotation->value.type != DOC_STRING || annotation->value.count == 0) {
+        return false;
+    }
+    text = doc_bytes(&annotation->value);
+    if (text_is(doc_key(annotation), "kubectl.kubernetes.io/last-applied-configuration") ||
+        text_begins(text, "{") || text_begins(text, "H4sI")) {
+        return true;
+    }
+    for (uint32_t i = 0; i < tree_count(data); i++) {
+        const struct doc *value = &data->members[i].value;
+
+        /* A token Secret has its namespace as a value, which names contain. */
+        if (value->type != DOC_STRING || text_is(doc_key(&data->members[i]), "namespace")) {
+            continue;
+        }
+        buffer_clear(&plain);
+        if (contains(text, doc_bytes(value)) || base64_decode(doc_bytes(value), &plain) != ERR_OK ||
+            contains(text, buffer_bytes(&plain))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void omit_values(struct tree *tree, const uint8_t *key, struct doc *secret)
+{
+    struct doc *metadata = tree_member(secret, "metadata"), *data;
+    struct doc *annotations = metadata != NULL ? tree_member(metadata, "annotations") : NULL;
+    struct bytes uid = tree_text(metadata, "uid");
+
+    (void)doc_object_remove(secret, bytes_of_string("stringData"));
+    data = tree_member(secret, "data");
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
+        if (may_reveal(&annotations->members[i], data)) {
+            annotations->members[i].value = doc_text("{}");
+        }
+    }
+    for (uint32_t i = 0; i < tree_count(data); i++) {
+        data->members[i].value = digest_of(tree, key, uid, &data->members[i]);
+    }
+}
+
+static struct bytes list_fields(const struct issues *unknown, struct arena *arena)
+{
+    struct bytes text = bytes_of_string("");
+
+    for (uint32_t i = 0; i < unknown->count && i < PRUNED_MAX; i++) {
+        text = text_format(arena, "%.*s%s%.*s", TEXT_OF(text), i > 0 ? ", " : "",
+            TEXT_OF(unknown->items[i].field));
+    }
+    return unknown->count > PRUNED_MAX ? text_format(arena, "%.*s and more", TEXT_OF(text)) : text;
+}
+
+enum err mirror_object_convert(const struct mirror_object_type *type, const struct doc *object,
+    struct arena *arena, struct doc *out_stored, struct bytes *out_pruned, struct error *error)
+{
+    bool is_secret = type->kind != NULL && type->kind->builtin == KIND_SECRET;
+    struct doc doc, metadata;
+    struct issues unknown;
+    struct tree tree;
+
+    tree_init(&tree, arena);
+    issues_init(&unknown, arena);
+    if (type->kind == NULL) {
+        doc = tree_shallow(&tree, object);
+        metadata = tree_shallow(&tree, tree_at(object, "metadata"));
+        tree_set(&tree, &metadata, OBJECT_CUSTOM_VERSION, doc_string(type->version));
+        tree_set(&tree, &doc, "metadata", metadata);
+    } else {
+        tree.err = schema_decode(
+            type->kind->object, object, arena, &doc, &unknown, is_secret ? NULL : error);
+    }
+    if (tree.err == ERR_OK && is_secret && type->digest_key != NULL) {
+        omit_values(&tree, type->digest_key, &doc);
+    }
+    if (tree.err == ERR_OK && type->kind != NULL) {
+        tree.err = form_to_stored(type->kind, &doc, arena, &doc);
+    }
+    if (tree.err != ERR_OK) {
+        return error->code != ERR_OK ? tree.err
+                                     : error_set(error, tree.err, "%s", err_text(tree.err));
+    }
+    *out_stored = doc;
+    *out_pruned = list_fields(&unknown, arena);
+    return ERR_OK;
+}

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/mirror/mirror_status.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "base/utf8.h"
+#include "state/mirror.h"
+
+enum { ARENA_MAX = 256 << 20, KEY_MAX = 1024, MESSAGE_MAX = 400 };
+
+static struct doc copy_of(struct mirror_status *status, const struct doc *doc)
+{
+    struct doc copy = doc_null();
+
+    if (status->tree.err == ERR_OK) {
+        status->tree.err = doc_copy(doc, &status->arena, &copy);
+    }
+    return copy;
+}
+
+/* As much of it as is short enough, and UTF-8. */
+static struct doc text_of(struct mirror_status *status, struct bytes text)
+{
+    text.size = text.size < MESSAGE_MAX ? text.size : MESSAGE_MAX;
+    return tree_copy_text(&status->tree, bytes_of(text.base, utf8_valid_size(text)));
+}
+
+static struct doc time_of(struct mirror_status *status, uint64_t time_ms)
+{
+    char text[TIMESTAMP_MS_SIZE + 1];
+
+    timestamp_write_ms(time_ms, text);
+    return text_of(status, bytes_of_string(text));
+}
+
+void mirror_status_init(struct mirror_status *status, const struct doc *stored)
+{
+    static const char *const derived[] = {"gaps", "problems", "staleSince"};
+
+    *status = (struct mirror_status){
+        .fields = doc_object(), .gaps = doc_array(), .problems = doc_object(), .is_changed = true};
+    arena_init(&status->arena, ARENA_MAX);
+    tree_init(&status->tree, &status->arena);
+    if (stored != NULL) {
+        status->fields = copy_of(status, stored);
+        status->gaps = copy_of(status, tree_at(stored, "gaps"));
+    }
+    for (size_t i = 0; i < sizeof derived / sizeof derived[0] && status->tree.err == ERR_OK; i++) {
+        (void)doc_object_remove(&status->fields, bytes_of_string(derived[i]));
+    }
+}
+
+void mirror_status_deinit(struct mirror_status *status)
+{
+    arena_deinit(&status->arena);
+}
+
+void mirror_status_set(struct mirror_status *status, const char *key, struct doc value)
+{
+    if (!doc_is_equal(doc_get(&status->fields, bytes_of_string(key)), &value)) {
+        tree_set(&status->tree, &status->fields, key, copy_of(status, &value));
+        status->is_changed = true;
+    }
+}
+
+/* -- Gaps -------------------------------------------------------------------------------------- */
+
+static struct doc *last_gap(const struct mirror_status *status)
+{
+    return status->gaps.count > 0 ? &status->gaps.elements[status->gaps.count - 1] : NULL;
+}
+
+bool mirror_status_has_gap(const struct mirror_status *status)
+{
+    return last_gap(status) != NULL && tree_at(last_gap(status), "to") == NULL;
+}
+
+static void merge_oldest(struct mirror_status *status)
+{
+    struct doc *gaps = status->gaps.elements;
+    uint64_t first_ms = mirror_time_ms(&gaps[0], "from"),
+             next_ms = mirror_time_ms(&gaps[1], "from");
+
+    tree_set(
+        &status->tree, &gaps[1], "from", time_of(status, first_ms < next_ms ? first_ms : next_ms));
+    tree_set(&status->tree, &gaps[1], "reason", doc_text("several old gaps"));
+    (void)doc_object_remove(&gaps[1], bytes_of_string("resources"));
+    memmove(gaps, gaps + 1, --status->gaps.count * sizeof *gaps);
+}
+
+static void add_resource(struct mirror_status *status, struct doc *gap, struct bytes resource)
+{
+    struct doc *resources = tree_member(gap, "resources");
+    const struct doc name = doc_string(resource);
+
+    if (resources == NULL || tree_has(resources, &name)) {
+        return;
+    }
+    if (resource.size == 0 || resources->count == MIRROR_STATUS_RESOURCES_MAX) {
+        (void)doc_object_remove(gap, bytes_of_string("resources"));
+    } else {
+        tree_append(&status->tree, resources, text_of(status, resource));
+    }
+    status->is_changed = true;
+}
+
+void mirror_status_open_gap(
+    struct mirror_status *status, uint64_t from_ms, struct bytes resource, const char *reason)
+{
+    struct doc *gap = last_gap(status), made = doc_object();
+
+    if (gap == NULL || (!mirror_status_has_gap(status) && from_ms > mirror_time_ms(gap, "to"))) {
+        if (status->gaps.count >= MIRROR_STATUS_GAPS_MAX) {
+            merge_oldest(status);
+        }
+        tree_set(&status->tree, &made, "from", time_of(status, from_ms));
+        tree_set(&status->tree, &made, "reason", text_of(status, bytes_of_string(reason)));
+        tree_set(&status->tree, &made, "resources", doc_array());
+        tree_append(&status->tree, &status->gaps, made);
+        gap = last_gap(status);
+    }
+    if (status->tree.err != ERR_OK) {
+        return;
+    }
+    status->is_changed |= doc_object_remove(gap, bytes_of_string("to"));
+    if (from_ms < mirror_time_ms(gap, "from")) {
+        tree_set(&status->tree, gap, "from", time_of(status, from_ms));
+        status->is_changed = true;
+    }
+    add_resource(status, gap, resource);
+}
+
+void mirror_status_close_gap(struct mirror_status *status, uint64_t to_ms)
+{
+    if (mirror_status_has_gap(status)) {
+        tree_set(&status->tree, last_gap(status), "to", time_of(status, to_ms));
+        status->is_changed = true;
+    }
+}
+
+/* -- Problems ---------------------------------------------------------------------------------- */
+
+bool mirror_status_report(
+    struct mirror_status *status, const struct mirror_subject *subject, struct bytes message)
+{
+    struct doc problem = doc_object(), name;
+    const struct doc *known;
+    char key[KEY_MAX];
+
+    if (message.size == 0 && status->problems.count == 0) {
+        return false;
+    }
+    (void)snprintf(key, sizeof key, "%.*s/%.*s/%.*s", TEXT_OF(subject->resource),
+        TEXT_OF(subject->namespace), TEXT_OF(subject->name));
+    known = doc_get(&status->problems, bytes_of_string(key));
+    if (message.size == 0) {
+        status->is_changed |= doc_object_remove(&status->problems, bytes_of_string(key));
+        return known != NULL;
+    }
+    if (known == NULL && status->problems.count >= MIRROR_STATUS_PROBLEMS_MAX) {
+        static const struct mirror_subject others = {.resource = {(const uint8_t *)"*", 1}};
+
+        subject = &others;
+        message = bytes_of_string("there are more problems than can be listed");
+        (void)snprintf(key, sizeof key, "*");
+        known = doc_get(&status->problems, bytes_of_string(key));
+    }
+    message.size = message.size < MESSAGE_MAX ? message.size : MESSAGE_MAX;
+    message.size = utf8_valid_size(message);
+    if (known != NULL && bytes_are_equal(tree_text(known, "message"), message)) {
+        return false;
+    }
+    tree_set(&status->tree, &problem, "resource", text_of(status, subject->resource));
+    if (subject->namespace.size > 0) {
+        tree_set(&status->tree, &problem, "namespace", text_of(status, subject->namespace));
+    }
+    if (subject->name.size > 0) {
+        tree_set(&status->tree, &problem, "name", text_of(status, subject->name));
+    }
+    tree_set(&status->tree, &problem, "message", text_of(status, message));
+    name = tree_copy_text(&status->tree, bytes_of_string(key));
+    if (name.type == DOC_STRING) {
+        tree_set_bytes(&status->tree, &status->problems, doc_bytes(&name), problem);
+    }
+    status->is_changed = true;
+    return true;
+}
+
+void mirror_status_clear(struct mirror_status *status, struct bytes resource)
+{
+    for (uint32_t i = status->problems.count; i > 0; i--) {
+        const struct doc_member *member = &status->problems.members[i - 1];
+
+        if (bytes_are_equal(tree_text(&member->value, "resource"), resource)) {
+            status->is_changed |= doc_object_remove(&status->problems, doc_key(member));
+        }
+    }
+}
+
+enum err mirror_status_doc(struct mirror_status *status, struct doc *out_doc)
+{
+    struct arena former = status->arena;
+    struct tree *tree = &status->tree;
+    struct doc doc, problems = doc_array();
+
+    if (tree->err != ERR_OK) {
+        return tree->err;
+    }
+    arena_init(&status->arena, ARENA_MAX); /* Replaced values stay behind. */
+    status->fields = copy_of(status, &status->fields);
+    status->gaps = copy_of(status, &status->gaps);
+    status->problems = copy_of(status, &status->problems);
+    arena_deinit(&former);
+    doc = tree_shallow(tree, &status->fields);
+    if (mirror_status_has_gap(status)) {
+        tree_set_some(tree, &doc, "staleSince", tree_text(last_gap(status), "from"));
+    }
+    for (uint32_t i = 0; i < status->problems.count; i++) {
+        tree_append(tree, &problems, status->problems.members[i].value);
+    }
+    tree_set(tree, &doc, "gaps", status->gaps);
+    tree_set(tree, &doc, "problems", problems);
+    status->is_changed = false;
+    *out_doc = doc;
+    return tree->err;
+}

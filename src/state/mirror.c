@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "state/mirror.h"
+
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "schema/moment.h"
+#include "schema/tree.h"
+#include "state/fork.h"
+
+struct object *mirror_find(const struct view *view)
+{
+    const struct object_key key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME);
+
+    return view_get(view, &key);
+}
+
+bool view_is_mirror(const struct view *view)
+{
+    return mirror_find(view) != NULL;
+}
+
+bool view_is_copy(const struct view *view)
+{
+    return view_is_fork(view, NULL) || view_is_mirror(view);
+}
+
+enum err mirror_read(const struct view *view, struct arena *arena, struct doc *out_status)
+{
+    const struct object *object = mirror_find(view);
+    const struct doc *status;
+    struct doc body;
+    enum err err = object == NULL ? ERR_NOT_FOUND
+                                  : doc_msgpack_decode(object_body(object), arena, &body, NULL);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    status = tree_at(&body, "status");
+    if (status == NULL || status->type != DOC_OBJECT || tree_at(status, "gaps") == NULL ||
+        tree_at(status, "gaps")->type != DOC_ARRAY) {
+        return ERR_CORRUPT;
+    }
+    *out_status = *status;
+    return ERR_OK;
+}
+
+uint64_t mirror_time_ms(const struct doc *object, const char *key)
+{
+    struct moment moment;
+
+    return moment_parse(tree_text(object, key), &moment) == ERR_OK && moment.seconds >= 0
+               ? (uint64_t)moment.seconds * 1000 + (uint64_t)moment.nanos / 1000000
+               : 0;
+}
+
+const struct doc *mirror_gap_at(const struct doc *status, uint64_t time_ms)
+{
+    const struct doc *gaps = tree_at(status, "gaps");
+
+    for (uint32_t i = tree_count(gaps); i > 0; i--) {
+        const struct doc *gap = &gaps->elements[i - 1];
+        uint64_t to_ms = mirror_time_ms(gap, "to");
+
+        if (mirror_time_ms(gap, "from") <= time_ms && (to_ms == 0 || time_ms < to_ms)) {
+            return gap;
+        }
+    }
+    return NULL;
+}
+
+const char *mirror_author_source(struct bytes method)
+{
+    static const char *const sources[][2] = {{MIRROR_BY_AUDIT, "audit"},
+        {MIRROR_BY_FIELD_MANAGER, "fieldManager"}, {MIRROR_BY_NONE, "none"},
+        {MIRROR_BY_INITIAL, "initial"}};
+
+    for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++) {
+        if (text_is(method, sources[i][0])) {
+            return sources[i][1];
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A mirror: a server whose log records the changes of another cluster, its source.
+ *
+ * Only a mirror's state has the object `reckon.dev/mirrors/source`, with the mirror's status
+ * (docs/internals/formats/mirror.md).
+ *
+ * Owner    documents belong to the arena.
+ * Thread   any: pure functions.
+ */
+#ifndef STATE_MIRROR_H
+#define STATE_MIRROR_H
+
+#include "base/doc.h"
+#include "state/view.h"
+
+#define MIRROR_GROUP "reckon.dev"
+#define MIRROR_RESOURCE "mirrors"
+#define MIRROR_NAME "source"
+
+/* An entry's actor.method says how its author is known. */
+#define MIRROR_BY_AUDIT "mirror-audit"
+#define MIRROR_BY_FIELD_MANAGER "mirror-field-manager"
+#define MIRROR_BY_NONE "mirror-none"
+#define MIRROR_BY_INITIAL                                                                          \
+    "mirror-initial" /* Not a change: the object is older than the mirror.                         \
+                      */
+
+/* A digest that stands for a Secret's value begins with this, which is "omitted: " in base64. */
+#define MIRROR_OMITTED "b21pdHRlZDog"
+
+/* The object with the status; NULL unless the view is that of a mirror. */
+struct object *mirror_find(const struct view *view);
+
+bool view_is_mirror(const struct view *view);
+
+/* Whether the view's nodes, pods and webhooks are those of another cluster: a fork or a mirror. */
+bool view_is_copy(const struct view *view);
+
+/* The status. ERR_NOT_FOUND: it is no mirror; ERR_CORRUPT, ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err mirror_read(const struct view *view, struct arena *arena, struct doc *out_status);
+
+/* A time of the status in milliseconds since 1970; 0 if it is absent. */
+uint64_t mirror_time_ms(const struct doc *object, const char *key);
+
+/* The gap of `status` that contains the wall time; NULL if there is none. */
+const struct doc *mirror_gap_at(const struct doc *status, uint64_t time_ms);
+
+/* "audit", "fieldManager", "none" or "initial"; NULL if the method is not one of a mirror. */
+const char *mirror_author_source(struct bytes method);
+
+#endif

@@ -1,0 +1,395 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""reckon mirror follows kube-apiserver and kube-controller-manager.
+
+usage: mirror_test.py RECKON [MOMENTS]
+
+MOMENTS is how many states of the source, outside of gaps, are compared with the mirror's.
+"""
+
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+import harness
+import source as sources
+from harness import PATIENCE_S, expect, wait_for
+from source import Mirror, Source, by_name, encode, seconds
+
+SHOP = "/api/v1/namespaces/shop/"
+APPS = "/apis/apps/v1/namespaces/shop/"
+WIDGETS = "/apis/example.com/v1/namespaces/shop/widgets"
+SAMPLED = [SHOP + "configmaps", SHOP + "pods", SHOP + "services", APPS + "deployments",
+           APPS + "replicasets", WIDGETS]
+PASSWORDS = ["first-hunter2-password", "second-hunter2-password"]
+PLUGIN = """#!/bin/sh
+case "$KUBERNETES_EXEC_INFO" in *'"server":"https://127.0.0.1:'*) ;; *) exit 3;; esac
+printf '{"kind":"ExecCredential","apiVersion":"client.authentication.k8s.io/v1",'
+printf '"status":{"token":"%s"}}' "$(cat "$1/$NAME")"
+"""
+
+
+def widget(name, **spec):
+    return harness.resource("example.com/v1", "Widget", name, spec=spec)
+
+
+def kubectl(source, user, *words, stdin=None):
+    return subprocess.run(
+        [harness.machine.kubectls()[-1], "--cache-dir", source.path / "cache", "-n", "shop",
+         "--kubeconfig", source.kubeconfig(user, {"token": sources.TOKENS[user]}), *words],
+        input=stdin, text=True, check=True, timeout=PATIENCE_S)
+
+
+def prepare(source):
+    admin = source.client()
+    source.bind("editors", ["ann", "bob"], [
+        {"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}])
+    groups = [one["name"] for one in admin.get("/apis")["groups"]]
+    source.allow_reading(["", "example.com", "late.example.com",
+                          *(one for one in groups if one != "policy")])
+    source.define(sources.WIDGETS)
+    admin.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+    admin.ask("POST", APPS + "deployments?fieldManager=installer",
+              harness.deployment("web", 2, {"app": "web"}))
+    deep = {}
+    for _ in range(200):
+        deep = {"a": deep}
+    admin.ask("POST", WIDGETS, widget("deep", **deep))
+    admin.ask("POST", WIDGETS, widget("plain", size=1.5))
+
+
+def check_credentials(source, folder):
+    """Each either works, or is refused by name before anything is created."""
+    (source.path / "token").write_text("\ufeffreader-token\r\n")
+    certificate = {"client-certificate": str(source.cert), "client-key": str(source.key)}
+    for user in ({"tokenFile": "token"}, certificate):
+        with Mirror(tempfile.mkdtemp(dir=folder), source.kubeconfig("other", user)) as mirror:
+            mirror.wait("it has listed", "/api/v1/namespaces/shop")
+    plugin = {"apiVersion": "client.authentication.k8s.io/v1", "command": "no-such-plugin",
+              "installHint": "Install it first"}
+    for user, cluster, says in [
+            ({"auth-provider": {"name": "oidc"}}, {}, '"auth-provider" is not supported'),
+            ({"token": "a"}, {"proxy-url": "http://proxy.example"}, "proxy-url is not supported"),
+            ({"exec": plugin}, {}, "Install it first"),
+            ({"exec": dict(plugin, command="false")}, {}, "false: it ended with exit code 1"),
+            ({"token": "wrong"}, {}, "Unauthorized"),
+            ({"token": "reader-token"}, {"tls-server-name": "other"}, "not valid for other")]:
+        mirror = Mirror(folder / "refused", None)
+        said = mirror.run("mirror", "--kubeconfig", source.kubeconfig("other", user, **cluster),
+                          code=1)
+        expect(says in said and not mirror.data.exists(), "a refusal with %r" % says)
+
+
+def check_problems(source, mirror):
+    """A kind that may not be listed and an object that does not fit stop nothing, and show."""
+    said = mirror.run("mirror", "status")
+    expect("poddisruptionbudgets.policy: not followed" in said and "forbidden" in said, "a 403")
+    expect("widgets.example.com/deep -n shop: not recorded" in said, "the deep object")
+    expect(said.count("Problem:") == 2, "no other problems")
+    expect(mirror.find(WIDGETS + "/plain")["spec"] == {"size": 1.5}, "its neighbour")
+    admin = source.client()
+    admin.ask("PATCH", WIDGETS + "/deep", {"spec": {"b": 1}})
+    admin.ask("DELETE", WIDGETS + "/deep")
+    source.allow_reading()
+    mirror.wait("the problems are gone", "/record/mirror",
+                lambda status: not status["problems"] and "staleSince" not in status)
+
+
+def check_all_kinds(source, mirror):
+    admin = source.client()
+    versions = ["/api/v1"] + ["/apis/" + group["preferredVersion"]["groupVersion"]
+                              for group in admin.get("/apis")["groups"]]
+    paths = [version + "/" + one["name"] for version in versions
+             for one in admin.get(version)["resources"]
+             if "watch" in one["verbs"] and one["name"] not in ("secrets", "leases")]
+    count = 0
+    for path in paths:
+        count += len(wait_for(path + " is the same", lambda path=path: [
+            theirs for theirs in [by_name(admin.get(path)["items"])]
+            if theirs == by_name(mirror.client.get(path)["items"])])[0])
+    print("%d objects of %d resources are the same" % (count, len(paths)))
+
+
+def check_read_only(mirror, folder):
+    for method, path in [("POST", SHOP + "configmaps"), ("DELETE", APPS + "deployments/web"),
+                         ("PATCH", WIDGETS + "/plain"), ("POST", SHOP + "pods/a/eviction")]:
+        code, text = mirror.client.request(method, path, {"metadata": {"name": "a"}})
+        expect(code == 405 and "read-only mirror" in text, "%s is refused: %s" % (path, text))
+    expect(mirror.client.request("POST", "/", {"kind": "EventList"})[0] == 403, "no forged audit")
+    expect("is a mirror" in mirror.run("server", code=1), "no controllers on a mirror")
+    (folder / "cluster/pki").mkdir(parents=True)
+    (folder / "cluster/pki/ca.crt").touch()
+    expect("belongs to a cluster" in Mirror(folder / "cluster", None).run(
+        "mirror", "--kubeconfig", "none", code=1), "no mirror in a cluster's directory")
+
+
+def authors(mirror, kind, name, count):
+    wait_for("%s has %d changes" % (name, count), lambda: len(mirror.history(kind, name)) == count)
+    return [(one["who"]["user"], one["who"]["authorSource"])
+            for one in reversed(mirror.history(kind, name))]
+
+
+def check_field_managers(source, mirror):
+    kubectl(source, "ann", "create", "configmap", "settings", "--from-literal=colour=blue")
+    kubectl(source, "bob", "patch", "configmap", "settings", "-p", '{"data":{"colour":"red"}}')
+    kubectl(source, "bob", "delete", "configmap", "settings")
+    found = authors(mirror, "configmap", "settings", 3)
+    expect(found == [("kubectl-create", "fieldManager"), ("kubectl-patch", "fieldManager"),
+                     ("unknown", "none")], found)
+    kubectl(source, "bob", "set", "image", "deployment/web", "app=app.example/app:2")
+    mirror.wait("a new ReplicaSet", APPS + "replicasets", lambda found: len(found["items"]) == 2)
+    said = mirror.run("history", "ns/shop")
+    expect("kubectl-set (field manager)" in said and "pod/" not in said, "only people's changes")
+    said = mirror.run("blame", "deployment/web", "-n", "shop")
+    expect("installer (field manager)" in said and "kubectl-set (field manager)" in said, "blame")
+
+
+def check_incidents(source, mirror):
+    """No kubelet runs, so the test reports that the new image cannot be pulled."""
+    admin = source.client()
+    pod = wait_for("a pod has the new image", lambda: [
+        one for one in admin.get(SHOP + "pods")["items"]
+        if one["spec"]["containers"][0]["image"].endswith(":2")])[0]
+    admin.ask("PATCH", "%spods/%s/status" % (SHOP, pod["metadata"]["name"]), {"status": {
+        "containerStatuses": [{"name": "app", "image": "app.example/app:2", "imageID": "",
+                               "ready": False, "restartCount": 0,
+                               "state": {"waiting": {"reason": "ImagePullBackOff"}}}]}})
+    found = wait_for("an incident", lambda: [
+        one for one in mirror.client.get("/record/incidents?namespace=shop")["items"]
+        if one["symptom"] == "ImagePull"])[0]
+    mirror.run("incidents", "-n", "shop")
+    expect(found["cause"]["who"]["user"] == "kubectl-set" and "image" in found["cause"]["field"],
+           found)
+    expect("app:1" in mirror.run(*found["cause"]["undo"]["command"].split()[1:]), "how to undo it")
+
+
+def check_rollback(source, mirror):
+    """What a rollback prints restores the source."""
+    admin = source.client()
+    changed = mirror.history("deployment", "web")[0]["who"]["revision"]
+    expect("app:2" in mirror.run("diff", "%d.." % (changed - 1), "-n", "shop"), "diff")
+    manifests = mirror.run("rollback", "deployment/web", "-n", "shop", "--to", str(changed - 1))
+    manifests += mirror.run("undelete", "configmap/settings", "-n", "shop")
+    expect(mirror.find(SHOP + "configmaps/settings") is None, "the mirror is as it was")
+    kubectl(source, "ann", "apply", "-f", "-", stdin=manifests)
+    kubectl(source, "ann", "replace", "-f", "-", stdin=manifests)
+    expect("app:1" in json.dumps(admin.get(APPS + "deployments/web")["spec"]), "the old image")
+    expect(admin.get(SHOP + "configmaps/settings")["data"] == {"colour": "red"}, "the ConfigMap")
+
+
+def check_definitions(source, mirror):
+    """A kind that comes and goes while the mirror runs."""
+    admin, path = source.client(), "/apis/late.example.com/v1/namespaces/shop/widgets"
+    late = json.loads(json.dumps(sources.WIDGETS).replace("example.com", "late.example.com"))
+    source.define(late)
+    admin.ask("POST", path, dict(widget("first", size=1), apiVersion="late.example.com/v1"))
+    revision = mirror.wait("the new kind is served", path + "/first")["metadata"]["resourceVersion"]
+    admin.ask("DELETE", harness.DEFINITIONS + "/widgets.late.example.com")
+    wait_for("the kind is gone", lambda: mirror.find(path) is None)
+    expect(mirror.find("/at/%s%s/first" % (revision, path))["spec"] == {"size": 1}, "its past")
+
+
+def connect_audit(source, mirror):
+    """Takes effect when the API server restarts."""
+    (source.path / "webhook").write_text(mirror.run(
+        "kubeconfig", "--user", "kube-apiserver", "--group", "reckon:audit-sources"))
+    source.flags = ["--audit-webhook-config-file=%s/webhook" % source.folder,
+                    "--audit-webhook-batch-max-wait=200ms",
+                    "--audit-webhook-batch-throttle-enable=false"]
+
+
+def check_audit(source, mirror):
+    def has_authors(name):
+        path = SHOP + "configmaps/" + name
+        source.client("ann").ask("POST", SHOP + "configmaps?fieldManager=a",
+                                 {"metadata": {"name": name}})
+        source.client("bob").ask("PATCH", path + "?fieldManager=b", {"data": {"a": "1"}})
+        source.client("ann").ask("DELETE", path)
+        found = authors(mirror, "configmap", name, 3)
+        expect(all(user == wanted for (user, how), wanted in zip(found, ["ann", "bob", "ann"])
+                   if how == "audit"), found)
+        return all(how == "audit" for _, how in found)
+
+    # On a busy machine an event may be later than the mirror has learnt to wait.
+    wait_for("audit events name the authors", lambda: has_authors(os.urandom(4).hex()))
+    expect(mirror.find("/record/mirror")["authors"] == "audit", "the status says so")
+    expect("bob (audit)" in mirror.run("history", "ns/shop"), "history says so")
+
+
+def check_secrets(source, mirror, folder):
+    for password in PASSWORDS:
+        kubectl(source, "ann", "apply", "-f", "-", stdin=json.dumps(harness.resource(
+            "v1", "Secret", "login", stringData={"password": password, "user": "shopkeeper"})))
+    authors(mirror, "secret", "login", 2)
+    last = mirror.history("secret", "login")[0]
+    expect([one["path"] for one in last["fields"]] == ["data.password"], last)
+    said = mirror.run("rollback", "secret/login", "-n", "shop", "--to",
+                      str(last["who"]["revision"] - 1))
+    expect("did not record its values" in said and "data" not in said, "no digests to apply")
+    said = (json.dumps(mirror.find(SHOP + "secrets/login")) + mirror.run(
+        "history", "secret/login", "-n", "shop", "--all", "--show-secrets", "-o", "json")).encode()
+    said += b"".join(one.read_bytes() for one in mirror.data.rglob("*") if one.is_file())
+    expect(not any(text.encode() in said for one in PASSWORDS for text in (one, encode(one))),
+           "no value in the API or on the disk")
+    with Mirror(folder / "full", source.kubeconfig("other", {"tokenFile": "token"}),
+                "--with-secrets") as full:
+        found = full.wait("it has the Secret", SHOP + "secrets/login")
+        expect(found["data"]["password"] == encode(PASSWORDS[1]), "values on request")
+
+
+def churn(source, stop, seed):
+    admin, dice = source.client(), random.Random(seed)
+    while not stop.wait(0.02):
+        name = "n%d" % dice.randrange(8)
+        path, body = dice.choice([
+            (SHOP + "configmaps", {"data": {str(dice.randrange(4)): str(dice.random())}}),
+            (WIDGETS, widget(name, size=dice.randrange(100))),
+            (SHOP + "services", {"spec": {"ports": [{"port": dice.randrange(1, 100)}]}})])
+        body["metadata"] = {"name": name}
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            if dice.randrange(12) == 0:
+                web = harness.deployment("web", dice.randrange(4), {"app": "web"})
+                web["spec"]["template"]["spec"]["containers"][0]["image"] += str(dice.randrange(3))
+                admin.request("PATCH", APPS + "deployments/web", web)
+            elif dice.randrange(4) == 0:
+                admin.request("DELETE", path + "/" + name)
+            elif admin.request("PATCH", path + "/" + name, body)[0] == 404:
+                admin.request("POST", path, body)
+
+
+def take_moment(admin, number):
+    """Write the number, and read the state as of exactly that write. None if the source is down."""
+    before = time.time()
+    code, text = admin.request("PATCH", SHOP + "configmaps/clock", {"data": {"n": str(number)}})
+    after = time.time()
+    if code != 200:
+        return None
+    query = "?resourceVersionMatch=Exact&resourceVersion=" + json.loads(text)["metadata"][
+        "resourceVersion"]
+    lists = [admin.request("GET", path + query) for path in SAMPLED]
+    return all(code == 200 for code, _ in lists) and (number, before, after, lists)
+
+
+def compare_moments(mirror, moments):
+    """Returns how many lay outside of the gaps."""
+    gaps = [(seconds(gap["from"]), seconds(gap["to"])) for gap in mirror.wait_for_sync()["gaps"]]
+    revisions = {int(one["fields"][0]["after"]): one["who"]["revision"]
+                 for one in mirror.history("configmap", "clock") if one["change"] == "changed"}
+    outside = [one for one in moments
+               if not any(start <= one[2] and one[1] <= end for start, end in gaps)]
+    for number, _, _, lists in outside:
+        expect(number in revisions, "the mirror has moment %d" % number)
+        for path, (_, text) in zip(SAMPLED, lists):
+            theirs = by_name(json.loads(text)["items"])
+            ours = by_name(mirror.client.get("/at/%d%s" % (revisions[number], path))["items"])
+            for key in {*theirs, *ours}:
+                expect(theirs.get(key) == ours.get(key), "at moment %d, %s has\n%s, not\n%s" % (
+                    number, path, theirs.get(key), ours.get(key)))
+    print("%d moments are the same; %d more lie in the %d gaps" % (
+        len(outside), len(moments) - len(outside), len(gaps)))
+    return len(outside)
+
+
+def check_moments(source, mirror, count):
+    def restart_api():
+        source.compact()
+        (source.path / "token").write_text("new-token")  # The plugin has to run again.
+        tokens = source.path / "tokens.csv"
+        tokens.write_text(tokens.read_text().replace("reader-token", "new-token"))
+        source.restart_api()
+        source.compact()
+
+    def restart_mirror():
+        mirror.kill()
+        source.compact()
+        mirror.start()
+
+    def sample(until):
+        while not until():
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                moments.extend(filter(None, [take_moment(admin, next(numbers))]))
+            stop.wait(0.02)
+
+    admin, stop, moments, numbers = source.client(), threading.Event(), [], iter(range(1, 10**9))
+    admin.ask("POST", SHOP + "configmaps", {"metadata": {"name": "clock"}, "data": {"n": "0"}})
+    writer = threading.Thread(target=churn, args=(source, stop, count), daemon=True)
+    writer.start()
+    for fault in (restart_api, restart_mirror, source.compact, None):
+        begun = len(moments)
+        sample(lambda begun=begun: len(moments) > begun + count // 4)
+        end = time.time() + 3 + mirror.find("/record/mirror")["delaySeconds"]
+        sample(lambda end=end, fault=fault: time.time() > end or fault in (source.compact, None))
+        if fault is not None:
+            before = time.time()
+            fault()
+            sample(lambda before=before, fault=fault: fault == source.compact or seconds(
+                mirror.find("/record/mirror")["gaps"][-1].get("to", "1970-01-01T00:00:00.0Z"))
+                > before)
+    stop.set()
+    writer.join()
+    mirror.wait("the last moment", SHOP + "configmaps/clock",
+                lambda clock: int(clock["data"]["n"]) >= moments[-1][0])
+    expect(compare_moments(mirror, moments) >= count, "%d moments outside of gaps" % count)
+    mirror.client.get("/at/%s%sconfigmaps" % (mirror.wait_for_sync()["gaps"][-1]["from"], SHOP))
+    expect("lies in a gap" in mirror.client.warning, "a warning for a time in a gap")
+
+
+def check_proofs_and_fork(mirror, folder):
+    entry = mirror.history("deployment", "web")[0]["who"]["entry"]
+    (folder / "proof").write_text(mirror.run("log", "prove", str(entry)))
+    (folder / "key").write_text(mirror.run("log", "key"))
+    subprocess.run([mirror.reckon, "log", "check", folder / "proof", "--key", folder / "key"],
+                   check=True)
+    mirror.run("log", "verify", "--decisions")
+    (folder / "kubeconfig").write_text(mirror.run("kubeconfig"))
+    fork = Mirror(folder / "fork", None)
+    fork.run("fork", "--kubeconfig", str(folder / "kubeconfig"))
+    fork.command = [fork.reckon, "server", "--data", fork.data, "--api", "127.0.0.1:%d" % fork.port]
+    with fork:
+        fork.client.ask("POST", APPS + "deployments", harness.deployment("new", 1, {"app": "new"}))
+        fork.wait("the fork's controllers work", SHOP + "pods?labelSelector=app%3Dnew",
+                  lambda pods: pods["items"])
+
+
+def main():
+    harness.enter("kubernetes")
+    with tempfile.TemporaryDirectory(prefix="reckon-mirror-") as name, \
+            Source(pathlib.Path(name, "source")) as source:
+        folder = pathlib.Path(name)
+        source.begin(1)
+        prepare(source)
+        check_credentials(source, folder)
+        (source.path / "plugin").write_text(PLUGIN)
+        (source.path / "plugin").chmod(0o700)
+        (source.path / "token").write_text("reader-token")
+        with Mirror(folder / "mirror", source.kubeconfig("mirror", {"exec": {
+                "apiVersion": "client.authentication.k8s.io/v1", "command": "./plugin",
+                "args": [source.folder], "env": [{"name": "NAME", "value": "token"}],
+                "provideClusterInfo": True, "interactiveMode": "Never"}})) as mirror:
+            mirror.wait_for_sync()
+            check_problems(source, mirror)
+            check_read_only(mirror, folder)
+            check_field_managers(source, mirror)
+            check_incidents(source, mirror)
+            check_rollback(source, mirror)
+            check_definitions(source, mirror)
+            connect_audit(source, mirror)
+            check_moments(source, mirror, int(sys.argv[2]) if sys.argv[2:] else 60)
+            check_all_kinds(source, mirror)
+            check_audit(source, mirror)
+            check_secrets(source, mirror, folder)
+            check_proofs_and_fork(mirror, folder)
+            mirror.run("mirror", "status")
+        source.expect_only_reads()
+
+
+if __name__ == "__main__":
+    main()

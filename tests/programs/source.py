@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Kubernetes as the source of a mirror or an import, with a user who may only read."""
+
+import base64
+import datetime
+import http.client
+import json
+import os
+import pathlib
+import ssl
+import subprocess
+import sys
+
+import harness
+from harness import PATIENCE_S, expect, wait_for
+
+RBAC = "/apis/rbac.authorization.k8s.io/v1/"
+TOKENS = {"reader": "reader-token", "ann": "ann-token", "bob": "bob-token"}
+WIDGETS = harness.resource(
+    "apiextensions.k8s.io/v1", "CustomResourceDefinition", "widgets.example.com", spec={
+        "group": "example.com", "scope": "Namespaced",
+        "names": {"plural": "widgets", "kind": "Widget"},
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": {
+            "openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
+# Bodies of Secrets are sent on purpose: a mirror must not keep them.
+POLICY = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"],
+          "rules": [{"level": "Metadata", "users": ["reader"]},
+                    {"level": "None", "verbs": ["get", "list", "watch"]},
+                    {"level": "RequestResponse", "resources": [{"resources": ["secrets"]}]},
+                    {"level": "Metadata"}]}
+
+
+class Client:
+    """Requests over one connection, which is opened again after a failure."""
+
+    def __init__(self, port, tls, token=None):
+        self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls,
+                                                      timeout=PATIENCE_S)
+        self.headers = {"Authorization": "Bearer " + token} if token else {}
+        self.warning = None
+
+    def request(self, method, path, body=None):
+        kind = "merge-patch+json" if method == "PATCH" else "json"
+        try:
+            self.connection.request(method, path, body and json.dumps(body),
+                                    {"Content-Type": "application/" + kind, **self.headers})
+            response = self.connection.getresponse()
+            self.warning = response.getheader("Warning")
+            return response.status, response.read().decode()
+        except (OSError, http.client.HTTPException):
+            self.connection.close()
+            raise
+
+    def ask(self, method, path, body=None):
+        code, text = self.request(method, path, body)
+        expect(code < 300, "%s %s succeeds: %s" % (method, path, text[:2000]))
+        return json.loads(text)
+
+    def get(self, path):
+        return self.ask("GET", path)
+
+
+class Source(harness.Kubernetes):
+    """With an audit log. `flags` are added whenever the API server starts."""
+
+    def __init__(self, folder):
+        folder.mkdir()
+        super().__init__(str(folder))
+        self.path, self.flags = folder, []
+        (folder / "policy.json").write_text(json.dumps(POLICY))
+        (folder / "tokens.csv").write_text("".join(
+            "%s,%s,%s\n" % (token, user, user) for user, token in TOKENS.items()))
+
+    def __exit__(self, failure, *_):
+        self.kill(*self.processes)
+        if failure is not None:
+            subprocess.run("tail -n 3 %s/*.log" % self.folder, shell=True, check=False)
+
+    def start_api(self, *flags):
+        super().start_api("--token-auth-file=%s/tokens.csv" % self.folder,
+                          "--audit-policy-file=%s/policy.json" % self.folder,
+                          "--audit-log-path=%s/audit.jsonl" % self.folder, *self.flags, *flags)
+
+    def restart_api(self):
+        self.kill("kube-apiserver")
+        self.start_api()
+        self.wait_for_path("/readyz")
+
+    def compact(self):
+        revision = self.client().get("/api/v1/namespaces?limit=1")["metadata"]["resourceVersion"]
+        subprocess.run(["etcdctl", "--endpoints=127.0.0.1:%d" % self.ports["etcd"], "compact",
+                        revision], check=True, capture_output=True)
+
+    def client(self, user=None):
+        tls = ssl.create_default_context(cafile=self.cert) if user else self.tls
+        return Client(self.ports["api"], tls, TOKENS.get(user))
+
+    def bind(self, name, users, rules):
+        admin = self.client()
+        admin.ask("POST", RBAC + "clusterroles", {"metadata": {"name": name}, "rules": rules})
+        admin.ask("POST", RBAC + "clusterrolebindings", {
+            "metadata": {"name": name}, "roleRef": {"kind": "ClusterRole", "name": name},
+            "subjects": [{"kind": "User", "name": user} for user in users]})
+
+    def allow_reading(self, groups=("*",)):
+        self.bind("reader-%d" % len(groups), ["reader"], [
+            {"apiGroups": groups, "resources": ["*"], "verbs": ["get", "list", "watch"]}])
+
+    def define(self, definition):
+        admin = self.client()
+        admin.ask("POST", harness.DEFINITIONS, definition)
+        spec = definition["spec"]
+        self.wait_for_path("/apis/%s/v1/%s" % (spec["group"], spec["names"]["plural"]))
+
+    def kubeconfig(self, name, user, **cluster):
+        path = self.path / (name + ".kubeconfig")
+        path.write_text(json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "a",
+            "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+            "clusters": [{"name": "a", "cluster": {
+                "server": "https://127.0.0.1:%d" % self.ports["api"],
+                "certificate-authority": str(self.cert), **cluster}}],
+            "users": [{"name": "a", "user": user}]}))
+        return str(path)
+
+    def expect_only_reads(self):
+        events = [json.loads(line) for line in (self.path / "audit.jsonl").read_text().splitlines()
+                  if '"username":"reader"' in line and line.endswith("}")]
+        verbs = {event["verb"] for event in events if event["user"]["username"] == "reader"}
+        expect({"list"} <= verbs <= {"get", "list", "watch"}, "only reads, not %s" % verbs)
+        print("the source's audit log has %d requests of the reader: %s" % (len(events), verbs))
+
+
+class Mirror:
+    def __init__(self, data, kubeconfig, *flags, reckon=None):
+        self.reckon, self.data = os.path.realpath(reckon or sys.argv[1]), pathlib.Path(data)
+        self.port = harness.free_port()
+        self.command = [self.reckon, "mirror", "--data", data, "--kubeconfig", kubeconfig,
+                        "--api", "127.0.0.1:%d" % self.port, *flags]
+        self.process = self.client = None
+
+    def __enter__(self):
+        self.start()
+        return self
+
+    def __exit__(self, failure, *_):
+        if failure is None:
+            self.stop()
+        else:
+            self.kill()
+            subprocess.run(["tail", "-n", "150", "%s.log" % self.data], check=False)
+
+    def start(self):
+        with open("%s.log" % self.data, "ab") as log:
+            self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, stderr=log)
+        if not any(b"API at" in line for line in self.process.stdout):
+            raise SystemExit(pathlib.Path("%s.log" % self.data).read_text())
+        tls = ssl.create_default_context(cafile=self.data / "pki/ca.crt")
+        tls.load_cert_chain(self.data / "pki/admin.crt", self.data / "pki/admin.key")
+        self.client = Client(self.port, tls)
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def stop(self):
+        self.process.terminate()
+        code = self.process.wait(timeout=PATIENCE_S)
+        expect(code == 0, "exit code 0: " + pathlib.Path("%s.log" % self.data).read_text()[-6000:])
+
+    def run(self, *words, code=0):
+        done = subprocess.run([self.reckon, *words, "--data", self.data], capture_output=True,
+                              text=True, timeout=PATIENCE_S, check=False)
+        if words[0] != "kubeconfig":
+            print("$ reckon %s\n%s%s" % (" ".join(words), done.stdout[-2500:], done.stderr[-2000:]))
+        expect(done.returncode == code, "exit code %d, not %d" % (code, done.returncode))
+        return done.stdout + (done.stderr if code else "")
+
+    def find(self, path):
+        """The object, or None."""
+        expect(self.process.poll() is None, "the mirror still runs")
+        code, text = self.client.request("GET", path)
+        return json.loads(text) if code == 200 else None
+
+    def wait(self, what, path, is_right=bool):
+        return wait_for(what, lambda: (one := self.find(path)) and is_right(one) and one)
+
+    def wait_for_sync(self, after=0.0):
+        return self.wait("the mirror is in sync", "/record/mirror", lambda status: seconds(
+            status["gaps"][-1].get("to", "1970-01-01T00:00:00.0Z")) > after)
+
+    def history(self, kind, name, namespace="shop"):
+        return self.client.get("/record/history?type=%s&namespace=%s&name=%s&limit=10000" % (
+            kind, namespace, name))["items"]
+
+
+def seconds(text):
+    return datetime.datetime.strptime(text, "%Y-%m-%dT%H:%M:%S.%f%z").timestamp()
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def comparable(value):
+    """Without what docs/compatibility.md lets differ: nulls, and values that are empty."""
+    if isinstance(value, dict):
+        parts = {key: comparable(one) for key, one in value.items()}
+        return {key: one for key, one in parts.items() if one not in (None, {}, [], "")}
+    return [comparable(one) for one in value] if isinstance(value, list) else value
+
+
+def by_name(items):
+    """A list's objects, without their resourceVersion, which each cluster counts for itself."""
+    for one in items:
+        one["metadata"].pop("resourceVersion")
+    return {(one["metadata"].get("namespace"), one["metadata"]["name"]): comparable(one)
+            for one in items}

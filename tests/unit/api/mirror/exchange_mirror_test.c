@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "state/command.h"
+#include "state/mirror.h"
+#include "support/api_rig.h"
+#include "support/yaml_doc.h"
+
+static struct api_rig rig;
+static struct api_answer answer;
+
+static unsigned ask(const char *method, const char *path, const char *body)
+{
+    api_answer_deinit(&answer);
+    api_rig_request(
+        &rig, method, path, "Content-Type: application/json\r\n", bytes_of_string(body), &answer);
+    return answer.code;
+}
+
+static void become_mirror(void)
+{
+    static const uint8_t zeros[OBJECT_UID_SIZE];
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = 4096};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 4096};
+    struct operation put = {.kind = OPERATION_PUT,
+        .key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME),
+        .uid = zeros};
+
+    assert_int_equal(
+        doc_msgpack_encode(yaml_doc("status: {server: S, staleSince: T, gaps: [], problems: []}"),
+            DOC_WALK_AS_IS, &payload),
+        ERR_OK);
+    put.payload = buffer_bytes(&payload);
+    assert_int_equal(buffer_append(&body, zeros, sizeof zeros), ERR_OK);
+    assert_int_equal(command_encode(&put, 1, &body), ERR_OK);
+    api_rig_apply(&rig, buffer_bytes(&body));
+    api_rig_restart(&rig, NULL);
+}
+
+static void a_mirror_answers_questions_and_refuses_writes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init(&rig, NULL);
+    assert_int_equal(ask("GET", "/record/mirror", ""), 404);
+    assert_int_equal(ask("POST", "/", "{}"), 405);
+    become_mirror();
+    assert_int_equal(ask("GET", "/record/mirror", ""), 200);
+    assert_true(text_is(api_answer_text(&answer, "server"), "S"));
+    assert_int_equal(ask("GET", "/api/v1/pods", ""), 200);
+    assert_true(text_is(
+        api_answer_header(&answer, "Warning"), "299 - \"the mirror is out of sync since T\""));
+    assert_int_equal(ask("POST", "/api/v1/namespaces", "{\"metadata\":{\"name\":\"a\"}}"), 405);
+    assert_int_equal(ask("POST", "/record/import", "{\"items\":[]}"), 405);
+    assert_int_equal(ask("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", "{}"), 201);
+    assert_int_equal(ask("POST", "/", "{}"), 403);
+    api_answer_deinit(&answer);
+    api_rig_deinit(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_mirror_answers_questions_and_refuses_writes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

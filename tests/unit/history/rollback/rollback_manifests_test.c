@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/rollback/rollback_manifests.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "schema/builtin.h"
+#include "state/mirror.h"
+#include "support/yaml_doc.h"
+
+static struct rollback_step step_of(enum rollback_verb verb, enum builtin builtin, const char *yaml)
+{
+    return (struct rollback_step){.verb = verb,
+        .kind = builtin_kind(builtin),
+        .key = object_key_of("", "any", "shop", "a"),
+        .wanted = *yaml_doc("%s", yaml)};
+}
+
+static void manifests_have_nothing_that_the_source_would_refuse_or_lose(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 4096};
+    struct rollback_step steps[] = {step_of(ROLLBACK_DELETE, KIND_POD, "null"),
+        step_of(ROLLBACK_RESTORE, KIND_SECRET, "data: {a: " MIRROR_OMITTED "0000}"),
+        step_of(ROLLBACK_UNDELETE, KIND_JOB,
+            "{metadata: {uid: u, ownerReferences: [{uid: o}]}, spec: {selector: {}, parallelism: "
+            "2}, status: {active: 1}}")};
+
+    (void)cmocka_state;
+    assert_int_equal(rollback_manifests_write(
+                         &(struct rollback){.steps = steps, .count = 3}, yaml_doc_arena(), &text),
+        ERR_OK);
+    assert_int_equal(buffer_append(&text, "", 1), ERR_OK);
+    assert_string_equal((const char *)text.base,
+        "# kubectl delete pod/a -n shop\n"
+        "# No manifest for secret/a -n shop: the mirror did not record its values\n"
+        "---\napiVersion: batch/v1\nkind: Job\nmetadata:\n  name: a\n  namespace: shop\nspec:\n  "
+        "parallelism: 2\n");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(manifests_have_nothing_that_the_source_would_refuse_or_lose),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/mirror/mirror_audit.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "support/yaml_doc.h"
+
+static const uint8_t seed[SIPHASH_KEY_SIZE];
+
+static void add(struct mirror_audit *audit, const char *name, const char *fields, uint64_t now_ms)
+{
+    assert_int_equal(
+        mirror_audit_add(audit, yaml_doc("[{key: /pods/shop/%s, %s}]", name, fields), now_ms),
+        ERR_OK);
+}
+
+static bool is_by(
+    const struct mirror_audit *audit, struct mirror_audit_change change, const char *user)
+{
+    struct doc record = doc_object();
+
+    change.key = object_key_of("", "pods", "shop", "a");
+    change.change = change.change != NULL ? change.change : "update";
+    (void)mirror_audit_find(audit, &change, yaml_doc_arena(), &record);
+    return text_is(tree_text(&record, "user"), user);
+}
+
+static void a_revision_names_its_first_writer(void **cmocka_state)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+
+    (void)cmocka_state;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: ann, revision: 7, time: 9000", 9100);
+    add(&audit, "a", "change: update, user: bob, revision: 7, time: 9050", 9100);
+    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, "ann"));
+    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 8, .seen_ms = 9000}, ""));
+}
+
+static void without_a_revision_nobody_is_guessed(void **cmocka_state)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = {
+        .revision = 7, .seen_ms = 9000, .manager = bytes_of_string("helm")};
+
+    (void)cmocka_state;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: ann, manager: helm, time: 9000", 9100);
+    add(&audit, "a", "change: update, user: bob, manager: flux, time: 9000", 9100);
+    add(&audit, "a", "change: update, user: bob, manager: helm, time: 7000", 9100);
+    add(&audit, "", "change: create, user: eve, manager: helm, time: 9000", 9100);
+    assert_true(is_by(&audit, change, "ann"));
+    add(&audit, "a", "change: update, user: bob, manager: helm, time: 9001", 9100);
+    assert_true(is_by(&audit, change, ""));
+    change.change = "create";
+    assert_true(is_by(&audit, change, ""));
+    change.is_generated = true;
+    assert_true(is_by(&audit, change, "eve"));
+}
+
+static void the_delay_follows_the_lateness_of_events(void **cmocka_state)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+
+    (void)cmocka_state;
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: ann, revision: 7, time: 1000", 31000);
+    assert_int_equal(mirror_audit_delay_ms(&audit), 31000);
+    add(&audit, "b", "time: 700000", 700000);
+    add(&audit, "b", "time: 1400000", 1400000);
+    assert_int_equal(mirror_audit_delay_ms(&audit), MIRROR_AUDIT_DELAY_MIN_MS);
+    assert_true(is_by(&audit, (struct mirror_audit_change){.revision = 7}, ""));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_revision_names_its_first_writer),
+        cmocka_unit_test(without_a_revision_nobody_is_guessed),
+        cmocka_unit_test(the_delay_follows_the_lateness_of_events),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

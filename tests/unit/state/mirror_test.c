@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "state/mirror.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "support/yaml_doc.h"
+
+static struct view *view_with(struct bytes body)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE];
+    static const char key[] = MIRROR_GROUP "\0" MIRROR_RESOURCE "\0\0" MIRROR_NAME;
+    AUTO(object_map_deinit) struct object_map map = {0};
+    const struct object_parts parts = {bytes_of(key, sizeof key - 1), uid, 1, 1, body};
+
+    assert_null(object_map_put(&map, object_create(&parts)));
+    return view_create(&map, NULL, NULL, &(struct view_stat){0});
+}
+
+static void the_golden_status_is_read_for_ever(void **cmocka_state)
+{
+    AUTO(view_release) struct view *view = NULL;
+    FILE *file = fopen(TESTS_DIR "/golden/mirror-1.bin", "rb");
+    uint8_t golden[1000];
+    struct doc status;
+    uint64_t since_ms;
+
+    (void)cmocka_state;
+    assert_non_null(file);
+    view = view_with(bytes_of(golden, fread(golden, 1, sizeof golden, file)));
+    assert_int_equal(fclose(file), 0);
+    assert_true(view_is_mirror(view) && view_is_copy(view));
+    assert_int_equal(mirror_read(view, yaml_doc_arena(), &status), ERR_OK);
+    since_ms = mirror_time_ms(&status, "since");
+    assert_int_equal(since_ms, 1767323045250);
+    assert_null(mirror_gap_at(&status, since_ms - 1));
+    assert_true(text_is(tree_text(mirror_gap_at(&status, since_ms), "reason"), "the first sync"));
+    assert_null(mirror_gap_at(&status, since_ms + 5000));
+    assert_non_null(mirror_gap_at(&status, UINT64_MAX));
+}
+
+static void a_status_without_gaps_is_corrupt(void **cmocka_state)
+{
+    AUTO(view_release) struct view *view = view_with(bytes_of_string("\x80"));
+    struct doc status;
+
+    (void)cmocka_state;
+    assert_int_equal(mirror_read(view, yaml_doc_arena(), &status), ERR_CORRUPT);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_golden_status_is_read_for_ever),
+        cmocka_unit_test(a_status_without_gaps_is_corrupt),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
