@@ -124,3 +124,18 @@ enum err refused_field_find(
     return err == ERR_OK ? look_at(list->object, spec->containers[i].doc, NULL, has_selinux, error)
                          : err;
 }
+
+enum err refused_field_find_in_spec(const struct doc *spec, bool has_selinux, struct error *error)
+{
+    static const char *const lists[] = {"initContainers", "containers"};
+    const struct schema_struct *object = schema_struct_find("io.k8s.api.core.v1.PodSpec");
+    enum err err = look_at(object, spec, NULL, has_selinux, error);
+
+    for (size_t i = 0; i < sizeof lists / sizeof *lists && err == ERR_OK; i++) {
+        struct location list = location_field(NULL, lists[i]);
+
+        err = look_at_value(schema_field_find(object, bytes_of_string(lists[i])),
+            tree_at(spec, lists[i]), &list, has_selinux, error);
+    }
+    return err;
+}

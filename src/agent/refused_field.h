@@ -23,4 +23,8 @@ const char *refused_field_reason(const struct schema_struct *object, const char 
 MUST_USE enum err refused_field_find(
     const struct pod_spec *spec, uint32_t i, bool has_selinux, struct error *error);
 
+/* The same for a PodSpec with all its containers. */
+MUST_USE enum err refused_field_find_in_spec(
+    const struct doc *spec, bool has_selinux, struct error *error);
+
 #endif

@@ -11,6 +11,7 @@
 #include "api/exchange_special.h"
 #include "api/history/exchange_backtest.h"
 #include "api/identity/exchange_identity.h"
+#include "api/import/exchange_import.h"
 #include "api/mirror/exchange_mirror.h"
 #include "api/registered/registered_discovery.h"
 #include "api/webhook/exchange_webhook_conversion.h"
@@ -196,6 +197,7 @@ static void dispatch_record(struct exchange *exchange)
         {"diff", "GET", exchange_tell},
         {"fork", "GET", exchange_fork},
         {"history", "GET", exchange_tell},
+        {"import", "POST", exchange_import},
         {"incidents", "GET", exchange_tell},
         {"log", "GET", exchange_prove},
         {"mirror", "GET", exchange_mirror_status},

@@ -136,3 +136,23 @@ bool exchange_fill_account_secret(struct exchange *exchange, struct writing *wri
         account_token_uid_of(
             exchange->view, "serviceaccounts", exchange->route.namespace, name, &exchange->arena));
 }
+
+struct bytes exchange_account_uid(struct exchange *exchange, const struct writing *writing,
+    struct bytes namespace, struct bytes name)
+{
+    struct bytes uid =
+        account_token_uid_of(exchange->view, "serviceaccounts", namespace, name, &exchange->arena);
+    char text[UUID_TEXT_SIZE + 1];
+
+    for (uint32_t i = 0; uid.size == 0 && i < writing->count; i++) {
+        const struct operation *operation = &writing->operations[i];
+
+        if (text_is(operation->key.resource, "serviceaccounts") &&
+            bytes_are_equal(operation->key.namespace, namespace) &&
+            bytes_are_equal(operation->key.name, name)) {
+            uuid_write(operation->uid, text);
+            uid = text_format(&exchange->arena, "%s", text);
+        }
+    }
+    return uid;
+}

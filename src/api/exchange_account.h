@@ -24,4 +24,8 @@ bool exchange_fill_account_secret(struct exchange *exchange, struct writing *wri
 /* The same for a token Secret whose ServiceAccount has this uid, and may not exist yet. */
 bool exchange_fill_secret_of(struct exchange *exchange, struct writing *writing, struct bytes uid);
 
+/* The uid of a ServiceAccount, which may come with `writing`; empty if there is none. */
+struct bytes exchange_account_uid(struct exchange *exchange, const struct writing *writing,
+    struct bytes namespace, struct bytes name);
+
 #endif

@@ -50,33 +50,12 @@ static enum err reserve_volume(struct writing *writing, const struct rollback_st
     return rewrite(writing, step->volume, &claim_ref);
 }
 
-/* The uid of the ServiceAccount of the token Secret in exchange->doc. It may be in this entry. */
-static struct bytes account_uid(struct exchange *exchange, const struct writing *writing)
-{
-    struct bytes namespace = exchange->route.namespace;
-    struct bytes name =
-        tree_text(tree_at(&exchange->doc, "metadata.annotations"), SECRET_ACCOUNT_NAME);
-    struct bytes uid =
-        account_token_uid_of(exchange->view, "serviceaccounts", namespace, name, &exchange->arena);
-    char text[UUID_TEXT_SIZE + 1];
-
-    for (uint32_t i = 0; uid.size == 0 && i < writing->count; i++) {
-        const struct operation *operation = &writing->operations[i];
-
-        if (text_is(operation->key.resource, "serviceaccounts") &&
-            bytes_are_equal(operation->key.namespace, namespace) &&
-            bytes_are_equal(operation->key.name, name)) {
-            uuid_write(operation->uid, text);
-            uid = text_format(&exchange->arena, "%s", text);
-        }
-    }
-    return uid;
-}
-
 static bool issue_token(struct exchange *exchange, struct writing *writing)
 {
     struct doc asked = writing->field_manager.asked;
-    bool is_issued = exchange_fill_secret_of(exchange, writing, account_uid(exchange, writing));
+    struct bytes uid = exchange_account_uid(exchange, writing, exchange->route.namespace,
+        tree_text(tree_at(&exchange->doc, "metadata.annotations"), SECRET_ACCOUNT_NAME));
+    bool is_issued = exchange_fill_secret_of(exchange, writing, uid);
 
     writing->field_manager.asked = asked;
     return is_issued;

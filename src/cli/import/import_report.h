@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What people have to know about an import, from its plan and the server's results.
+ *
+ * Owner    the texts belong to the plan's arena.
+ * Thread   any: pure functions.
+ */
+#ifndef CLI_IMPORT_IMPORT_REPORT_H
+#define CLI_IMPORT_IMPORT_REPORT_H
+
+#include "cli/import/import_plan.h"
+
+/* The lists are arrays of lines. */
+struct import_report {
+    struct doc refused;     /* Objects that cannot be imported. */
+    struct doc differences; /* Objects that would not run as they do in the source. */
+    struct doc volumes;     /* Data that has to be moved. */
+    struct doc left_out;    /* Counts, by reason. */
+    uint32_t created, existing;
+};
+
+/* Failures stick in plan->tree. */
+void import_report_make(struct import_plan *plan, struct import_report *out_report);
+
+#endif

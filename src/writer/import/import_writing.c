@@ -1,0 +1,468 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/import/import_writing.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "schema/builtin.h"
+#include "schema/schema_decode.h"
+#include "schema/schema_default.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/type_registry.h"
+#include "writer/admission/admission_pod.h"
+#include "writer/admission/admission_rules.h"
+#include "writer/metadata.h"
+#include "writer/validation/ratchet.h"
+
+enum { ISSUES_SHOWN = 3 };
+
+/* Outcomes are compared by their addresses. */
+static const char created[] = IMPORT_CREATED, exists[] = IMPORT_EXISTS, skipped[] = IMPORT_SKIPPED,
+                  refused[] = IMPORT_REFUSED;
+
+/* One object on its way. */
+struct item {
+    struct import_writing *import;
+    struct writing *writing;
+    const struct schema_kind *kind;
+    struct object_key key;
+    struct bytes uid;
+    struct doc doc;
+    struct issues unknown;
+    const char *outcome; /* NULL: it is not decided. */
+    struct bytes message;
+};
+
+static const char *outcome_of(const struct item *item, struct bytes key)
+{
+    const char *const *outcome = map_get(&item->import->outcomes, key);
+
+    return outcome != NULL ? *outcome : NULL;
+}
+
+static void decide(struct item *item, const char *outcome, const char *message)
+{
+    item->outcome = outcome;
+    item->message = bytes_of_string(message != NULL ? message : "out of memory");
+}
+
+static const char *describe(struct item *item, const char *what, struct bytes name, const char *why)
+{
+    return (const char *)text_format(
+        item->writing->source.arena, "its %s %.*s %s", what, TEXT_OF(name), why)
+        .base;
+}
+
+bool import_writing_is_workload(const struct schema_kind *kind)
+{
+    return kind != NULL && kind->custom == NULL &&
+           (strcmp(kind->group, "apps") == 0 || strcmp(kind->group, "batch") == 0 ||
+               kind->builtin == KIND_REPLICATION_CONTROLLER || kind->builtin == KIND_POD);
+}
+
+/* -- What it needs ----------------------------------------------------------------------------- */
+
+static struct bytes name_key(struct item *item, const char *resource, struct bytes name)
+{
+    return text_format(item->writing->source.arena, "%s/%.*s", resource, TEXT_OF(name));
+}
+
+static const struct object *find_named(struct item *item, const char *resource, struct bytes name)
+{
+    const struct object_key key = {.resource = bytes_of_string(resource), .name = name};
+
+    return object_key_validate(&key) == ERR_OK ? view_get(item->writing->source.view, &key) : NULL;
+}
+
+static bool is_coming(struct item *item, const char *resource, struct bytes name)
+{
+    return outcome_of(item, name_key(item, resource, name)) == created;
+}
+
+static bool has_uid(const struct object *object, struct bytes text)
+{
+    uint8_t uid[UUID_SIZE];
+
+    return object != NULL && uuid_read(text, uid) &&
+           memcmp(uid, object_uid(object), UUID_SIZE) == 0;
+}
+
+static bool is_equal(struct item *item, const struct object *object)
+{
+    const struct doc *docs[2] = {&item->doc};
+    struct doc there;
+
+    if (object_doc_of(object, item->kind, 0, item->writing->source.arena, &there) != ERR_OK) {
+        return false;
+    }
+    docs[1] = &there;
+    for (unsigned side = 0; side < 2; side++) {
+        for (uint32_t i = 0; i < docs[side]->count; i++) {
+            struct bytes key = doc_key(&docs[side]->members[i]);
+
+            if (!text_is(key, "metadata") && !text_is(key, "status") && !text_is(key, "kind") &&
+                !text_is(key, "apiVersion") &&
+                !doc_is_equal(doc_get(docs[0], key), doc_get(docs[1], key))) {
+                return false;
+            }
+        }
+    }
+    return doc_is_equal(tree_at(docs[0], "metadata.labels"), tree_at(docs[1], "metadata.labels"));
+}
+
+static void check_existing(struct item *item)
+{
+    const struct object *object = view_get(item->writing->source.view, &item->key);
+    const struct object *namespace = find_named(item, "namespaces", item->key.namespace);
+
+    if (object != NULL && (has_uid(object, item->uid) || is_equal(item, object))) {
+        decide(item, exists, "");
+    } else if (object != NULL) {
+        decide(item, refused, "a different object of this name exists, and is left as it is");
+    } else if (map_get(&item->import->taken, item->uid) != NULL ||
+               outcome_of(item, item->uid) != NULL) {
+        decide(item, refused, "another object has its uid");
+    } else if (namespace != NULL && object_peek_has(namespace, "metadata", "deletionTimestamp")) {
+        decide(item, refused, "its namespace is being deleted");
+    } else if (item->kind->is_namespaced && namespace == NULL && item->import->assumed == NULL &&
+               !is_coming(item, "namespaces", item->key.namespace)) {
+        decide(item, refused, "its namespace does not exist");
+    }
+}
+
+/* A workload that was here before has made its own pods, or had them imported and replaced. */
+static void check_owner(struct item *item, const struct doc *reference)
+{
+    const struct view *view = item->writing->source.view;
+    const struct schema_kind *kind = registry_kind_referenced(
+        view, tree_text(reference, "apiVersion"), tree_text(reference, "kind"));
+    const struct doc uid = doc_string(tree_text(reference, "uid"));
+    const char *outcome = outcome_of(item, doc_bytes(&uid));
+    struct object_key key = {.name = tree_text(reference, "name")};
+    const struct object *owner = NULL;
+
+    if (outcome == created || tree_has(item->import->assumed, &uid)) {
+        return;
+    }
+    if (kind != NULL) {
+        key.group = bytes_of_string(kind->stored_group);
+        key.resource = bytes_of_string(kind->plural);
+        key.namespace = kind->is_namespaced ? item->key.namespace : bytes_of(NULL, 0);
+        owner = object_key_validate(&key) == ERR_OK ? view_get(view, &key) : NULL;
+    }
+    if (outcome == skipped) {
+        decide(item, skipped, "its owner is left out");
+    } else if (import_writing_is_workload(kind) && import_writing_is_workload(item->kind) &&
+               outcome != refused && (outcome == exists || owner != NULL)) {
+        decide(item, exists, "");
+    } else if (!has_uid(owner, doc_bytes(&uid))) {
+        decide(item, refused, describe(item, "owner", key.name, "is not imported"));
+    }
+}
+
+static void check_needs(struct item *item)
+{
+    const struct doc *owners = tree_at(&item->doc, "metadata.ownerReferences");
+    struct bytes volume = tree_text(tree_at(&item->doc, "spec"), "volumeName");
+
+    for (uint32_t i = 0; item->outcome == NULL && i < tree_count(owners); i++) {
+        check_owner(item, &owners->elements[i]);
+    }
+    if (item->outcome == NULL && item->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM &&
+        volume.size > 0 && !is_coming(item, "persistentvolumes", volume) &&
+        (find_named(item, "persistentvolumes", volume) == NULL ||
+            outcome_of(item, name_key(item, "persistentvolumes", volume)) == refused)) {
+        decide(item, refused, describe(item, "volume", volume, "is not imported"));
+    }
+}
+
+/* -- What it becomes --------------------------------------------------------------------------- */
+
+static void remove_member(struct doc *object, const char *key)
+{
+    if (object != NULL && object->type == DOC_OBJECT) {
+        (void)doc_object_remove(object, bytes_of_string(key));
+    }
+}
+
+/* Containers cannot be moved: a pod starts anew, on its node if this cluster has that. */
+static void prepare_pod(struct item *item)
+{
+    struct doc *spec = tree_member(&item->doc, "spec");
+    struct bytes phase = tree_text(tree_at(&item->doc, "status"), "phase");
+    struct bytes owner = tree_text(tree_at(&item->doc, "metadata.ownerReferences.0"), "kind");
+
+    if (find_named(item, "nodes", tree_text(spec, "nodeName")) == NULL) {
+        remove_member(spec, "nodeName");
+        if (text_is(owner, "DaemonSet")) {
+            decide(item, skipped, "the DaemonSet starts pods on this cluster's nodes");
+        }
+    }
+    remove_member(spec, "ephemeralContainers");
+    if (!text_is(phase, "Succeeded") && !text_is(phase, "Failed")) {
+        remove_member(&item->doc, "status");
+        admission_pod_begin_status(&item->writing->tree, &item->doc, item->writing->now);
+    }
+}
+
+/* These statuses speak of the other cluster's servers, load balancers and devices. */
+static enum err reset_status(struct item *item)
+{
+    enum builtin builtin = item->kind->builtin;
+    struct doc given = item->doc;
+
+    if (builtin != KIND_API_SERVICE && builtin != KIND_CUSTOM_RESOURCE_DEFINITION &&
+        builtin != KIND_INGRESS && builtin != KIND_RESOURCE_CLAIM && builtin != KIND_SERVICE) {
+        return ERR_OK;
+    }
+    remove_member(&given, "status");
+    return schema_decode(
+        item->kind->object, &given, item->writing->source.arena, &item->doc, NULL, NULL);
+}
+
+static enum err write_object(struct item *item)
+{
+    struct writing *writing = item->writing;
+    const struct admission admission = {
+        .writing = writing, .kind = item->kind, .object = &item->doc};
+    const struct doc *from = tree_at(&item->doc, "metadata");
+    enum builtin builtin = item->kind->builtin;
+    uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
+    struct metadata metadata = {.name = item->key.name,
+        .namespace = item->key.namespace,
+        .uid = uid,
+        .generation = tree_int(from, "generation"),
+        .created = tree_text(from, "creationTimestamp")};
+    enum err err;
+
+    if (uid == NULL || !uuid_read(item->uid, uid)) {
+        return ERR_NO_MEMORY;
+    }
+    metadata.created = metadata.created.size > 0 ? metadata.created : writing->now;
+    metadata_set(&writing->tree, &item->doc, &metadata);
+    err = writing->tree.err == ERR_OK ? reset_status(item) : writing->tree.err;
+    /* The rules of these kinds only complete a new object, which this is not. */
+    if (err == ERR_OK && builtin != KIND_JOB && builtin != KIND_NAMESPACE &&
+        builtin != KIND_PERSISTENT_VOLUME && builtin != KIND_POD) {
+        err = admission_rules_apply(&admission);
+    }
+    err = err == ERR_OK ? ratchet_validate_new(writing, item->kind, &item->doc) : err;
+    return err == ERR_OK ? writing_put(writing, item->kind, NULL, uid, &item->doc) : err;
+}
+
+static struct bytes explain(struct item *item, enum err err)
+{
+    const struct issues *issues = &item->writing->issues;
+    struct arena *arena = item->writing->source.arena;
+    struct bytes text = bytes_of_string("");
+
+    if (err != ERR_INVALID) {
+        return err == ERR_FORBIDDEN ? item->writing->failure.message
+                                    : bytes_of_string(err_text(err));
+    }
+    for (uint32_t i = 0; i < issues->count && i < ISSUES_SHOWN; i++) {
+        text = text_format(arena, "%.*s%s%.*s: %.*s", TEXT_OF(text), i > 0 ? "; " : "",
+            TEXT_OF(issues->items[i].field), TEXT_OF(issues->items[i].message));
+    }
+    return text;
+}
+
+static void write_or_refuse(struct item *item)
+{
+    struct writing *writing = item->writing;
+    uint32_t count = writing->count, guards_count = writing->guards_count;
+    enum err err = write_object(item);
+
+    decide(item, err == ERR_OK ? created : refused, "");
+    if (err != ERR_OK) {
+        item->message = explain(item, err);
+        writing->count = count;
+        writing->guards_count = guards_count;
+        issues_init(&writing->issues, writing->source.arena);
+    }
+}
+
+static void read_object(struct item *item, const struct doc *object)
+{
+    struct arena *arena = item->writing->source.arena;
+    const struct doc *metadata = tree_at(object, "metadata");
+    const struct schema_kind *kind = registry_kind_typed(
+        item->writing->source.view, tree_text(object, "apiVersion"), tree_text(object, "kind"));
+    struct error error = {0};
+    uint8_t uid[UUID_SIZE];
+
+    item->uid = tree_text(metadata, "uid");
+    if (kind == NULL || kind->list == NULL ||
+        !schema_list_has(kind->verbs, bytes_of_string("create")) ||
+        strcmp(kind->group, "reckon.dev") == 0) {
+        decide(item, refused, "this cluster does not serve its kind");
+        return;
+    }
+    item->kind = kind;
+    item->key =
+        (struct object_key){bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
+            kind->is_namespaced ? tree_text(metadata, "namespace") : bytes_of(NULL, 0),
+            tree_text(metadata, "name")};
+    if (object_key_validate(&item->key) != ERR_OK ||
+        kind->is_namespaced != (item->key.namespace.size > 0)) {
+        decide(item, refused, "its name or namespace is missing, or is too long");
+    } else if (!uuid_read(item->uid, uid)) {
+        decide(item, refused, "its uid is not a UUID");
+    } else if (tree_at(metadata, "deletionTimestamp") != NULL) {
+        decide(item, skipped, "it is being deleted");
+    } else if (schema_decode(kind->object, object, arena, &item->doc, &item->unknown, &error) !=
+                   ERR_OK ||
+               schema_default(kind->object, &item->doc, arena) != ERR_OK) {
+        decide(item, refused,
+            (const char *)text_format(arena, "it cannot be decoded: %s", error.text).base);
+    }
+}
+
+static enum err note_outcome(struct item *item)
+{
+    struct map *outcomes = &item->import->outcomes;
+    enum builtin builtin = item->kind != NULL ? item->kind->builtin : KIND_NONE;
+    const char **outcome = arena_alloc(item->writing->source.arena, sizeof *outcome);
+    enum err err = ERR_OK;
+
+    if (outcome == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *outcome = item->outcome;
+    if (item->uid.size > 0 && outcome_of(item, item->uid) == NULL) {
+        err = map_set(outcomes, item->uid, outcome);
+    }
+    return err == ERR_OK && (builtin == KIND_NAMESPACE || builtin == KIND_PERSISTENT_VOLUME)
+               ? map_set(outcomes, name_key(item, item->kind->plural, item->key.name), outcome)
+               : err;
+}
+
+enum err import_writing_add(
+    struct import_writing *import, const struct doc *object, struct doc *out_result)
+{
+    struct item item = {.import = import, .writing = import->writing};
+    struct tree *tree = &import->writing->tree;
+    struct doc result = doc_object(), pruned = doc_array();
+
+    issues_init(&item.unknown, tree->arena);
+    read_object(&item, object);
+    if (item.outcome == NULL) {
+        check_existing(&item);
+    }
+    if (item.outcome == NULL) {
+        check_needs(&item);
+    }
+    if (item.outcome == NULL && item.kind->builtin == KIND_POD) {
+        prepare_pod(&item);
+    }
+    if (item.outcome == NULL) {
+        write_or_refuse(&item);
+    }
+    tree_set(tree, &result, "outcome", doc_text(item.outcome));
+    tree_set_some(tree, &result, "message", item.message);
+    for (uint32_t i = 0; i < item.unknown.count; i++) {
+        tree_append(tree, &pruned, doc_string(item.unknown.items[i].field));
+    }
+    if (pruned.count > 0) {
+        tree_set(tree, &result, "pruned", pruned);
+    }
+    *out_result = result;
+    return tree->err == ERR_OK ? note_outcome(&item) : tree->err;
+}
+
+/* -- Life -------------------------------------------------------------------------------------- */
+
+/* No index leads from a uid to its object. */
+static enum err find_taken(struct import_writing *import, const struct map *wanted)
+{
+    const struct object_key_range all = {.end = {.size = 1, .base = {UINT8_MAX}}};
+    const struct object *object;
+    struct view_list list;
+    enum err err = view_list_init(&list, import->writing->source.view, &all, bytes_of(NULL, 0), 0);
+
+    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct bytes *text = map_get(wanted, bytes_of(object_uid(object), UUID_SIZE));
+
+        err = text != NULL ? map_set(&import->taken, *text, text) : ERR_OK;
+    }
+    return err;
+}
+
+enum err import_writing_init(struct import_writing *import, struct writing *writing,
+    const struct doc *objects, const struct doc *assumed)
+{
+    AUTO(map_deinit) struct map wanted = {0};
+    struct {
+        struct bytes text;
+        uint8_t bytes[UUID_SIZE];
+    } *uids = arena_alloc_array(writing->source.arena, objects->count, sizeof *uids);
+    uint8_t seed[SIPHASH_KEY_SIZE];
+    enum err err = uids != NULL ? ERR_OK : ERR_NO_MEMORY;
+
+    *import = (struct import_writing){.writing = writing, .assumed = assumed};
+    writing->source.on_chance_wanted(writing->source.data, seed, sizeof seed);
+    map_init(&import->outcomes, seed, MAP_COUNT_MAX);
+    map_init(&import->taken, seed, MAP_COUNT_MAX);
+    map_init(&wanted, seed, MAP_COUNT_MAX);
+    for (uint32_t i = 0; err == ERR_OK && i < objects->count; i++) {
+        uids[i].text = tree_text(tree_at(&objects->elements[i], "metadata"), "uid");
+        if (uuid_read(uids[i].text, uids[i].bytes)) {
+            err = map_set(&wanted, bytes_of(uids[i].bytes, UUID_SIZE), &uids[i].text);
+        }
+    }
+    return err == ERR_OK ? find_taken(import, &wanted) : err;
+}
+
+void import_writing_deinit(struct import_writing *import)
+{
+    map_deinit(&import->outcomes);
+    map_deinit(&import->taken);
+}
+
+static enum err put_context(struct object_map *map, const struct doc *object, struct arena *arena)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE];
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    const struct schema_kind *kind =
+        schema_kind_typed(tree_text(object, "apiVersion"), tree_text(object, "kind"));
+    struct object_key key = {.name = tree_text(tree_at(object, "metadata"), "name")};
+    struct object_key_bytes encoded;
+    struct doc doc;
+    enum err err;
+
+    if (kind == NULL ||
+        (kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION && kind->builtin != KIND_SERVICE_CIDR)) {
+        return ERR_MALFORMED;
+    }
+    key.group = bytes_of_string(kind->group);
+    key.resource = bytes_of_string(kind->plural);
+    err = object_key_encode(&key, &encoded) == ERR_OK ? ERR_OK : ERR_MALFORMED;
+    err = err == ERR_OK ? schema_decode(kind->object, object, arena, &doc, NULL, NULL) : err;
+    err = err == ERR_OK ? object_doc_pack(&doc, arena, &body) : err;
+    if (err == ERR_OK) {
+        object_unref(object_map_put(
+            map, object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
+                     .uid = uid,
+                     .created_revision = 1,
+                     .revision = 1,
+                     .body = buffer_bytes(&body)})));
+    }
+    return err;
+}
+
+enum err import_writing_extend(
+    const struct view *view, const struct doc *context, struct arena *arena, struct view **out_view)
+{
+    AUTO(object_map_deinit) struct object_map map = {0};
+    enum err err = ERR_OK;
+
+    object_map_ref(view_map(view), &map);
+    for (uint32_t i = 0; err == ERR_OK && i < tree_count(context); i++) {
+        err = put_context(&map, &context->elements[i], arena);
+    }
+    if (err == ERR_OK) {
+        *out_view = view_create(&map, view_index(view), NULL, view_stat(view));
+    }
+    return err;
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Writes objects of another cluster with their uids, creation times, generations and statuses.
+ *
+ * The other cluster has admitted them, so they are validated but not mutated: no policy, webhook,
+ * LimitRange, quota or Pod Security level applies. Whoever may call this can therefore do anything.
+ *
+ * Owner    init/deinit; the caller's storage. Results belong to the arena of the writing.
+ * Thread   any: pure functions.
+ * Promise  nothing that exists is changed, no uid is used twice, and no object is written whose
+ *          owner, namespace or volume is missing. An object that is refused adds no operation.
+ */
+#ifndef WRITER_IMPORT_IMPORT_WRITING_H
+#define WRITER_IMPORT_IMPORT_WRITING_H
+
+#include "base/map.h"
+#include "writer/writing.h"
+
+/* The outcomes for an object. */
+#define IMPORT_CREATED "created"
+#define IMPORT_EXISTS "exists"   /* It, an equal one or its controller is there already. */
+#define IMPORT_SKIPPED "skipped" /* It has no place in this cluster. */
+#define IMPORT_REFUSED "refused"
+
+struct import_writing {
+    struct writing *writing;
+    /* Of a dry run: the uids, an array, of objects that count as there. Else NULL. */
+    const struct doc *assumed;
+    struct map outcomes; /* Of the objects so far, by uid, and of Namespaces and volumes by name. */
+    struct map taken;    /* The uids of the objects that are in use. */
+};
+
+/* `objects` is the array of all that will be added. ERR_NO_MEMORY. */
+MUST_USE enum err import_writing_init(struct import_writing *import, struct writing *writing,
+    const struct doc *objects, const struct doc *assumed);
+void import_writing_deinit(struct import_writing *import);
+
+/* Add an object, after its owners. The result has `outcome`, and may have `message` and `pruned`,
+ * an array of the unknown fields that were dropped. ERR_NO_MEMORY. */
+MUST_USE enum err import_writing_add(
+    struct import_writing *import, const struct doc *object, struct doc *out_result);
+
+/* For a dry run: `view` with the CRDs and ServiceCIDRs in the array `context`, as they are given.
+ * ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err import_writing_extend(const struct view *view, const struct doc *context,
+    struct arena *arena, struct view **out_view);
+
+/* Whether built-in controllers create and delete what objects of this kind own. Accepts NULL. */
+bool import_writing_is_workload(const struct schema_kind *kind);
+
+#endif

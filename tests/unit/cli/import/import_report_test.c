@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/import/import_report.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "support/yaml_doc.h"
+
+#define OBJECT(version, kind, name, metadata, rest)                                                \
+    "{apiVersion: " version ", kind: " kind ", metadata: {name: " name ", uid: " name metadata     \
+    "}" rest "},"
+#define SHOP ", namespace: shop"
+#define OWNER(name) SHOP ", ownerReferences: [{uid: " name "}]"
+
+static const uint8_t seed[SIPHASH_KEY_SIZE];
+
+static void differences_and_volumes_are_listed_once(void **cmocka_state)
+{
+    AUTO(import_plan_deinit) struct import_plan plan = {0};
+    const struct doc *objects = yaml_doc("[" OBJECT(
+        "apps/v1", "ReplicaSet", "set", SHOP, ", spec: {template: {spec: {schedulerName: mine}}}")
+            OBJECT("v1", "Pod", "pod", OWNER("set"), ", spec: {schedulerName: mine}") OBJECT("v1",
+                "ConfigMap", "kube-root-ca.crt", SHOP, "") OBJECT("v1", "PersistentVolume", "disk",
+                "", ", spec: {capacity: {storage: 1Gi}, csi: {driver: d, volumeHandle: h}}") "]");
+    struct import_report report;
+
+    (void)cmocka_state;
+    assert_int_equal(
+        import_plan_init(&plan, objects, bytes_of(NULL, 0), seed, yaml_doc_arena()), ERR_OK);
+    for (uint32_t i = 0; i < plan.count; i++) {
+        plan.order[i]->result = *yaml_doc("outcome: created");
+    }
+    import_report_make(&plan, &report);
+    assert_int_equal(report.created, 3);
+    yaml_doc_assert(&report.differences,
+        "['replicaset/set -n shop: its pods wait until the scheduler mine runs']");
+    yaml_doc_assert(
+        &report.volumes, "['persistentvolume/disk: no claim, 1Gi, csi h of the driver d']");
+    yaml_doc_assert(&report.left_out, "['1: reckon has its own']");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(differences_and_volumes_are_listed_once),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
