@@ -24,6 +24,10 @@ def name_in(output):
     return re.search(r"apply-\w{5}", output).group()
 
 
+def secret(value):
+    return manifest("v1", "Secret", "key", data={"key": value})
+
+
 def set_pod_status(cluster, namespace, label, status, server=1):
     pods = CORE % namespace + "pods"
     pod = cluster.watch(pods, lambda one: label in one["metadata"]["labels"].values(), server)
@@ -56,10 +60,11 @@ class Release:
 
 
 def an_unconfirmed_change_is_reverted(cluster):
-    cluster.apply([config_map("old", a="1", b="1")])
+    cluster.apply([config_map("old", a="1", b="1"), secret("b2xk")])
     before = cluster.call("GET", CORE % "default" + "configmaps/old")["metadata"]["managedFields"]
     shown = cluster.apply([
-        config_map("old", a="2", c="2"), definition("Widget"), manifest("v1", "Namespace", "new"),
+        config_map("old", a="2", c="2"), secret("bmV3"),
+        definition("Widget"), manifest("v1", "Namespace", "new"),
         resource("Widget", "one", {"namespace": "new"}), deployment("web", "web", 1, "new"),
         manifest("v1", "Service", "web", "new", spec={"selector": {"app": "web"},
                                                       "ports": [{"port": 80}]}),
@@ -69,6 +74,8 @@ def an_unconfirmed_change_is_reverted(cluster):
     expect(cluster.outcome(name, "RolledBack") == "the change was not confirmed in time", "why")
     old = cluster.call("GET", CORE % "default" + "configmaps/old")
     expect(old["data"] == {"a": "1", "b": "1"} and old["metadata"]["managedFields"] == before, old)
+    restored = cluster.call("GET", CORE % "default" + "secrets/key")["data"]
+    expect(restored == {"key": "b2xk"}, restored)
     expect(not cluster.exists("/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/deny"),
            "the NetworkPolicy is gone")
     for path in ("/api/v1/namespaces/new", CRDS + "/widgets.example.com"):
