@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "state/mirror.h"
 
 #define CONTROLLER_USER "system:rollback-deadline-controller"
 
@@ -214,7 +215,9 @@ static void start_if_due(struct exchange_shared *shared, struct object *object)
 
 void exchange_deadline_tick(struct exchange_shared *shared)
 {
-    if (shared->aside != NULL || !core_is_leader(shared->core)) {
+    /* The deadlines in a mirror are those of its source. */
+    if (shared->aside != NULL || !core_is_leader(shared->core) ||
+        mirror_find(shared->window.view) != NULL) {
         return;
     }
     /* Pending ones go first. */
