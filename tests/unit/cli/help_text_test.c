@@ -32,7 +32,7 @@ static void the_overview_has_sections_and_hides_internal_subcommands(void **cmoc
 
     (void)cmocka_state;
     assert_non_null(strstr(help, "\nRun a cluster:\n  init  "));
-    assert_non_null(strstr(help, "\nHistory and rollback:\n  history  "));
+    assert_non_null(strstr(help, "\nHistory and rollback:\n  incidents  "));
     assert_null(strstr(help, "up node"));
     assert_true(help_text_is_hidden(arguments_subcommand(SUBCOMMAND_up_node)));
     assert_false(help_text_is_hidden(arguments_subcommand(SUBCOMMAND_manual)));
