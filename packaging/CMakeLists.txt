@@ -21,7 +21,7 @@ install(CODE "
 install(SCRIPT install_services.cmake)
 
 # kubectl finds its plugins by their names: each is the subcommand of that name.
-foreach(name blame history rollback undelete why)
+foreach(name blame history incidents rollback undelete why)
     set(plugin ${CMAKE_CURRENT_BINARY_DIR}/kubectl-${name})
     file(CREATE_LINK reckon ${plugin} SYMBOLIC)
     install(FILES ${plugin} DESTINATION ${CMAKE_INSTALL_BINDIR})

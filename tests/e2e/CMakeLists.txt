@@ -38,6 +38,7 @@ foreach(name past up volumes csi mounts pods streams debug mistakes lost_node cu
         autoscaling)
     e2e_test(${name} ${name})
 endforeach()
+e2e_test(incidents incidents)
 e2e_test(devices devices)
 e2e_test(pod_resources pod_resources)
 # A node that has crun instead of runc.

@@ -112,6 +112,7 @@ def record_probes(kind, before, then):
         # These show no values, only names.
         "rollback": [("/record/rollback?dryRun=All", {"to": str(then), "objects": [
             {"resource": "namespaces", "name": "shop"}]})],
+        "incidents": [query("incidents", to=then, **{"from": before})],
         "fork": [("/record/fork?at=%d" % then, None)],
         "log": [("/record/log/proof/2", None)],
     }
@@ -139,6 +140,9 @@ def fill_namespace(cluster, api, kinds):
         if resource not in ("secrets", "configmaps"):
             cluster.run("object", "put", key, "--data", cluster.data(1), "--value",
                         json.dumps(body))
+    failed = {"status": {"conditions": [{"type": "Failed", "status": "True"}]}}
+    cluster.run("object", "put", "batch/jobs/shop/failed", "--data", cluster.data(1), "--value",
+                json.dumps(failed))
     for resource in ("secrets", "configmaps"):
         path = "%s/%s" % (SHOP, resource)
         api.ask("POST", path, {"metadata": {"name": "a"}})
@@ -156,9 +160,16 @@ def check_audit(cluster, api):
     text = shown.read().decode()
     if "hunter2" not in text and value not in text:
         raise SystemExit("blame does not show the value: %s" % text[:300])
+    expect_audited(cluster, "reader", "/secrets/shop/db")
+    grant(api, "operator")  # The cause of any workload's incident can be a Secret.
+    request(api, "operator", "/record/incidents?type=deployment&namespace=shop&secrets=true").read()
+    expect_audited(cluster, "operator", "/secrets/shop")
+
+
+def expect_audited(cluster, user, key):
     for _ in range(200):
-        entries = cluster.run("log", "show", "--user", "reader", "--data", cluster.data(1))
-        if re.search("/secrets/shop/db", entries):
+        entries = cluster.run("log", "show", "--user", user, "--data", cluster.data(1))
+        if key in entries:
             return
     raise SystemExit("the audit log does not have the read: %s" % entries)
 
@@ -195,6 +206,7 @@ def run(cluster, api):
         if set(routes) != record_routes():
             raise SystemExit("no probe for /record/%s" % (set(routes) ^ record_routes()))
         check(api, routes.pop("rollback"), b'"marked"')
+        check(api, routes.pop("incidents"), b'"failed"')
         check(api, routes.pop("log"), b'"inclusion"')
         check(api, sum(routes.values(), []), MARKER.encode())
     print("%d kinds, %d requests" % (len(kinds), len(probes)))

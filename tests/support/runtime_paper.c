@@ -787,12 +787,6 @@ void runtime_paper_exit(
     end_container(paper, thing, exit_code, signal, was_out_of_memory);
 }
 
-void runtime_paper_on_exec(struct runtime_paper *paper, runtime_paper_exec_fn on_exec, void *data)
-{
-    paper->on_exec = on_exec;
-    paper->exec_data = data;
-}
-
 const struct runtime_paper_sandbox *runtime_paper_sandbox(
     const struct runtime_paper *paper, const char *pod_uid)
 {

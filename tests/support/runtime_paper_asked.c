@@ -77,3 +77,9 @@ void runtime_paper_hide_images(struct runtime_paper *paper, const char *part)
 {
     paper->unknown_images = part;
 }
+
+void runtime_paper_on_exec(struct runtime_paper *paper, runtime_paper_exec_fn on_exec, void *data)
+{
+    paper->on_exec = on_exec;
+    paper->exec_data = data;
+}

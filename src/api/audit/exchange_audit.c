@@ -175,7 +175,8 @@ void exchange_audit_secret_query(struct exchange *exchange, const struct query_s
         .namespace = subject->namespace,
         .name = is_named ? subject->name : bytes_of(NULL, 0)};
     /* The chain of causes of any object can lead through a Secret. */
-    bool may_show = subject->kind == NULL || is_of_secrets || text_is(sight.subresource, "why");
+    bool may_show = subject->kind == NULL || is_of_secrets || text_is(sight.subresource, "why") ||
+                    text_is(sight.subresource, "incidents");
 
     if (may_show && exchange->shared->audit != NULL) {
         audit_see(exchange->shared->audit, &sight);

@@ -122,7 +122,7 @@ static void write_incident(
     for (uint32_t i = 0; i < tree_count(candidates) && i < CANDIDATES_MAX; i++) {
         const struct doc *change = &candidates->elements[i];
 
-        add_line(writing, "related:",
+        add_line(writing, tree_is_true(change, "equallyLikely") ? "or:" : "related:",
             text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(what_of(writing, change)),
                 TEXT_OF(who_of(writing, change))));
     }

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "history/incidents/incidents_impl.h"
+#include "state/object_peek.h"
 
 static void search_deinit(struct incident_search *search)
 {
@@ -59,6 +60,10 @@ static void analyse_workload(struct incident_search *search, struct incident *in
         if (symptom == SYMPTOM_UNAVAILABLE || symptom == SYMPTOM_ROLLOUT_STUCK ||
             symptom == SYMPTOM_UNSCHEDULABLE) {
             incidents_examine_nodes(&analysis);
+        }
+        if (symptom == SYMPTOM_UNAVAILABLE &&
+            (analysis.count == 0 || analysis.candidates[0].weight == WEIGHT_RELATED)) {
+            incidents_examine_evictions(&analysis);
         }
     }
     incidents_conclude(&analysis);
@@ -186,10 +191,15 @@ static void add_workloads(struct incident_search *search, enum builtin kind, str
     }
     while ((object = view_list_next(&list)) != NULL) {
         struct bytes key = object_key_encoded(object);
+        struct doc item;
 
         if (past_scope_has(&request->scope, key) &&
             incidents_may_read(search, key, object_revision(object))) {
-            tree_append(&search->tree, workloads, query_object(search->query, &search->tree, key));
+            item = query_object(search->query, &search->tree, key);
+            tree_set(&search->tree, &item, "created",
+                tree_copy_text(
+                    &search->tree, object_peek_text(object, "metadata", "creationTimestamp")));
+            tree_append(&search->tree, workloads, item);
         }
     }
 }

@@ -3,6 +3,7 @@
 #include "history/incidents/incidents_impl.h"
 
 #include "base/text.h"
+#include "state/mirror.h"
 #include "state/object_peek.h"
 
 enum {
@@ -13,6 +14,7 @@ enum {
 struct examination {
     struct incident_dependency *dependency;
     uint32_t changes, found;
+    struct object *latest; /* A reference to the result of the newest candidate, or NULL. */
 };
 
 uint64_t incidents_unproven(const struct incident_analysis *analysis)
@@ -119,6 +121,62 @@ static enum incident_weight weigh(
     return best;
 }
 
+/* Whether the object's later candidates have only reverted this change. If so, drop them. */
+static bool is_reverted(struct examination *examination, const struct past_change *change)
+{
+    struct incident_analysis *analysis = examination->dependency->analysis;
+    struct past_change net = *change;
+    struct bytes path;
+    uint32_t count = 0;
+
+    net.after = examination->latest;
+    if (net.before == NULL || net.after == NULL ||
+        weigh(examination->dependency, &net, &path) > WEIGHT_RELATED) {
+        return false;
+    }
+    for (uint32_t i = 0; i < analysis->count; i++) {
+        if (!bytes_are_equal(analysis->candidates[i].key, change->key)) {
+            analysis->candidates[count++] = analysis->candidates[i];
+        }
+    }
+    analysis->count = count;
+    examination->found = 0;
+    object_release(&examination->latest);
+    return true;
+}
+
+/* To undo the recreation of an object is to restore the one that was deleted. */
+static void note_deletion(struct incident_analysis *analysis, const struct past_change *change)
+{
+    for (uint32_t i = 0; i < analysis->count; i++) {
+        struct incident_candidate *candidate = &analysis->candidates[i];
+
+        if (bytes_are_equal(candidate->key, change->key) &&
+            text_is(tree_text(&candidate->item, "change"), "created")) {
+            candidate->deleted = change->revision;
+        }
+    }
+}
+
+static void take(struct examination *examination, const struct past_change *change,
+    enum incident_weight weight, struct bytes path)
+{
+    struct incident_dependency *dependency = examination->dependency;
+
+    if (weight > WEIGHT_RELATED && is_reverted(examination, change)) {
+        return;
+    }
+    if (change->after == NULL && examination->latest != NULL) {
+        note_deletion(dependency->analysis, change);
+        return;
+    }
+    add_candidate(dependency, change, weight, path);
+    if (weight > WEIGHT_RELATED && examination->found++ == 0 && dependency->name.size > 0 &&
+        change->after != NULL) {
+        examination->latest = object_ref(change->after);
+    }
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct examination *examination = data;
@@ -130,13 +188,12 @@ static enum err on_change(void *data, const struct past_change *change)
     arena_reset(&search->scratch);
     /* A mirror's first copy of an object is not a change. */
     if (change->revision > dependency->after &&
-        !text_is(change->header->actor.method, "mirror-initial") &&
+        !text_is(change->header->actor.method, MIRROR_BY_INITIAL) &&
         (dependency->concerns == NULL || dependency->concerns(dependency, change))) {
         weight = weigh(dependency, change, &path);
     }
     if (weight != WEIGHT_NONE) {
-        add_candidate(dependency, change, weight, path);
-        examination->found += weight > WEIGHT_RELATED;
+        take(examination, change, weight, path);
     }
     return dependency->is_done || ++examination->changes == CHANGES_MAX ||
                    (examination->found == FOUND_MAX && dependency->name.size > 0)
@@ -168,4 +225,5 @@ void incidents_examine(struct incident_dependency *dependency)
         walk.after = incidents_before_entry(analysis->search, dependency->after + 1);
         incidents_walk(analysis->search, walk);
     }
+    object_release(&examination.latest);
 }

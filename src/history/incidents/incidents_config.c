@@ -198,7 +198,7 @@ static enum incident_weight weigh_use(struct incident_dependency *dependency,
     if (field != NULL && !uses_key(reference, field->path)) {
         return WEIGHT_NONE;
     }
-    dependency->candidate.needs_restart |= field != NULL && !reference->is_live;
+    dependency->candidate.needs_restart |= change->after != NULL && !reference->is_live;
     return is_removed && !reference->is_optional && is_waiting(analysis)
                ? WEIGHT_CERTAIN
                : weigh_timing(analysis, change, reference->is_live);
@@ -211,7 +211,7 @@ static enum incident_weight weigh_reference(struct incident_dependency *dependen
     enum incident_weight best = WEIGHT_NONE;
 
     /* What happened to an earlier object of this name no longer matters. */
-    dependency->is_done |= field == NULL;
+    dependency->is_done |= change->after == NULL;
     for (uint32_t i = 0; i < references->count; i++) {
         const struct reference *reference = &references->items[i];
         enum incident_weight weight = reference->kind == dependency->kind &&

@@ -104,17 +104,29 @@ static struct incident_time choose_time(struct incident_analysis *analysis)
 {
     const struct incident *incident = analysis->incident;
     struct incident_search *search = analysis->search;
-    uint64_t last =
-        incident->end.revision != 0 ? incident->end.revision - 1 : search->request->to.revision;
+    const struct past_point *to = &search->request->to;
+    struct incident_time last =
+        incident->end.revision != 0
+            ? (struct incident_time){incidents_before_entry(search, incident->end.revision),
+                  incident->end.time_ms}
+            : (struct incident_time){to->revision, to->time_ms};
     uint64_t time_ms = incident->onset.time_ms + incidents_grace_ms(incident) * 3 / 4;
     struct past_point point;
 
-    if (incident->report.symptom != SYMPTOM_UNAVAILABLE ||
-        past_find(search->query->log, &(struct when){.time_ms = time_ms}, &point) != ERR_OK ||
-        point.revision < incident->onset.revision || point.revision > last) {
+    if (incident->report.symptom != SYMPTOM_UNAVAILABLE) {
         return incident->onset;
     }
-    return (struct incident_time){point.revision, time_ms};
+    /* Shortly before its end, the pod that ends it is ready already. */
+    if (incident->end.revision != 0 && time_ms >= last.time_ms) {
+        time_ms = incident->onset.time_ms / 2 + last.time_ms / 2;
+    }
+    if (past_find(search->query->log, &(struct when){.time_ms = time_ms}, &point) != ERR_OK ||
+        point.revision < incident->onset.revision) {
+        return incident->onset;
+    }
+    return point.revision > last.revision || time_ms > last.time_ms
+               ? last
+               : (struct incident_time){point.revision, time_ms};
 }
 
 static void read_state(struct incident_analysis *analysis)

@@ -99,7 +99,8 @@ static struct doc make_rollback(
     struct bytes namespace = tree_text(named, "namespace");
     struct bytes word = text_format(&analysis->arena, "%.*s/%.*s",
         TEXT_OF(tree_text(named, "type")), TEXT_OF(tree_text(named, "name")));
-    uint64_t to = incidents_before_entry(analysis->search, cause->revision);
+    uint64_t to = incidents_before_entry(
+        analysis->search, cause->deleted != 0 ? cause->deleted : cause->revision);
     struct doc undo = doc_object(), request = doc_object(), object = doc_object();
     struct doc objects = doc_array();
 
@@ -188,10 +189,9 @@ static void set_cause(struct incident_analysis *analysis, struct doc *finding)
     }
     was_recorded = is_recorded(analysis, &cause);
     tree_set(tree, finding, "explanation",
-        was_recorded
-            ? tree_format(tree, "the log records that this change led to the %s",
-                  analysis->pod != NULL ? "failing pod" : "symptom")
-            : tree_format(tree, "this changed %s, and has not worked since", cause.relation));
+        was_recorded ? tree_format(tree, "the log records that this change led to the %s",
+                           analysis->pod != NULL ? "failing pod" : "symptom")
+                     : tree_format(tree, "it concerns %s", cause.relation));
     tree_set(tree, &cause.item, "evidence", doc_text(was_recorded ? "recorded" : "dependency"));
     undo = make_undo(analysis, &cause);
     if (undo.type != DOC_NULL) {
@@ -218,9 +218,15 @@ void incidents_conclude(struct incident_analysis *analysis)
         tree_set(tree, &finding, "explanation", explain_nothing(analysis));
     }
     for (uint32_t i = has_cause; i < analysis->count; i++) {
-        if (analysis->candidates[i].item.type != DOC_NULL) {
-            tree_append(tree, &others, analysis->candidates[i].item);
+        struct incident_candidate *other = &analysis->candidates[i];
+
+        if (other->item.type == DOC_NULL) {
+            continue;
         }
+        if (has_cause && other->weight == analysis->candidates[0].weight) {
+            tree_set(tree, &other->item, "equallyLikely", doc_bool(true));
+        }
+        tree_append(tree, &others, other->item);
     }
     if (others.count > 0) {
         tree_set(tree, &finding, "candidates", others);

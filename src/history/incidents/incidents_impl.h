@@ -110,6 +110,7 @@ enum incident_weight {
 struct incident_candidate {
     enum incident_weight weight;
     uint64_t revision, index;
+    uint64_t deleted; /* Revision of the deletion, if the change recreated the object; else 0. */
     struct bytes key;
     struct doc item;      /* As in the history query; null: the user may not see it. */
     const char *relation; /* Completes "the workload ..." in the explanation. */
@@ -184,6 +185,9 @@ void incidents_examine_template(struct incident_analysis *analysis);
 void incidents_examine_config(struct incident_analysis *analysis);
 void incidents_examine_admission(struct incident_analysis *analysis);
 void incidents_examine_nodes(struct incident_analysis *analysis);
+
+/* incidents_nodes.c: examine the eviction or deletion of the workload's pods. */
+void incidents_examine_evictions(struct incident_analysis *analysis);
 
 /*
  * incidents_service.c: examine a Service without endpoints. Returns the incident of the workload

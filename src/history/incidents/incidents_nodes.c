@@ -8,6 +8,8 @@
 #include "controllers/scheduler/taint.h"
 #include "state/object_peek.h"
 
+enum { EVICTION_MS = 5000 }; /* From the deletion of a pod until its workload reports it. */
+
 struct fitting {
     struct incident_analysis *analysis;
     struct node_match match;
@@ -185,4 +187,38 @@ void incidents_examine_nodes(struct incident_analysis *analysis)
             .data = &fitting,
             .candidate.relation = "a node that its pods could run on before"});
     }
+}
+
+/* -- Evictions --------------------------------------------------------------------------------- */
+
+static bool is_eviction(struct incident_dependency *dependency, const struct past_change *change)
+{
+    struct incident_analysis *analysis = dependency->analysis;
+
+    dependency->is_done = change->header->time_ms + EVICTION_MS < analysis->incident->onset.time_ms;
+    return !dependency->is_done && change->before != NULL && past_who_asks(change->header) &&
+           !object_peek_has(change->before, "metadata", "deletionTimestamp") &&
+           bytes_are_equal(incidents_workload(change->before, &analysis->search->scratch),
+               analysis->incident->workload);
+}
+
+static enum incident_weight weigh_eviction(struct incident_dependency *dependency,
+    const struct past_change *change, const struct diff_field *field)
+{
+    (void)change;
+    if (field != NULL && !text_is(field->path, "metadata.deletionTimestamp")) {
+        return WEIGHT_NONE;
+    }
+    /* If the next pod does not become ready by itself, something else is wrong with it. */
+    return dependency->analysis->incident->end.revision != 0 ? WEIGHT_PLAUSIBLE : WEIGHT_RELATED;
+}
+
+void incidents_examine_evictions(struct incident_analysis *analysis)
+{
+    incidents_examine(&(struct incident_dependency){.analysis = analysis,
+        .kind = KIND_POD,
+        .after = incidents_unproven(analysis),
+        .concerns = is_eviction,
+        .weigh = weigh_eviction,
+        .candidate.relation = "a pod whose replacement took that long to become ready"});
 }

@@ -16,6 +16,7 @@
 enum {
     ROUND_KEYS = 200,                      /* The log filter looks up at most 256. */
     ROUND_ENTRIES = 2 * LOG_INDEX_ENTRIES, /* From a round's first write to its last. */
+    BRIEF_MS = 10000, /* A shorter interval explains nothing, and its memory is reused. */
     KEYS_SIZE_MAX = 256 << 20,
     RELAPSE_MS = 300000 /* A container that fails again within this time has not recovered. */
 };
@@ -29,6 +30,7 @@ struct scan {
     struct arena arena;
     uint64_t done;                    /* It begins after this revision. */
     uint64_t first_index, last_index; /* Of its entries with such writes; 0: there is none. */
+    uint64_t last_revision;           /* Of the last of them. */
 };
 
 static void scan_deinit(struct scan *scan)
@@ -117,7 +119,8 @@ static struct incident *begin(struct scan *scan, struct incident *last,
         last->end = (struct incident_time){0};
         return last;
     }
-    if (last == NULL || !last->is_dropped || last->template.size > 0) {
+    if (last == NULL || !last->is_dropped || last->template.size > 0 ||
+        last->end.time_ms >= last->start.time_ms + BRIEF_MS) {
         interval = add_interval(scan, change);
     }
     if (interval != NULL) {
@@ -247,11 +250,33 @@ static int compare_keys(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
+/* The log filter skips other entries faster if it knows the resource, so replay each by itself. */
+static void replay_keys(struct scan *scan, struct past_walk walk, const struct bytes *keys)
+{
+    struct object_key_range range;
+
+    for (unsigned i = 0; i < SYMPTOM_RESOURCES; i++) {
+        incidents_fail(scan->search, symptom_range(i, scan->search->request->namespace, &range));
+        walk.scope = (struct past_scope){.range = &range};
+        for (uint32_t at = 0, count = 0; scan->search->tree.err == ERR_OK && at < scan->keys.count;
+             at++) {
+            if (past_scope_has(&(struct past_scope){.range = &range}, keys[at])) {
+                walk.scope.keys = keys + at - count;
+                walk.scope.keys_count = ++count;
+            }
+        }
+        if (walk.scope.keys != NULL) {
+            incidents_walk(scan->search, walk);
+        }
+    }
+}
+
 /* Replay the round's objects, and those with a symptom. */
 static void replay_round(struct scan *scan, uint64_t after, uint64_t to)
 {
     struct past_walk walk = {.after = after, .to = to, .on_change = on_change, .data = scan};
     struct bytes *keys;
+    uint32_t count = 0;
     void *value;
 
     add_open_keys(scan);
@@ -263,17 +288,21 @@ static void replay_round(struct scan *scan, uint64_t after, uint64_t to)
         incidents_fail(scan->search, ERR_TOO_BIG);
         return;
     }
-    for (uint32_t at = 0; map_next(&scan->keys, &at, &keys[walk.scope.keys_count], &value);) {
-        walk.scope.keys_count++;
+    for (uint32_t at = 0; map_next(&scan->keys, &at, &keys[count], &value);) {
+        count++;
     }
-    qsort(keys, walk.scope.keys_count, sizeof *keys, compare_keys);
-    walk.scope.keys = keys;
-    walk.scope.namespace = scan->search->request->namespace;
-    incidents_walk(scan->search, walk);
+    qsort(keys, count, sizeof *keys, compare_keys);
+    replay_keys(scan, walk, keys);
 }
 
+/* After the round's last write, only the objects that have a symptom are followed up to `to`. */
 static void end_round(struct scan *scan, uint64_t to)
 {
+    if (scan->first_index != 0) {
+        replay_round(scan, scan->done, scan->last_revision);
+        scan->done = scan->last_revision;
+        begin_round(scan);
+    }
     replay_round(scan, scan->done, to);
     scan->done = to;
     begin_round(scan);
@@ -288,6 +317,7 @@ static void add_write(struct scan *scan, const struct archive_entry *entry, stru
         scan->first_index = entry->index;
     }
     scan->last_index = entry->index;
+    scan->last_revision = entry->revision + entry->operations - 1;
     add_key(scan, key);
 }
 

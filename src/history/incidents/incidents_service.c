@@ -68,8 +68,17 @@ static struct object *find_selected_pod(
     return NULL;
 }
 
+/* Whether the workload's own interval lasts about as long as the Service's. */
+static bool covers(const struct incident *interval, const struct incident *own)
+{
+    return interval->template.size == 0 &&
+           (interval->end.revision == 0 ||
+               (own->end.revision != 0 && own->end.time_ms <= interval->end.time_ms + LAG_MS));
+}
+
 /* The workload's incident that was under way when the Service lost its endpoints, or began next. */
-static struct incident *find_incident(struct incident_analysis *analysis, struct bytes workload)
+static struct incident *find_among(
+    struct incident_analysis *analysis, struct bytes workload, bool is_dropped)
 {
     const struct incident *own = analysis->incident;
     size_t count;
@@ -79,7 +88,8 @@ static struct incident *find_incident(struct incident_analysis *analysis, struct
     for (size_t i = 0; i < count; i++) {
         struct incident *other = list[i];
 
-        if (!other->is_dropped && bytes_are_equal(other->workload, workload) &&
+        if (other->is_dropped == is_dropped && (!is_dropped || covers(other, own)) &&
+            bytes_are_equal(other->workload, workload) &&
             other->start.time_ms <= own->start.time_ms + LAG_MS &&
             (own->end.revision == 0 || other->start.revision < own->end.revision) &&
             (other->end.revision == 0 || other->end.revision > own->start.revision) &&
@@ -90,7 +100,15 @@ static struct incident *find_incident(struct incident_analysis *analysis, struct
     return found;
 }
 
-/* Whether the path is a label that the selector has, below `prefix`. */
+/* The workload has a longer grace period than the Service, so its interval may be no incident. */
+static struct incident *find_incident(struct incident_analysis *analysis, struct bytes workload)
+{
+    struct incident *found = find_among(analysis, workload, false);
+
+    return found != NULL || analysis->count > 0 ? found : find_among(analysis, workload, true);
+}
+
+/* Whether the path is a label that the selector has. */
 static bool is_selected_label(const struct incident_dependency *dependency, struct bytes path)
 {
     const struct label_selector *selector = dependency->data;
@@ -108,10 +126,10 @@ static bool is_selected_label(const struct incident_dependency *dependency, stru
 static enum incident_weight weigh_service(struct incident_dependency *dependency,
     const struct past_change *change, const struct diff_field *field)
 {
+    (void)dependency;
     if (field == NULL) {
         return change->after != NULL ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
     }
-    (void)dependency;
     return text_begins(field->path, "spec.selector")     ? WEIGHT_SPECIFIC
            : symptom_mentions(field->path, "targetPort") ? WEIGHT_PLAUSIBLE
                                                          : WEIGHT_NONE;

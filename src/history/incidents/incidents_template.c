@@ -169,7 +169,10 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
     bool is_pod = dependency->kind == KIND_POD;
 
     if (field == NULL) {
-        return WEIGHT_PLAUSIBLE;
+        /* The creation explains a workload that never worked, unless a later change does. */
+        return analysis->count > 0 && analysis->candidates[0].weight > WEIGHT_RELATED
+                   ? WEIGHT_NONE
+                   : WEIGHT_PLAUSIBLE;
     }
     if (text_is(field->path, "spec.replicas")) {
         return weigh_replicas(analysis, field);

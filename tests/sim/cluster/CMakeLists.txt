@@ -32,6 +32,11 @@ if(NOT RECKON_FUZZ)
                 COMMAND ${realm_program} --rollback --nodes 2 --seed ${first} --count 100)
             set_tests_properties(sim/rollback-${first} PROPERTIES LABELS sim ${computes})
         endforeach()
+        # One seed for each kind of breaking change, and two for each failure without a cause.
+        set(incidents_program ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/incidents_run)
+        add_test(NAME sim/incidents COMMAND ${incidents_program} --count 26 --undo)
+        add_test(NAME sim/incidents-failures COMMAND ${incidents_program} --count 12 --failures)
+        set_tests_properties(sim/incidents sim/incidents-failures PROPERTIES LABELS sim ${computes})
         add_test(NAME sim/cluster-limits
             COMMAND ${PROJECT_SOURCE_DIR}/build/release/tests/sim/cluster/sim_limits)
         set_tests_properties(sim/cluster-limits PROPERTIES LABELS sim ${computes})

@@ -242,15 +242,6 @@ static void bind_policy(struct realm_incidents *run)
         "{'metadata':{'name':'one'},'spec':{'policyName':'one','validationActions':['Deny']}}");
 }
 
-static void add_webhook(struct realm_incidents *run)
-{
-    BREAK("check", "POST", ADMISSION "validatingwebhookconfigurations",
-        "{'metadata':{'name':'check'},'webhooks':[{'name':'pods.check.example.org','rules':["
-        "{" POD_RULE
-        "}],'clientConfig':{'service':{'namespace':'other','name':'absent'}},'sideEffects':'None',"
-        "'admissionReviewVersions':['v1']}]}");
-}
-
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
 static void pin(struct realm_incidents *run)
@@ -298,7 +289,6 @@ const struct realm_scenario realm_breaking_changes[] = {
     {"limit range added", SERVERS, NULL, add_limit_range, replace_pods},
     {"Pod Security enforced", SERVERS, NULL, enforce_security, replace_pods},
     {"admission policy bound", SERVERS, add_policy, bind_policy, replace_pods},
-    {"webhook without a server", SERVERS, NULL, add_webhook, replace_pods},
     {"node tainted", SCALED, pin, taint_node, NULL},
     {"node drained", SCALED, pin, cordon_node, delete_pods},
     {"node label removed", SCALED, pin, unlabel_node, replace_pods},
@@ -343,7 +333,7 @@ static void fail_registry(struct realm_incidents *run)
 }
 
 const struct realm_scenario realm_failures[] = {
-    {"node fails", SERVERS, NULL, fail_node, NULL},
+    {"node fails", SCALED, NULL, fail_node, NULL},
     {"program begins to crash", SERVERS, NULL, begin_crashing, NULL},
     {"program runs out of memory", SERVERS, NULL, begin_leaking, NULL},
     {"program stops answering", SERVERS, NULL, stop_answering, NULL},

@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""`reckon incidents` names the change that broke real containers, and its undo command works.
+
+    incidents_test.py RECKON [TEST...]
+
+Each printed command is run by a shell, as a user would paste it. Exits 77 (ctest: skipped) where
+something is missing.
+"""
+
+import base64
+import http.client
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+
+import machine
+
+WAIT = "--timeout=%ds" % machine.TIMEOUT_S
+SCRIPT = 'trap "exit 0" TERM; [ "$MODE $PASSWORD" = "fast good" ] || exit 3; sleep 9999 & wait'
+TYPO = "a-password-with-a-typo"
+ENCODED = base64.b64encode(TYPO.encode()).decode()
+
+
+class Shop:
+    def __init__(self, here):
+        self.here = here
+        folder = os.path.join(here.folder, "bin")
+        os.makedirs(folder)
+        os.symlink(here.reckon, os.path.join(folder, "reckon"))
+        os.symlink(here.kubectl, os.path.join(folder, "kubectl"))
+        self.environment = dict(os.environ, KUBECONFIG=here.config,
+                                PATH=folder + ":" + os.environ["PATH"])
+
+    def k(self, *words, **options):
+        return self.here.k(*words, "-n", "shop", **options)
+
+    def shell(self, command):
+        done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False,
+                              timeout=machine.TIMEOUT_S, env=self.environment)
+        print("$ %s\n%s%s" % (command, done.stdout, done.stderr), flush=True)
+        if done.returncode != 0:
+            raise SystemExit("%s: exit code %d" % (command, done.returncode))
+        return done.stdout
+
+    def incidents(self, name):
+        path = "/record/incidents?namespace=shop&type=deployment&name=" + name
+        return json.loads(self.here.k("get", "--raw", path, tells=False))["items"]
+
+    def apply(self, document):
+        path = os.path.join(self.here.folder, "object.json")
+        with open(path, "w", encoding="utf-8") as file:
+            json.dump(document, file)
+        self.k("apply", "-f", path)
+
+    def deploy(self, name):
+        container = {
+            "name": "main", "image": machine.image()[0] + ":1", "command": ["sh", "-c", SCRIPT],
+            "env": [
+                {"name": "MODE", "valueFrom": {"configMapKeyRef": {"name": name, "key": "mode"}}},
+                {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": name, "key": "key"}}}]}
+        self.k("create", "configmap", name, "--from-literal=mode=fast", "--from-literal=other=1")
+        self.k("create", "secret", "generic", name, "--from-literal=key=good")
+        self.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
+                    "spec": {"selector": {"matchLabels": {"app": name}}, "template": {
+                        "metadata": {"labels": {"app": name}},
+                        "spec": {"containers": [container]}}}})
+        self.k("rollout", "status", "deployment/" + name, WAIT)
+
+    def expect_incident(self, name, symptom, pattern):
+        """Returns the text of `reckon incidents`."""
+        self.here.until(lambda: any(item["symptom"] == symptom for item in self.incidents(name)),
+                        "deployment/%s has the symptom %s" % (name, symptom))
+        text = self.shell("reckon incidents deployment/%s -n shop --since 1h" % name)
+        if not re.search(pattern, text, re.DOTALL):
+            raise SystemExit("nothing like %r" % pattern)
+        return text
+
+    def undo(self, name, text):
+        self.shell(re.search(r"undo: +(.*)", text).group(1))
+        self.k("rollout", "status", "deployment/" + name, WAIT)
+        self.here.until(lambda: all("end" in item for item in self.incidents(name)),
+                        "the incident has ended")
+
+
+def a_bad_image_is_undone_and_a_later_change_stays(shop):
+    shop.deploy("web")
+    shop.k("set", "image", "deployment/web", "main=%s:typo" % machine.image()[0], "--as", "ann",
+           "--as-group", "system:masters")
+    shop.k("patch", "configmap", "web", "-p", '{"data":{"mode":"fast","other":"2"}}')
+    shop.k("label", "deployment", "web", "team=blue")
+    text = shop.expect_incident("web", "ImagePull", (
+        r"deployment/web +ImagePull +since .*ongoing.*cause: +deployment/web: "
+        r"spec.template.spec.containers\[main\].image .*typo.*by: +ann with kubectl set image.*"
+        r"known: +recorded cause"))
+    shop.undo("web", text)
+    if shop.here.get("deployment", "web", "-n", "shop")["metadata"]["labels"] != {"team": "blue"}:
+        raise SystemExit("the rollback undid the label")
+
+
+def a_config_map_hurts_at_the_next_restart(shop):
+    shop.deploy("api")
+    shop.k("patch", "configmap", "api", "-p", '{"data":{"mode":"fsat"}}')
+    shop.k("patch", "configmap", "api", "-p", '{"data":{"other":"2"}}')
+    shop.k("annotate", "deployment", "api", "note=harmless")
+    if shop.incidents("api"):
+        raise SystemExit("an incident before the restart")
+    shop.k("delete", "pods", "-l", "app=api")
+    text = shop.expect_incident("api", "CrashLoop", (
+        "deployment/api +CrashLoop.*exits with code 3.*cause: +configmap/api: "
+        "data.mode fast → fsat.*known: +dependency"))
+    shop.undo("api", text)
+    if shop.here.get("configmap", "api", "-n", "shop")["data"] != {"mode": "fast", "other": "2"}:
+        raise SystemExit("the rollback undid the other key")
+
+
+def a_secret_stays_secret(shop):
+    shop.deploy("db")
+    shop.k("patch", "secret", "db", "-p", '{"stringData":{"key":"%s"}}' % TYPO)
+    shop.k("rollout", "restart", "deployment/db")
+    text = shop.expect_incident("db", "CrashLoop", "cause: +secret/db: data.key")
+    if ENCODED in text + shop.shell("reckon incidents -A -o json"):
+        raise SystemExit("the value is shown")
+    if ENCODED not in shop.shell("reckon incidents -n shop --show-secrets"):
+        raise SystemExit("the value is not shown on request")
+
+    path = "/record/incidents?namespace=shop&secrets=true&workloads=true"
+    shop.here.k("get", "--raw", path, "--as", "bob", code=1, expect="Forbidden")
+    shop.here.k("create", "clusterrolebinding", "bob", "--clusterrole=reckon:past", "--user=bob")
+    answer = json.loads(shop.here.k("get", "--raw", path, "--as", "bob"))
+    if answer["items"] or answer["workloads"]:
+        raise SystemExit("a user without permissions sees something")
+    shop.k("create", "rolebinding", "bob", "--clusterrole=view", "--user=bob")
+    shop.here.until(lambda: '"hidden":true' in shop.here.k("get", "--raw", path, "--as", "bob"),
+                    "a viewer learns that the cause is hidden")
+    if re.search("secret|" + ENCODED, shop.here.k("get", "--raw", path, "--as", "bob")):
+        raise SystemExit("a viewer learns of the Secret")
+    workloads = json.loads(shop.here.k("get", "--raw", path, "--as", "bob"))["workloads"]
+    if not any(item["name"] == "db" and item["created"] for item in workloads):
+        raise SystemExit("a viewer does not see the workload")
+    shop.undo("db", text)
+
+
+def a_webhook_without_a_server_refuses_the_next_pod(shop):
+    shop.deploy("cart")
+    shop.apply({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+        "metadata": {"name": "check"}, "webhooks": [{
+            "name": "pods.check.example.org", "sideEffects": "None",
+            "admissionReviewVersions": ["v1"],
+            "clientConfig": {"service": {"namespace": "shop", "name": "absent"}},
+            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"],
+                       "resources": ["pods"]}]}]})
+    shop.k("delete", "pods", "-l", "app=cart")
+    shop.undo("cart", shop.expect_incident(
+        "cart", "CreateFailed", "cause: +validatingwebhookconfiguration/check created"))
+
+
+def the_cause_behind_an_operator_is_its_custom_resource(shop):
+    shop.apply({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": {"name": "stores.example.org"},
+        "spec": {"group": "example.org", "scope": "Namespaced",
+                 "names": {"plural": "stores", "kind": "Store"},
+                 "versions": [{"name": "v1", "served": True, "storage": True, "schema": {
+                     "openAPIV3Schema": {"type": "object",
+                                         "x-kubernetes-preserve-unknown-fields": True}}}]}})
+    shop.k("wait", "--for=condition=Established", "crd/stores.example.org", WAIT)
+    store = {"apiVersion": "example.org/v1", "kind": "Store"}
+    shop.apply({**store, "metadata": {"name": "main"}, "spec": {"version": "1"}})
+    shop.deploy("store")
+    shop.k("patch", "store", "main", "--type=merge", "-p", '{"spec":{"version":"typo"}}')
+    # What an operator would do now. A request of kubectl is known to be a user's.
+    uid = shop.here.get("store", "main", "-n", "shop")["metadata"]["uid"]
+    operator = http.client.HTTPSConnection(shop.here.api(1), context=shop.here.tls(),
+                                           timeout=machine.TIMEOUT_S)
+    operator.request("PATCH", "/apis/apps/v1/namespaces/shop/deployments/store", json.dumps({
+        "metadata": {"ownerReferences": [
+            {**store, "name": "main", "uid": uid, "controller": True}]},
+        "spec": {"template": {"spec": {"containers": [
+            {"name": "main", "image": machine.image()[0] + ":typo"}]}}}}),
+        {"Content-Type": "application/strategic-merge-patch+json"})
+    operator.getresponse().read()
+    text = shop.expect_incident("store", "ImagePull", "cause: +store/main: spec.version .* → typo")
+    shop.shell(re.search(r"undo: +(.*)", text).group(1))
+    if shop.here.get("store", "main", "-n", "shop")["spec"] != {"version": "1"}:
+        raise SystemExit("the custom resource was not restored")
+
+
+TESTS = (a_bad_image_is_undone_and_a_later_change_stays, a_config_map_hurts_at_the_next_restart,
+         a_secret_stays_secret, a_webhook_without_a_server_refuses_the_next_pod,
+         the_cause_behind_an_operator_is_its_custom_resource)
+
+
+def main():
+    machine.enter()
+    kubectls = machine.kubectls()
+    if not kubectls:
+        print("no kubectl is installed")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="reckon-incidents-") as folder, \
+            machine.Machine(sys.argv[1], folder, servers=1, nodes=1,
+                            registry=int(machine.image()[1])) as here:
+        here.kubectl = kubectls[-1]
+        shop = Shop(here)
+        here.expect_nodes()
+        here.k("create", "namespace", "shop")
+        if not shop.shell("reckon incidents -A").startswith("No incidents since "):
+            raise SystemExit("a new cluster has incidents")
+        for test in TESTS:
+            if test.__name__ in (sys.argv[2:] or [test.__name__]):
+                print("--- %s" % test.__name__, flush=True)
+                test(shop)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,423 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "history/incidents/incidents.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/auto.h"
+#include "base/doc_json.h"
+#include "base/doc_msgpack.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "history/query/query_question.h"
+#include "history/replay/log_index.h"
+#include "support/history_rig.h"
+#include "support/yaml_doc.h"
+
+/* Like a mirror's log, this one records no causes. The simulation tests those that do. */
+static struct history_rig past;
+
+#define START_MS UINT64_C(1800000000000)
+
+enum { MINUTE_MS = 60000 };
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_init(&past);
+    past.time_ms = START_MS;
+    (void)history_rig_put(&past, "first", "{}");
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    history_rig_deinit(&past);
+    return 0;
+}
+
+/* Write the object, a minute after the last write; NULL deletes it. Returns its revision. */
+static uint64_t put(
+    const char *group, const char *resource, const char *name, const struct doc *doc)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 20};
+    struct operation operation = operation_delete(name, ANY_REVISION);
+
+    if (doc != NULL) {
+        assert_int_equal(doc_msgpack_encode(doc, DOC_WALK_CANONICAL, &body), ERR_OK);
+        operation = operation_put(name, ANY_REVISION, buffer_bytes(&body));
+    }
+    operation.key =
+        object_key_of(group, resource, strcmp(resource, "nodes") == 0 ? "" : "shop", name);
+    past.time_ms += MINUTE_MS;
+    assert_int_equal(history_rig_write(&past, &operation, 1), ERR_OK);
+    return past.revision_next - 1;
+}
+
+#define SPEC "{containers: [{name: main, image: '%s', envFrom: [{configMapRef: {name: settings}}]}]"
+#define POD                                                                                        \
+    "metadata: {labels: {pod-template-hash: '%s'}, ownerReferences: [{apiVersion: apps/v1, kind: " \
+    "ReplicaSet, name: web-%s, controller: true, uid: 00000000-0000-4000-8000-000000000001}]}\n"   \
+    "spec: " SPEC ", nodeName: %s}\n"
+
+static uint64_t put_settings(const char *mode)
+{
+    return put("", "configmaps", "settings", yaml_doc("data: {mode: %s}", mode));
+}
+
+static uint64_t put_deployment(int generation, const char *image)
+{
+    return put("apps", "deployments", "web",
+        yaml_doc(
+            "metadata: {generation: %d}\nspec: {template: {spec: " SPEC "}}}", generation, image));
+}
+
+/* The pod of the template with `image`. */
+static uint64_t put_pod(const char *name, const char *image, const char *status)
+{
+    return put("", "pods", name, yaml_doc(POD "status: %s", image, image, image, "n1", status));
+}
+
+static uint64_t put_ready_pod(const char *name, const char *image)
+{
+    char time[TIMESTAMP_SIZE + 1], status[256];
+
+    timestamp_write(past.time_ms + MINUTE_MS, time);
+    (void)snprintf(status, sizeof status,
+        "{phase: Running, conditions: [{type: Ready, status: 'True'}], containerStatuses: [{name: "
+        "main, ready: true, state: {running: {startedAt: '%s'}}}]}",
+        time);
+    return put_pod(name, image, status);
+}
+
+#define PULLING "{containerStatuses: [{name: main, state: {waiting: {reason: ErrImagePull}}}]}"
+#define CRASHING(code)                                                                             \
+    "{containerStatuses: [{name: main, restartCount: 1, state: {waiting: {reason: "                \
+    "CrashLoopBackOff}}, lastState: {terminated: {exitCode: " #code "}}}]}"
+
+static void start_web(void)
+{
+    (void)put_settings("fast");
+    (void)put_deployment(1, "v1");
+    (void)put_ready_pod("old", "v1");
+}
+
+static const struct doc *ask_as(const struct history_query *query, struct query_question question)
+{
+    static struct doc answer;
+    struct error error = {0};
+
+    question.verb = QUERY_INCIDENTS;
+    assert_int_equal(query_question_answer(&question, query, past.time_ms + MINUTE_MS,
+                         yaml_doc_arena(), &answer, &error),
+        ERR_OK);
+    return &answer;
+}
+
+static const struct doc *ask(const char *from)
+{
+    return ask_as(&(struct history_query){.log = &past.log},
+        (struct query_question){.from = bytes_of_string(from)});
+}
+
+static const struct doc *only_item(const struct doc *answer)
+{
+    assert_int_equal(tree_count(tree_at(answer, "items")), 1);
+    return &tree_at(answer, "items")->elements[0];
+}
+
+static uint64_t blamed(const struct doc *item)
+{
+    return (uint64_t)tree_int(tree_at(item, "cause.who"), "revision");
+}
+
+static void a_bad_image_is_blamed_and_not_a_later_change(void **cmocka_state)
+{
+    const struct doc *item;
+    uint64_t change, start, end;
+
+    (void)cmocka_state;
+    start_web();
+    change = put_deployment(2, "v2");
+    (void)put_settings("slow");
+    start = put_pod("new", "v2", PULLING);
+    (void)put_pod("newer", "v2", PULLING);
+    (void)put("", "pods", "new", NULL);
+    end = put("", "pods", "newer", NULL);
+    item = only_item(ask(""));
+    assert_int_equal(blamed(item), change);
+    assert_int_equal(tree_int(tree_at(item, "start"), "revision"), start);
+    assert_int_equal(tree_int(tree_at(item, "end"), "revision"), end);
+    yaml_doc_assert(tree_at(item, "cause.field"), "spec.template.spec.containers[main].image");
+    yaml_doc_assert(tree_at(item, "cause.evidence"), "dependency");
+    yaml_doc_assert(tree_at(item, "cause.undo.command"),
+        "reckon rollback deployment/web -n shop --to 4 --until 5");
+}
+
+static void a_value_that_a_pod_has_started_with_is_not_blamed(void **cmocka_state)
+{
+    (void)cmocka_state;
+    start_web();
+    (void)put_settings("slow");
+    (void)put_ready_pod("second", "v1");
+    (void)put_pod("third", "v1", CRASHING(1));
+    yaml_doc_assert(tree_at(only_item(ask("")), "explanation"), "no change explains this");
+}
+
+static void a_container_that_fails_as_it_did_before_its_restart_has_no_cause(void **cmocka_state)
+{
+    const struct doc *item;
+
+    (void)cmocka_state;
+    start_web();
+    (void)put_settings("slow");
+    (void)put_pod(
+        "old", "v1", "{containerStatuses: [{name: main, state: {terminated: {exitCode: 1}}}]}");
+    (void)put_pod("old", "v1", CRASHING(1));
+    item = only_item(ask(""));
+    assert_int_equal(blamed(item), 0);
+    assert_int_equal(tree_count(tree_at(item, "candidates")), 1);
+}
+
+static void a_container_that_fails_in_a_new_way_after_a_restart_has_a_cause(void **cmocka_state)
+{
+    uint64_t change;
+
+    (void)cmocka_state;
+    start_web();
+    change = put_settings("slow");
+    (void)put_pod(
+        "old", "v1", "{containerStatuses: [{name: main, state: {terminated: {exitCode: 143}}}]}");
+    (void)put_pod("old", "v1", CRASHING(1));
+    assert_int_equal(blamed(only_item(ask(""))), change);
+}
+
+static void a_value_that_was_changed_back_is_not_blamed(void **cmocka_state)
+{
+    (void)cmocka_state;
+    start_web();
+    (void)put_settings("slow");
+    (void)put_settings("fast");
+    (void)put_pod("new", "v1", CRASHING(1));
+    assert_int_equal(blamed(only_item(ask(""))), 0);
+}
+
+static void a_recreated_object_is_restored_to_the_deleted_one(void **cmocka_state)
+{
+    (void)cmocka_state;
+    start_web();
+    assert_int_equal(put("", "configmaps", "settings", NULL), 5);
+    (void)put_settings("slow");
+    (void)put_pod("new", "v1", CRASHING(1));
+    yaml_doc_assert(tree_at(only_item(ask("")), "cause.undo.command"),
+        "reckon rollback configmap/settings -n shop --to 4 --until 6 --restart");
+}
+
+static void two_untested_changes_are_equally_likely(void **cmocka_state)
+{
+    const struct doc *item;
+    uint64_t change;
+
+    (void)cmocka_state;
+    start_web();
+    (void)put_settings("slow");
+    change = put_deployment(2, "v2");
+    (void)put_pod("new", "v2", CRASHING(1));
+    item = only_item(ask(""));
+    assert_int_equal(blamed(item), change);
+    assert_true(tree_is_true(&tree_at(item, "candidates")->elements[0], "equallyLikely"));
+}
+
+static void an_eviction_explains_the_wait_for_the_next_pod(void **cmocka_state)
+{
+    static const char format[] = "{metadata: {generation: 1}, status: {conditions: [{type: "
+                                 "Available, status: '%s', reason: MinimumReplicas%s}]}}";
+    uint64_t eviction;
+
+    (void)cmocka_state;
+    start_web();
+    eviction = put("", "pods", "old", NULL);
+    past.time_ms -= MINUTE_MS;
+    (void)put("apps", "deployments", "web", yaml_doc(format, "False", "Unavailable"));
+    assert_int_equal(blamed(only_item(ask(""))), 0);
+    (void)put("apps", "deployments", "web", yaml_doc(format, "True", "Available"));
+    assert_int_equal(blamed(only_item(ask(""))), eviction);
+}
+
+static void an_incident_keeps_its_start_and_cause_before_the_period(void **cmocka_state)
+{
+    const struct doc *item;
+    uint64_t change, start;
+
+    (void)cmocka_state;
+    start_web();
+    change = put_settings("slow");
+    (void)put("", "pods", "old", NULL);
+    start = put_pod("new", "v1", CRASHING(1));
+    past.time_ms += (uint64_t)3000 * MINUTE_MS;
+    (void)put_settings("slower");
+    item = only_item(ask("-1h"));
+    assert_int_equal(blamed(item), change);
+    assert_int_equal(tree_int(tree_at(item, "start"), "revision"), start);
+    assert_null(tree_at(item, "end"));
+
+    (void)put("", "pods", "new", NULL);
+    assert_non_null(tree_at(only_item(ask("-1h")), "end"));
+    past.time_ms += (uint64_t)3000 * MINUTE_MS;
+    assert_int_equal(tree_count(tree_at(ask("-1h"), "items")), 0);
+}
+
+static void an_incident_that_is_older_than_the_log_says_so(void **cmocka_state)
+{
+    (void)cmocka_state;
+    start_web();
+    (void)put_deployment(2, "v2");
+    (void)put_pod("new", "v2", PULLING);
+    history_rig_fill(&past, 2 * (uint64_t)LOG_INDEX_BLOCK);
+    history_rig_snapshot(&past);
+    history_rig_image(&past);
+    history_rig_trim(&past, past.index_next - 1);
+    (void)put_settings("slow");
+    yaml_doc_assert(tree_at(only_item(ask("")), "explanation"),
+        "'no change explains this: it began before the retained history'");
+}
+
+static void the_log_index_does_not_change_the_answer(void **cmocka_state)
+{
+    struct doc scanned;
+
+    (void)cmocka_state;
+    start_web();
+    for (int i = 0; i < 3; i++) {
+        const char *image = i % 2 == 0 ? "v2" : "v3";
+
+        (void)put_deployment(2 + i, image);
+        (void)put_pod("new", image, PULLING);
+        history_rig_fill(&past, (uint64_t)(i + 1) * LOG_INDEX_ENTRIES * 3 / 4);
+        (void)put("", "pods", "new", NULL);
+    }
+    past.log.effects = &past.effects;
+    scanned = *ask("");
+    assert_int_equal(tree_count(tree_at(&scanned, "items")), 3);
+    assert_int_equal(history_rig_log_index(&past), 2);
+    assert_true(doc_is_equal(&scanned, ask("")));
+}
+
+static void the_limit_never_hides_an_ongoing_incident(void **cmocka_state)
+{
+    const struct doc *answer;
+
+    (void)cmocka_state;
+    start_web();
+    (void)put_pod("first", "v2", PULLING);
+    for (int i = 0; i < 2; i++) {
+        (void)put_pod("next", "v3", PULLING);
+        (void)put("", "pods", "next", NULL);
+    }
+    answer = ask_as(&(struct history_query){.log = &past.log},
+        (struct query_question){.limit = bytes_of_string("1")});
+    assert_int_equal(tree_count(tree_at(answer, "items")), 2);
+    assert_true(text_is(tree_text(&tree_at(answer, "items")->elements[1], "pod"), "first"));
+    assert_true(tree_is_true(answer, "more"));
+}
+
+static bool hides_resource(void *data, const struct past_change *change)
+{
+    return memmem(change->key.base, change->key.size, data, strlen(data)) == NULL;
+}
+
+static void nothing_is_named_that_the_user_may_not_read(void **cmocka_state)
+{
+    struct history_query query = {
+        .log = &past.log, .is_allowed = hides_resource, .data = (char[]){"configmaps"}};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+    const struct doc *item;
+
+    (void)cmocka_state;
+    start_web();
+    (void)put_settings("slow");
+    (void)put_settings("slower");
+    (void)put_pod("new", "v1", CRASHING(1));
+    item = only_item(ask_as(&query, (struct query_question){0}));
+    assert_true(tree_is_true(item, "hidden"));
+    assert_int_equal(doc_json_encode(item, DOC_JSON_COMPACT, &text), ERR_OK);
+    assert_null(memmem(text.base, text.size, "settings", strlen("settings")));
+    assert_null(memmem(text.base, text.size, "slow", strlen("slow")));
+
+    query.data = (char[]){"pods"};
+    assert_int_equal(tree_count(tree_at(ask_as(&query, (struct query_question){0}), "items")), 0);
+    query.data = (char[]){"deployments"};
+    assert_int_equal(tree_count(tree_at(ask_as(&query, (struct query_question){0}), "items")), 0);
+}
+
+static void a_node_is_reopened_with_kubectl(void **cmocka_state)
+{
+    static const char *const cases[][2] = {
+        {"{metadata: {labels: {disk: ssd}}, spec: {unschedulable: true}}", "kubectl uncordon n1"},
+        {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, effect: NoExecute}]}}",
+            "kubectl taint node n1 a:NoExecute-"},
+        {"metadata: {labels: {disk: hdd, new: x}}",
+            "kubectl label node n1 --overwrite disk=ssd new-"}};
+
+    (void)cmocka_state;
+    start_web();
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        (void)put("", "nodes", "n1", yaml_doc("metadata: {labels: {disk: ssd}}"));
+        (void)put("", "nodes", "n1", yaml_doc("%s", cases[i][0]));
+        (void)put("", "pods", "new",
+            yaml_doc(POD "status: {conditions: [{type: PodScheduled, status: 'False', reason: "
+                         "Unschedulable}]}",
+                "v1", "v1", "v1", "'', nodeSelector: {disk: ssd}"));
+        (void)put("", "pods", "new", NULL);
+        yaml_doc_assert(
+            tree_at(&tree_at(ask(""), "items")->elements[0], "cause.undo.command"), cases[i][1]);
+    }
+}
+
+static void words_are_quoted_for_a_shell(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_true(
+        text_is(incidents_quote(bytes_of_string("role/a:b"), yaml_doc_arena()), "role/a:b"));
+    assert_true(text_is(
+        incidents_quote(bytes_of_string("role/a;b'c"), yaml_doc_arena()), "'role/a;b'\\''c'"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_value_that_was_changed_back_is_not_blamed, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_recreated_object_is_restored_to_the_deleted_one, setup, teardown),
+        cmocka_unit_test_setup_teardown(two_untested_changes_are_equally_likely, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_eviction_explains_the_wait_for_the_next_pod, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_bad_image_is_blamed_and_not_a_later_change, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_value_that_a_pod_has_started_with_is_not_blamed, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_container_that_fails_as_it_did_before_its_restart_has_no_cause, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_container_that_fails_in_a_new_way_after_a_restart_has_a_cause, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_incident_keeps_its_start_and_cause_before_the_period, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_incident_that_is_older_than_the_log_says_so, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_log_index_does_not_change_the_answer, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_limit_never_hides_an_ongoing_incident, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            nothing_is_named_that_the_user_may_not_read, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_is_reopened_with_kubectl, setup, teardown),
+        cmocka_unit_test_setup_teardown(words_are_quoted_for_a_shell, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
