@@ -13,14 +13,16 @@ import os
 import ssl
 import sys
 import threading
+import time
 import uuid
 
 import harness
 import source as sources
+import workloads.side
 from harness import expect, resource, wait_for
 from source import Client, Source, comparable, encode
 from workloads.scenarios import workload
-from workloads.side import LEASES, NODES, Side, now, path_of
+from workloads.side import LEASES, NODES, now, path_of
 
 SHOP = "/api/v1/namespaces/shop/"
 WIDGETS = "/apis/example.com/v1/namespaces/shop/widgets"
@@ -37,6 +39,18 @@ if [ -f "$last" ] && ! grep -q '"dryRun":true' "$last"; then
 fi
 exec %s "$@"
 """
+
+
+class Side(workloads.side.Side):
+    """Its connection may be idle while an import runs."""
+
+    used = 0
+
+    def ask(self, *words, **options):
+        if time.monotonic() - self.used > sources.IDLE_S:
+            self.connection.close()
+        self.used = time.monotonic()
+        return super().ask(*words, **options)
 
 
 def named(name, **fields):

@@ -10,10 +10,12 @@ import pathlib
 import ssl
 import subprocess
 import sys
+import time
 
 import harness
 from harness import PATIENCE_S, expect, wait_for
 
+IDLE_S = 30  # Servers close a connection that is idle for much longer.
 RBAC = "/apis/rbac.authorization.k8s.io/v1/"
 TOKENS = {"reader": "reader-token", "ann": "ann-token", "bob": "bob-token"}
 WIDGETS = harness.resource(
@@ -37,10 +39,13 @@ class Client:
         self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls,
                                                       timeout=PATIENCE_S)
         self.headers = {"Authorization": "Bearer " + token} if token else {}
-        self.warning = None
+        self.warning, self.used = None, time.monotonic()
 
     def request(self, method, path, body=None):
         kind = "merge-patch+json" if method == "PATCH" else "json"
+        if time.monotonic() - self.used > IDLE_S:
+            self.connection.close()
+        self.used = time.monotonic()
         try:
             self.connection.request(method, path, body and json.dumps(body),
                                     {"Content-Type": "application/" + kind, **self.headers})
