@@ -105,6 +105,8 @@ static enum err take_text(struct list_watch *watch, enum list_watch_event event,
 
     if (cause == ERR_OK) {
         err = hooks->on_object(watch->options.data, event, &object);
+    } else if (hooks->on_unreadable == NULL) {
+        err = cause;
     } else {
         arena_reset(&arena);
         err = read_reference(text, &arena, &object);
