@@ -183,8 +183,8 @@ static void add_workloads(struct incident_search *search, enum builtin kind, str
         return;
     }
     if (state == NULL) {
-        state = read =
-            incidents_state(search, &(struct past_scope){.range = &range}, request->to.revision);
+        read = incidents_state(search, &(struct past_scope){.range = &range}, request->to.revision);
+        state = read;
     }
     if (state == NULL || view_list_init(&list, state, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
         return;
