@@ -25,7 +25,8 @@ from machine import TOP
 MARKER = "only-for-the-first-owner"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 SHOP = "/api/v1/namespaces/shop"
-PRESENT_ONLY = {"apply", "confirm", "deadline", "import", "mirror"}  # Their responses have nothing of a past state.
+# Their responses have nothing of a past state.
+PRESENT_ONLY = {"apply", "confirm", "deadline", "import", "mirror"}
 
 
 def request(api, user, path, body=None):
