@@ -113,8 +113,8 @@ class Server:
 
 
 @contextlib.contextmanager
-def reckon_server(binary):
+def reckon_server(binary, *flags):
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
-            server_group.Group(binary, folder) as group:
+            server_group.Group(binary, folder, *flags) as group:
         group.begin(1)
         yield Server(group, 6443, 1)
