@@ -394,7 +394,8 @@ static enum err choose_base(const struct archive_ops *ops, struct archive *archi
 {
     bool is_due = bounds->bytes_max != 0 && stat->used_bytes > bounds->bytes_max;
     uint64_t base = 0;
-    enum err err = ops->shelf_next(archive, stat->index_first, &base);
+    /* Groups are dropped whole, so a cut at a snapshot inside the oldest one would drop nothing. */
+    enum err err = ops->shelf_next(archive, stat->index_next - 1, &base);
 
     *out_cut = 0;
     if (err != ERR_OK || base >= limit) {

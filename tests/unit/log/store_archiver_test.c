@@ -223,6 +223,25 @@ static void what_is_left_begins_where_it_can_be_played_from(void **cmocka_state)
     archive_lmdb_ops.close(&archive);
 }
 
+static void a_snapshot_inside_a_group_does_not_stop_retention(void **cmocka_state)
+{
+    struct archive *archive = open_archive(*cmocka_state);
+    struct store_archiver_bounds bounds = {
+        .image_index = 4000, .now_ms = 4000000, .age_ms = 1500000, .is_replayable = true};
+    uint64_t base = 0;
+
+    append(archive, 4000);
+    shelve(archive, 1030);
+    shelve(archive, 2030);
+    shelve(archive, 3030);
+    assert_int_equal(trim_within(archive, &bounds), 2001);
+    bounds.bytes_max = 1;
+    assert_int_equal(trim_within(archive, &bounds), 3001);
+    assert_int_equal(archive_lmdb_ops.shelf_next(archive, 0, &base), ERR_OK);
+    assert_int_equal(base, 3030);
+    archive_lmdb_ops.close(&archive);
+}
+
 static void held_entries_stay_with_the_state_before_them(void **cmocka_state)
 {
     struct archive *archive = open_archive(*cmocka_state);
@@ -406,6 +425,7 @@ int main(void)
         TEST(an_archive_that_fails_stops_the_store),
         TEST(entries_older_than_retention_leave_and_no_others),
         TEST(what_is_left_begins_where_it_can_be_played_from),
+        TEST(a_snapshot_inside_a_group_does_not_stop_retention),
         TEST(held_entries_stay_with_the_state_before_them),
         TEST(nothing_behind_the_image_is_dropped),
         TEST(a_bound_on_bytes_is_kept),
