@@ -508,6 +508,9 @@ class Writer:
         if numbered:
             self.lines.append("static const uint16_t %s_numbered[] = {%s};" % (
                 struct.symbol, ", ".join(map(str, numbered))))
+        self.lines.append("static const uint8_t %s_tags[] = {%s};" % (struct.symbol, ", ".join(
+            str((len(field.name) * 37 + ord(field.name[0]) * 5 + ord(field.name[-1])) % 256)
+            for field in struct.fields) or "0"))
         version = struct.package.rsplit(".", 1)[1]
         self.lines.append("static const struct schema_struct %s = {%s};" % (
             struct.symbol, ", ".join([
@@ -515,6 +518,7 @@ class Writer:
             ".go_name = " + quote("%s.%s" % (version, struct.name)),
             ".doc = " + quote(struct.doc),
             ".fields = %s_fields" % struct.symbol, ".sorted = %s_sorted" % struct.symbol,
+            ".tags = %s_tags" % struct.symbol,
             ".numbered = " + ("%s_numbered" % struct.symbol if numbered else "NULL"),
             ".field_count = %d" % len(struct.fields), ".numbered_count = %d" % len(numbered),
             ".has_protobuf = " + ("false" if struct.is_json else "true"),

@@ -19,13 +19,19 @@
 
 static bool read_config(struct exchange *exchange, struct doc *out_config)
 {
+    struct bytes body = buffer_bytes(&exchange->body);
+    struct arena_mark mark = arena_mark(&exchange->arena);
     struct error error = {0};
     enum err err;
 
+    /* Clients send JSON, which is quicker to read as such. Errors are those of YAML. */
     exchange->duplicates = doc_array();
-    err = doc_yaml_decode_loose(
-        buffer_bytes(&exchange->body), &exchange->arena, out_config, &exchange->duplicates, &error);
-
+    err = doc_json_decode(body, &exchange->arena, out_config, NULL);
+    if (err != ERR_OK) {
+        arena_release(&exchange->arena, mark);
+        err = doc_yaml_decode_loose(
+            body, &exchange->arena, out_config, &exchange->duplicates, &error);
+    }
     if (err == ERR_OK && out_config->type == DOC_OBJECT) {
         exchange_clear_namespace(exchange, out_config);
         return true;

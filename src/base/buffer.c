@@ -63,13 +63,24 @@ enum err buffer_append(struct buffer *buffer, const void *base, size_t size)
     if (size == 0) {
         return ERR_OK;
     }
-    at = buffer_reserve(buffer, size);
+    at = size <= buffer->capacity - buffer->size ? buffer->base + buffer->size
+                                                 : buffer_reserve(buffer, size);
     if (at == NULL) {
         return ERR_NO_MEMORY;
     }
+    buffer->size += size;
     memcpy(at, base, size);
-    buffer_commit(buffer, size);
     return ERR_OK;
+}
+
+enum err buffer_append_texts(struct buffer *buffer, const char *const *texts)
+{
+    enum err err = ERR_OK;
+
+    for (; err == ERR_OK && *texts != NULL; texts++) {
+        err = buffer_append(buffer, *texts, strlen(*texts));
+    }
+    return err;
 }
 
 void buffer_consume(struct buffer *buffer, size_t size)

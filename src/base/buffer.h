@@ -34,6 +34,17 @@ void buffer_commit(struct buffer *buffer, size_t size);
 /* ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err buffer_append(struct buffer *buffer, const void *base, size_t size);
 
+/* The same for each of `texts`, a list that NULL ends. After an error some may be there. */
+MUST_USE enum err buffer_append_texts(struct buffer *buffer, const char *const *texts);
+
+/* Bytes that can be written behind the last one without buffer_reserve(). */
+static inline size_t buffer_room(const struct buffer *buffer)
+{
+    size_t end = buffer->capacity < buffer->size_max ? buffer->capacity : buffer->size_max;
+
+    return end > buffer->size ? end - buffer->size : 0;
+}
+
 /* Drop the first `size` bytes by moving the rest down. */
 void buffer_consume(struct buffer *buffer, size_t size);
 

@@ -29,14 +29,17 @@ static inline struct bytes bytes_of_string(const char *text)
 
 static inline bool bytes_are_equal(struct bytes a, struct bytes b)
 {
-    return a.size == b.size && (a.size == 0 || memcmp(a.base, b.base, a.size) == 0);
+    return a.size == b.size && (a.size == 0 || (a.base[a.size - 1] == b.base[a.size - 1] &&
+                                                   memcmp(a.base, b.base, a.size) == 0));
 }
 
 /* Order of the bytes as unsigned numbers, a prefix before what it begins: LMDB's key order. */
 static inline int bytes_compare(struct bytes a, struct bytes b)
 {
     size_t shorter = a.size < b.size ? a.size : b.size;
-    int order = shorter == 0 ? 0 : memcmp(a.base, b.base, shorter);
+    int order = shorter == 0             ? 0
+                : a.base[0] != b.base[0] ? a.base[0] - b.base[0]
+                                         : memcmp(a.base, b.base, shorter);
 
     return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
 }

@@ -11,21 +11,6 @@
 /* The first capacity of a container that grows. */
 enum { CAPACITY_LOG2_FIRST = 2 };
 
-struct doc doc_null(void)
-{
-    return (struct doc){.type = DOC_NULL};
-}
-
-struct doc doc_bool(bool value)
-{
-    return (struct doc){.type = DOC_BOOL, .boolean = value};
-}
-
-struct doc doc_int(int64_t value)
-{
-    return (struct doc){.type = DOC_INT, .integer = value};
-}
-
 struct doc doc_uint(uint64_t value)
 {
     if (value <= INT64_MAX) {
@@ -40,42 +25,10 @@ struct doc doc_float(double value)
     return (struct doc){.type = DOC_FLOAT, .number = value};
 }
 
-struct doc doc_string(struct bytes text)
-{
-    CHECK(text.size <= UINT32_MAX);
-    return (struct doc){.type = DOC_STRING, .count = (uint32_t)text.size, .text = text.base};
-}
-
-struct doc doc_text(const char *text)
-{
-    return doc_string(bytes_of_string(text));
-}
-
 struct doc doc_binary(struct bytes bytes)
 {
     CHECK(bytes.size <= UINT32_MAX);
     return (struct doc){.type = DOC_BINARY, .count = (uint32_t)bytes.size, .text = bytes.base};
-}
-
-struct doc doc_array(void)
-{
-    return (struct doc){.type = DOC_ARRAY};
-}
-
-struct doc doc_object(void)
-{
-    return (struct doc){.type = DOC_OBJECT};
-}
-
-struct bytes doc_bytes(const struct doc *doc)
-{
-    CHECK(doc->type == DOC_STRING || doc->type == DOC_BINARY);
-    return bytes_of(doc->text, doc->count);
-}
-
-struct bytes doc_key(const struct doc_member *member)
-{
-    return bytes_of(member->key, member->key_size);
 }
 
 /* How many elements or members there is room for. */
@@ -167,8 +120,11 @@ static const struct doc *get_element(const struct doc *doc, struct bytes text)
 const struct doc *doc_lookup(const struct doc *doc, const char *path)
 {
     for (;;) {
-        size_t size = strcspn(path, ".");
+        size_t size = 0;
 
+        while (path[size] != '.' && path[size] != '\0') {
+            size++;
+        }
         if (doc != NULL && doc->type == DOC_ARRAY) {
             doc = get_element(doc, bytes_of(path, size));
         } else {
@@ -525,6 +481,8 @@ void doc_members_sort(const struct doc_member *members, uint32_t count, uint32_t
 static uint32_t find_duplicate(
     const struct doc_member *members, const uint32_t *order, uint32_t count)
 {
+    uint64_t seen = 0; /* A bit for each hash of the keys so far. */
+
     if (order != NULL) {
         for (uint32_t i = 1; i < count; i++) {
             if (bytes_are_equal(doc_key(&members[order[i - 1]]), doc_key(&members[order[i]]))) {
@@ -533,45 +491,78 @@ static uint32_t find_duplicate(
         }
         return count;
     }
-    for (uint32_t i = 1; i < count; i++) {
-        for (uint32_t n = 0; n < i; n++) {
-            if (bytes_are_equal(doc_key(&members[n]), doc_key(&members[i]))) {
+    for (uint32_t i = 0; i < count; i++) {
+        struct bytes key = doc_key(&members[i]);
+        uint64_t bit = (uint64_t)1 << (key.size == 0 ? 0 : (key.size * 7 + key.base[0]) % 64);
+
+        for (uint32_t n = 0; (seen & bit) != 0 && n < i; n++) {
+            if (bytes_are_equal(doc_key(&members[n]), key)) {
                 return i;
             }
         }
+        seen |= bit;
     }
     return count;
+}
+
+enum err doc_object_reserve(struct arena *arena, uint32_t count, struct doc *out_object)
+{
+    uint8_t log2 = next_capacity_log2(count > 0 ? count - 1 : 0);
+    enum err err = doc_object_alloc(arena, count > 0 ? (uint32_t)1 << log2 : 0, out_object);
+
+    if (err == ERR_OK && count > 0) {
+        out_object->capacity_log2 = log2;
+        out_object->count = 0;
+    }
+    return err;
+}
+
+enum err doc_object_alloc(struct arena *arena, uint32_t count, struct doc *out_object)
+{
+    struct doc object = {.type = DOC_OBJECT, .count = count};
+    size_t size = count * (sizeof *object.members + (count > DOC_SMALL_MAX ? sizeof(uint32_t) : 0));
+
+    if (count > DOC_MEMBERS_MAX) {
+        return ERR_TOO_BIG;
+    }
+    if (count > 0) {
+        object.members = arena_alloc(arena, size);
+        if (object.members == NULL) {
+            return arena_refusal(arena, size);
+        }
+    }
+    *out_object = object;
+    return ERR_OK;
+}
+
+enum err doc_object_finish(struct doc *object, uint32_t *out_duplicate)
+{
+    uint32_t *order = order_of(object);
+    uint32_t duplicate;
+
+    if (order != NULL) {
+        doc_members_sort(object->members, object->count, order);
+    }
+    duplicate = find_duplicate(object->members, order, object->count);
+    if (duplicate != object->count) {
+        *out_duplicate = duplicate;
+        return ERR_DUPLICATE;
+    }
+    return ERR_OK;
 }
 
 enum err doc_object_make(struct arena *arena, const struct doc_member *members, uint32_t count,
     struct doc *out_object, uint32_t *out_duplicate)
 {
-    struct doc object = {.type = DOC_OBJECT, .count = count};
-    size_t size = count * (sizeof *members + (count > DOC_SMALL_MAX ? sizeof(uint32_t) : 0));
-    uint32_t *order;
-    uint32_t duplicate;
+    struct doc object;
+    enum err err = doc_object_alloc(arena, count, &object);
 
-    if (count > DOC_MEMBERS_MAX) {
-        return ERR_TOO_BIG;
+    if (err == ERR_OK && count > 0) {
+        memcpy(object.members, members, count * sizeof *members);
+        err = doc_object_finish(&object, out_duplicate);
     }
-    if (count == 0) {
+    if (err == ERR_OK) {
         *out_object = object;
-        return ERR_OK;
     }
-    object.members = arena_alloc(arena, size);
-    if (object.members == NULL) {
-        return arena_refusal(arena, size);
-    }
-    memcpy(object.members, members, count * sizeof *members);
-    order = order_of(&object);
-    if (order != NULL) {
-        doc_members_sort(object.members, count, order);
-    }
-    duplicate = find_duplicate(object.members, order, count);
-    if (duplicate != count) {
-        *out_duplicate = duplicate;
-        return ERR_DUPLICATE;
-    }
-    *out_object = object;
-    return ERR_OK;
+    return err;
 }

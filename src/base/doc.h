@@ -23,6 +23,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/err.h"
 
 #define DOC_DEPTH_MAX 128
@@ -68,32 +69,66 @@ struct doc_member {
 
 /* -- Values ------------------------------------------------------------------------------------ */
 
-struct doc doc_null(void);
-struct doc doc_bool(bool value);
-struct doc doc_int(int64_t value);
+static inline struct doc doc_null(void)
+{
+    return (struct doc){.type = DOC_NULL};
+}
+
+static inline struct doc doc_bool(bool value)
+{
+    return (struct doc){.type = DOC_BOOL, .boolean = value};
+}
+
+static inline struct doc doc_int(int64_t value)
+{
+    return (struct doc){.type = DOC_INT, .integer = value};
+}
+
 struct doc doc_uint(uint64_t value);
 
 /* `value` is finite. */
 struct doc doc_float(double value);
 
 /* `text` is UTF-8 and stays where it is; at most UINT32_MAX bytes. */
-struct doc doc_string(struct bytes text);
+static inline struct doc doc_string(struct bytes text)
+{
+    CHECK(text.size <= UINT32_MAX);
+    return (struct doc){.type = DOC_STRING, .count = (uint32_t)text.size, .text = text.base};
+}
 
 /* The same for a C string. */
-struct doc doc_text(const char *text);
+static inline struct doc doc_text(const char *text)
+{
+    return doc_string(bytes_of_string(text));
+}
 
 /* `bytes` stay where they are; at most UINT32_MAX bytes. */
 struct doc doc_binary(struct bytes bytes);
 
 /* Empty containers. */
-struct doc doc_array(void);
-struct doc doc_object(void);
+static inline struct doc doc_array(void)
+{
+    return (struct doc){.type = DOC_ARRAY};
+}
+
+static inline struct doc doc_object(void)
+{
+    return (struct doc){.type = DOC_OBJECT};
+}
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* The bytes of a string or binary. */
-struct bytes doc_bytes(const struct doc *doc);
-struct bytes doc_key(const struct doc_member *member);
+static inline struct bytes doc_bytes(const struct doc *doc)
+{
+    CHECK(doc->type == DOC_STRING || doc->type == DOC_BINARY);
+    return bytes_of(doc->text, doc->count);
+}
+
+static inline struct bytes doc_key(const struct doc_member *member)
+{
+    return bytes_of(member->key, member->key_size);
+}
 
 /* The member of that name; NULL where there is none or `doc` is no object or NULL. */
 const struct doc *doc_get(const struct doc *doc, struct bytes key);
@@ -125,14 +160,23 @@ MUST_USE enum err doc_copy(const struct doc *doc, struct arena *arena, struct do
 
 /* -- For decoders and encoders ----------------------------------------------------------------- */
 
-/* Objects with more members carry the canonical order of these behind them. */
-#define DOC_SMALL_MAX 8
+/* Objects with more members carry the canonical order of these behind them. Smaller ones, which
+ * include the structures of Kubernetes, are faster to scan than to keep sorted. */
+#define DOC_SMALL_MAX 32
 
 /* Places of the members in canonical order, one for each; NULL where the object is small. */
 const uint32_t *doc_object_order(const struct doc *doc);
 
 /* Write the places of the members to `out_order`, sorted by key, equal keys by place. */
 void doc_members_sort(const struct doc_member *members, uint32_t count, uint32_t *out_order);
+
+/* An empty object with room for `count` members. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err doc_object_reserve(struct arena *arena, uint32_t count, struct doc *out_object);
+
+/* An object of `count` members that the caller writes, and then passes to doc_object_finish().
+ * Errors of both as below. */
+MUST_USE enum err doc_object_alloc(struct arena *arena, uint32_t count, struct doc *out_object);
+MUST_USE enum err doc_object_finish(struct doc *object, uint32_t *out_duplicate);
 
 /* Make an object of `count` members, which are copied. On ERR_DUPLICATE `out_duplicate` is the
  * place of the later one of two equal keys. ERR_TOO_BIG, ERR_NO_MEMORY. */

@@ -92,7 +92,7 @@ static uint8_t peek(const struct json_reader *reader)
 
 /* Whether any of eight bytes ends a run of plain characters: a quote, a backslash or a control
  * character. The bit tricks are those of "Bit Twiddling Hacks" (hasless, haszero). */
-static bool has_special(uint64_t word)
+static inline bool has_special(uint64_t word)
 {
     const uint64_t ones = 0x0101010101010101u;
     const uint64_t tops = 0x8080808080808080u;
@@ -540,9 +540,16 @@ enum err doc_json_decode_loose(struct bytes text, struct arena *arena, struct do
 
 /* -- Encoding ---------------------------------------------------------------------------------- */
 
-static enum err append_text(struct buffer *buffer, const char *text)
+static inline enum err append_text(struct buffer *buffer, const char *text)
 {
-    return buffer_append(buffer, text, strlen(text));
+    size_t size = strlen(text);
+
+    if (size > buffer_room(buffer)) {
+        return buffer_append(buffer, text, size);
+    }
+    memcpy(buffer->base + buffer->size, text, size);
+    buffer->size += size;
+    return ERR_OK;
 }
 
 /* The escape of a character that cannot stand in a string as it is. */
@@ -567,7 +574,7 @@ static size_t write_escape(uint8_t byte, char out_text[6])
     return 6;
 }
 
-static enum err append_string(struct buffer *buffer, struct bytes text)
+static enum err append_escaped(struct buffer *buffer, struct bytes text)
 {
     enum err err = utf8_is_valid(text) ? append_text(buffer, "\"") : ERR_INVALID;
     size_t at = 0;
@@ -586,6 +593,45 @@ static enum err append_string(struct buffer *buffer, struct bytes text)
         at = end + 1;
     }
     return err != ERR_OK ? err : append_text(buffer, "\"");
+}
+
+/* Copy `text` if it is ASCII that needs no escape, as nearly all is. */
+static inline bool copy_plain(uint8_t *to, struct bytes text)
+{
+    uint64_t word;
+
+    if (text.size < 4) {
+        word = 0x2020202020202020u;
+        for (size_t i = 0; i < text.size; i++) {
+            to[i] = text.base[i];
+            word = word << 8 | text.base[i];
+        }
+    } else if (text.size < 8) {
+        word = bytes_get_u32(text.base) | (uint64_t)bytes_get_u32(text.base + text.size - 4) << 32;
+        memcpy(to, text.base, 4);
+        memcpy(to + text.size - 4, text.base + text.size - 4, 4);
+    } else {
+        for (size_t at = 0; at < text.size - 8; at += 8) {
+            word = bytes_get_u64(text.base + at);
+            if (has_special(word) || (word & 0x8080808080808080u) != 0) {
+                return false;
+            }
+            memcpy(to + at, text.base + at, 8);
+        }
+        word = bytes_get_u64(text.base + text.size - 8);
+        memcpy(to + text.size - 8, text.base + text.size - 8, 8);
+    }
+    return !has_special(word) && (word & 0x8080808080808080u) == 0;
+}
+
+static enum err append_string(struct buffer *buffer, struct bytes text)
+{
+    if (buffer_room(buffer) < text.size + 2 || !copy_plain(buffer->base + buffer->size + 1, text)) {
+        return append_escaped(buffer, text);
+    }
+    buffer->base[buffer->size] = buffer->base[buffer->size + 1 + text.size] = '"';
+    buffer->size += text.size + 2;
+    return ERR_OK;
 }
 
 static enum err append_binary(struct buffer *buffer, struct bytes bytes)
@@ -649,7 +695,7 @@ static enum err append_lead(
     if (err == ERR_OK && step->member != NULL) {
         err = append_string(buffer, doc_key(step->member));
         if (err == ERR_OK) {
-            err = append_text(buffer, indent > 0 ? ": " : ":");
+            err = indent > 0 ? append_text(buffer, ": ") : append_text(buffer, ":");
         }
     }
     return err;
@@ -664,14 +710,16 @@ static enum err append_step(
 
     if (step->kind == DOC_STEP_END) {
         err = indent > 0 && step->value->count > 0 ? append_line(buffer, depth * indent) : ERR_OK;
-        return err != ERR_OK ? err : append_text(buffer, is_object ? "}" : "]");
+        return err != ERR_OK ? err
+               : is_object   ? append_text(buffer, "}")
+                             : append_text(buffer, "]");
     }
     err = append_lead(buffer, step, indent, depth);
     if (err != ERR_OK) {
         return err;
     }
     if (step->kind == DOC_STEP_BEGIN) {
-        return append_text(buffer, is_object ? "{" : "[");
+        return is_object ? append_text(buffer, "{") : append_text(buffer, "[");
     }
     return append_scalar(buffer, step->value);
 }

@@ -1,49 +1,62 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/doc_msgpack.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "base/check.h"
-#include "base/doc_builder.h"
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
 /* -- Decoding ---------------------------------------------------------------------------------- */
 
-struct msgpack_reader {
-    struct pack_reader pack;
-    struct arena *arena;
-    struct doc_builder builder;
-    uint32_t left[DOC_DEPTH_MAX]; /* Elements or pairs to come, per open container. */
-    bool takes_numbers;           /* As keys. */
+/* An open container. Its header gives its size, so it is built in place. */
+struct frame {
+    struct doc *container;
+    uint32_t next; /* Elements or members that were begun. */
+    bool has_key;  /* Of the last of these. */
 };
 
-/* Copy bytes of the input, which may be gone later, to the arena. */
-static enum err keep(struct msgpack_reader *reader, struct bytes *bytes)
+struct msgpack_reader {
+    struct pack_reader pack; /* Over a copy in the arena, into which the texts point. */
+    struct arena *arena;
+    uint64_t claimed; /* Values that open containers have yet to begin. */
+    int depth;
+    bool takes_numbers; /* As keys. */
+    struct frame frames[DOC_DEPTH_MAX];
+};
+
+static enum err begin(struct msgpack_reader *reader, enum doc_type type, struct doc *out_value)
 {
-    const uint8_t *copy;
+    struct pack_reader *pack = &reader->pack;
+    uint32_t count =
+        type == DOC_ARRAY ? pack_read_array(pack, UINT32_MAX) : pack_read_map(pack, UINT32_MAX);
+    enum err err = ERR_OK;
 
-    if (reader->pack.err != ERR_OK) {
-        return reader->pack.err;
+    /* Each value takes a byte at least, so the memory for them grows no faster than the input. */
+    reader->claimed += count;
+    if (pack->err != ERR_OK || reader->claimed > pack->size - pack->at) {
+        return ERR_MALFORMED;
     }
-    copy = arena_copy(reader->arena, *bytes);
-    if (copy == NULL) {
-        return arena_refusal(reader->arena, bytes->size);
+    if (reader->depth == DOC_DEPTH_MAX) {
+        return ERR_TOO_DEEP;
     }
-    bytes->base = copy;
-    return ERR_OK;
-}
-
-static enum err begin(struct msgpack_reader *reader, enum doc_type type)
-{
-    uint32_t count = type == DOC_ARRAY ? pack_read_array(&reader->pack, UINT32_MAX)
-                                       : pack_read_map(&reader->pack, UINT32_MAX);
-    enum err err = reader->pack.err;
-
+    *out_value = (struct doc){.type = (uint8_t)type, .count = count};
+    if (count == 0) {
+        return ERR_OK;
+    }
+    if (type == DOC_OBJECT) {
+        err = doc_object_alloc(reader->arena, count, out_value);
+    } else if (count > DOC_COUNT_MAX) {
+        err = ERR_TOO_BIG;
+    } else {
+        out_value->elements = arena_alloc(reader->arena, count * sizeof *out_value);
+        err = out_value->elements == NULL ? arena_refusal(reader->arena, count * sizeof *out_value)
+                                          : ERR_OK;
+    }
     if (err == ERR_OK) {
-        err = doc_builder_begin(&reader->builder, type);
-    }
-    if (err == ERR_OK) {
-        reader->left[reader->builder.depth - 1] = count;
+        reader->frames[reader->depth++] = (struct frame){.container = out_value};
     }
     return err;
 }
@@ -60,130 +73,154 @@ static struct doc read_integer(struct pack_reader *pack)
     return doc_int(pack_read_int(pack));
 }
 
-static enum err read_value(struct msgpack_reader *reader)
+static enum err read_value(struct msgpack_reader *reader, struct doc *out_value)
 {
     struct pack_reader *pack = &reader->pack;
-    struct doc value = doc_null();
-    struct bytes bytes;
-    enum err err = ERR_OK;
 
     switch (pack_reader_next(pack)) {
+    case PACK_STR:
+        *out_value = doc_string(pack_read_str(pack, DOC_SIZE_MAX));
+        break;
     case PACK_ARRAY:
-        return begin(reader, DOC_ARRAY);
+        return begin(reader, DOC_ARRAY, out_value);
     case PACK_MAP:
-        return begin(reader, DOC_OBJECT);
+        return begin(reader, DOC_OBJECT, out_value);
     case PACK_NIL:
         pack_read_nil(pack);
+        *out_value = doc_null();
         break;
     case PACK_BOOL:
-        value = doc_bool(pack_read_bool(pack));
+        *out_value = doc_bool(pack_read_bool(pack));
         break;
     case PACK_UINT:
     case PACK_INT:
-        value = read_integer(pack);
+        *out_value = read_integer(pack);
         break;
     case PACK_FLOAT:
-        value = doc_float(pack_read_float(pack));
-        break;
-    case PACK_STR:
-        bytes = pack_read_str(pack, DOC_SIZE_MAX);
-        err = keep(reader, &bytes);
-        value = doc_string(bytes);
+        *out_value = doc_float(pack_read_float(pack));
         break;
     case PACK_BIN:
-        bytes = pack_read_bin(pack, DOC_SIZE_MAX);
-        err = keep(reader, &bytes);
-        value = doc_binary(bytes);
+        *out_value = doc_binary(pack_read_bin(pack, DOC_SIZE_MAX));
         break;
     case PACK_EXT:
         return ERR_UNSUPPORTED;
     default:
         return ERR_MALFORMED;
     }
-    if (err == ERR_OK) {
-        err = pack->err;
-    }
-    return err != ERR_OK ? err : doc_builder_value(&reader->builder, value);
+    return pack->err;
 }
 
-static enum err read_number_key(struct msgpack_reader *reader, struct bytes *out_key)
+static enum err read_key(struct msgpack_reader *reader, struct doc_member *out_member)
 {
-    uint64_t number = pack_read_uint(&reader->pack, UINT64_MAX);
-
-    *out_key = text_format(reader->arena, "%llu", (unsigned long long)number);
-    return reader->pack.err != ERR_OK ? reader->pack.err
-           : out_key->base == NULL    ? ERR_NO_MEMORY
-                                      : ERR_OK;
-}
-
-static enum err read_key(struct msgpack_reader *reader)
-{
-    uint32_t mark = (uint32_t)reader->pack.at;
+    struct pack_reader *pack = &reader->pack;
     struct bytes key;
-    enum err err;
 
-    if (reader->takes_numbers && pack_reader_next(&reader->pack) == PACK_UINT) {
-        err = read_number_key(reader, &key);
+    out_member->mark = (uint32_t)pack->at;
+    if (reader->takes_numbers && pack_reader_next(pack) == PACK_UINT) {
+        key = text_format(reader->arena, "%" PRIu64, pack_read_uint(pack, UINT64_MAX));
     } else {
-        key = pack_read_str(&reader->pack, DOC_SIZE_MAX);
-        err = keep(reader, &key);
+        key = pack_read_str(pack, DOC_SIZE_MAX);
     }
-
-    return err != ERR_OK ? err : doc_builder_key(&reader->builder, key, mark);
+    out_member->key = key.base;
+    out_member->key_size = (uint32_t)key.size;
+    return pack->err != ERR_OK ? pack->err : key.base == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
-static enum err read_all(struct msgpack_reader *reader)
+/* After ERR_DUPLICATE the frame stands at the second key. */
+static enum err end(struct msgpack_reader *reader, struct frame *frame)
 {
-    struct doc_builder *builder = &reader->builder;
-    enum err err = read_value(reader);
+    uint32_t duplicate;
 
-    while (err == ERR_OK && builder->depth > 0) {
-        uint32_t *left = &reader->left[builder->depth - 1];
+    if (frame->container->type == DOC_OBJECT &&
+        doc_object_finish(frame->container, &duplicate) != ERR_OK) {
+        frame->next = duplicate + 1;
+        reader->pack.at = frame->container->members[duplicate].mark;
+        return ERR_DUPLICATE;
+    }
+    reader->depth--;
+    return ERR_OK;
+}
 
-        if (doc_builder_is_in_object(builder) && !doc_builder_wants_key(builder)) {
-            err = read_value(reader);
-        } else if (*left == 0) {
-            err = doc_builder_end(builder);
-        } else {
-            (*left)--;
-            err = doc_builder_is_in_object(builder) ? read_key(reader) : read_value(reader);
+static enum err read_all(struct msgpack_reader *reader, struct doc *root)
+{
+    struct doc *value = root;
+
+    for (;;) {
+        enum err err = read_value(reader, value);
+        struct frame *frame = NULL;
+
+        while (err == ERR_OK && reader->depth > 0) {
+            frame = &reader->frames[reader->depth - 1];
+            if (frame->next < frame->container->count) {
+                break;
+            }
+            err = end(reader, frame);
+        }
+        if (err != ERR_OK || reader->depth == 0) {
+            return err == ERR_OK ? pack_reader_end(&reader->pack) : err;
+        }
+        reader->claimed--;
+        if (frame->container->type == DOC_ARRAY) {
+            value = &frame->container->elements[frame->next++];
+            continue;
+        }
+        value = &frame->container->members[frame->next].value;
+        err = read_key(reader, &frame->container->members[frame->next++]);
+        frame->has_key = err == ERR_OK;
+        if (err != ERR_OK) {
+            return err;
         }
     }
-    return err == ERR_OK ? pack_reader_end(&reader->pack) : err;
 }
 
+/* The path has the form of doc_builder_path(). */
 static void describe(const struct msgpack_reader *reader, enum err err, struct error *error)
 {
-    size_t at =
-        err == ERR_DUPLICATE ? doc_builder_duplicate_mark(&reader->builder) : reader->pack.at;
-    char path[256];
+    char path[256] = "";
+    size_t at = 0;
 
-    doc_builder_path(&reader->builder, path, sizeof path);
-    error_set(
-        error, err, "offset %zu: %s%s%s", at, err_text(err), path[0] == '\0' ? "" : " at ", path);
+    for (int i = 0; i < reader->depth && at + 1 < sizeof path; i++) {
+        const struct frame *frame = &reader->frames[i];
+
+        if (frame->container->type == DOC_ARRAY) {
+            at += (size_t)snprintf(path + at, sizeof path - at, "[%u]", frame->next - 1);
+        } else if (frame->has_key) {
+            struct bytes key = doc_key(&frame->container->members[frame->next - 1]);
+
+            at += (size_t)snprintf(path + at, sizeof path - at, "%s", at > 0 ? "." : "");
+            for (size_t n = 0; n < key.size && at + 1 < sizeof path; n++) {
+                path[at++] = (char)(key.base[n] < 0x20 || key.base[n] >= 0x7f ? '?' : key.base[n]);
+            }
+        }
+    }
+    error_set(error, err, "offset %zu: %s%s%s", reader->pack.at, err_text(err),
+        path[0] == '\0' ? "" : " at ", path);
 }
 
 static enum err decode(struct bytes packed, bool takes_numbers, struct arena *arena,
     struct doc *out_doc, struct error *error)
 {
     struct msgpack_reader reader;
+    struct doc root;
+    const uint8_t *copy;
     enum err err;
 
     if (packed.size > DOC_SIZE_MAX) {
         return error_set(error, ERR_TOO_BIG,
             "%zu bytes of MessagePack are more than the %u allowed", packed.size, DOC_SIZE_MAX);
     }
-    pack_reader_init(&reader.pack, packed);
+    copy = arena_copy(arena, packed);
+    pack_reader_init(&reader.pack, bytes_of(copy, copy == NULL ? 0 : packed.size));
     reader.arena = arena;
+    reader.claimed = 0;
+    reader.depth = 0;
     reader.takes_numbers = takes_numbers;
-    doc_builder_init(&reader.builder, arena);
-    err = read_all(&reader);
+    err = copy == NULL ? arena_refusal(arena, packed.size) : read_all(&reader, &root);
     if (err == ERR_OK) {
-        *out_doc = doc_builder_result(&reader.builder);
+        *out_doc = root;
     } else {
         describe(&reader, err, error);
     }
-    doc_builder_deinit(&reader.builder);
     return err;
 }
 

@@ -61,7 +61,7 @@ static const struct doc_member *next_member(
     return &object->members[order == NULL ? frame->order[frame->next] : order[frame->next]];
 }
 
-struct doc_step doc_walk_next(struct doc_walk *walk)
+struct doc_step doc_walk_step(struct doc_walk *walk)
 {
     struct doc_walk_frame *frame;
     struct doc_step step = {0};

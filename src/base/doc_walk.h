@@ -45,6 +45,36 @@ struct doc_walk {
 
 void doc_walk_init(struct doc_walk *walk, const struct doc *root, enum doc_walk_order order);
 
-struct doc_step doc_walk_next(struct doc_walk *walk);
+/* Only for doc_walk_next(), which does the common steps of DOC_WALK_AS_IS without a call. */
+struct doc_step doc_walk_step(struct doc_walk *walk);
+
+static inline struct doc_step doc_walk_next(struct doc_walk *walk)
+{
+    struct doc_walk_frame *frame;
+    struct doc_step step = {.kind = DOC_STEP_VALUE};
+
+    if (walk->order != DOC_WALK_AS_IS || walk->depth <= 0 || walk->depth == DOC_DEPTH_MAX) {
+        return doc_walk_step(walk);
+    }
+    frame = &walk->frames[walk->depth - 1];
+    if (frame->next == frame->container->count) {
+        walk->depth--;
+        return (struct doc_step){.kind = DOC_STEP_END, .value = frame->container};
+    }
+    step.place = frame->next++;
+    if (frame->container->type == DOC_ARRAY) {
+        step.value = &frame->container->elements[step.place];
+    } else {
+        step.member = &frame->container->members[step.place];
+        step.value = &step.member->value;
+    }
+    if (step.value->type >= DOC_ARRAY) {
+        step.kind = DOC_STEP_BEGIN;
+        frame[1].container = step.value;
+        frame[1].next = 0;
+        walk->depth++;
+    }
+    return step;
+}
 
 #endif

@@ -190,10 +190,18 @@ static enum pack_type take_head(struct pack_reader *reader, uint64_t *out_value)
 }
 
 /* The value of a head of the `type` that is wanted. */
-static uint64_t take_head_of(struct pack_reader *reader, enum pack_type type)
+static inline uint64_t take_head_of(struct pack_reader *reader, enum pack_type type)
 {
     uint64_t value;
 
+    if (reader->err == ERR_OK && reader->at < reader->size) {
+        uint8_t first = reader->base[reader->at];
+
+        if (forms[first].type == type && forms[first].number_size == 0) {
+            reader->at++;
+            return first & forms[first].mask;
+        }
+    }
     if (take_head(reader, &value) != type) {
         pack_reader_fail(reader, ERR_MALFORMED);
         return 0;
@@ -248,7 +256,7 @@ double pack_read_float(struct pack_reader *reader)
 }
 
 /* The `size` bytes at the cursor, in place. */
-static struct bytes take_bytes(struct pack_reader *reader, uint64_t size, size_t size_max)
+static inline struct bytes take_bytes(struct pack_reader *reader, uint64_t size, size_t size_max)
 {
     struct bytes bytes;
 
@@ -293,7 +301,7 @@ void pack_read_bin_into(struct pack_reader *reader, void *out, size_t size)
 }
 
 /* A container's count, given that each element takes at least `element_size` bytes. */
-static uint32_t take_count(
+static inline uint32_t take_count(
     struct pack_reader *reader, enum pack_type type, size_t element_size, uint32_t count_max)
 {
     uint64_t count = take_head_of(reader, type);
@@ -363,57 +371,62 @@ static const uint8_t short_sizes[256] = {
     [NEGATIVE_FIXINT... 0xff] = 1,
 };
 
-/* Step over as many of `count` values as are numbers or texts of less than 256 bytes, of which
- * objects mostly consist; returns how many are left. Whatever else comes, cut values too, is for
- * skip_one(). */
-static uint64_t skip_short(struct pack_reader *reader, uint64_t count)
+/* The same without a call for numbers, small containers and texts of less than 256 bytes, of which
+ * objects mostly consist. Whatever else comes, cut values too, is for skip_one(). */
+static inline uint64_t skip_short(struct pack_reader *reader, size_t *at)
 {
-    const uint8_t *at, *end;
+    size_t left = reader->size - *at, size = SIZE_MAX;
+    uint64_t inner = 0;
 
-    if (reader->at == reader->size) {
-        return count;
-    }
-    at = reader->base + reader->at;
-    end = reader->base + reader->size;
-    for (; count > 0 && end - at >= 2; count--) {
-        size_t size = (*at & NEGATIVE_FIXINT) == FIXSTR ? 1 + (size_t)(*at & 0x1f)
-                      : *at == STR_8                    ? 2 + (size_t)at[1]
-                                                        : short_sizes[*at];
+    if (left >= 2) {
+        uint8_t first = reader->base[*at];
 
-        if (size == 0 || size > (size_t)(end - at)) {
-            break;
+        if ((first & NEGATIVE_FIXINT) == FIXSTR) {
+            size = 1 + (size_t)(first & 0x1f);
+        } else if ((first & NEGATIVE_FIXINT) == FIXMAP) {
+            inner = (uint64_t)(first & 0x0f) << (first < FIXARRAY);
+            size = inner < left ? 1 : SIZE_MAX;
+        } else if (first == STR_8) {
+            size = 2 + (size_t)reader->base[*at + 1];
+        } else if (short_sizes[first] > 0) {
+            size = short_sizes[first];
         }
-        at += size;
     }
-    reader->at = (size_t)(at - reader->base);
-    return count;
+    if (size <= left) {
+        *at += size;
+        return inner;
+    }
+    reader->at = *at;
+    inner = skip_one(reader);
+    *at = reader->at;
+    return inner;
 }
 
 void pack_read_skip(struct pack_reader *reader)
 {
-    uint64_t left[PACK_DEPTH_MAX + 1]; /* Values still to come, per open container. */
+    /* The values still to come, and their number at which each open container ends. */
+    uint64_t left = 1, ends[PACK_DEPTH_MAX];
+    size_t at = reader->at;
     int depth = 0;
 
-    left[0] = 1;
-    while (reader->err == ERR_OK && depth >= 0) {
-        uint64_t inner;
+    while (left > 0 && reader->err == ERR_OK) {
+        uint64_t inner = skip_short(reader, &at);
 
-        left[depth] = skip_short(reader, left[depth]);
-        if (left[depth] == 0) {
-            depth--;
-            continue;
-        }
-        left[depth]--;
-        inner = skip_one(reader);
+        left--;
         if (inner == 0) {
             continue;
         }
+        while (depth > 0 && ends[depth - 1] > left) {
+            depth--;
+        }
         if (depth == PACK_DEPTH_MAX) {
             pack_reader_fail(reader, ERR_TOO_DEEP);
-            return;
+            break;
         }
-        left[++depth] = inner;
+        ends[depth++] = left;
+        left += inner;
     }
+    reader->at = at;
 }
 
 bool pack_enter(struct pack_reader *reader, const char *key)
@@ -549,10 +562,27 @@ static bool is_size_refused(struct pack_writer *writer, size_t size)
     return writer->err != ERR_OK;
 }
 
+/* A header of one byte, written directly if the buffer has room for it and `size` more bytes. */
+static inline bool write_fixed(struct pack_writer *writer, size_t header, size_t size)
+{
+    struct buffer *buffer = writer->buffer;
+
+    if (writer->err != ERR_OK || buffer_room(buffer) <= size) {
+        return false;
+    }
+    buffer->base[buffer->size++] = (uint8_t)header;
+    return true;
+}
+
 void pack_write_str(struct pack_writer *writer, struct bytes text)
 {
     msgpack_packer packer = packer_of(writer);
 
+    if (text.size > 0 && text.size < 32 && write_fixed(writer, FIXSTR | text.size, text.size)) {
+        writer->buffer->size += text.size;
+        memcpy(writer->buffer->base + writer->buffer->size - text.size, text.base, text.size);
+        return;
+    }
     if (is_size_refused(writer, text.size)) {
         return;
     }
@@ -582,7 +612,9 @@ void pack_write_map(struct pack_writer *writer, uint32_t count)
 {
     msgpack_packer packer = packer_of(writer);
 
-    msgpack_pack_map(&packer, count);
+    if (count >= 16 || !write_fixed(writer, FIXMAP | count, 0)) {
+        msgpack_pack_map(&packer, count);
+    }
 }
 
 void pack_write_raw(struct pack_writer *writer, struct bytes packed)

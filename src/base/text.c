@@ -4,34 +4,39 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-struct bytes text_format(struct arena *arena, const char *format, ...)
+enum err text_vformat(
+    struct arena *arena, struct bytes *out_text, const char *format, va_list arguments)
 {
-    va_list arguments;
+    char small[256];
+    va_list again;
     char *text;
     int size;
 
-    va_start(arguments, format);
-    size = vsnprintf(NULL, 0, format, arguments);
-    va_end(arguments);
+    va_copy(again, arguments);
+    size = vsnprintf(small, sizeof small, format, arguments);
     text = size < 0 ? NULL : (char *)arena_alloc_text(arena, (size_t)size + 1);
-    if (text == NULL) {
-        return bytes_of(NULL, 0);
+    if (text != NULL && (size_t)size < sizeof small) {
+        memcpy(text, small, (size_t)size + 1);
+    } else if (text != NULL) {
+        (void)vsnprintf(text, (size_t)size + 1, format, again);
     }
-    va_start(arguments, format);
-    (void)vsnprintf(text, (size_t)size + 1, format, arguments);
-    va_end(arguments);
-    return bytes_of(text, (size_t)size);
+    va_end(again);
+    if (text == NULL) {
+        return size < 0 ? ERR_TOO_BIG : arena_refusal(arena, (size_t)size + 1);
+    }
+    *out_text = bytes_of(text, (size_t)size);
+    return ERR_OK;
 }
 
-bool text_is(struct bytes text, const char *word)
+struct bytes text_format(struct arena *arena, const char *format, ...)
 {
-    /* Most words that are compared differ in their first letters: no look for their ends. */
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.base[i] != (uint8_t)word[i] || word[i] == '\0') {
-            return false;
-        }
-    }
-    return word[text.size] == '\0';
+    struct bytes text = bytes_of(NULL, 0);
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)!text_vformat(arena, &text, format, arguments);
+    va_end(arguments);
+    return text;
 }
 
 static uint8_t lower(uint8_t letter)

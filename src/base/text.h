@@ -9,17 +9,36 @@
 #ifndef BASE_TEXT_H
 #define BASE_TEXT_H
 
+#include <stdarg.h>
+
 #include "base/arena.h"
 #include "base/bytes.h"
 
 /* For printf's "%.*s". */
 #define TEXT_OF(bytes) (int)(bytes).size, (const char *)(bytes).base
 
+/* A text made like vprintf does, with a zero behind it. ERR_TOO_BIG, ERR_NO_MEMORY. */
+__attribute__((format(printf, 3, 0))) MUST_USE enum err text_vformat(
+    struct arena *arena, struct bytes *out_text, const char *format, va_list arguments);
+
 /* A text made like printf does; empty where the arena has no room. */
 __attribute__((format(printf, 2, 3))) struct bytes text_format(
     struct arena *arena, const char *format, ...);
 
-bool text_is(struct bytes text, const char *word);
+static inline bool text_is(struct bytes text, const char *word)
+{
+    if (__builtin_constant_p(strlen(word))) {
+        return text.size == strlen(word) &&
+               (text.size == 0 || memcmp(text.base, word, strlen(word)) == 0);
+    }
+    /* Most words that are compared differ in their first letters: no look for their ends. */
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.base[i] != (uint8_t)word[i] || word[i] == '\0') {
+            return false;
+        }
+    }
+    return word[text.size] == '\0';
+}
 
 /* The same without regard to the case of ASCII letters. */
 bool text_is_alike(struct bytes text, const char *word);

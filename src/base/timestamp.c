@@ -37,11 +37,16 @@ static struct civil civil_of(uint64_t wall_ms)
 
 void timestamp_write(uint64_t wall_ms, char out_text[TIMESTAMP_SIZE + 1])
 {
+    static const uint8_t places[] = {0, 2, 5, 8, 11, 14, 17};
     struct civil civil = civil_of(wall_ms);
+    const unsigned pairs[] = {civil.year / 100, civil.year, civil.month, civil.day, civil.hour,
+        civil.minute, civil.second};
 
-    snprintf(out_text, TIMESTAMP_SIZE + 1, "%04u-%02u-%02uT%02u:%02u:%02uZ", civil.year % 10000,
-        civil.month % 100, civil.day % 100, civil.hour % 100, civil.minute % 100,
-        civil.second % 100);
+    memcpy(out_text, "0000-00-00T00:00:00Z", TIMESTAMP_SIZE + 1);
+    for (size_t i = 0; i < sizeof places; i++) {
+        out_text[places[i]] = (char)('0' + pairs[i] / 10 % 10);
+        out_text[places[i] + 1] = (char)('0' + pairs[i] % 10);
+    }
 }
 
 void timestamp_write_ms(uint64_t wall_ms, char out_text[TIMESTAMP_MS_SIZE + 1])

@@ -70,11 +70,13 @@ static bool is_ascii(struct bytes text)
 {
     uint64_t bits = 0;
 
+    if (text.size < 4) {
+        return text.size == 0 ||
+               (text.base[0] | text.base[text.size / 2] | text.base[text.size - 1]) < 0x80;
+    }
     if (text.size < 8) {
-        for (size_t i = 0; i < text.size; i++) {
-            bits |= text.base[i];
-        }
-        return bits < 0x80;
+        bits = bytes_get_u32(text.base) | bytes_get_u32(text.base + text.size - 4);
+        return (bits & 0x80808080u) == 0;
     }
     for (size_t at = 0; at < text.size - 8; at += 8) {
         bits |= bytes_get_u64(text.base + at);

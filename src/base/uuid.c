@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/uuid.h"
 
-#include "base/text.h"
-
 void uuid_make(struct env *env, uint8_t out_uuid[UUID_SIZE])
 {
     env_random(env, out_uuid, UUID_SIZE);
@@ -30,32 +28,30 @@ void uuid_write(const uint8_t uuid[UUID_SIZE], char out_text[UUID_TEXT_SIZE + 1]
     out_text[at] = '\0';
 }
 
+/* Of a hexadecimal digit in lower case; above 15 for other characters. */
+static unsigned digit_value(uint8_t letter)
+{
+    return letter - (unsigned)'0' < 10  ? letter - (unsigned)'0'
+           : letter - (unsigned)'a' < 6 ? letter - (unsigned)'a' + 10
+                                        : 16;
+}
+
 bool uuid_read(struct bytes text, uint8_t out_uuid[UUID_SIZE])
 {
-    char back[UUID_TEXT_SIZE + 1];
-    size_t nibbles = 0;
+    static const uint8_t places[UUID_SIZE] = {
+        0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34};
+    unsigned all = 0;
 
-    if (text.size != UUID_TEXT_SIZE) {
+    if (text.size != UUID_TEXT_SIZE || text.base[8] != '-' || text.base[13] != '-' ||
+        text.base[18] != '-' || text.base[23] != '-') {
         return false;
     }
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t letter = text.base[i];
-        unsigned value = letter >= '0' && letter <= '9'   ? (unsigned)letter - '0'
-                         : letter >= 'a' && letter <= 'f' ? (unsigned)letter - 'a' + 10
-                                                          : 0;
-        if (letter == '-') {
-            continue;
-        }
-        if (nibbles == (size_t)2 * UUID_SIZE) {
-            return false;
-        }
-        out_uuid[nibbles / 2] =
-            (uint8_t)(nibbles % 2 == 0 ? value << 4 : out_uuid[nibbles / 2] | value);
-        nibbles++;
+    for (size_t i = 0; i < UUID_SIZE; i++) {
+        unsigned high = digit_value(text.base[places[i]]);
+        unsigned low = digit_value(text.base[places[i] + 1]);
+
+        out_uuid[i] = (uint8_t)(high << 4 | low);
+        all |= high | low;
     }
-    if (nibbles != (size_t)2 * UUID_SIZE) {
-        return false;
-    }
-    uuid_write(out_uuid, back);
-    return text_is(text, back);
+    return all < 16;
 }

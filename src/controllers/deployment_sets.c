@@ -348,7 +348,7 @@ static enum err create_newest(struct deployment_pass *pass)
     struct rolling *rolling = &pass->rolling;
     struct deployment_set set = {.is_changed = true};
     struct doc metadata = doc_object(), doc = doc_object();
-    struct bytes hash, name;
+    struct bytes hash, name = {0};
     int32_t size = pass->is_recreate ? rolling->replicas : rolling_first_size(rolling);
     enum err err = choose_name(pass, &hash, &name);
 

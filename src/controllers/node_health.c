@@ -19,7 +19,7 @@
 
 #define LEASES "kube-node-lease"
 #define NOT_READY "node.kubernetes.io/not-ready"
-#define UNREACHABLE "node.kubernetes.io/unreachable"
+#define UNREACHABLE_TAINT "node.kubernetes.io/unreachable"
 #define NO_SCHEDULE "NoSchedule"
 #define NO_EXECUTE "NoExecute"
 
@@ -175,7 +175,7 @@ static bool is_wanted(
     if (text_is(key, NOT_READY)) {
         return !is_ready && !is_unknown;
     }
-    if (text_is(key, UNREACHABLE)) {
+    if (text_is(key, UNREACHABLE_TAINT)) {
         return is_unknown;
     }
     *out_is_ours = text_is(effect, NO_SCHEDULE);
@@ -250,7 +250,7 @@ static void set_taints(struct watching *watching)
     }
     for (unsigned i = 0; i < 2; i++) {
         want_taint(watching, &taints, NOT_READY, effects[i]);
-        want_taint(watching, &taints, UNREACHABLE, effects[i]);
+        want_taint(watching, &taints, UNREACHABLE_TAINT, effects[i]);
     }
     want_taint(watching, &taints, UNSCHEDULABLE, NO_SCHEDULE);
     for (unsigned i = 0; i < PRESSURES; i++) {

@@ -121,6 +121,9 @@ static struct doc merge(struct tree *tree, const struct field_shape *shape, cons
         return merge_members(tree, shape, live, config);
     }
     if ((shape->form == FIELD_KEYED || shape->form == FIELD_SET) && is_list) {
+        if (doc_is_equal(live, config)) {
+            return *live;
+        }
         merge_in_order(tree, shape, live, config, &made);
         return made;
     }

@@ -91,31 +91,33 @@ static bool has_self(enum operation operation, bool is_in_a, bool is_in_b)
                                        : is_in_a && !is_in_b;
 }
 
-/* `a` or `b` may be NULL: nothing is in it. Recurses along both. */
+/* What only one of them has is shared with the result. Recurses along both. */
 static struct field_node combine(
     struct tree *tree, enum operation operation, const struct doc *a, const struct doc *b)
 {
-    struct field_node left = a == NULL ? field_node_empty() : decode(a);
-    struct field_node right = b == NULL ? field_node_empty() : decode(b);
+    struct field_node left = decode(a);
+    struct field_node right = decode(b);
     struct field_node made = field_node_empty();
 
     made.is_member = has_self(operation, left.is_member, right.is_member);
-    for (uint32_t i = 0; a != NULL && i < a->count; i++) {
+    for (uint32_t i = 0; i < a->count; i++) {
         struct bytes key = doc_key(&a->members[i]);
-        if (!is_self(&a->members[i])) {
-            struct field_node below =
-                combine(tree, operation, &a->members[i].value, b == NULL ? NULL : doc_get(b, key));
+        const struct doc *other = doc_get(b, key);
+
+        if (is_self(&a->members[i])) {
+            continue;
+        }
+        if (other != NULL) {
+            struct field_node below = combine(tree, operation, &a->members[i].value, other);
             field_node_add(tree, &made, key, &below);
+        } else if (operation != INTERSECTION) {
+            tree_set_bytes(tree, &made.below, key, a->members[i].value);
         }
     }
-    for (uint32_t i = 0; operation == UNION && b != NULL && i < b->count; i++) {
+    for (uint32_t i = 0; operation == UNION && i < b->count; i++) {
         struct bytes key = doc_key(&b->members[i]);
-        if (!is_self(&b->members[i]) && (a == NULL || doc_get(a, key) == NULL)) {
-            struct field_node below = decode(&b->members[i].value);
-            if (below.below.count > 0 && below.is_member) {
-                below = combine(tree, operation, NULL, &b->members[i].value);
-            }
-            field_node_add(tree, &made, key, &below);
+        if (!is_self(&b->members[i]) && doc_get(a, key) == NULL) {
+            tree_set_bytes(tree, &made.below, key, b->members[i].value);
         }
     }
     return made;

@@ -446,9 +446,7 @@ enum err managed_fields_apply(struct tree *tree, const struct schema_struct *obj
     struct managers managers;
     struct manager *self;
     struct doc last = doc_object();
-    struct doc merged;
-    struct doc changed;
-    struct doc set;
+    struct doc merged, changed, set, kept;
     enum err err = field_set_of(tree, object, config, &set, error);
 
     if (err != ERR_OK) {
@@ -473,7 +471,10 @@ enum err managed_fields_apply(struct tree *tree, const struct schema_struct *obj
     self->set = set;
     self->version = writer->version;
     merged = field_merge(tree, object, live, config);
-    merged = prune(tree, object, &merged, &managers, &last);
+    kept = strip(tree, set);
+    if (!doc_is_equal(&kept, &last)) {
+        merged = prune(tree, object, &merged, &managers, &last);
+    }
     if (tree->err != ERR_OK) {
         return tree->err;
     }

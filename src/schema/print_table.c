@@ -65,6 +65,15 @@ enum err print_table_columns(
     return finish(&tree, made, out_columns);
 }
 
+bool print_table_is_age(const struct schema_kind *kind, size_t column)
+{
+    size_t count;
+    const struct schema_column *columns = columns_of(kind, &count);
+
+    return column < count && columns[column].path == NULL &&
+           columns[column].cell == SCHEMA_CELL_age;
+}
+
 enum err print_table_metadata(
     const struct doc *object, struct arena *arena, struct doc *out_metadata)
 {

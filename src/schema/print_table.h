@@ -27,4 +27,7 @@ MUST_USE enum err print_table_row(const struct schema_kind *kind, const struct d
 MUST_USE enum err print_table_metadata(
     const struct doc *object, struct arena *arena, struct doc *out_metadata);
 
+/* Whether the column at this place shows the time since metadata.creationTimestamp. */
+bool print_table_is_age(const struct schema_kind *kind, size_t column);
+
 #endif

@@ -278,7 +278,7 @@ static void change_outer(
 static void put_message(
     struct encoder *encoder, const struct schema_struct *object, const struct doc *doc)
 {
-    const struct doc *values[SCHEMA_FIELDS_MAX] = {NULL};
+    const struct doc *values[SCHEMA_FIELDS_MAX];
     size_t sizes[2] = {0};
     unsigned outer = 0;
 
@@ -286,6 +286,8 @@ static void put_message(
         note(encoder, ERR_INVALID);
         return;
     }
+    CHECK(object->field_count <= SCHEMA_FIELDS_MAX);
+    memset(values, 0, object->field_count * sizeof(const struct doc *));
     for (uint32_t i = 0; doc != NULL && i < doc->count; i++) {
         const struct schema_field *field = schema_field_find(object, doc_key(&doc->members[i]));
         if (field != NULL) {

@@ -25,7 +25,7 @@ const struct schema_struct *const *schema_structs(size_t *out_count)
 
 static bool is_word(struct bytes word, const char *text)
 {
-    return bytes_are_equal(word, bytes_of_string(text));
+    return text_is(word, text);
 }
 
 const struct schema_kind *schema_kind_find(
@@ -141,10 +141,28 @@ const struct schema_struct *schema_struct_find(const char *name)
     return NULL;
 }
 
+/* tools/schema_tables.py computes the same hash. */
+static const struct schema_field *find_by_tag(const struct schema_struct *object, struct bytes name)
+{
+    uint8_t tag = (uint8_t)(name.size * 37 + (size_t)name.base[0] * 5 + name.base[name.size - 1]);
+
+    for (uint16_t i = 0; i < object->field_count; i++) {
+        const char *other = object->tags[i] == tag ? object->fields[i].name : NULL;
+
+        if (other != NULL && bytes_are_equal(name, bytes_of_string(other))) {
+            return &object->fields[i];
+        }
+    }
+    return NULL;
+}
+
 const struct schema_field *schema_field_find(const struct schema_struct *object, struct bytes name)
 {
     size_t low = 0, high = object == NULL ? 0 : object->field_count;
 
+    if (high > 0 && object->tags != NULL && name.size > 0) {
+        return find_by_tag(object, name);
+    }
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         const struct schema_field *field = &object->fields[object->sorted[middle]];

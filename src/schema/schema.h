@@ -127,6 +127,7 @@ struct schema_struct {
     const char *doc;
     const struct schema_field *fields; /* In the order in which they are checked. */
     const uint16_t *sorted;            /* Places of the fields by the bytes of their names. */
+    const uint8_t *tags;               /* A hash of each field's name; NULL in custom kinds. */
     const uint16_t *numbered;          /* Places of those in protobuf, by their numbers there. */
     const struct schema_field *other;  /* Of members that `fields` lacks; NULL: they are dropped. */
     uint16_t field_count;

@@ -199,10 +199,9 @@ static enum err add_always(struct decoder *decoder, const struct schema_struct *
 
     for (uint16_t i = 0; i < object->field_count; i++) {
         const struct schema_field *field = &object->fields[i];
-        struct bytes name = bytes_of_string(field->name);
         struct doc value = doc_null();
 
-        if ((field->flags & SCHEMA_ALWAYS) == 0 || doc_get(out_object, name) != NULL) {
+        if ((field->flags & SCHEMA_ALWAYS) == 0 || tree_member(out_object, field->name) != NULL) {
             continue;
         }
         if (field->shape == SCHEMA_ONE && field->type == SCHEMA_OBJECT) {
@@ -215,7 +214,7 @@ static enum err add_always(struct decoder *decoder, const struct schema_struct *
         } else if (field->shape == SCHEMA_ONE) {
             value = schema_scalar_zero(field->type);
         }
-        tree_set_bytes(&decoder->tree, out_object, name, value);
+        tree_set(&decoder->tree, out_object, field->name, value);
     }
     return decoder->tree.err;
 }
@@ -250,7 +249,7 @@ static enum err decode_member(struct decoder *decoder, const struct schema_struc
     is_kept = (field->flags & (SCHEMA_POINTER | SCHEMA_ALWAYS)) != 0 ||
               (field->type == SCHEMA_OBJECT && field->shape == SCHEMA_ONE);
     if (is_kept || !schema_scalar_is_zero(&value)) {
-        tree_set_bytes(&decoder->tree, out_object, bytes_of_string(field->name), value);
+        tree_set_bytes(&decoder->tree, out_object, bytes_of(field->name, member->key_size), value);
     }
     return decoder->tree.err;
 }
@@ -260,11 +259,13 @@ static enum err decode_struct(struct decoder *decoder, const struct schema_struc
     const struct doc *doc, const struct location *at, struct doc *out_object)
 {
     struct doc made = doc_object();
-    enum err err = ERR_OK;
+    enum err err;
 
     if (decoder->depth == DOC_DEPTH_MAX) {
         return ERR_TOO_DEEP;
     }
+    err = doc_object_reserve(decoder->tree.arena,
+        doc->count < object->field_count ? doc->count : object->field_count, &made);
     decoder->depth++;
     for (uint32_t i = 0; err == ERR_OK && i < doc->count; i++) {
         err = decode_member(decoder, object, &doc->members[i], at, &made);
@@ -273,7 +274,7 @@ static enum err decode_struct(struct decoder *decoder, const struct schema_struc
     if (err == ERR_OK) {
         err = add_always(decoder, object, at, &made);
     }
-    *out_object = made;
+    *out_object = made.count == 0 ? doc_object() : made; /* Copies of it must not share room. */
     return err;
 }
 

@@ -14,30 +14,36 @@ static const fill_fn fills[] = {
 static void fill_struct(
     struct tree *tree, const struct schema_struct *structure, struct doc *object);
 
-static void fill_field(struct tree *tree, const struct schema_field *field, struct doc *object)
+static void fill_fallback(struct tree *tree, const struct schema_field *field, struct doc *object)
 {
     struct doc *value = tree_member(object, field->name);
 
-    if (value == NULL && field->fallback != NULL) {
+    if (value == NULL) {
         tree_set(tree, object, field->name, *field->fallback);
-        value = tree_member(object, field->name);
-    } else if (value != NULL && field->fallback != NULL && value->type == DOC_STRING &&
-               value->count == 0 && (field->flags & SCHEMA_POINTER) == 0) {
+    } else if (value->type == DOC_STRING && value->count == 0 &&
+               (field->flags & SCHEMA_POINTER) == 0) {
         *value = *field->fallback;
     }
-    if (value == NULL || field->type != SCHEMA_OBJECT) {
+}
+
+static void fill_member(
+    struct tree *tree, const struct schema_struct *structure, struct doc_member *member)
+{
+    struct doc *value = &member->value;
+    const struct schema_field *field = value->type == DOC_OBJECT || value->type == DOC_ARRAY
+                                           ? schema_field_find(structure, doc_key(member))
+                                           : NULL;
+
+    if (field == NULL || field->type != SCHEMA_OBJECT) {
         return;
     }
     if (value->type == DOC_OBJECT && field->shape == SCHEMA_ONE) {
         fill_struct(tree, field->object, value);
-    } else if (value->type == DOC_ARRAY) {
-        for (uint32_t i = 0; tree->err == ERR_OK && i < value->count; i++) {
-            fill_struct(tree, field->object, &value->elements[i]);
-        }
-    } else if (value->type == DOC_OBJECT) {
-        for (uint32_t i = 0; tree->err == ERR_OK && i < value->count; i++) {
-            fill_struct(tree, field->object, &value->members[i].value);
-        }
+        return;
+    }
+    for (uint32_t i = 0; tree->err == ERR_OK && i < value->count; i++) {
+        fill_struct(tree, field->object,
+            value->type == DOC_ARRAY ? &value->elements[i] : &value->members[i].value);
     }
 }
 
@@ -52,7 +58,12 @@ static void fill_struct(
         fills[structure->fill](tree, object);
     }
     for (uint16_t i = 0; tree->err == ERR_OK && i < structure->field_count; i++) {
-        fill_field(tree, &structure->fields[i], object);
+        if (structure->fields[i].fallback != NULL) {
+            fill_fallback(tree, &structure->fields[i], object);
+        }
+    }
+    for (uint32_t i = 0; tree->err == ERR_OK && i < object->count; i++) {
+        fill_member(tree, structure, &object->members[i]);
     }
 }
 

@@ -134,10 +134,8 @@ static bool is_missing(const struct schema_field *field, const struct doc *value
 }
 
 static void validate_field(struct validation *validation, const struct schema_field *field,
-    const struct doc *object, const struct location *at)
+    const struct doc *object, const struct doc *value, const struct location *at)
 {
-    const struct doc *value = doc_get(object, bytes_of_string(field->name));
-
     if (is_missing(field, value) && (field->flags & SCHEMA_NEEDED) != 0) {
         issues_required(validation->issues, at, field->needed_detail);
         if (field->format == SCHEMA_FORMAT_csi_driver ||
@@ -164,13 +162,31 @@ static void validate_field(struct validation *validation, const struct schema_fi
 static void validate_struct(struct validation *validation, const struct schema_struct *structure,
     const struct doc *object, const struct location *at)
 {
+    const struct doc *values[SCHEMA_FIELDS_MAX];
+
     if (object->type != DOC_OBJECT || structure->is_recursive) {
         return;
     }
-    for (uint16_t i = 0; i < structure->field_count; i++) {
-        struct location below = location_field(at, structure->fields[i].name);
+    /* Most fields are absent, so the members are looked up, not the fields. */
+    CHECK(structure->field_count <= SCHEMA_FIELDS_MAX);
+    memset(values, 0, structure->field_count * sizeof(const struct doc *));
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct schema_field *field =
+            schema_field_find(structure, doc_key(&object->members[i]));
 
-        validate_field(validation, &structure->fields[i], object, &below);
+        if (field != NULL) {
+            values[field - structure->fields] = &object->members[i].value;
+        }
+    }
+    for (uint16_t i = 0; i < structure->field_count; i++) {
+        const struct schema_field *field = &structure->fields[i];
+
+        if (values[i] != NULL || (field->flags & SCHEMA_NEEDED) != 0 || field->ceilings != NULL ||
+            field->check != SCHEMA_CHECK_NONE) {
+            struct location below = location_field(at, field->name);
+
+            validate_field(validation, field, object, values[i], &below);
+        }
     }
     if (structure->check != SCHEMA_CHECK_NONE) {
         checks[structure->check](validation, object, at);

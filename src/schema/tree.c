@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/tree.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
-#include "base/check.h"
+#include "base/text.h"
 
 void tree_init(struct tree *tree, struct arena *arena)
 {
@@ -16,11 +13,6 @@ void tree_set_bytes(struct tree *tree, struct doc *object, struct bytes key, str
     if (tree->err == ERR_OK) {
         tree->err = doc_object_set(object, tree->arena, key, value);
     }
-}
-
-void tree_set(struct tree *tree, struct doc *object, const char *key, struct doc value)
-{
-    tree_set_bytes(tree, object, bytes_of_string(key), value);
 }
 
 void tree_append(struct tree *tree, struct doc *array, struct doc value)
@@ -39,23 +31,15 @@ void tree_set_some(struct tree *tree, struct doc *object, const char *key, struc
 
 struct doc tree_format(struct tree *tree, const char *format, ...)
 {
-    va_list arguments, again;
-    uint8_t *text;
-    int size;
+    struct bytes text = {0};
+    va_list arguments;
 
-    va_start(arguments, format);
-    va_copy(again, arguments);
-    size = vsnprintf(NULL, 0, format, arguments);
-    va_end(arguments);
-    CHECK(size >= 0);
-    text = tree->err == ERR_OK ? arena_alloc_text(tree->arena, (size_t)size + 1) : NULL;
-    if (text != NULL) {
-        (void)vsnprintf((char *)text, (size_t)size + 1, format, again);
-    } else if (tree->err == ERR_OK) {
-        tree->err = arena_refusal(tree->arena, (size_t)size + 1);
+    if (tree->err == ERR_OK) {
+        va_start(arguments, format);
+        tree->err = text_vformat(tree->arena, &text, format, arguments);
+        va_end(arguments);
     }
-    va_end(again);
-    return text == NULL ? doc_null() : doc_string(bytes_of(text, (size_t)size));
+    return tree->err == ERR_OK ? doc_string(text) : doc_null();
 }
 
 struct doc tree_copy_text(struct tree *tree, struct bytes text)
@@ -148,11 +132,6 @@ struct doc *tree_member_bytes(struct doc *object, struct bytes key)
     return value == NULL ? NULL : &object->members[offset / sizeof *object->members].value;
 }
 
-struct doc *tree_member(struct doc *object, const char *key)
-{
-    return tree_member_bytes(object, bytes_of_string(key));
-}
-
 struct doc *tree_object_in(struct tree *tree, struct doc *object, const char *key)
 {
     struct doc *value = tree_member(object, key);
@@ -176,39 +155,11 @@ void tree_fill(struct tree *tree, struct doc *object, const char *key, const str
     }
 }
 
-struct bytes tree_text(const struct doc *object, const char *key)
-{
-    const struct doc *value = doc_get(object, bytes_of_string(key));
-
-    return value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
-}
-
-int64_t tree_int(const struct doc *object, const char *key)
-{
-    const struct doc *value = doc_get(object, bytes_of_string(key));
-
-    return value != NULL && value->type == DOC_INT ? value->integer : 0;
-}
-
-bool tree_is_true(const struct doc *object, const char *key)
-{
-    const struct doc *value = doc_get(object, bytes_of_string(key));
-
-    return value != NULL && value->type == DOC_BOOL && value->boolean;
-}
-
 const struct doc *tree_at(const struct doc *doc, const char *path)
 {
     const struct doc *value = doc == NULL ? NULL : doc_lookup(doc, path);
 
     return value == NULL || value->type == DOC_NULL ? NULL : value;
-}
-
-uint32_t tree_count(const struct doc *container)
-{
-    return container != NULL && (container->type == DOC_ARRAY || container->type == DOC_OBJECT)
-               ? container->count
-               : 0;
 }
 
 bool tree_has(const struct doc *array, const struct doc *element)
@@ -219,9 +170,4 @@ bool tree_has(const struct doc *array, const struct doc *element)
         }
     }
     return false;
-}
-
-bool tree_is_word(struct bytes text, const char *word)
-{
-    return bytes_are_equal(text, bytes_of_string(word));
 }

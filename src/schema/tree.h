@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Building of documents without a check after each step: the first failure sticks, and what is
- * built after it is of no use.
+ * built after it is of no use. Some functions are inline so that literal keys have constant sizes.
  *
  * Owner    the caller's storage; what is built belongs to the arena.
  * Limit    the arena's.
@@ -20,8 +20,14 @@ void tree_init(struct tree *tree, struct arena *arena);
 
 /* As doc_object_set() and doc_array_append(); nothing happens after a failure. `key` stays where
  * it is. */
-void tree_set(struct tree *tree, struct doc *object, const char *key, struct doc value);
 void tree_set_bytes(struct tree *tree, struct doc *object, struct bytes key, struct doc value);
+
+static inline void tree_set(
+    struct tree *tree, struct doc *object, const char *key, struct doc value)
+{
+    tree_set_bytes(tree, object, bytes_of_string(key), value);
+}
+
 void tree_append(struct tree *tree, struct doc *array, struct doc value);
 
 /* Have the object in the member `key` get the members of the object `from`, which may stand beside
@@ -54,8 +60,12 @@ struct doc tree_without_nulls(struct tree *tree, const struct doc *object, const
 
 /* The member of an object that is not shared, to be changed in place; NULL where there is none.
  * Valid until the object gets another member. */
-struct doc *tree_member(struct doc *object, const char *key);
 struct doc *tree_member_bytes(struct doc *object, struct bytes key);
+
+static inline struct doc *tree_member(struct doc *object, const char *key)
+{
+    return tree_member_bytes(object, bytes_of_string(key));
+}
 
 /* The same, made as an empty object where it is missing or null; NULL after a failure. */
 struct doc *tree_object_in(struct tree *tree, struct doc *object, const char *key);
@@ -63,24 +73,47 @@ struct doc *tree_object_in(struct tree *tree, struct doc *object, const char *ke
 /* -- Reading, where a missing value is a zero value -------------------------------------------- */
 
 /* The text of a string member; empty where it is missing or no string. */
-struct bytes tree_text(const struct doc *object, const char *key);
+static inline struct bytes tree_text(const struct doc *object, const char *key)
+{
+    const struct doc *value = doc_get(object, bytes_of_string(key));
+
+    return value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
+}
 
 /* The number of an integer member; 0 where it is missing or no integer. */
-int64_t tree_int(const struct doc *object, const char *key);
+static inline int64_t tree_int(const struct doc *object, const char *key)
+{
+    const struct doc *value = doc_get(object, bytes_of_string(key));
+
+    return value != NULL && value->type == DOC_INT ? value->integer : 0;
+}
 
 /* Whether the member is true. */
-bool tree_is_true(const struct doc *object, const char *key);
+static inline bool tree_is_true(const struct doc *object, const char *key)
+{
+    const struct doc *value = doc_get(object, bytes_of_string(key));
+
+    return value != NULL && value->type == DOC_BOOL && value->boolean;
+}
 
 /* The value at doc_lookup()'s path, NULL where it is missing or null. */
 const struct doc *tree_at(const struct doc *doc, const char *path);
 
 /* Elements or members of a container; 0 for anything else and for NULL. */
-uint32_t tree_count(const struct doc *container);
+static inline uint32_t tree_count(const struct doc *container)
+{
+    return container != NULL && (container->type == DOC_ARRAY || container->type == DOC_OBJECT)
+               ? container->count
+               : 0;
+}
 
 /* Whether an array has an element equal to this one; NULL has none. */
 bool tree_has(const struct doc *array, const struct doc *element);
 
 /* Whether `text` has exactly the bytes of `word`. */
-bool tree_is_word(struct bytes text, const char *word);
+static inline bool tree_is_word(struct bytes text, const char *word)
+{
+    return bytes_are_equal(text, bytes_of_string(word));
+}
 
 #endif
