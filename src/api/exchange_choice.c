@@ -3,27 +3,8 @@
 
 #include "api/metrics/exchange_metrics.h"
 #include "base/doc_msgpack.h"
-#include "base/pack.h"
 #include "schema/form.h"
 #include "state/object_peek.h"
-
-/* The packed value at `name`, or at `part` and `name` where that is not NULL; empty: there is none.
- */
-static struct bytes find_value(const struct object *object, const char *part, const char *name)
-{
-    struct pack_reader reader;
-    struct bytes value;
-
-    if (part != NULL) {
-        return object_peek_value(object, part, name);
-    }
-    pack_reader_init(&reader, object_body(object));
-    if (!pack_enter(&reader, name)) {
-        return bytes_of(NULL, 0);
-    }
-    value = pack_read_value(&reader);
-    return pack_reader_result(&reader) == ERR_OK ? value : bytes_of(NULL, 0);
-}
 
 /* Add the member `path` of the stored object to `doc`; false where that stands deeper than two
  * levels down in it. Objects are named by their keys. */
@@ -49,7 +30,8 @@ static bool add_field(const struct object *object, const struct object_key *key,
         owner = tree_object_in(tree, doc, part);
     }
     name = name == NULL ? path : name + 1;
-    packed = find_value(object, part, name);
+    packed = part == NULL ? object_peek_value(object, name, NULL)
+                          : object_peek_value(object, part, name);
     if (strcmp(path, "metadata.name") == 0) {
         value = doc_string(key->name);
     } else if (strcmp(path, "metadata.namespace") == 0) {

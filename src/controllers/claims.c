@@ -201,7 +201,9 @@ static enum err adopt_all(struct search *search)
     }
     err = list_namespace(query->input->view, query->member_kind, namespace, &list);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        err = object_peek_controller(object, &owner) ? ERR_OK : adopt(search, object);
+        if (is_selected(search, object) && !object_peek_controller(object, &owner)) {
+            err = adopt(search, object);
+        }
     }
     return err;
 }

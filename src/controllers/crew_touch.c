@@ -139,8 +139,8 @@ void crew_applied(struct crew *crew, const struct change_list *changes, uint64_t
             continue;
         }
         kind = registry_kind_of(view, &key);
-        if (kind != NULL && kind->builtin == KIND_POD && changes->items[i].after != NULL) {
-            object_peek_prepare(changes->items[i].after); /* Most reactors ask something of it. */
+        if (kind != NULL && kind->builtin == KIND_REPLICA_SET && changes->items[i].after != NULL) {
+            object_peek_prepare(changes->items[i].after); /* Each Deployment reads its labels. */
         }
         if (kind != NULL) {
             show_change(crew, &changes->items[i], kind, view, index);

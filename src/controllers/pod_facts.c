@@ -4,6 +4,7 @@
 #include "base/pack.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "state/object_peek.h"
 
 /* A cost is any int32; what is none counts as 0. */
 static int64_t read_cost(struct bytes text)
@@ -53,34 +54,6 @@ static void read_annotations(struct pack_reader *reader, struct pod_facts *facts
     }
 }
 
-static void read_metadata(struct pack_reader *reader, struct pod_facts *facts)
-{
-    for (uint32_t left = next_count(reader, PACK_MAP); left > 0; left--) {
-        struct bytes key = next_text(reader);
-
-        if (text_is(key, "creationTimestamp")) {
-            facts->created = lookup_seconds(next_text(reader));
-        } else if (text_is(key, "deletionTimestamp")) {
-            facts->is_deleted = next_text(reader).size > 0;
-        } else if (text_is(key, "annotations")) {
-            read_annotations(reader, facts);
-        } else {
-            pack_read_skip(reader);
-        }
-    }
-}
-
-static void read_spec(struct pack_reader *reader, struct pod_facts *facts)
-{
-    for (uint32_t left = next_count(reader, PACK_MAP); left > 0; left--) {
-        if (text_is(next_text(reader), "nodeName")) {
-            facts->node = next_text(reader);
-        } else {
-            pack_read_skip(reader);
-        }
-    }
-}
-
 static void read_condition(struct pack_reader *reader, struct pod_facts *facts)
 {
     struct bytes type = bytes_of(NULL, 0), status = type, since = type;
@@ -118,47 +91,34 @@ static void read_container(struct pack_reader *reader, struct pod_facts *facts)
     }
 }
 
-static void read_status(struct pack_reader *reader, struct pod_facts *facts)
+static struct pack_reader reader_of(const struct object *pod, const char *part, const char *name)
 {
-    for (uint32_t left = next_count(reader, PACK_MAP); left > 0; left--) {
-        struct bytes key = next_text(reader);
+    struct pack_reader reader;
 
-        if (text_is(key, "phase")) {
-            struct bytes phase = next_text(reader);
-            facts->phase_rank = text_is(phase, "Running") ? 2 : text_is(phase, "Unknown") ? 1 : 0;
-            facts->is_finished = text_is(phase, "Succeeded") || text_is(phase, "Failed");
-        } else if (text_is(key, "conditions")) {
-            for (uint32_t i = next_count(reader, PACK_ARRAY); i > 0; i--) {
-                read_condition(reader, facts);
-            }
-        } else if (text_is(key, "containerStatuses")) {
-            for (uint32_t i = next_count(reader, PACK_ARRAY); i > 0; i--) {
-                read_container(reader, facts);
-            }
-        } else {
-            pack_read_skip(reader);
-        }
-    }
+    pack_reader_init(&reader, object_peek_value(pod, part, name));
+    return reader;
 }
 
 void pod_facts_read(const struct object *pod, struct pod_facts *out_facts)
 {
-    struct pack_reader reader;
+    struct bytes phase = object_peek_text(pod, "status", "phase");
+    struct pack_reader reader = reader_of(pod, "metadata", "annotations");
 
-    *out_facts = (struct pod_facts){.name = lookup_key(pod).name, .uid = lookup_uid(pod)};
-    pack_reader_init(&reader, object_body(pod));
-    for (uint32_t left = next_count(&reader, PACK_MAP); left > 0; left--) {
-        struct bytes key = next_text(&reader);
-
-        if (text_is(key, "metadata")) {
-            read_metadata(&reader, out_facts);
-        } else if (text_is(key, "spec")) {
-            read_spec(&reader, out_facts);
-        } else if (text_is(key, "status")) {
-            read_status(&reader, out_facts);
-        } else {
-            pack_read_skip(&reader);
-        }
+    *out_facts = (struct pod_facts){.name = lookup_key(pod).name,
+        .uid = lookup_uid(pod),
+        .node = object_peek_text(pod, "spec", "nodeName"),
+        .created = lookup_seconds(object_peek_text(pod, "metadata", "creationTimestamp")),
+        .is_deleted = object_peek_text(pod, "metadata", "deletionTimestamp").size > 0,
+        .phase_rank = text_is(phase, "Running") ? 2 : text_is(phase, "Unknown"),
+        .is_finished = text_is(phase, "Succeeded") || text_is(phase, "Failed")};
+    read_annotations(&reader, out_facts);
+    reader = reader_of(pod, "status", "conditions");
+    for (uint32_t i = next_count(&reader, PACK_ARRAY); i > 0; i--) {
+        read_condition(&reader, out_facts);
+    }
+    reader = reader_of(pod, "status", "containerStatuses");
+    for (uint32_t i = next_count(&reader, PACK_ARRAY); i > 0; i--) {
+        read_container(&reader, out_facts);
     }
     out_facts->is_terminating = out_facts->is_deleted && !out_facts->is_finished;
 }

@@ -322,6 +322,7 @@ static void change_pod(
     }
     if (after != NULL) {
         new = &glances[1];
+        object_peek_prepare(after); /* Controllers and watches ask for its fields too. */
         pod_glance_read(after, new);
     }
     if (old != NULL && new != NULL && pod_glance_is_same(old, new)) {

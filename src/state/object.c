@@ -34,7 +34,7 @@ struct object {
     uint8_t bytes[];   /* The key, then the body. */
 };
 
-_Static_assert(offsetof(struct object, bytes) < 96, "an object costs little beside its bytes");
+_Static_assert(offsetof(struct object, bytes) < 104, "an object costs little beside its bytes");
 
 struct object *object_create(const struct object_parts *parts)
 {

@@ -6,7 +6,7 @@
  * Owner    shared: counted references, freed with the last.
  * Thread   any.
  * Limit    OBJECT_BODY_MAX bytes of body; OBJECT_KEY_SIZE_MAX of key.
- * Promise  key and body stand in the same allocation; beside them an object takes less than 96
+ * Promise  key and body stand in the same allocation; beside them an object takes less than 104
  *          bytes.
  */
 #ifndef STATE_OBJECT_H
@@ -64,7 +64,7 @@ bool object_is_indexed(const struct object *object);
 
 /* Forms in which clients get objects, and where its members stand (object_peek.h); each may be kept
  * once it was made. */
-enum object_form { OBJECT_JSON, OBJECT_PROTOBUF, OBJECT_PLACES, OBJECT_FORMS };
+enum object_form { OBJECT_JSON, OBJECT_PROTOBUF, OBJECT_ROW, OBJECT_PLACES, OBJECT_FORMS };
 
 /* The text that was kept with the object; empty where there is none. Lives as long as it. */
 struct bytes object_text(const struct object *object, enum object_form form);

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "state/object_json.h"
 
-#include <stdio.h>
-
 #include "base/auto.h"
-#include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "schema/form.h"
 #include "state/object_custom.h"
 #include "state/object_doc.h"
 
-enum { SCRATCH_MAX = 64 << 20, TEXT_MAX = 32 << 20, HEAD_MAX = 512 };
+enum { SCRATCH_MAX = 64 << 20, TEXT_MAX = 32 << 20 };
 
 static enum err encode(
     const struct object *object, const struct schema_kind *kind, struct buffer *out)
@@ -72,21 +69,16 @@ enum err object_json_append(
 enum err object_json_append_typed(
     struct object *object, const struct schema_kind *kind, struct buffer *out)
 {
-    char head[HEAD_MAX];
     bool is_core = kind->group[0] == '\0';
     const char *version = object_custom_needs_webhook(object, kind)
                               ? object_custom_stored_kind(object, kind)->version
                               : kind->version;
-    int size = snprintf(head, sizeof head, "{\"kind\":\"%s\",\"apiVersion\":\"%s%s%s\",",
-        kind->kind, kind->group, is_core ? "" : "/", version);
-    size_t begin;
-    enum err err;
-
-    CHECK(size > 0);
-    CHECK(size < HEAD_MAX);
     /* The comma takes the place of the brace that the object begins with: it has metadata. */
-    err = buffer_append(out, head, (size_t)size - 1);
-    begin = out->size;
+    enum err err = buffer_append_texts(
+        out, (const char *const[]){"{\"kind\":\"", kind->kind, "\",\"apiVersion\":\"", kind->group,
+                 is_core ? "" : "/", version, "\"", NULL});
+    size_t begin = out->size;
+
     if (err == ERR_OK) {
         err = append_untyped(object, kind, out);
     }

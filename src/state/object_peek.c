@@ -10,9 +10,10 @@ enum { PLACES_MAX = 64 };
 static const char *const parts[] = {"metadata", "spec", "status"};
 enum { PARTS = sizeof parts / sizeof parts[0] };
 
-/* Where a member of a part stands in the body. */
+/* Where a member of a part stands in the body, or with `part` PARTS a part itself. */
 struct place {
     uint32_t at;  /* Of its name; the value follows. */
+    uint32_t end; /* Of the value. */
     uint8_t size; /* Of the name, */
     uint8_t last; /* and its last letter, by which most others are passed over. */
     uint8_t part;
@@ -31,6 +32,16 @@ static unsigned part_of(struct bytes name)
     return part;
 }
 
+/* The reader stands behind the value of `name`, which is not empty. */
+static struct place place_of(const struct pack_reader *reader, struct bytes name, unsigned part)
+{
+    return (struct place){.at = (uint32_t)(name.base - reader->base),
+        .end = (uint32_t)reader->at,
+        .size = (uint8_t)name.size,
+        .last = name.base[name.size - 1],
+        .part = (uint8_t)part};
+}
+
 /* Note the members of the map that comes next; returns how many places there are then. */
 static unsigned note_part(
     struct pack_reader *reader, unsigned part, struct place *places, unsigned count)
@@ -45,10 +56,7 @@ static unsigned note_part(
             pack_reader_fail(reader, ERR_MALFORMED);
             return count;
         }
-        places[count++] = (struct place){.at = (uint32_t)(name.base - reader->base),
-            .size = (uint8_t)name.size,
-            .last = name.base[name.size - 1],
-            .part = (uint8_t)part};
+        places[count++] = place_of(reader, name, part);
     }
     return count;
 }
@@ -66,12 +74,19 @@ void object_peek_prepare(struct object *object)
     pack_reader_init(&reader, object_body(object));
     members = pack_read_map(&reader, UINT32_MAX);
     for (uint32_t i = 0; i < members && pack_reader_result(&reader) == ERR_OK; i++) {
-        unsigned part = part_of(pack_read_str(&reader, SIZE_MAX));
+        struct bytes name = pack_read_str(&reader, SIZE_MAX);
+        unsigned part = part_of(name);
 
         if (part < PARTS && pack_reader_next(&reader) == PACK_MAP) {
             count = note_part(&reader, part, places, count);
         } else {
             pack_read_skip(&reader);
+        }
+        if (part < PARTS && count == PLACES_MAX) {
+            return;
+        }
+        if (part < PARTS) {
+            places[count++] = place_of(&reader, name, PARTS);
         }
     }
     if (pack_reader_end(&reader) == ERR_OK) { /* Else it is searched each time. */
@@ -79,6 +94,7 @@ void object_peek_prepare(struct object *object)
     }
 }
 
+/* The reader ends with the value. */
 static bool find_place(const struct object *object, struct bytes noted, unsigned part,
     struct bytes name, struct pack_reader *out_reader)
 {
@@ -88,7 +104,7 @@ static bool find_place(const struct object *object, struct bytes noted, unsigned
     for (size_t i = 0; name.size > 0 && i < noted.size / sizeof *places; i++) {
         if (places[i].size == name.size && places[i].last == name.base[name.size - 1] &&
             places[i].part == part && memcmp(body.base + places[i].at, name.base, name.size) == 0) {
-            pack_reader_init(out_reader, body);
+            pack_reader_init(out_reader, bytes_of(body.base, places[i].end));
             out_reader->at = places[i].at + name.size;
             return true;
         }
@@ -142,14 +158,20 @@ bool object_peek_has(const struct object *object, const char *first, const char 
 
 struct bytes object_peek_value(const struct object *object, const char *first, const char *second)
 {
+    struct bytes noted = object_text(object, OBJECT_PLACES);
+    unsigned part = noted.size == 0 ? PARTS : part_of(bytes_of_string(first));
     struct pack_reader reader;
-    struct bytes value;
 
-    if (!find(object, first, second, &reader)) {
-        return bytes_of(NULL, 0);
+    if (part < PARTS) {
+        return find_place(object, noted, second == NULL ? PARTS : part,
+                   bytes_of_string(second == NULL ? first : second), &reader)
+                   ? bytes_of(reader.base + reader.at, reader.size - reader.at)
+                   : bytes_of(NULL, 0);
     }
-    value = pack_read_value(&reader);
-    return reader.err == ERR_OK ? value : bytes_of(NULL, 0);
+    pack_reader_init(&reader, object_body(object));
+    return pack_enter(&reader, first) && (second == NULL || pack_enter(&reader, second))
+               ? pack_read_value(&reader)
+               : bytes_of(NULL, 0);
 }
 
 int64_t object_peek_int(const struct object *object, const char *first, const char *second)

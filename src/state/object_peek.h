@@ -34,7 +34,8 @@ struct bytes object_peek_text(const struct object *object, const char *first, co
 /* Whether object[first][second] is there and neither null nor an empty container. */
 bool object_peek_has(const struct object *object, const char *first, const char *second);
 
-/* The packed value at object[first][second]; empty where there is none. */
+/* The packed value at object[first][second], or at object[first] if `second` is NULL; empty where
+ * there is none. */
 struct bytes object_peek_value(const struct object *object, const char *first, const char *second);
 
 /* The whole number there; 0 where there is none. */

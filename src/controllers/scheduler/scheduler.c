@@ -52,9 +52,20 @@ static void touch_pass(struct reactor_touch *touch)
 
 /* -- What is worth a pass ---------------------------------------------------------------------- */
 
+/* It is not there, or it waits for another scheduler. */
+static bool is_irrelevant(const struct object *pod)
+{
+    return pod == NULL ||
+           (!object_peek_has(pod, "spec", "nodeName") &&
+               !text_is(object_peek_text(pod, "spec", "schedulerName"), scheduler_name));
+}
+
 /* A pod waits, or one with a node makes room, attracts others or keeps them away. */
 static bool is_pod_worth_it(const struct change *change)
 {
+    if (is_irrelevant(change->after) && is_irrelevant(change->before)) {
+        return false;
+    }
     return change->before == NULL || change->after == NULL ||
            !occupancy_is_same(change->before, change->after);
 }

@@ -85,7 +85,7 @@ static void an_object_has_the_notes_that_were_made_on_it(void **cmocka_state)
 static void beside_its_bytes_an_object_is_small(void **cmocka_state)
 {
     (void)cmocka_state;
-    assert_true(object_overhead() < 96);
+    assert_true(object_overhead() < 104);
 }
 
 int main(void)
