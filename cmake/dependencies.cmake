@@ -6,7 +6,7 @@ find_package(Threads REQUIRED)
 # Name all that is missing at once; the searches below stop at the first.
 set(missing)
 foreach(module libuv yaml-0.1 libcurl libarchive zlib libzstd libssl libmnl libnftables ldns
-        libnghttp2 re2 expat)
+        libnghttp2 libisal re2 expat)
     execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --exists ${module} RESULT_VARIABLE status)
     if(NOT status EQUAL 0)
         list(APPEND missing ${module})
@@ -47,6 +47,7 @@ find_library(WSLAY_LIBRARY wslay REQUIRED)
 pkg_check_modules(LDNS REQUIRED ldns)
 find_library(LDNS_LIBRARY libldns.a HINTS ${LDNS_LIBDIR} REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
+pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 # RE2 is linked statically, with Abseil where it needs that (Debian 13): their sonames differ
 # between releases of Debian.
@@ -113,7 +114,8 @@ add_library(deps_images INTERFACE)
 target_include_directories(deps_images SYSTEM INTERFACE ${CURL_INCLUDE_DIRS})
 target_link_libraries(deps_images INTERFACE archive_parts)
 add_library(deps_http INTERFACE)
-target_link_libraries(deps_http INTERFACE PkgConfig::NGHTTP2 PkgConfig::ZLIB ${WSLAY_LIBRARY})
+target_link_libraries(deps_http INTERFACE PkgConfig::NGHTTP2 PkgConfig::ZLIB PkgConfig::ISAL
+    ${WSLAY_LIBRARY})
 add_library(deps_lmdb INTERFACE)
 target_link_libraries(deps_lmdb INTERFACE ${LMDB_LIBRARY} ${XXHASH_LIBRARY})
 add_library(deps_pack INTERFACE)

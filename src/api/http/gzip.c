@@ -2,16 +2,19 @@
 #include "api/http/gzip.h"
 
 #define ZLIB_CONST
+#include <isa-l/igzip_lib.h>
 #include <stdlib.h>
 #include <zlib.h>
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 
-enum { GZIP_WINDOW_BITS = MAX_WBITS + 16, MEMORY_LEVEL = 8, CHUNK_SIZE = 16 << 10 };
+enum { GZIP_WINDOW_BITS = MAX_WBITS + 16, CHUNK_SIZE = 16 << 10 };
 
 struct gzip_writer {
-    z_stream stream;
+    struct isal_zstream stream;
+    uint8_t tables[ISAL_DEF_LVL1_SMALL];
 };
 
 /* Whether parameters such as "q=0.0" refuse the coding. */
@@ -42,49 +45,40 @@ struct gzip_writer *gzip_writer_create(void)
 {
     struct gzip_writer *writer = calloc(1, sizeof *writer);
 
-    if (writer != NULL && deflateInit2(&writer->stream, Z_BEST_SPEED, Z_DEFLATED, GZIP_WINDOW_BITS,
-                              MEMORY_LEVEL, Z_DEFAULT_STRATEGY) != Z_OK) {
-        free(writer);
-        return NULL;
+    if (writer != NULL) {
+        isal_deflate_init(&writer->stream);
+        writer->stream.gzip_flag = IGZIP_GZIP;
+        writer->stream.level = 1;
+        writer->stream.level_buf = writer->tables;
+        writer->stream.level_buf_size = sizeof writer->tables;
     }
     return writer;
 }
 
 void gzip_writer_destroy(struct gzip_writer **writer)
 {
-    if (*writer != NULL) {
-        (void)deflateEnd(&(*writer)->stream);
-        free(*writer);
-        *writer = NULL;
-    }
-}
-
-/* Call deflate() or inflate() until it has no more output; `out_status` is its last result. */
-static enum err run(
-    z_stream *stream, int (*step)(z_stream *, int), int flush, struct buffer *out, int *out_status)
-{
-    uint8_t chunk[CHUNK_SIZE];
-    enum err err;
-
-    do {
-        stream->next_out = chunk;
-        stream->avail_out = sizeof chunk;
-        *out_status = step(stream, flush);
-        err = buffer_append(out, chunk, sizeof chunk - stream->avail_out);
-    } while (err == ERR_OK && *out_status == Z_OK && stream->avail_out == 0);
-    return err;
+    free(*writer);
+    *writer = NULL;
 }
 
 enum err gzip_writer_compress(struct gzip_writer *writer, struct buffer *buffer, bool is_last)
 {
     AUTO(buffer_deinit) struct buffer out = {.size_max = buffer->size_max};
+    struct isal_zstream *stream = &writer->stream;
     struct buffer plain = *buffer;
+    uint8_t chunk[CHUNK_SIZE];
     enum err err;
-    int status;
 
-    writer->stream.next_in = plain.base;
-    writer->stream.avail_in = (uInt)plain.size;
-    err = run(&writer->stream, deflate, is_last ? Z_FINISH : Z_NO_FLUSH, &out, &status);
+    stream->next_in = plain.size == 0 ? chunk : plain.base;
+    stream->avail_in = (uint32_t)plain.size;
+    stream->end_of_stream = is_last;
+    do {
+        stream->next_out = chunk;
+        stream->avail_out = sizeof chunk;
+        CHECK(isal_deflate(stream) == COMP_OK); /* It fails only on wrong parameters. */
+        err = buffer_append(&out, chunk, sizeof chunk - stream->avail_out);
+    } while (err == ERR_OK && (is_last ? stream->internal_state.state != ZSTATE_END
+                                       : stream->avail_in > 0 || stream->avail_out == 0));
     if (err == ERR_OK) {
         *buffer = out;
         out = plain;
@@ -102,13 +96,19 @@ enum err gzip_compress(struct buffer *buffer)
 enum err gzip_decompress(struct bytes compressed, struct buffer *out)
 {
     z_stream stream = {.next_in = compressed.base, .avail_in = (uInt)compressed.size};
+    uint8_t chunk[CHUNK_SIZE];
     enum err err;
     int status;
 
     if (inflateInit2(&stream, GZIP_WINDOW_BITS) != Z_OK) {
         return ERR_NO_MEMORY;
     }
-    err = run(&stream, inflate, Z_NO_FLUSH, out, &status);
+    do {
+        stream.next_out = chunk;
+        stream.avail_out = sizeof chunk;
+        status = inflate(&stream, Z_NO_FLUSH);
+        err = buffer_append(out, chunk, sizeof chunk - stream.avail_out);
+    } while (err == ERR_OK && status == Z_OK && stream.avail_out == 0);
     (void)inflateEnd(&stream);
     return err == ERR_OK && (status != Z_STREAM_END || stream.avail_in > 0) ? ERR_MALFORMED : err;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The content coding gzip (RFC 9110, 8.4.1.3), with zlib.
+ * The content coding gzip (RFC 9110, 8.4.1.3). ISA-L compresses, several times as fast as zlib.
  *
  * Owner    create/destroy for a writer.
  * Thread   one at a time.
