@@ -7,7 +7,8 @@
 #include "base/ref.h"
 #include "state/mirror.h"
 
-enum { CHANGE_OVERHEAD = 256 }; /* Bytes counted for a change beside its objects. */
+/* Bytes counted beside the objects. A batch keeps the tree nodes that later ones have replaced. */
+enum { CHANGE_OVERHEAD = 256, BATCH_OVERHEAD = 3072 };
 
 struct feed_batch {
     struct ref ref;
@@ -29,8 +30,10 @@ struct feed_batch *feed_batch_create(struct change_list *changes, struct view *v
     if (batch == NULL) {
         return NULL;
     }
-    *batch = (struct feed_batch){
-        .view = view_forget_heard(view), .changes = *changes, .is_reset = is_reset};
+    *batch = (struct feed_batch){.view = view_forget_heard(view),
+        .changes = *changes,
+        .size = BATCH_OVERHEAD,
+        .is_reset = is_reset};
     ref_init(&batch->ref);
     *changes = (struct change_list){0};
     for (uint32_t i = 0; i < batch->changes.count; i++) {
