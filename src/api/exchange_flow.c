@@ -66,9 +66,7 @@ static enum err read_object(
 /* An item is copied if the object has its text already, else the object is read. */
 static void count_item(struct exchange *exchange, const struct object *object)
 {
-    enum object_form form = exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON;
-
-    if (!is_plain(exchange) || object_text(object, form).size == 0) {
+    if (!exchange_list_item_is_cached(exchange, object)) {
         exchange->flow.work += EXCHANGE_READING * object_body(object).size;
     }
 }
@@ -203,8 +201,7 @@ static struct object *take_next(struct exchange *exchange)
     struct object *object = NULL;
 
     if (flow->takes_all) {
-        view_list_expect(
-            &flow->objects, exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON);
+        view_list_expect(&flow->objects, is_plain(exchange) ? OBJECT_JSON : OBJECT_ROW);
         return view_list_next(&flow->objects);
     }
     if (flow->chosen_at < flow->chosen.size) {

@@ -5,8 +5,10 @@
 
 #include "api/exchange_neighbour.h"
 #include "api/metrics/exchange_metrics.h"
+#include "api/table/table_row.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/text.h"
 #include "schema/proto_encode.h"
 #include "state/object_doc.h"
 #include "state/object_json.h"
@@ -30,6 +32,28 @@ struct list_item {
     enum err err;
 };
 
+enum object_form exchange_list_item_form(const struct exchange *exchange)
+{
+    struct bytes included;
+
+    if (exchange->media.form == MEDIA_PLAIN) {
+        return exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON;
+    }
+    included = url_parameter(&exchange->url, "includeObject");
+    return exchange->media.form == MEDIA_TABLE && !exchange_has_metrics(exchange) &&
+                   !secret_has(exchange->route.kind) && !text_is(included, "None") &&
+                   !text_is(included, "Object")
+               ? OBJECT_ROW
+               : OBJECT_FORMS;
+}
+
+bool exchange_list_item_is_cached(const struct exchange *exchange, const struct object *object)
+{
+    enum object_form form = exchange_list_item_form(exchange);
+
+    return form != OBJECT_FORMS && object_text(object, form).size > 0;
+}
+
 enum err exchange_list_item_write(
     struct exchange *exchange, struct object *object, struct arena *scratch, struct buffer *out)
 {
@@ -41,6 +65,10 @@ enum err exchange_list_item_write(
     if (exchange->media.form == MEDIA_PLAIN) {
         err = exchange_expose(exchange, object);
         return err == ERR_OK ? object_json_append(object, exchange->route.kind, out) : err;
+    }
+    if (exchange_list_item_form(exchange) == OBJECT_ROW) {
+        return table_row_append(object, exchange->route.kind,
+            (int64_t)(exchange_now_ms(exchange) / 1000), scratch, out);
     }
     err =
         exchange_neighbour_doc(exchange, object, is_table ? 0 : OBJECT_DOC_METADATA, scratch, &doc);
@@ -58,8 +86,7 @@ enum err exchange_list_item_write(
 enum err exchange_list_item_message(struct exchange *exchange, struct object *object,
     struct arena *scratch, struct protobuf_writer *writer, struct bytes *out_message)
 {
-    const struct schema_struct *metadata =
-        schema_struct_find("io.k8s.apimachinery.pkg.apis.meta.v1.PartialObjectMetadata");
+    static const char metadata[] = "io.k8s.apimachinery.pkg.apis.meta.v1.PartialObjectMetadata";
     struct doc doc;
     enum err err;
 
@@ -74,7 +101,7 @@ enum err exchange_list_item_message(struct exchange *exchange, struct object *ob
     }
     if (err == ERR_OK) {
         protobuf_writer_clear(writer);
-        err = proto_encode(metadata, &doc, writer);
+        err = proto_encode(schema_struct_find(metadata), &doc, writer);
         *out_message = protobuf_writer_bytes(writer);
     }
     return err;
@@ -83,11 +110,8 @@ enum err exchange_list_item_message(struct exchange *exchange, struct object *ob
 /* Whole objects are kept with what was made of them; metrics are another object's. */
 bool exchange_list_item_takes_long(const struct exchange *exchange, const struct object *object)
 {
-    enum object_form form = exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON;
-
     return exchange->shared->aside != NULL && object_body(object).size > LONG &&
-           (exchange->media.form != MEDIA_PLAIN || object_text(object, form).size == 0) &&
-           !exchange_has_metrics(exchange);
+           !exchange_list_item_is_cached(exchange, object) && !exchange_has_metrics(exchange);
 }
 
 static void end(struct list_item *list_item)

@@ -40,4 +40,8 @@ bool exchange_list_item_takes_long(const struct exchange *exchange, const struct
 MUST_USE enum err exchange_list_item_begin(
     struct exchange *exchange, struct object *object, exchange_step_fn on_step);
 
+/* The text cached with objects that the list's items are copied from; OBJECT_FORMS: none. */
+enum object_form exchange_list_item_form(const struct exchange *exchange);
+bool exchange_list_item_is_cached(const struct exchange *exchange, const struct object *object);
+
 #endif
