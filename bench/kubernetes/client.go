@@ -81,6 +81,10 @@ func (r *run) start(transport *http.Transport, one request, number int) *http.Re
 		message.Header.Set("Content-Type", one.Type)
 	}
 	response, err := transport.RoundTrip(message)
+	// A busy server ends handshakes that take too long. An informer tries again.
+	for attempt := 1; err != nil && r.Reconnect && attempt < 10; attempt++ {
+		response, err = transport.RoundTrip(message)
+	}
 	check(err)
 	if response.StatusCode/100 != 2 || (response.ProtoMajor == 2) != r.HTTP2 {
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1000))

@@ -42,9 +42,10 @@ def running():
 
 
 def deployment(name, replicas, **metadata):
+    labels = {**LABELS, "app.kubernetes.io/name": name}
     return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name, **metadata},
-            "spec": {"replicas": replicas, "selector": {"matchLabels": LABELS},
-                     "template": {"metadata": {"labels": LABELS}, "spec": pod_spec()}}}
+            "spec": {"replicas": replicas, "selector": {"matchLabels": labels},
+                     "template": {"metadata": {"labels": labels}, "spec": pod_spec()}}}
 
 
 def node(number):
