@@ -435,6 +435,7 @@ void exchange_shared_init(
     *shared = (struct exchange_shared){.env = env, .core = core, .address = ""};
     feed_window_init(&shared->window, view);
     list_init(&shared->watches);
+    watch_dispatch_init(&shared->dispatch, env, &exchange_watch_ops);
     list_init(&shared->rollbacks);
     list_init(&shared->deadlines);
     list_init(&shared->relays);
@@ -449,7 +450,7 @@ void exchange_shared_deinit(struct exchange_shared *shared)
     webhook_client_destroy(&shared->webhook_client);
     registered_discovery_deinit(shared);
     CHECK(shared->waiting == 0);
-    CHECK(list_is_empty(&shared->watches));
+    watch_dispatch_deinit(&shared->dispatch);
     while (!list_is_empty(&shared->relays)) {
         struct exchange *exchange = LIST_ITEM(shared->relays.next, struct exchange, relay.link);
         CHECK(exchange->relay.is_leaving); /* Others have an owner. */
@@ -466,7 +467,7 @@ void exchange_shared_deinit(struct exchange_shared *shared)
 }
 
 /* Every watch once; one that ends itself leaves the list. */
-static void each_watch(struct exchange_shared *shared, bool is_tick)
+static void tick_watches(struct exchange_shared *shared)
 {
     uint64_t now_ms = env_now_ms(shared->env);
     struct list seen;
@@ -477,11 +478,7 @@ static void each_watch(struct exchange_shared *shared, bool is_tick)
          link = list_pop_front(&shared->watches)) {
         struct exchange *exchange = LIST_ITEM(link, struct exchange, watch.link);
         list_push_back(&seen, link);
-        if (is_tick) {
-            exchange_watch_tick(exchange, now_ms);
-        } else {
-            exchange_watch_advance(exchange);
-        }
+        exchange_watch_tick(exchange, now_ms);
     }
     for (link = list_pop_front(&seen); link != NULL; link = list_pop_front(&seen)) {
         list_push_back(&shared->watches, link);
@@ -501,8 +498,9 @@ void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *bat
         rights_note(&shared->rights, &changes->items[i]);
         exchange_fairness_note(shared, &changes->items[i]);
     }
+    watch_dispatch_wake(&shared->dispatch, feed_batch_is_reset(batch) ? NULL : changes);
     feed_window_push(&shared->window, batch, &is_reset);
-    each_watch(shared, false);
+    watch_dispatch_run(&shared->dispatch);
 }
 
 /* Those that wait for a node, or leave; one that has waited long enough leaves the list. */
@@ -531,7 +529,7 @@ static void each_relay(struct exchange_shared *shared)
 void exchange_shared_tick(struct exchange_shared *shared)
 {
     feed_window_age(&shared->window, env_now_ms(shared->env));
-    each_watch(shared, true);
+    tick_watches(shared);
     each_relay(shared);
     exchange_fairness_tick(shared);
     registered_discovery_tick(shared);

@@ -29,6 +29,7 @@
 #include "api/openapi_store.h"
 #include "api/rights.h"
 #include "api/seal_keys.h"
+#include "api/watch/watch_dispatch.h"
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/env.h"
@@ -57,7 +58,9 @@ struct exchange_shared {
     struct exchange_shared *aside; /* Where what may take long is worked at; NULL: here. */
     struct core *core;
     struct feed_window window;
-    struct list watches;   /* Of exchanges that stream. */
+    struct list watches;            /* Of exchanges that stream. */
+    struct watch_dispatch dispatch; /* Of the same. */
+    uint32_t watch_events;          /* Changes that they sent; wraps around. */
     struct list relays;    /* Of exchanges that wait for a node or pod to be reached, or leave. */
     unsigned waiting;      /* Exchanges that the core has to answer, and what the witness wrote. */
     struct audit *audit;   /* NULL without memory: what it would see is not noted. */

@@ -271,6 +271,7 @@ struct doc exchange_table_columns(struct exchange *exchange, struct tree *tree);
 /* What stands before the objects of the list. exchange_list.c. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err exchange_write_list_head(struct exchange *exchange, struct buffer *out);
 
+extern const struct watch_dispatch_ops exchange_watch_ops;
 void exchange_watch_deinit(struct exchange *exchange);
 void exchange_watch_advance(struct exchange *exchange);
 void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms);

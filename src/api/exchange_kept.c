@@ -31,10 +31,12 @@ static enum err append_message(
     if (err != ERR_OK) {
         return err;
     }
-    (void)snprintf(version, sizeof version, "%s%s%s", kind->group,
-        kind->group[0] == '\0' ? "" : "/", kind->version);
-    kube_proto_put_envelope(
-        &head, bytes_of_string(version), bytes_of_string(kind->kind), message.size);
+    if (kind->group[0] != '\0') {
+        (void)snprintf(version, sizeof version, "%s/%s", kind->group, kind->version);
+    }
+    kube_proto_put_envelope(&head,
+        bytes_of_string(kind->group[0] == '\0' ? kind->version : version),
+        bytes_of_string(kind->kind), message.size);
     if (event != NULL) {
         kube_proto_put_event(&head, event, message.size + KUBE_PROTO_END_SIZE);
     }
@@ -60,9 +62,8 @@ enum err exchange_append_kept(
         return append_message(exchange, event, object, out);
     }
     if (event != NULL) {
-        char head[48];
-        int size = snprintf(head, sizeof head, "{\"type\":\"%s\",\"object\":", event);
-        err = buffer_append(out, head, (size_t)size);
+        err = buffer_append_texts(
+            out, (const char *const[]){"{\"type\":\"", event, "\",\"object\":", NULL});
     }
     if (err == ERR_OK) {
         err = object_json_append_typed(object, exchange->route.kind, out);

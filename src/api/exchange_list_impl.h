@@ -11,6 +11,7 @@
 #include "api/continue_token.h"
 #include "api/feed.h"
 #include "api/history/exchange_watch_catchup.h"
+#include "api/watch/watch_dispatch.h"
 #include "schema/field_selector.h"
 #include "schema/label_selector.h"
 
@@ -23,7 +24,8 @@ struct exchange_selector {
 
 /* A stream of changes; see exchange_watch.c. */
 struct exchange_watch {
-    struct list link; /* In exchange_shared.watches, while it streams. */
+    struct list link;                       /* In exchange_shared.watches, while it streams. */
+    struct watch_subscription subscription; /* The same. */
     struct exchange_selector selector;
     struct feed_cursor cursor;
     struct exchange_watch_catchup catchup; /* What comes before the window's changes. */

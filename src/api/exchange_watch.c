@@ -11,6 +11,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "state/object_doc.h"
 
 enum {
@@ -168,30 +169,39 @@ static enum err begin_state(struct exchange *exchange)
     return err;
 }
 
-/* Most objects are, to who watches some of many. */
-static bool is_unwanted(struct exchange *exchange, const struct object *object)
+/* What can be said without decoding the object, which may be NULL. */
+static enum exchange_choice choose(struct exchange *exchange, const struct object *object)
 {
     struct exchange_watch *watch = &exchange->watch;
 
+    if (object == NULL || is_plain(exchange)) {
+        return object == NULL ? EXCHANGE_UNWANTED : EXCHANGE_WANTED;
+    }
     watch->work += object_body(object).size;
-    return exchange_choose_stored(exchange, &watch->selector, object, &watch->arena) ==
-           EXCHANGE_UNWANTED;
+    return exchange_choose_stored(exchange, &watch->selector, object, &watch->arena);
+}
+
+/* Whether the event is the text that is cached with the object. */
+static bool is_copied(const struct exchange *exchange, enum exchange_choice choice)
+{
+    return choice == EXCHANGE_WANTED && exchange->media.form == MEDIA_PLAIN;
 }
 
 static enum err add_object(struct exchange *exchange, struct object *object, struct buffer *out)
 {
     struct exchange_watch *watch = &exchange->watch;
+    enum exchange_choice choice;
     struct doc doc;
     enum err err;
 
     arena_reset(&watch->arena);
-    if (!is_plain(exchange) && is_unwanted(exchange, object)) {
-        watch->work += EXCHANGE_OBJECT;
+    choice = choose(exchange, object);
+    watch->work += EXCHANGE_OBJECT;
+    if (choice == EXCHANGE_UNWANTED) {
         return ERR_OK;
     }
-    watch->work += EXCHANGE_OBJECT +
-                   object_body(object).size * (size_t)(is_plain(exchange) ? 1 : EXCHANGE_READING);
-    if (is_plain(exchange)) {
+    watch->work += object_body(object).size * (size_t)(is_plain(exchange) ? 1 : EXCHANGE_READING);
+    if (is_copied(exchange, choice)) {
         return exchange_append_kept(exchange, "ADDED", object, out);
     }
     err = exchange_neighbour_doc(exchange, object, OBJECT_DOC_TYPED, &watch->arena, &doc);
@@ -207,7 +217,7 @@ static bool lacks_conversion(struct exchange *exchange, struct object *object)
         return false;
     }
     arena_reset(&exchange->watch.arena);
-    return !is_unwanted(exchange, object);
+    return choose(exchange, object) != EXCHANGE_UNWANTED;
 }
 
 /* What to read in place of an object, which may be NULL. One that is not wanted stays as it is. */
@@ -280,13 +290,13 @@ static bool is_about(const struct exchange *exchange, const struct change *chang
 }
 
 /* The object's document where it is there and matches. */
-static enum err match(
-    struct exchange *exchange, const struct object *object, struct doc *out_doc, bool *out_matches)
+static enum err match(struct exchange *exchange, const struct object *object,
+    enum exchange_choice choice, struct doc *out_doc, bool *out_matches)
 {
     enum err err;
 
     *out_matches = false;
-    if (object == NULL || is_unwanted(exchange, object)) {
+    if (choice == EXCHANGE_UNWANTED) {
         return ERR_OK;
     }
     exchange->watch.work += EXCHANGE_READING * object_body(object).size;
@@ -304,21 +314,24 @@ static enum err add_converted_change(
     struct tree tree;
     struct doc before;
     struct doc after;
+    enum exchange_choice old, new;
     bool was;
     bool is;
     enum err err;
 
-    if (is_plain(exchange) && change->after != NULL) {
-        return exchange_append_kept(
-            exchange, change->before != NULL ? "MODIFIED" : "ADDED", change->after, out);
-    }
     if (exchange_neighbour_hides(exchange, change)) {
         return ERR_OK;
     }
     arena_reset(&exchange->watch.arena);
-    err = match(exchange, change->before, &before, &was);
+    old = choose(exchange, change->before);
+    new = choose(exchange, change->after);
+    if (is_copied(exchange, new) && old != EXCHANGE_UNDECIDED) {
+        return exchange_append_kept(
+            exchange, old == EXCHANGE_WANTED ? "MODIFIED" : "ADDED", change->after, out);
+    }
+    err = match(exchange, change->before, old, &before, &was);
     if (err == ERR_OK) {
-        err = match(exchange, change->after, &after, &is);
+        err = match(exchange, change->after, new, &after, &is);
     }
     if (err != ERR_OK || (!was && !is)) {
         return err;
@@ -439,7 +452,10 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
         }
         if (err == ERR_OK && change->revision > watch->start_revision &&
             is_about(exchange, change)) {
+            size_t size = out->size;
+
             err = add_change(exchange, change, out);
+            exchange->shared->watch_events += out->size > size;
         }
         if (err == ERR_PENDING) {
             collect_following(exchange, watch->cursor);
@@ -458,6 +474,15 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
     return err;
 }
 
+static bool has_seen_all(const struct exchange *exchange)
+{
+    const struct exchange_watch *watch = &exchange->watch;
+
+    return exchange->is_watching && !exchange->past.is_asked && !watch->is_telling &&
+           watch->catchup.phase == CATCHUP_OVER &&
+           watch->cursor.batch == exchange->shared->window.next;
+}
+
 /* The watch may have ended during a pause. */
 static void resume(struct exchange *exchange)
 {
@@ -474,7 +499,8 @@ void exchange_watch_advance(struct exchange *exchange)
     enum err err;
 
     /* The sink may take something at once and ask for more before it returns. */
-    if (watch->is_busy || exchange->is_waiting || exchange->webhooks.conversion != NULL) {
+    if (watch->subscription.is_parked || watch->is_busy || exchange->is_waiting ||
+        exchange->webhooks.conversion != NULL) {
         return;
     }
     if (is_initial && !exchange_take_turn(exchange, resume)) {
@@ -515,8 +541,33 @@ void exchange_watch_advance(struct exchange *exchange)
         exchange_watch_catchup_ask(exchange);
     } else if (watch->work >= EXCHANGE_TURN) {
         exchange_pause(exchange, exchange_watch_advance);
+    } else if (has_seen_all(exchange)) {
+        watch_dispatch_park(&exchange->shared->dispatch, &watch->subscription);
     }
 }
+
+/* Skip the changes since the watch was parked. */
+static void skip_to_end(struct watch_subscription *subscription)
+{
+    struct exchange *exchange = LIST_ITEM(subscription, struct exchange, watch.subscription);
+    const struct feed_window *window = &exchange->shared->window;
+    struct exchange_watch *watch = &exchange->watch;
+
+    watch->cursor = (struct feed_cursor){.batch = window->next};
+    watch->revision = watch->revision < window->revision ? window->revision : watch->revision;
+}
+
+static uint32_t on_due(struct watch_subscription *subscription)
+{
+    struct exchange *exchange = LIST_ITEM(subscription, struct exchange, watch.subscription);
+    struct exchange_shared *shared = exchange->shared; /* The exchange may end. */
+    uint32_t before = shared->watch_events;
+
+    exchange_watch_advance(exchange);
+    return shared->watch_events - before;
+}
+
+const struct watch_dispatch_ops exchange_watch_ops = {.on_woken = skip_to_end, .on_due = on_due};
 
 /* Once a minute, and close to the end: 0 where that is over. */
 static uint64_t next_bookmark(const struct exchange_watch *watch, uint64_t now_ms)
@@ -532,6 +583,9 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
     AUTO(buffer_deinit) struct buffer event = {0};
     struct exchange_watch *watch = &exchange->watch;
 
+    if (watch->subscription.is_parked) {
+        skip_to_end(&watch->subscription);
+    }
     /* Rather early than late, so that there are mostly two close to the end, as in Kubernetes. A
      * client that knows the revision already is told nothing. */
     if (watch->bookmark_ms != 0 && now_ms + TICK_MS >= watch->bookmark_ms) {
@@ -573,6 +627,25 @@ static bool precedes_restore(const struct view *view, uint64_t revision)
     const struct object *timeline = view_get(view, &key);
 
     return timeline != NULL && revision < object_revision(timeline);
+}
+
+static void subscribe(struct exchange *exchange)
+{
+    struct exchange_watch *watch = &exchange->watch;
+    const struct field_selector *fields = &watch->selector.fields;
+    const struct object_key key = {.group = bytes_of_string(exchange->route.kind->stored_group),
+        .resource = bytes_of_string(exchange->route.kind->plural),
+        .namespace = exchange->route.namespace,
+        .name = watch->selector.name};
+    const struct bytes *node = NULL;
+
+    for (uint32_t i = 0; exchange->route.kind == builtin_kind(KIND_POD) && i < fields->count; i++) {
+        if (!fields->items[i].is_negated && strcmp(fields->items[i].path, "spec.nodeName") == 0) {
+            node = &fields->items[i].value;
+        }
+    }
+    list_push_back(&exchange->shared->watches, &watch->link);
+    watch_dispatch_add(&exchange->shared->dispatch, &watch->subscription, &key, node);
 }
 
 /* Begin to stream: exchange->view is what the client knows, or is to be told now. */
@@ -622,7 +695,7 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
     } else if (!exchange->past.is_asked) {
         feed_window_seek(window, revision, &watch->cursor);
     }
-    list_push_back(&exchange->shared->watches, &watch->link);
+    subscribe(exchange);
     exchange_watch_advance(exchange);
 }
 
@@ -664,6 +737,9 @@ void exchange_watch_deinit(struct exchange *exchange)
         exchange->is_watching = false;
         exchange_watch_catchup_deinit(exchange);
         exchange_conversion_deinit(exchange);
+        if (!list_is_empty(&exchange->watch.link)) {
+            watch_dispatch_remove(&exchange->shared->dispatch, &exchange->watch.subscription);
+        }
         list_remove(&exchange->watch.link);
         arena_deinit(&exchange->watch.arena);
     }

@@ -270,18 +270,20 @@ static void begin_stream(struct front_connection *connection)
 static void on_streamed(void *data, struct bytes chunk)
 {
     struct front_connection *connection = data;
-    char head[32];
-    int size;
+    char head[] = "0123456789abcdef\r\n";
+    size_t at = 16;
 
     if (connection->phase != STREAMING) {
         begin_stream(connection);
     }
-    size = connection->is_chunked ? snprintf(head, sizeof head, "%zx\r\n", chunk.size) : 0;
-    if (chunk.size > 0) {
+    for (size_t size = chunk.size; size > 0; size >>= 4) {
+        head[--at] = "0123456789abcdef"[size & 15];
+    }
+    if (chunk.size > 0 && connection->is_chunked) {
         front_line_write(&connection->line,
-            (const struct bytes[]){
-                bytes_of(head, (size_t)size), chunk, bytes_of("\r\n", size > 0 ? 2 : 0)},
-            3);
+            (const struct bytes[]){bytes_of_string(head + at), chunk, bytes_of("\r\n", 2)}, 3);
+    } else if (chunk.size > 0) {
+        front_line_write(&connection->line, &chunk, 1);
     }
     pump(connection);
 }
