@@ -111,13 +111,7 @@ reckon_module(server history controllers api writer log state security schema ba
 
 # All of the program but main(), so that tests can call it.
 reckon_module(cli server history agent controllers api log state security schema base)
-# The page of `reckon browse` becomes constants, too.
-file(GLOB page_parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/cli/history/page/*)
-set(page_files ${CMAKE_CURRENT_BINARY_DIR}/generated/page_files.c)
-add_custom_command(OUTPUT ${page_files}
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/page_files.py ${page_files}
-        ${page_parts}
-    DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/page_files.py ${page_parts} VERBATIM)
+include(web_ui)
 target_sources(cli PRIVATE ${page_files})
 get_target_property(cli_sources cli SOURCES)
 list(FILTER cli_sources EXCLUDE REGEX "/cli/main\\.c$")

@@ -6,6 +6,7 @@ install(TARGETS reckon RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/reckon.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon
     RENAME copyright)
+install(FILES ${d3_copyright} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/reckon)
 install(FILES server.yaml agent.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/reckon)
 foreach(name haproxy.cfg prometheus-alerts.yaml traefik.yaml)
     install(FILES ${PROJECT_SOURCE_DIR}/docs/examples/${name}

@@ -166,7 +166,7 @@ def look_at_pages(cluster: busy_cluster.BusyCluster, asker: Asker, figures: Figu
                   count: int) -> None:
     here = types.SimpleNamespace(reckon=cluster.reckon, environment=os.environ)
     with Page(here, cluster.kubeconfig) as page, browser.Browser() as view:
-        view.open(page.url)
+        view.open(page.url + "#/changes")
         view.wait("return document.querySelector('.row')")
         for name, draw, place, shown in pages(asker):
             figures.add_times("page: " + name, [

@@ -47,6 +47,7 @@ e2e_test(crun crun)
 e2e_test(fork fork)
 # The page of `reckon browse`, in a browser.
 e2e_test(browse browse)
+e2e_test(health_view ui/health_view)
 # Servers without nodes: full disks, the state quota, `reckon recover` after a crash under load, and
 # history from a continuous backup.
 foreach(name full_disk state_quota recover backup_history)

@@ -11,6 +11,7 @@ kubectl or no browser.
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -224,6 +225,15 @@ def check_strangers(page):
     raise SystemExit("anybody may ask")
 
 
+def check_complaints(view):
+    """The console has no error, such as a violation of the content security policy."""
+    # The page expects these responses: the log is young, and the server is no mirror.
+    expected = re.compile(r"/record/(history|diff)\?.* 410 |/record/mirror .* 404 ")
+    complaints = [line for line in view.complaints() if not expected.search(line)]
+    if complaints:
+        raise SystemExit("the browser complains:\n" + "\n".join(complaints))
+
+
 def config_of(here, user):
     """A kubeconfig with which the administrator acts as somebody else."""
     config = json.loads(here.kubectl("config", "view", "--raw", "-o", "json"))
@@ -240,7 +250,7 @@ def check(here):
     change(here)
     with Page(here, here.cluster.config(1)) as page, browser.Browser() as view:
         check_strangers(page)
-        view.open(page.url)
+        view.open(page.url + "#/changes")
         find_by_keys(view)
         if "token" in view.run("return location.href"):
             raise SystemExit("the token still stands in the address")
@@ -250,11 +260,9 @@ def check(here):
         read_long_table(here, view)
         check_lines(view)
         confirm_data_loss(here, view)
-        view.open(page.url)
+        view.open(page.url + "#/changes")
         roll_back_custom_resource(here, view)
-        complaints = view.complaints()
-        if complaints:
-            raise SystemExit("the browser complains:\n" + "\n".join(complaints))
+        check_complaints(view)
         with Page(here, config_of(here, "bob")) as other:
             view.open(other.url)
             view.wait_for("--clusterrole=reckon:past --user='bob'")

@@ -14,6 +14,7 @@ import urllib.request
 TIMEOUT_S = 120
 KEYS = {"ArrowUp": "\ue013", "ArrowDown": "\ue015", "Enter": "\ue007", "Escape": "\ue00c",
         "Tab": "\ue004", "End": "\ue010", "Home": "\ue011"}
+BUTTON_DOWN, BUTTON_UP = ({"type": name, "button": 0} for name in ("pointerDown", "pointerUp"))
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--hide-scrollbars"]
 
@@ -126,6 +127,29 @@ class Browser:
             const one = all.find((a) => a.offsetParent && a.textContent.includes(arguments[1]));
             one?.click();
             return Boolean(one)""", selector, text)
+
+    def middle(self, selector):
+        """The coordinates of the first element that matches."""
+        return self.wait("""
+            const box = document.querySelector(arguments[0])?.getBoundingClientRect();
+            return box && { x: Math.round(box.x + box.width / 2),
+                            y: Math.round(box.y + box.height / 2) }""", selector)
+
+    def use_mouse(self, selector, *actions):
+        """Move the mouse onto an element, and perform WebDriver actions there."""
+        self.ask("POST", "/actions", {"actions": [{"type": "pointer", "id": "mouse", "actions": [
+            {"type": "pointerMove", **self.middle(selector)}, *actions]}]})
+
+    def point(self, selector, click=False):
+        self.use_mouse(selector, *([BUTTON_DOWN, BUTTON_UP] if click else []))
+
+    def drag(self, selector, right):
+        self.use_mouse(selector, BUTTON_DOWN,
+                       {"type": "pointerMove", "origin": "pointer", "x": right, "y": 0}, BUTTON_UP)
+
+    def wheel(self, selector, down):
+        self.tell("Input.dispatchMouseEvent", type="mouseWheel", deltaX=0, deltaY=down,
+                  **self.middle(selector))
 
     def complaints(self):
         """What the browser had to say of pages, but for its own, since the last time."""

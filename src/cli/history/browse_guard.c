@@ -93,7 +93,8 @@ static bool is_needed(const struct http_head *head, const struct url *url)
     }
     route_find(&present, head->method, &route);
     if (text_is(head->method, "POST")) {
-        return route.place == ROUTE_RECORD && text_is(route.document, "rollback");
+        return route.place == ROUTE_RECORD &&
+               (text_is(route.document, "rollback") || text_is(route.document, "confirm"));
     }
     if (route.place == ROUTE_NOWHERE || route.place == ROUTE_NO_RESOURCE) {
         return text_is(head->method, "GET") && is_custom_read(&present);

@@ -10,12 +10,33 @@ export function keepToken(token) {
   }
 }
 
+let clockOffset = 0;
+
+// The present by the server's clock, in ms.
+export const serverNow = () => Date.now() + clockOffset;
+
+// The Date header has whole seconds and takes time to arrive, so small differences mean nothing.
+function adjustClock(answer) {
+  const offset = Date.parse(answer.headers.get("Date")) + 500 - Date.now();
+
+  if (Math.abs(offset - clockOffset) > 3000) {
+    clockOffset = Math.abs(offset) > 3000 ? offset : 0;
+  }
+}
+
 export class Failure extends Error {
   constructor(code, message, advice) {
     super(message);
     this.code = code;
     this.advice = advice; // What to do next: text, and where there is one a command.
   }
+}
+
+// Where the log starts, if `error` says that a request was for an earlier time.
+export function oldestRevision(error) {
+  const [, revision] = (error.code === 410 && /the oldest is revision (\d+)/.exec(error.message)) || [];
+
+  return revision && Number(revision);
 }
 
 // The role that lets somebody do it, bound as kubectl does.
@@ -77,6 +98,7 @@ export async function ask(path, { signal, accept = "application/json", body } = 
   if (!answer.ok) {
     throw await failureOf(answer, path);
   }
+  adjustClock(answer);
   return answer.json();
 }
 

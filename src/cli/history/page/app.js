@@ -4,10 +4,11 @@
 import { keepToken } from "./api.js";
 import { show as changes } from "./changes.js";
 import { show as cluster } from "./cluster.js";
+import { show as health } from "./health.js";
 import { show as object } from "./object.js";
 import { read } from "./way.js";
 
-const views = { changes, cluster, object };
+const views = { health, changes, cluster, object };
 const place = document.getElementById("view");
 let shown;
 
@@ -17,7 +18,7 @@ function showView() {
   const at = document.activeElement?.selectionStart;
 
   shown?.end();
-  shown = (views[way.view] ?? changes)(place, way);
+  shown = (views[way.view] ?? health)(place, way);
   for (const link of document.querySelectorAll(".top nav a")) {
     link.toggleAttribute("aria-current", link.hash.startsWith(`#/${way.view}`));
   }
@@ -30,7 +31,7 @@ function showView() {
 }
 
 function press(event) {
-  const isTyping = event.target.matches("input, textarea, select");
+  const isTyping = event.target.matches("input:not([type=checkbox]), textarea, select");
 
   if (event.key === "/" && !isTyping) {
     event.preventDefault();
@@ -39,6 +40,8 @@ function press(event) {
     if (!shown.close?.() && isTyping) {
       place.querySelector(".list")?.focus();
     }
+  } else if (!isTyping && !document.querySelector("dialog[open]")) {
+    shown.press?.(event);
   }
 }
 

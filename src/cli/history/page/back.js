@@ -3,8 +3,9 @@
 
 import { ask } from "./api.js";
 import { h, put } from "./dom.js";
+import { fieldTable } from "./fields.js";
 import { fill } from "./state.js";
-import { fieldTable, time } from "./words.js";
+import { copyable, count, time } from "./words.js";
 import { address } from "./way.js";
 
 const OPTIONS = [
@@ -44,8 +45,23 @@ function drawChange(change) {
     keptBy && h("p", { class: "quiet" }, `These pods keep the old values until they restart: ${keptBy.join(", ")}`));
 }
 
-function count(number, word) {
-  return `${number} ${word}${number === 1 ? "" : "s"}`;
+// The response to a dry run.
+export function drawPlan({ changes, consequences = [], incomplete, manifests, omitted, refused, restarts, to, time: when }) {
+  const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
+
+  if (changes.length === 0) {
+    return [h("p", {}, "Nothing to do: there are no changes to revert."), listed];
+  }
+  return [
+    h("p", {}, `${count(changes.length, "change")}, as of revision ${to}, `, time(when), ". ",
+      restarts > 0 ? `The pods of ${count(restarts, "workload")} restart.` : "No pod restarts."),
+    refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
+    incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences."),
+    h("ul", {}, changes.map(drawChange)),
+    listed,
+    omitted > 0 && h("p", { class: "quiet" }, `… and ${omitted} more.`),
+    manifests && [h("p", {}, "A mirror changes nothing. Apply these manifests to the source cluster:"), copyable(manifests)],
+  ];
 }
 
 class Back {
@@ -60,12 +76,12 @@ class Back {
       name: "to", value: request.to, placeholder: "-15m, 4703, 2026-12-21T02:06:05Z", autocomplete: "off",
       "aria-label": "As it was at", onchange: () => this.look(),
     });
-    this.boxes = OPTIONS.map(({ name }) => h("input", { type: "checkbox", name, onchange: () => this.look() }));
+    this.boxes = OPTIONS.map(({ name }) => h("input", { type: "checkbox", name, checked: request[name], onchange: () => this.look() }));
     this.dialog = h("dialog", { "aria-labelledby": "back-title", onclose: () => this.end() },
       h("header", {}, h("h2", { id: "back-title" }, title),
         h("button", { type: "button", class: "close", "aria-label": "Close", onclick: () => this.dialog.close() }, "×")),
       !request.onlyGone && [
-        h("label", { class: "moment" }, "As it was ", this.moment),
+        !request.until && h("label", { class: "moment" }, "As it was ", this.moment),
         h("details", {}, h("summary", {}, "Options"), OPTIONS.map(({ label }, at) => h("label", {}, this.boxes[at], label))),
       ],
       this.plan,
@@ -78,7 +94,7 @@ class Back {
   // The request with the current form values.
   body(more) {
     const to = this.moment.value.trim();
-    const chosen = this.boxes.filter((box) => box.checked).map((box) => [box.name, true]);
+    const chosen = this.boxes.map((box) => [box.name, box.checked || undefined]);
 
     return { ...this.request, ...(to && { to }), ...Object.fromEntries(chosen), ...more };
   }
@@ -106,7 +122,8 @@ class Back {
     const asked = ask("/record/rollback", { body: this.body({ dryRun: true }), signal: this.canceller.signal });
     await fill(this.plan, asked, (answer) => {
       this.shown = answer;
-      this.go.disabled = answer.changes.length === 0 || answer.refused > 0 || answer.dataLoss > 0;
+      this.go.hidden = answer.mirror === true;
+      this.go.disabled = this.go.hidden || answer.changes.length === 0 || answer.refused > 0 || answer.dataLoss > 0;
       return this.draw(answer);
     }, () => this.look());
     if (!this.go.disabled) {
@@ -114,23 +131,15 @@ class Back {
     }
   }
 
-  draw({ changes, consequences = [], dataLoss, incomplete, omitted, refused, restarts, to, time: when }) {
-    const listed = consequences.length > 0 && [h("h3", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
+  draw(answer) {
+    const { changes, dataLoss } = answer;
     // Each dry run gets a new, unticked box: a confirmation covers one plan only.
     const confirm = h("input", { type: "checkbox", name: "deleteData", onchange: () => { this.go.disabled = !confirm.checked; } });
 
-    if (changes.length === 0) {
-      return [h("p", {}, "Nothing to do: there are no changes to revert."), listed];
-    }
     return [
-      h("p", {}, `${count(changes.length, "change")}, as of revision ${to}, `, time(when), ". ",
-        restarts > 0 ? `The pods of ${count(restarts, "workload")} restart.` : "No pod restarts."),
-      refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
-      incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences."),
-      h("ul", {}, changes.map(drawChange)),
-      listed,
-      omitted > 0 && h("p", { class: "quiet" }, `… and ${omitted} more.`),
-      dataLoss > 0 && h("label", { class: "removed" }, confirm, ` Destroy the data of ${count(dataLoss, "claim")}. This cannot be undone.`),
+      drawPlan(answer),
+      changes.length > 0 && dataLoss > 0 && !answer.mirror &&
+        h("label", { class: "removed" }, confirm, ` Destroy the data of ${count(dataLoss, "claim")}. This cannot be undone.`),
     ];
   }
 

@@ -3,7 +3,7 @@
 
 import { ask, record } from "./api.js";
 import { h, put } from "./dom.js";
-import { List } from "./list.js";
+import { List, columns } from "./list.js";
 import { fill } from "./state.js";
 import { actorCell, time, value } from "./words.js";
 import { address } from "./way.js";
@@ -21,7 +21,7 @@ function draw({ path, value: set, who, secret }) {
 export function blame(place, { type, name, namespace }, signal) {
   const pane = h("div", { class: "pane blame" });
   const list = new List({
-    label: "Fields, and who set them", draw,
+    label: "Fields, and who set them", head: columns("Field", "Value", "Who", "Time", "Revision"), draw,
     onopen: ({ who }) => {
       location.hash = address("object", { type, name, namespace, revision: who.revision });
     },

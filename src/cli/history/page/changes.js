@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Who changed what, the newest first.
 
+import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
 import { h, put } from "./dom.js";
-import { List } from "./list.js";
+import { List, columns } from "./list.js";
 import { Past } from "./past.js";
 import { details } from "./details.js";
 import { empty, failed } from "./state.js";
-import { actor, actorCell, nameOf, sentence, time } from "./words.js";
+import { actor, actorCell, count, nameOf, objectCell, sentence, time } from "./words.js";
 import { change } from "./way.js";
 
 const TYPING_MS = 200;
@@ -38,8 +39,7 @@ function draw(item) {
     h("span", { class: "time" }, time(item.who.time)),
     actorCell(item.who),
     h("span", { class: "with" }, item.who.reactor ? "" : item.who.with),
-    h("span", { class: "object" }, nameOf(item.object),
-      item.object.namespace && h("span", { class: "quiet" }, ` ${item.object.namespace}`)),
+    objectCell(item.object),
     h("span", { class: "what" }, sentence(item)),
     h("span", { class: "revision" }, item.who.revision),
   ];
@@ -61,6 +61,7 @@ class Changes {
     this.past = pastOf(way);
     this.list = new List({
       label: "Changes, newest first",
+      head: columns("Time", "Who", "With", "Object", "Change", "Revision"),
       draw,
       onopen: (item) => this.open(item),
       onmove: (item) => !this.side.hidden && this.open(item),
@@ -101,7 +102,8 @@ class Changes {
       h("label", {}, h("input", {
         type: "checkbox", checked: this.way.all === "true",
         onchange: (event) => change({ all: event.target.checked ? "true" : "" }),
-      }), "Include automatic changes"));
+      }), "Include automatic changes"),
+      bookkeepingBox(this.way));
   }
 
   // What was seen is offered.
@@ -142,13 +144,13 @@ class Changes {
     }
     this.isReading = true;
     try {
-      const count = await this.past.newer(this.canceller.signal);
+      const added = await this.past.newer(this.canceller.signal);
       this.isReading = false;
-      if (count === Infinity) {
+      if (added === Infinity) {
         clearInterval(this.clock);
         put(this.status, h("button", { type: "button", onclick: () => dispatchEvent(new Event("recorded")) },
           "Many new changes: show the newest"));
-      } else if (count > 0) {
+      } else if (added > 0) {
         this.learn();
         this.show(true);
       }
@@ -157,19 +159,27 @@ class Changes {
     }
   }
 
+  explainEmpty(hidden) {
+    if (!["q", "session", ...FILTERS.map(({ name }) => name)].some((name) => this.way[name])) {
+      return empty("Nobody has changed anything yet.", `Changes appear here as they are made.${hidden}`);
+    }
+    return empty("The log has no matching change.",
+      `Remove a filter${this.way.all === "true" ? "" : ", or include automatic changes"}.${hidden}`);
+  }
+
   show(isNewer = false) {
     const { items, isOver } = this.past;
-    const found = items.filter((item) => {
+    const matching = items.filter((item) => {
       const text = this.words.length > 0 ? textOf(item) : "";
       return this.words.every((word) => text.includes(word));
     });
+    const found = visible(matching, this.way);
+    const hidden = hiddenNote(matching.length - found.length);
 
     if (isOver && found.length === 0) {
-      put(this.status, empty("The log has no matching change.",
-        this.way.all === "true" ? "Remove a filter." : "Remove a filter, or include automatic changes."));
+      put(this.status, this.explainEmpty(hidden));
     } else {
-      this.status.textContent = isOver ? `${found.length} changes in the log.`
-        : `${found.length} changes so far.`;
+      this.status.textContent = `${count(found.length, "change")} ${isOver ? "in the log" : "so far"}.${hidden}`;
     }
     this.list.set(found, isNewer ? found.length - this.list.items.length : 0);
   }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster as of any moment, and what differs from now.
 
-import { ask, pathOf, record } from "./api.js";
+import { ask, oldestRevision, pathOf, record } from "./api.js";
 import { openBack } from "./back.js";
+import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
+import { panelHeader } from "./details.js";
 import { h, put } from "./dom.js";
-import { List } from "./list.js";
+import { fieldTable } from "./fields.js";
+import { List, columns } from "./list.js";
 import { empty, failed, fill } from "./state.js";
-import { actorCell, fieldTable, nameOf, sentence, time } from "./words.js";
+import { actorCell, count, nameOf, objectCell, sentence } from "./words.js";
 import { address, change } from "./way.js";
 
 const AGO = [["5 min", "-5m"], ["1 hour", "-1h"], ["1 day", "-1d"]];
@@ -46,7 +49,8 @@ class Cluster {
     this.select = h("select", {
       "aria-label": "What is shown", onchange: (event) => change({ kind: event.target.value }),
     }, h("option", { value: "" }, "What differs from now"));
-    put(view, this.makeFilters(), h("div", { class: "panes cluster" }, this.pane, this.side));
+    this.notice = h("p", { class: "notice calm", role: "status", hidden: true });
+    put(view, this.makeFilters(), this.notice, h("div", { class: "panes cluster" }, this.pane, this.side));
     this.read();
   }
 
@@ -61,27 +65,45 @@ class Cluster {
       AGO.map(([label, at]) => h("button", { type: "button", "aria-pressed": String(this.at === at), onclick: () => change({ at }) }, `${label} ago`)),
       field("namespace", this.way.namespace, { "aria-label": "Namespace", placeholder: "All namespaces" }),
       this.select,
-      h("button", { type: "button", onclick: () => this.openBack() }, "Restore…"));
+      h("button", { type: "button", onclick: () => this.openBack() }, "Restore…"),
+      bookkeepingBox(this.way));
   }
 
   openBack() {
     const { namespace } = this.way;
 
     openBack(namespace ? `Roll back namespace ${namespace}` : "Roll back everything", {
-      to: this.at, ...(namespace && { objects: [{ resource: "namespaces", name: namespace }] }),
+      // The start of the log is a fallback for reading, never a suggested target for everything.
+      to: this.notice.hidden ? this.at : undefined, ...(namespace && { objects: [{ resource: "namespaces", name: namespace }] }),
     });
   }
 
   // -- Reading ------------------------------------------------------------------------------------
 
+  // Runs a request for `this.at`. If the log starts later, moves `this.at` there and repeats it.
+  async withinLog(request) {
+    try {
+      return await request();
+    } catch (error) {
+      const oldest = oldestRevision(error);
+      if (oldest === undefined) {
+        throw error;
+      }
+      this.at = String(oldest);
+      this.notice.hidden = false;
+      put(this.notice, `The log does not go back that far. This is the cluster at its oldest revision, ${oldest}.`);
+      return request();
+    }
+  }
+
   async read() {
-    const { at, signal, way: { namespace } } = this;
-    const asked = ask(record("diff", { from: at, namespace }), { signal });
+    const { signal, way: { namespace } } = this;
+    const asked = this.withinLog(() => ask(record("diff", { from: this.at, namespace }), { signal }));
     const kind = this.way.kind && this.readKinds().then((all) => all.find((one) => idOf(one) === this.way.kind));
 
     this.offerKinds(asked);
     // A table does not wait for what differs, which takes as long as all that has happened since.
-    await fill(this.pane, Promise.resolve(kind).then((found) => (found ? this.readTable(found) : asked)),
+    await fill(this.pane, Promise.resolve(kind).then((found) => (found ? this.withinLog(() => this.readTable(found)) : asked)),
       (answer) => (answer.rows ? this.drawTable(answer, asked) : this.drawDifferences(answer.items)), () => this.read());
     this.pane.querySelector(".list")?.focus();
   }
@@ -117,15 +139,19 @@ class Cluster {
 
   // -- Drawing ------------------------------------------------------------------------------------
 
-  drawDifferences(items) {
+  drawDifferences(all) {
+    const items = visible(all, this.way);
+    const hidden = hiddenNote(all.length - items.length);
+
     if (items.length === 0) {
-      return empty("Nothing differs from now.", "Choose an earlier time, or a kind to list all its objects.");
+      return empty("Nothing differs from now.", `Choose another time, or a kind to list all its objects.${hidden}`);
     }
     const list = new List({
       label: "What differs from now",
+      head: columns("Difference", "Object", "Fields", "Last changed by"),
       draw: (item) => [
         h("span", { class: item.change }, SINCE[item.change]),
-        h("span", { class: "object" }, nameOf(item.object), item.object.namespace && h("span", { class: "quiet" }, ` ${item.object.namespace}`)),
+        objectCell(item.object),
         h("span", { class: "what" }, item.fields?.length > 0 && sentence({ ...item, who: {} })),
         actorCell(lastOf(item)),
       ],
@@ -133,22 +159,24 @@ class Cluster {
     });
 
     list.set(items);
-    return [list.element, h("p", { class: "status" }, `${items.length} objects differ from now.`)];
+    return [list.element, h("p", { class: "status" }, `${count(items.length, "object")} changed since then.${hidden}`)];
   }
 
   drawTable({ kind, columnDefinitions, rows, metadata }, asked) {
-    const columns = columnDefinitions.map((column, at) => ({ ...column, at })).filter(({ priority }) => priority === 0);
+    const cells = columnDefinitions.map((column, at) => ({ ...column, at })).filter(({ priority }) => priority === 0);
     const differing = new Map();
     const find = ({ object }) => differing.get(keyOf(object.metadata));
     const status = h("p", { class: "status", role: "status" });
     let token = metadata.continue;
     const hasNamespaces = kind.isNamespaced && !this.way.namespace;
+    const heads = ["Difference", ...(hasNamespaces ? ["Namespace"] : []), ...cells.map(({ name }) => name)];
     const list = new List({
       label: `${kind.kind} as of then`,
+      head: columns(...heads),
       draw: (row) => [
         h("span", { class: find(row)?.change }, SINCE[find(row)?.change] ?? ""),
         hasNamespaces && h("span", { class: "quiet" }, row.object.metadata.namespace),
-        columns.map(({ at }) => h("span", {}, String(row.cells[at] ?? ""))),
+        cells.map(({ at }) => h("span", {}, String(row.cells[at] ?? ""))),
       ],
       onopen: (row) => {
         const { name, namespace } = row.object.metadata;
@@ -168,18 +196,15 @@ class Cluster {
       token = page.metadata.continue;
       show([...list.items, ...page.rows]);
     };
-    const heads = ["", ...(hasNamespaces ? ["Namespace"] : []), ...columns.map(({ name }) => name)];
 
     list.element.style.setProperty("--columns", heads.length);
-    const head = h("div", { class: "row heads", "aria-hidden": "true" }, heads.map((text) => h("span", {}, text)));
-    head.style.setProperty("--columns", heads.length);
     show(rows);
     asked.then(({ items }) => {
       items.filter(({ object }) => idOf(object) === idOf(kind)).forEach((item) => differing.set(keyOf(item.object), item));
       list.set([...list.items]);
     }, tell);
     return rows.length === 0 ? empty(`There was no ${kind.kind}.`, "Choose another kind, time or namespace.")
-      : h("div", { class: "pane table" }, head, list.element, status);
+      : h("div", { class: "pane table" }, list.element, status);
   }
 
   // -- One object ---------------------------------------------------------------------------------
@@ -189,8 +214,7 @@ class Cluster {
 
     this.side.hidden = false;
     put(this.side,
-      h("header", {}, h("h2", {}, nameOf(item.object), namespace && h("span", { class: "quiet" }, ` ${namespace}`)),
-        h("button", { type: "button", class: "close", "aria-label": "Close", onclick: () => this.close() }, "×")),
+      panelHeader(objectCell(item.object), () => this.close()),
       h("p", { class: item.change }, SINCE[item.change]),
       h("p", { class: "links" }, h("a", { href: address("object", { type, name, namespace }) }, "Versions"),
         h("button", { type: "button", onclick: () => openBack(`Restore ${nameOf(item.object)}`, {

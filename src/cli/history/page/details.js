@@ -4,18 +4,32 @@
 import { ask, record } from "./api.js";
 import { openBack } from "./back.js";
 import { h } from "./dom.js";
-import { actor, fieldTable, nameOf } from "./words.js";
+import { fieldTable } from "./fields.js";
+import { actor, actorCell, authorSource, briefSentence, factTable, nameOf, objectCell, time } from "./words.js";
 import { address } from "./way.js";
 
+const LISTED_MAX = 200;
+
+export function panelHeader(title, close) {
+  return h("header", {}, h("h2", {}, title), h("button", { type: "button", class: "close", "aria-label": "Close", onclick: close }, "×"));
+}
+
+// Changes as buttons that call open({changes: [the one]}).
+export function changeList(changes, open) {
+  return changes.length === 0 ? h("p", { class: "quiet" }, "No changes in this period.") : h("div", { class: "items" },
+    changes.slice(0, LISTED_MAX).map((item) => h("button", { type: "button", onclick: () => open({ changes: [item] }) },
+      objectCell(item.object), h("span", { class: "quiet" }, actorCell(item.who), " ", time(item.who.time)),
+      h("span", { class: "what" }, briefSentence(item)))),
+    changes.length > LISTED_MAX && h("p", { class: "quiet" }, `and ${changes.length - LISTED_MAX} older ones. Zoom in to see them.`));
+}
+
 function facts(who) {
-  const known = [
-    ["When", who.time], ["Who", actor(who)], ["From", who.address], ["With", who.reactor ? undefined : who.with],
+  return factTable([
+    ["When", who.time], ["Who", actor(who)], ["Known from", authorSource(who)],
+    ["From", who.address], ["With", who.reactor ? undefined : who.with],
     ["Issuer", who.issuer], ["Subject", who.subject],
     ["Reason", who.reason], ["Because of", who.because?.revision], ["Revision", who.revision], ["Entry", who.entry],
-  ];
-
-  return h("dl", { class: "facts" }, known.filter(([, fact]) => fact !== undefined)
-    .map(([name, fact]) => [h("dt", {}, name), h("dd", {}, fact)]));
+  ]);
 }
 
 // The moment before a change: that of the object's version before it, since an entry may have
@@ -32,7 +46,7 @@ function undo(item) {
   const request = { objects: [{ group, resource, namespace, name }] };
 
   if (item.change === "deleted") {
-    openBack(`Make ${nameOf(item.object)} again`, { ...request, onlyGone: true });
+    openBack(`Undelete ${nameOf(item.object)}`, { ...request, onlyGone: true });
   } else {
     openBack(`Restore ${nameOf(item.object)}`, request, () => momentBefore(item));
   }
@@ -44,9 +58,7 @@ export function details(item, close) {
   const view = (tab) => address("object", { type, name, namespace, tab, revision: who.revision });
 
   return [
-    h("header", {},
-      h("h2", {}, nameOf(object), namespace && h("span", { class: "quiet" }, ` ${namespace}`)),
-      h("button", { type: "button", class: "close", "aria-label": "Close", onclick: close }, "×")),
+    panelHeader(objectCell(object), close),
     h("p", { class: "links" },
       h("a", { href: view("versions") }, "Versions"), h("a", { href: view("why") }, "Why"),
       h("a", { href: address("cluster", { at: who.revision }) }, "Cluster at this revision"),

@@ -8,11 +8,14 @@ const BEYOND = 8; // Rows drawn above and below what is seen.
 const AHEAD = 3; // Screens below what is seen, within which the end is near.
 let lists = 0;
 
+// The column headers of a list.
+export const columns = (...names) => h("div", { class: "columns" }, names.map((name) => h("span", {}, name)));
+
 export class List {
   // draw(item): the children of its row; onopen(item), onmove(item): Enter or a click, and the
-  // arrows; onend(): the last rows are near.
-  constructor({ label, draw, onopen, onmove, onend }) {
-    Object.assign(this, { draw, onopen, onmove, onend });
+  // arrows; onend(): the last rows are near. `head` stays above the rows.
+  constructor({ label, head, draw, onopen, onmove, onend }) {
+    Object.assign(this, { head, draw, onopen, onmove, onend });
     this.items = [];
     this.at = -1;
     this.number = ++lists;
@@ -24,7 +27,7 @@ export class List {
         this.at = Math.max(this.at, 0);
         this.mark();
       },
-    }, this.space);
+    }, head, this.space);
     new ResizeObserver(() => this.show()).observe(this.element);
   }
 
@@ -42,6 +45,17 @@ export class List {
 
   get row() {
     return parseFloat(getComputedStyle(this.element).getPropertyValue("--row"));
+  }
+
+  // The height that the head leaves for rows.
+  get room() {
+    return this.element.clientHeight - (this.head?.offsetHeight ?? 0);
+  }
+
+  // Draw the rows again, although the items are the same.
+  redraw() {
+    this.drawn = undefined;
+    this.show();
   }
 
   show() {
@@ -68,9 +82,9 @@ export class List {
     const row = h("div", {
       class: "row", role: "option", id: `list${this.number}-${at}`,
       "aria-posinset": at + 1, "aria-setsize": this.items.length,
-      onclick: () => {
+      onclick: (event) => {
         this.move(at);
-        this.onopen?.(item);
+        this.onopen?.(item, event.target);
       },
     }, this.draw(item));
 
@@ -98,15 +112,15 @@ export class List {
     const top = this.at * height;
     if (top < this.element.scrollTop) {
       this.element.scrollTop = top;
-    } else if (top + height > this.element.scrollTop + this.element.clientHeight) {
-      this.element.scrollTop = top + height - this.element.clientHeight;
+    } else if (top + height > this.element.scrollTop + this.room) {
+      this.element.scrollTop = top + height - this.room;
     }
     this.show();
     this.onmove?.(this.items[this.at]);
   }
 
   press(event) {
-    const page = Math.max(1, Math.floor(this.element.clientHeight / this.row) - 1);
+    const page = Math.max(1, Math.floor(this.room / this.row) - 1);
     const steps = { ArrowDown: 1, ArrowUp: -1, PageDown: page, PageUp: -page, Home: -Infinity, End: Infinity };
 
     if (event.ctrlKey || event.metaKey || event.altKey) {
@@ -115,7 +129,7 @@ export class List {
     if (event.key in steps) {
       event.preventDefault();
       this.move(this.at + steps[event.key]);
-    } else if (event.key === "Enter" && this.at >= 0) {
+    } else if (event.key === "Enter" && this.at >= 0 && event.target === this.element) {
       event.preventDefault();
       this.onopen?.(this.items[this.at]);
     }

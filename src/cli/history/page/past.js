@@ -11,6 +11,19 @@ const SPAN = { first: 1 << 18, min: 1024, max: 1 << 24 };
 const SOON_MS = 100;
 const LATE_MS = 200;
 
+// Where the log ends. Who may not list namespaces gets the last change that they may see.
+export async function latestRevision(namespace, signal) {
+  try {
+    return Number((await ask("/api/v1/namespaces?limit=1", { signal })).metadata.resourceVersion);
+  } catch (error) {
+    if (error.code !== 403) {
+      throw error;
+    }
+  }
+  const { items } = await ask(record("history", { namespace, all: "true", limit: 1 }), { signal });
+  return items[0]?.who.revision ?? 0;
+}
+
 export class Past {
   // filter: type, name, namespace, user, session, all, as the API's parameters.
   constructor(filter) {
@@ -20,19 +33,6 @@ export class Past {
     this.span = filter.name ? SPAN.max : SPAN.first; // What one object did is found at once.
     this.to = undefined; // The newest revision that was not asked for yet.
     this.isOver = false; // Nothing older is kept.
-  }
-
-  // Where the log ends.
-  async findEnd(signal) {
-    try {
-      return Number((await ask("/api/v1/namespaces?limit=1", { signal })).metadata.resourceVersion);
-    } catch (error) {
-      if (error.code !== 403) {
-        throw error;
-      }
-    }
-    const { items } = await ask(record("history", { limit: 1 }), { signal });
-    return items[0]?.who.revision ?? 0;
   }
 
   // Whether there was a new one. Moments are whole entries, so some may come twice.
@@ -46,7 +46,7 @@ export class Past {
 
   // Read on: what came is in `items`, perhaps nothing.
   async more(signal) {
-    this.newest ??= await this.findEnd(signal);
+    this.newest ??= await latestRevision(this.filter.namespace, signal);
     this.to ??= this.newest;
     const began = performance.now();
     const from = Math.max(0, this.to - this.span);
@@ -72,7 +72,7 @@ export class Past {
   // What was written since, in front of `items`: how much that is. Infinity: more than a
   // page, and nothing was added.
   async newer(signal) {
-    const end = await this.findEnd(signal);
+    const end = await latestRevision(this.filter.namespace, signal);
 
     if (this.newest === undefined || end <= this.newest) {
       return 0;

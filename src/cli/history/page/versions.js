@@ -4,10 +4,11 @@
 import { ask, pathOf } from "./api.js";
 import { compare } from "./compare.js";
 import { h, put } from "./dom.js";
+import { fieldTable } from "./fields.js";
 import { List } from "./list.js";
 import { Past } from "./past.js";
 import { empty, failed, fill } from "./state.js";
-import { actor, actorCell, fieldTable, sentence, time } from "./words.js";
+import { actor, actorCell, sentence, time } from "./words.js";
 
 const AROUND = 3; // Equal lines shown beside one that differs.
 

@@ -4,7 +4,7 @@
 export function read() {
   const [path, query] = location.hash.replace(/^#\/?/, "").split("?");
 
-  return { ...Object.fromEntries(new URLSearchParams(query)), view: path || "changes" };
+  return { ...Object.fromEntries(new URLSearchParams(query)), view: path || "health" };
 }
 
 // The address of a view; what says nothing is left out.
@@ -15,10 +15,15 @@ export function address(view, parameters = {}) {
   return `#/${view}${query ? `?${query}` : ""}`;
 }
 
-// Stay, with other parameters.
-export function change(parameters) {
+// Record parameters in the address without redrawing the view.
+export function remember(parameters) {
   const { view, ...now } = read();
 
   history.replaceState(null, "", address(view, { ...now, ...parameters }));
+}
+
+// Stay, with other parameters.
+export function change(parameters) {
+  remember(parameters);
   dispatchEvent(new Event("hashchange"));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts of the record in words: times, people, values, changes.
 
-import { h } from "./dom.js";
+import { h, put } from "./dom.js";
 
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 // Text that YAML would read as something else, or that ends where nobody sees it.
@@ -16,13 +16,14 @@ export function clock(date) {
   return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
 }
 
+export const day = (date) => `${date.getDate()} ${MONTHS[date.getMonth()]}`;
+
 // Today's changes by the clock, older ones with their day; the log's own time stands behind it.
 export function time(text, now = new Date()) {
   const date = new Date(text);
-  const day = `${date.getDate()} ${MONTHS[date.getMonth()]}`;
   const shown = date.toDateString() === now.toDateString() ? clock(date)
-    : date.getFullYear() === now.getFullYear() ? `${day} ${clock(date).slice(0, 5)}`
-      : `${day} ${date.getFullYear()}`;
+    : date.getFullYear() === now.getFullYear() ? `${day(date)} ${clock(date).slice(0, 5)}`
+      : `${day(date)} ${date.getFullYear()}`;
 
   return h("time", { datetime: text, title: text }, shown);
 }
@@ -30,7 +31,12 @@ export function time(text, now = new Date()) {
 // Who it was: a reactor by its name, else the user.
 export const actor = (who) => who.reactor ?? who.user ?? "";
 
-// The same for a narrow column, where all accounts would begin alike: the name, then its namespace.
+const AUTHOR_SOURCES = { audit: "Audit event", fieldManager: "Field manager", none: "Unknown", initial: "Existed when the mirror started" };
+
+// How a mirror knows the author; undefined on a cluster.
+export const authorSource = (who) => AUTHOR_SOURCES[who.authorSource];
+
+// The actor for a narrow column, where all accounts would begin alike: the name, then its namespace.
 export function actorCell(who) {
   const [, namespace, name] = ACCOUNT.exec(actor(who)) ?? [];
   const rule = who.webhook ?? who.policy;
@@ -45,6 +51,54 @@ export function actorCell(who) {
 
 // "deployment/web"
 export const nameOf = (object) => `${object.type}/${object.name}`;
+
+// The same with its namespace.
+export function objectCell(object) {
+  return h("span", { class: "object" }, nameOf(object), object.namespace && h("span", { class: "quiet" }, ` ${object.namespace}`));
+}
+
+// The name first, since long lists of workloads share their kind.
+export function workloadCell({ type, name, namespace }) {
+  return h("span", { title: `${type}/${name} in ${namespace}` }, name, h("span", { class: "quiet" }, ` ${namespace} · ${type}`));
+}
+
+export const count = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
+
+// "45 s", "3 min 20 s", "2 h 5 min", "3 d"
+export function duration(ms) {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  const parts = [[Math.floor(seconds / 86400), "d"], [Math.floor(seconds / 3600) % 24, "h"],
+    [Math.floor(seconds / 60) % 60, "min"], [seconds % 60, "s"]];
+  const first = parts.findIndex(([number]) => number > 0);
+
+  return first < 0 ? "0 s" : parts.slice(first, first + 2).filter(([number]) => number > 0).map((part) => part.join(" ")).join(" ");
+}
+
+// The time since `ms`, and the time until it. updateClocks() fills them in.
+export const age = (ms) => h("span", { "data-since": ms });
+export const countdown = (ms) => h("b", { "data-until": ms, role: "timer" });
+
+export function updateClocks(now) {
+  for (const element of document.querySelectorAll("[data-since], [data-until]")) {
+    const { since, until } = element.dataset;
+    element.textContent = duration(since ? now - since : until - now);
+  }
+}
+
+// A command or file with a button that copies it.
+export function copyable(text) {
+  const shown = h("pre", {}, text);
+  const copy = ({ target }) => navigator.clipboard.writeText(text).then(
+    () => put(target, "Copied"), () => getSelection().selectAllChildren(shown));
+
+  return h("div", { class: "copyable" }, shown, h("button", { type: "button", onclick: copy }, "Copy"));
+}
+
+// [[name, value]...], without the undefined values.
+export function factTable(facts) {
+  return h("dl", { class: "facts" }, facts.filter(([, fact]) => fact !== undefined)
+    .map(([name, fact]) => [h("dt", {}, name), h("dd", {}, fact)]));
+}
 
 // A value as YAML would have it, on one line.
 export function value(of, field) {
@@ -81,11 +135,12 @@ export function sentence(item) {
   ];
 }
 
-// The fields of a change, each with its values one over the other.
-export function fieldTable(fields) {
-  return h("dl", { class: "fields" }, fields.map((field) => [
-    h("dt", {}, field.path),
-    "before" in field && h("dd", { class: "before" }, value(field.before, field)),
-    "after" in field && h("dd", { class: "after" }, value(field.after, field)),
-  ]));
+// For narrow places: only the end of each path, and images without their registry.
+function shorten(field) {
+  const path = /(?:^|\.)([^.[\]]+(?:\[[^\]]*\])*)$/.exec(field.path)?.[1] ?? field.path;
+  const [before, after] = [field.before, field.after].map((text) => /^(.*\/)([^/]+)$/.exec(text));
+
+  return path === "image" && before && before[1] === after?.[1] ? { path, before: before[2], after: after[2] } : { ...field, path };
 }
+
+export const briefSentence = (item) => sentence({ ...item, fields: item.fields?.map(shorten) });

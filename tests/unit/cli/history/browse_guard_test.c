@@ -94,18 +94,20 @@ static void no_more_is_passed_on_than_the_page_needs(void **cmocka_state)
 {
     static const char *const needed[] = {"GET /version", "GET /api", "GET /apis",
         "GET /at/4711/api/v1/namespaces/shop/configmaps", "GET /at/-15m/apis/apps/v1/deployments",
-        "GET /api/v1/namespaces/shop/configmaps/settings", "GET /record/why?type=pod&name=web"};
+        "GET /api/v1/namespaces/shop/configmaps/settings", "GET /record/why?type=pod&name=web",
+        "GET /apis/reckon.dev/v1/rollbackdeadlines", "POST /record/confirm"};
     static const char *const others[] = {"GET /api/v1/namespaces/shop/pods/web/log",
         "GET /api/v1/namespaces/shop/pods/web/exec?command=sh",
         "GET /api/v1/namespaces/shop/services/web/proxy/", "GET /api/v1/nodes/node1/proxy/pods",
         "GET /at/4711/api/v1/nodes/node1/proxy/pods/more", "GET /api/v1/pods?watch=1",
         "GET /at/4711", "DELETE /api/v1/namespaces/shop", "PUT /api/v1/namespaces/shop",
         "POST /api/v1/namespaces", "POST /record/history", "POST /at/4711/record/rollback/x",
-        "HEAD /api/v1/namespaces"};
+        "POST /record/apply", "HEAD /api/v1/namespaces"};
 
     (void)cmocka_state;
     for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
-        assert_int_equal(judge(needed[i], HOST KNOWN).what, BROWSE_API);
+        assert_int_equal(
+            judge(needed[i], HOST KNOWN "Origin: http://" HERE "\r\n").what, BROWSE_API);
     }
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         assert_refused(others[i], HOST KNOWN "Origin: http://" HERE "\r\n", 403);

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// Bookkeeping: objects that the cluster writes for its own use. The views hide them by default.
+
+import { h } from "./dom.js";
+import { change } from "./way.js";
+
+const RESOURCES = new Set(["networking.k8s.io/ipaddresses"]);
+
+// Controllers that only maintain the objects that every cluster or namespace has.
+const CONTROLLERS = new Set([
+  "clusterrole-aggregation-controller", "extension-trust-publisher", "flowcontrol-controller",
+  "kubernetes-service-controller", "root-ca-cert-publisher", "service-account-controller", "service-cidr-controller",
+]);
+
+// A recovery command writes as system:reckon too, but has a user agent and must stay visible.
+// For a mirror, the initial objects are those that it found when it started.
+const isBootstrap = (who) => (who.user === "system:reckon" && !who.agent) || who.authorSource === "initial";
+
+// `item` is a change from /record/history or a difference from /record/diff.
+export function isBookkeeping({ object, who, fields = [] }) {
+  const authors = [who, ...fields.map((field) => field.who)].filter(Boolean);
+
+  return RESOURCES.has(`${object.group}/${object.resource}`) ||
+    (authors.length > 0 && authors.every((author) => isBootstrap(author) || CONTROLLERS.has(author.reactor)));
+}
+
+// The items that a view with these parameters shows.
+export const visible = (items, way) => (way.bookkeeping === "true" ? items : items.filter((item) => !isBookkeeping(item)));
+
+// For a status line.
+export const hiddenNote = (count) => (count > 0 ? ` Bookkeeping hidden: ${count}.` : "");
+
+export function bookkeepingBox(way) {
+  return h("label", { title: "IPAddresses, and the default objects of the cluster and its namespaces" }, h("input", {
+    type: "checkbox", name: "bookkeeping", checked: way.bookkeeping === "true",
+    onchange: (event) => change({ bookkeeping: event.target.checked ? "true" : "" }),
+  }), "Show bookkeeping");
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+// The data of the health view, kept up to date by polling.
+
+import { ask, oldestRevision, record, serverNow } from "./api.js";
+import { latestRevision } from "./past.js";
+
+const DAY_MS = 24 * 3600 * 1000; // Incidents are read for at least this long.
+const POLL_MS = 1500;
+const STALE_MS = 15000; // Time alone can start an incident, so an unchanged log is read again.
+const IDLE_FACTOR = 5; // After a slow poll, the next one waits this many times as long,
+const IDLE_MAX_MS = 15000; // but no longer than this.
+const OVERDUE_MS = 20000; // A poll that takes longer is reported.
+const SETTLE_MS = 150; // After the range has moved, before it is loaded.
+const INCIDENTS_MAX = 1000; // The server analyses no more.
+const CHANGES_MAX = 5000;
+
+const timestamp = (ms) => new Date(Math.floor(ms / 1000) * 1000).toISOString().replace(".000", "");
+
+export const keyOf = ({ group = "", resource, namespace = "", name }) => `${group}/${resource}/${namespace}/${name}`;
+
+// Times are parsed once. `to` is undefined while an incident is ongoing.
+const prepareIncident = (item) => ({
+  ...item, id: `${item.start.revision}/${item.symptom}/${keyOf(item.workload)}`,
+  from: Date.parse(item.start.time), to: item.end && Date.parse(item.end.time),
+});
+const prepareChange = (item) => ({ ...item, at: Date.parse(item.who.time) });
+
+// The changes in a time range, newest first. Of too many, only the newest are loaded.
+class ChangeRange {
+  constructor(namespace) {
+    this.namespace = namespace;
+    this.items = [];
+    this.loaded = undefined; // {from, to}: `to` is Infinity if new changes are added.
+    this.cutAt = undefined; // The changes before this time were left out.
+  }
+
+  covers([from, to]) {
+    const { loaded, cutAt } = this;
+
+    // If the range was cut, only one that ends earlier can get older changes.
+    return loaded !== undefined && to <= loaded.to &&
+      (cutAt === undefined ? from >= loaded.from : from >= cutAt || to === loaded.to);
+  }
+
+  async query(parameters, signal) {
+    const path = (more) => record("history", { namespace: this.namespace, limit: CHANGES_MAX, ...parameters, ...more });
+
+    try {
+      return await ask(path(), { signal });
+    } catch (error) {
+      if (oldestRevision(error) === undefined) {
+        throw error;
+      }
+      // The range starts before the log does, or lies before it entirely.
+      return parameters.from ? this.query({ to: parameters.to }, signal) : { items: [] };
+    }
+  }
+
+  keep(items, isCut) {
+    this.items = items.slice(0, CHANGES_MAX);
+    if (isCut || items.length > CHANGES_MAX) {
+      this.cutAt = this.items.at(-1).at;
+    }
+  }
+
+  // `revision` is the log's latest one, read before this call.
+  async update(range, revision, signal) {
+    const [from, to] = range;
+
+    if (!this.covers(range)) {
+      const loaded = { from: from - (Math.min(to, serverNow()) - from) / 2, to };
+      const { items, more } = await this.query(
+        { from: timestamp(loaded.from), to: to === Infinity ? undefined : timestamp(Math.min(to + 1000, serverNow())) }, signal);
+
+      Object.assign(this, { loaded, cutAt: undefined });
+      this.keep(items.map(prepareChange), more);
+    } else if (this.loaded.to === Infinity && revision > this.revision) {
+      const { items, more } = await this.query({ from: this.revision || undefined }, signal);
+      const newest = this.items[0]?.who.revision ?? 0;
+
+      this.keep([...items.filter(({ who }) => who.revision > newest).map(prepareChange), ...this.items], more);
+    }
+    this.revision = revision;
+  }
+}
+
+// Reads what not every user may read and not every server has, unless `previous` was refused.
+async function readOptional(path, previous, signal) {
+  try {
+    return previous.refusal ? previous : await ask(path, { signal });
+  } catch (error) {
+    if (error.code !== 403 && error.code !== 404) {
+      throw error;
+    }
+    return { refusal: error.code };
+  }
+}
+
+export class Feed {
+  // range(): the times to load; the end is Infinity for a live view.
+  // onupdate(): the data has changed, or `error` has.
+  constructor(namespace, range, onupdate) {
+    Object.assign(this, { namespace, range, onupdate });
+    this.canceller = new AbortController();
+    this.changes = new ChangeRange(namespace);
+    this.incidents = [];
+    this.workloads = [];
+    this.deadlines = {}; // The list of RollbackDeadlines.
+    this.mirror = {}; // The status of a mirror; has no `server` on a cluster.
+    this.since = Infinity; // Incidents were requested from this time on.
+    this.readAt = undefined; // When they were last read.
+    this.poll();
+  }
+
+  async readIncidents(from, signal) {
+    const since = Math.min(from, serverNow() - DAY_MS);
+    const answer = await ask(record("incidents",
+      { namespace: this.namespace, from: timestamp(since), limit: INCIDENTS_MAX, workloads: "true" }), { signal });
+
+    this.incidents = answer.items.map(prepareIncident);
+    this.workloads = answer.workloads ?? [];
+    this.isCut = answer.more === true;
+    this.since = since;
+    this.knownFrom = Date.parse(answer.from.time); // Later than `since` if the log starts later.
+    this.readAt = serverNow();
+  }
+
+  async readStatus(signal) {
+    [this.deadlines, this.mirror] = await Promise.all([
+      readOptional("/apis/reckon.dev/v1/rollbackdeadlines", this.deadlines, signal), readOptional("/record/mirror", this.mirror, signal)]);
+  }
+
+  // Whether anything had to be read.
+  async read(signal) {
+    const range = this.range();
+    const revision = await latestRevision(this.namespace, signal);
+    const isStale = revision !== this.revision || range[0] < this.since || serverNow() - this.readAt > STALE_MS;
+
+    if (!isStale && this.changes.covers(range)) {
+      return false;
+    }
+    await Promise.all([
+      isStale && this.readIncidents(range[0], signal), isStale && this.readStatus(signal),
+      this.changes.update(range, revision, signal),
+    ]);
+    this.revision = revision;
+    return true;
+  }
+
+  async poll() {
+    const { signal } = this.canceller;
+    let isNews = this.error !== undefined;
+
+    this.began = performance.now();
+    this.isPolling = true;
+    this.isWanted = false;
+    try {
+      if (!document.hidden || this.readAt === undefined) {
+        isNews = await this.read(signal) || isNews;
+        this.error = undefined;
+      }
+    } catch (error) {
+      this.error = error;
+      isNews = true;
+    }
+    this.isPolling = false;
+    if (!signal.aborted) {
+      const idle = Math.min(IDLE_MAX_MS, Math.max(POLL_MS, IDLE_FACTOR * (performance.now() - this.began)));
+      this.schedule(this.isWanted ? SETTLE_MS : idle);
+      if (isNews) {
+        this.onupdate();
+      }
+    }
+  }
+
+  schedule(delay) {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.poll(), delay);
+  }
+
+  // Why the data is not current; undefined if it is.
+  get problem() {
+    const isOverdue = this.isPolling && performance.now() - this.began > OVERDUE_MS;
+
+    return this.error ?? (isOverdue ? { message: "The server has not responded yet." } : undefined);
+  }
+
+  // The incident with this id. Its start and symptom can change while it lasts, and the id with them.
+  findIncident(id) {
+    const [revision, , ...key] = id.split("/");
+
+    return this.incidents.find((one) => one.id === id) ?? this.incidents.find(({ workload, start, end }) =>
+      keyOf(workload) === key.join("/") && start.revision <= revision && !(end?.revision < revision));
+  }
+
+  // Poll soon.
+  refresh() {
+    this.isWanted = true;
+    if (!this.isPolling && !this.canceller.signal.aborted) {
+      this.schedule(SETTLE_MS);
+    }
+  }
+
+  end() {
+    clearTimeout(this.timer);
+    this.canceller.abort();
+  }
+}

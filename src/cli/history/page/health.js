@@ -1,0 +1,312 @@
+// SPDX-License-Identifier: Apache-2.0
+// The first view: a summary of what is broken, pending confirmations, and the timeline.
+
+import { serverNow } from "./api.js";
+import { bookkeepingBox, hiddenNote, visible } from "./bookkeeping.js";
+import { drawDeadline, openDeadlines } from "./deadlines.js";
+import { changeList, details, panelHeader } from "./details.js";
+import { h, put } from "./dom.js";
+import { Feed, keyOf } from "./feed.js";
+import { incidentPanel, lanePanel, symptomOf } from "./incident.js";
+import { makeLanes } from "./lanes.js";
+import { drawMirror, gapsOf } from "./mirror.js";
+import { empty, failed } from "./state.js";
+import { drawSummary } from "./summary.js";
+import { Timeline } from "./timeline.js";
+import { Viewport } from "./viewport.js";
+import { clock, count, day, updateClocks } from "./words.js";
+import { change, remember } from "./way.js";
+
+const MINUTE = 60 * 1000;
+const HOUR = 60 * MINUTE;
+const SPANS = [["5 min", 5 * MINUTE], ["15 min", 15 * MINUTE], ["1 hour", HOUR], ["6 hours", 6 * HOUR], ["1 day", 24 * HOUR], ["7 days", 168 * HOUR]];
+const AUTOMATIC_SPANS = [1, 2, 5, 15, 30, 60, 180, 360, 720, 1440, 4320, 10080].map((minutes) => minutes * MINUTE);
+const LEGEND = [["healthy", "Healthy"], ["bar ongoing", "Ongoing"], ["bar", "Resolved"], ["mark", "Change"], ["mark culprit", "Cause"]];
+const SETTLE_MS = 200; // Browsers limit how often the address may change.
+
+// Redraws `place` only if `data` has changed, which keeps the focus and selected text.
+function redraw(place, data, draw) {
+  const signature = JSON.stringify(data);
+
+  if (place.signature !== signature) {
+    place.signature = signature;
+    put(place, draw());
+  }
+}
+
+function rangeText([from, to]) {
+  const [start, end] = [new Date(from), new Date(to)];
+
+  return `${day(start)} ${clock(start)} – ${day(end) === day(start) ? "" : `${day(end)} `}${clock(end)}`;
+}
+
+class Health {
+  constructor(view, way) {
+    this.way = way;
+    this.lanes = [];
+    this.viewport = new Viewport(serverNow, () => this.moved());
+    this.isMoved = Number(way.span) > 0; // Whether the user has chosen the range.
+    this.viewport.reset(this.isMoved ? Number(way.span) : AUTOMATIC_SPANS[0], Number(way.end || undefined));
+    this.timeline = new Timeline(this.viewport, (target) => this.open(target));
+    this.actions = { open: (target) => this.open(target), close: () => this.close(), zoom: () => this.zoomTo(this.opened.incident) };
+    this.notice = h("div", { class: "notice", role: "alert", hidden: true });
+    this.summary = h("section", { class: "summary", "aria-label": "Summary" });
+    this.deadlines = h("section", { class: "deadlines", "aria-label": "Pending rollbacks" });
+    this.source = h("div", {});
+    this.state = h("div", {}, empty("Reading the log…"));
+    this.counts = h("span", { role: "status" });
+    this.side = h("aside", { class: "side", hidden: true, tabindex: "-1", "aria-label": "Details" });
+    this.content = h("div", { class: "pane", hidden: true }, this.summary, this.deadlines, this.makeRangeBar(), this.timeline.element,
+      h("p", { class: "status legend" }, this.counts, LEGEND.map(([name, label]) => h("span", { class: "key" }, h("i", { class: name }), label))));
+    put(view, this.makeFilters(), this.notice, this.source, this.state, h("div", { class: "panes health" }, this.content, this.side));
+    this.feed = new Feed(way.namespace, () => this.wantedRange(), () => this.update());
+    this.clock = setInterval(() => this.tick(), 1000);
+  }
+
+  // -- Controls -----------------------------------------------------------------------------------
+
+  makeFilters() {
+    const field = (name, attributes) => h("input", { name, value: this.way[name], autocomplete: "off", spellcheck: "false", ...attributes });
+    const search = ({ target }) => {
+      this.way.q = target.value.trim();
+      this.rememberSoon();
+      this.showLanes();
+    };
+
+    this.namespaces = h("datalist", { id: "namespaces" });
+    return h("search", { class: "filters" },
+      field("q", { type: "search", placeholder: "Search workloads", "aria-label": "Search workloads", "aria-keyshortcuts": "/", oninput: search }),
+      field("namespace", {
+        placeholder: "All namespaces", "aria-label": "Namespace", list: "namespaces",
+        onchange: ({ target }) => change({ namespace: target.value.trim(), incident: "" }),
+      }),
+      this.namespaces, bookkeepingBox(this.way));
+  }
+
+  makeRangeBar() {
+    const { viewport } = this;
+    const button = (label, onclick, attributes) => h("button", { type: "button", onclick, ...attributes }, label);
+    const zoom = (label, title, factor) => button(label, () => viewport.zoom(factor), { title, "aria-label": title });
+
+    this.spans = SPANS.map(([label, span]) => button(label, () => viewport.set(span)));
+    this.live = button("Live", () => viewport.set(viewport.span, viewport.isLive ? serverNow() - 1 : undefined),
+      { class: "live", title: "Follow the present (0)" });
+    this.range = h("span", { class: "quiet range" });
+    return h("div", { class: "filters ranges" }, h("span", { class: "group" }, this.spans),
+      h("span", { class: "group" }, zoom("−", "Zoom out (-)", 0.5), zoom("+", "Zoom in (+, or Ctrl and the wheel)", 2)), this.live, this.range);
+  }
+
+  // -- The time range -----------------------------------------------------------------------------
+
+  wantedRange() {
+    const [from, to] = this.viewport.range;
+
+    // An automatic range is not known before the first response. Most will be within an hour.
+    return [this.isMoved ? from : Math.min(from, serverNow() - HOUR), this.viewport.isLive ? Infinity : to];
+  }
+
+  // An hour; less if the log is younger, and more if an ongoing incident was caused earlier.
+  // It only grows, so an incident that ends stays in view.
+  chooseRange() {
+    const { incidents, knownFrom } = this.feed;
+    const starts = incidents.filter(({ end }) => !end).map(({ cause, from }) => (cause ? Date.parse(cause.who.time) : from));
+    const age = serverNow() - Math.max(knownFrom, Math.min(serverNow() - HOUR / 2, ...starts));
+    const span = AUTOMATIC_SPANS.find((one) => one * 0.9 > age) ?? AUTOMATIC_SPANS.at(-1);
+
+    if (span > this.viewport.span) {
+      this.viewport.reset(span);
+      this.feed.refresh();
+    }
+  }
+
+  zoomTo({ cause, from, to }) {
+    this.viewport.fit(cause ? Math.min(from, Date.parse(cause.who.time)) : from, to);
+  }
+
+  showRange() {
+    const { span, isLive, range } = this.viewport;
+
+    this.spans.forEach((button, at) => button.setAttribute("aria-pressed", String(Math.abs(SPANS[at][1] - span) < 100)));
+    this.live.setAttribute("aria-pressed", String(isLive));
+    put(this.range, rangeText([range[0], Math.min(range[1], serverNow())]));
+  }
+
+  moved() {
+    this.isMoved = true;
+    this.showRange();
+    this.timeline.draw();
+    this.feed.refresh();
+    this.rememberSoon();
+  }
+
+  rememberSoon() {
+    const { viewport, way } = this;
+
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => remember({ q: way.q, ...(this.isMoved && { span: viewport.span, end: viewport.end }) }), SETTLE_MS);
+  }
+
+  tick() {
+    if (!document.hidden) {
+      updateClocks(serverNow());
+      this.showProblem();
+      this.showRange();
+      this.timeline.update();
+    }
+  }
+
+  // -- New data -----------------------------------------------------------------------------------
+
+  showProblem() {
+    const { problem, readAt, revision } = this.feed;
+    const hasData = revision !== undefined;
+
+    this.content.hidden = !hasData;
+    this.state.hidden = hasData;
+    this.notice.hidden = !problem || !hasData;
+    this.content.classList.toggle("stale", problem !== undefined);
+    if (problem && hasData) {
+      redraw(this.notice, [readAt, problem.message], () => [h("b", {}, `Not updated since ${clock(new Date(readAt))}. `),
+        problem.message, ` ${problem.advice?.text ?? ""} `, h("code", {}, problem.advice?.command)]);
+    } else if (problem) {
+      redraw(this.state, problem.message, () => (problem.code === 404
+        ? empty("This server cannot list incidents.", "They need reckon 0.4.0 or newer. The other views still work.")
+        : failed(problem, () => this.feed.refresh())));
+    }
+  }
+
+  update() {
+    const { feed, way } = this;
+    const isFirst = this.changes === undefined;
+
+    this.showProblem();
+    if (feed.error) {
+      return;
+    }
+    if (!this.isMoved) {
+      this.chooseRange();
+    }
+    this.changes = visible(feed.changes.items, way);
+    this.lanes = makeLanes(feed.workloads, feed.incidents, this.changes);
+    const deadlines = openDeadlines(feed.deadlines.items ?? [], way.namespace, serverNow());
+    const namespaces = [...new Set(feed.workloads.map(({ namespace }) => namespace))].sort();
+    const ongoing = feed.incidents.filter(({ end }) => !end);
+
+    redraw(this.source, { ...feed.mirror, delaySeconds: 0 }, () => feed.mirror.server && drawMirror(feed.mirror));
+    redraw(this.namespaces, namespaces, () => namespaces.map((value) => h("option", { value })));
+    redraw(this.summary, [ongoing, feed.incidents.length, feed.workloads.length, this.lanes.length],
+      () => drawSummary(this.lanes, feed.incidents, way.namespace, this.actions.open));
+    redraw(this.deadlines, deadlines, () => deadlines.map((deadline) => drawDeadline(deadline, () => feed.refresh())));
+    document.title = ongoing.length > 0 ? `(${this.lanes.filter((lane) => lane.ongoing).length}) reckon` : "reckon";
+    this.showLanes();
+    this.showRange();
+    this.updatePanel(isFirst ? way.incident : this.opened?.incident?.id);
+    updateClocks(serverNow());
+    if (isFirst && [document.body, null].includes(document.activeElement)) {
+      this.timeline.list.element.focus();
+    }
+  }
+
+  showLanes() {
+    const { feed, way, changes } = this;
+    const words = (way.q ?? "").toLowerCase().split(/\s+/).filter(Boolean);
+    const lanes = this.lanes.filter(({ label, ongoing }) =>
+      words.every((word) => `${label} ${ongoing ? symptomOf(ongoing) : ""}`.toLowerCase().includes(word)));
+
+    if (changes === undefined) {
+      return;
+    }
+    this.timeline.set({
+      lanes, changes, cutAt: feed.changes.cutAt, knownFrom: feed.knownFrom,
+      causes: new Set(feed.incidents.map(({ cause }) => cause?.who.revision)),
+      blanks: [{ from: -Infinity, to: feed.knownFrom, label: feed.knownFrom > feed.since ? "Before the log starts" : "" }, ...gapsOf(feed.mirror)],
+      placeholder: lanes.length === 0 && this.explainEmpty(),
+    });
+    put(this.counts, lanes.length < this.lanes.length && `${lanes.length} of `, `${count(this.lanes.length, "workload")}.`,
+      hiddenNote(feed.changes.items.length - changes.length), feed.isCut && " The oldest incidents are omitted.",
+      feed.deadlines.refusal === 403 && " You may not list pending confirmations.");
+  }
+
+  explainEmpty() {
+    const { namespace } = this.way;
+
+    return this.lanes.length > 0 ? empty("No workload matches the search.", "Search by name, kind, namespace or symptom.")
+      : empty("Each Deployment, StatefulSet and DaemonSet that you may read gets a lane here.",
+        namespace ? "Check the name of the namespace." : "If your permissions cover only one namespace, enter it above.");
+  }
+
+  // -- The side panel -----------------------------------------------------------------------------
+
+  drawPanel({ incident, lane, changes }) {
+    this.canceller?.abort();
+    this.canceller = new AbortController();
+    if (incident) {
+      return incidentPanel(incident, this.lanes.find(({ key }) => key === keyOf(incident.workload)), this.actions, this.canceller.signal);
+    }
+    if (lane) {
+      return lanePanel(lane, this.actions);
+    }
+    return changes.length === 1 ? details(changes[0], this.actions.close)
+      : [panelHeader(count(changes.length, "change"), this.actions.close), changeList(changes, this.actions.open)];
+  }
+
+  showPanel(target) {
+    const { id, symptom, end, explanation, cause } = target.incident ?? {};
+
+    this.opened = target;
+    this.side.hidden = false;
+    // Not for each new message: a redraw repeats the dry run.
+    redraw(this.side, [id, symptom, end, explanation, cause?.who.revision], () => this.drawPanel(target));
+    updateClocks(serverNow());
+    this.timeline.select(target.incident?.id);
+  }
+
+  // An open incident follows the data, for example when it ends.
+  updatePanel(id) {
+    const incident = id && this.feed.findIncident(id);
+
+    if (incident) {
+      this.showPanel({ incident });
+    }
+  }
+
+  open(target) {
+    const [from, to] = this.viewport.range;
+    const { incident } = target;
+
+    this.side.signature = undefined;
+    this.showPanel(target);
+    this.side.scrollTop = 0;
+    this.side.focus();
+    remember({ incident: incident?.id });
+    if (incident && (incident.from > to || incident.to < from)) {
+      this.zoomTo(incident);
+    }
+  }
+
+  // Whether there was something to close.
+  close() {
+    const wasOpen = !this.side.hidden;
+
+    this.opened = undefined;
+    this.side.hidden = true;
+    this.timeline.select(undefined);
+    this.timeline.list.element.focus();
+    remember({ incident: "" });
+    return wasOpen;
+  }
+
+  press(event) {
+    this.viewport.press(event);
+  }
+
+  end() {
+    clearTimeout(this.timer);
+    clearInterval(this.clock);
+    this.canceller?.abort();
+    this.feed.end();
+    document.title = "reckon";
+  }
+}
+
+export const show = (view, way) => new Health(view, way);

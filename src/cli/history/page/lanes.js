@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// Sorts incidents and changes into one lane per workload.
+
+import { keyOf } from "./feed.js";
+import { nameOf } from "./words.js";
+
+// Jobs and Services are many, and get a lane only if they had an incident.
+const ALWAYS = new Set(["deployments", "statefulsets", "daemonsets"]);
+
+const isLongRunning = ({ group, resource }) => group === "apps" && ALWAYS.has(resource);
+
+// Unhealthy first, then recovered, then the rest, and deleted workloads last.
+const rank = (lane) => (lane.ongoing ? 0 : lane.isDeleted ? 3 : lane.incidents.length > 0 ? 1 : 2);
+
+// Adds the causes of a lane's incidents to its changes, and finds when its workload existed.
+function finish(lane) {
+  const own = lane.changes;
+  const byRevision = new Map(own.map((item) => [item.who.revision, item]));
+
+  for (const { cause } of lane.incidents.filter((incident) => incident.cause)) {
+    byRevision.set(cause.who.revision, { ...cause, at: Date.parse(cause.who.time) });
+  }
+  lane.changes = [...byRevision.values()].sort((a, b) => b.who.revision - a.who.revision);
+  lane.ongoing = lane.incidents.find(({ to }) => to === undefined);
+  lane.periods = [{ from: lane.created ? Date.parse(lane.created) : -Infinity, to: lane.isDeleted ? -Infinity : Infinity }];
+  for (const { change, at } of own) { // Newest first, so each deletion opens an earlier period.
+    if (change === "deleted") {
+      lane.periods.push({ from: -Infinity, to: at });
+    } else if (change === "created") {
+      lane.periods.at(-1).from = at;
+    }
+  }
+}
+
+// Incidents and changes come newest first, and stay so. A lane is
+// {key, object, isDeleted, created, incidents, ongoing, changes, periods}.
+export function makeLanes(workloads, incidents, changes) {
+  const existing = new Map(workloads.map((workload) => [keyOf(workload), workload]));
+  const lanes = new Map();
+  const laneOf = (object) => {
+    const key = keyOf(object);
+
+    if (!lanes.has(key)) {
+      const label = `${object.namespace ?? ""} ${nameOf(object)}`;
+      lanes.set(key, { key, object, label, isDeleted: !existing.has(key), created: existing.get(key)?.created, incidents: [], changes: [] });
+    }
+    return lanes.get(key);
+  };
+
+  workloads.filter(isLongRunning).forEach(laneOf);
+  incidents.forEach((incident) => laneOf(incident.workload).incidents.push(incident));
+  for (const item of changes) {
+    if (lanes.has(keyOf(item.object)) || (item.change === "deleted" && isLongRunning(item.object))) {
+      laneOf(item.object).changes.push(item);
+    }
+  }
+  lanes.forEach(finish);
+  return [...lanes.values()].sort((a, b) => rank(a) - rank(b) || (a.label < b.label ? -1 : 1));
+}
+
+// The ongoing incidents, in groups with the same cause. A Service goes with the workload behind it.
+export function groupByCause(incidents) {
+  const groups = new Map();
+
+  for (const incident of incidents.filter(({ to }) => to === undefined)) {
+    const key = incident.cause?.who.revision ?? keyOf(incident.through ?? incident.workload);
+    (groups.get(key) ?? groups.set(key, []).get(key)).push(incident);
+  }
+  return [...groups.values()];
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// The top of the health view: whether anything is broken, and since which change.
+
+import { h } from "./dom.js";
+import { keyOf } from "./feed.js";
+import { symptomOf } from "./incident.js";
+import { groupByCause } from "./lanes.js";
+import { columns } from "./list.js";
+import { actorCell, age, briefSentence, count, nameOf, time, workloadCell } from "./words.js";
+
+const GROUPS_MAX = 50; // The lanes below show the rest.
+
+function drawCause(cause, workload) {
+  const isOwn = keyOf(cause.object) === keyOf(workload) && cause.fields?.length > 0;
+
+  return [!isOwn && [h("span", { class: "object" }, nameOf(cause.object)), " "], briefSentence(cause)];
+}
+
+function drawGroup(group, open) {
+  const incident = group.findLast(({ through }) => !through) ?? group.at(-1); // The first one to start.
+  const { workload, cause, explanation, from } = incident;
+  const others = new Set(group.map((one) => keyOf(one.workload))).size - 1;
+
+  return h("button", { type: "button", onclick: () => open({ incident }) },
+    h("span", { class: "affected" }, workloadCell(workload), others > 0 && h("span", { class: "more", title: `${count(others, "other workload")} with the same cause` }, `+${others}`)),
+    h("span", { class: "removed" }, symptomOf(incident)),
+    h("span", {}, age(from)),
+    cause ? [actorCell(cause.who), h("span", { class: "what" }, drawCause(cause, workload))]
+      : h("span", { class: "quiet unexplained" }, explanation));
+}
+
+function drawHeadline(lanes, incidents, scope) {
+  const existing = lanes.filter((lane) => lane.ongoing || !lane.isDeleted);
+  const unhealthy = lanes.filter((lane) => lane.ongoing).length;
+  const last = incidents.reduce((latest, one) => (latest?.to >= one.to ? latest : one), undefined);
+
+  if (unhealthy > 0) {
+    return h("h2", { class: "condition bad" }, `${unhealthy} of ${count(existing.length, "workload")}${scope} ${unhealthy === 1 ? "is" : "are"} unhealthy`);
+  }
+  if (lanes.length === 0) { // Perhaps for lack of permissions, so this is no all-clear.
+    return h("h2", { class: "condition gone" }, `No workloads${scope}`);
+  }
+  return h("h2", { class: "condition good" }, `Nothing is broken${scope}`, h("span", { class: "quiet" },
+    existing.length > 0 && ` ${count(existing.length, "healthy workload")}.`,
+    last && [" The last incident ended at ", time(last.end.time), "."]));
+}
+
+// open({incident}): the user has chosen one.
+export function drawSummary(lanes, incidents, namespace, open) {
+  const groups = groupByCause(incidents);
+
+  return [
+    drawHeadline(lanes, incidents, namespace ? ` in ${namespace}` : ""),
+    groups.length > 0 && h("div", { class: "broken" }, columns("Workload", "Symptom", "For", "Who", "Caused by"),
+      groups.slice(0, GROUPS_MAX).map((group) => drawGroup(group, open)),
+      groups.length > GROUPS_MAX && h("p", { class: "quiet" }, `and ${groups.length - GROUPS_MAX} more, in the lanes below`)),
+  ];
+}
