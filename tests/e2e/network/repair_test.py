@@ -45,7 +45,7 @@ NOISE = [r"^(10\.96\.|fd00:10:96:).* dev reckon0.*", r"^\d+: ", r"@[\w-]+(?=: )"
          r"proto \w+", r"metric \d+", r"scope link", r"src \S+",
          r"qlen \d+", r"(?<=\. )(tcp|th)(?= dport)"]
 
-# Until its input ends, start connections at an interval. Print when each successful one was started,
+# Until its input ends, start connections at an interval. Print when each successful one started,
 # and to which address.
 CONNECT = """
 import collections, select, socket, sys, time
