@@ -18,6 +18,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"sort"
 	"strings"
 	"sync"
@@ -102,30 +103,73 @@ func (r *run) send(transport *http.Transport, one request, number int) {
 	}
 }
 
-func (r *run) countEvents(response *http.Response) {
+// The contents of a protobuf field, in a message whose fields before it all have a length.
+func field(message []byte, number uint64) []byte {
+	for {
+		tag, tagSize := binary.Uvarint(message)
+		size, sizeSize := binary.Uvarint(message[tagSize:])
+		message = message[tagSize+sizeSize:]
+		if tag>>3 == number {
+			return message[:size]
+		}
+		message = message[size:]
+	}
+}
+
+var versionInJSON = regexp.MustCompile(`"resourceVersion":"(\d+)"`)
+var versionInPath = regexp.MustCompile(`resourceVersion=\d+`)
+
+// Counts events until the stream ends. Returns the resourceVersion of the last one, or nil.
+func (r *run) readEvents(response *http.Response) []byte {
 	reader := bufio.NewReaderSize(response.Body, 16<<10)
 	isFramed := strings.Contains(response.Header.Get("Content-Type"), "protobuf")
+	var last []byte
 	for {
-		var size int
+		var event []byte
 		var err error
 		if isFramed {
 			var length uint32
 			if err = binary.Read(reader, binary.BigEndian, &length); err == nil {
-				size, err = reader.Discard(int(length))
+				event, err = reader.Peek(int(length))
+				_, _ = reader.Discard(len(event))
 			}
 		} else {
-			var line []byte
-			line, err = reader.ReadSlice('\n')
-			size = len(line)
+			event, err = reader.ReadSlice('\n')
 		}
 		if err != nil {
-			check(fmt.Errorf("a watch has ended: %w", err))
+			break
 		}
-		r.bytes.Add(int64(size))
+		if bytes.Contains(event[:16], []byte("ERROR")) {
+			check(fmt.Errorf("a watch has failed: %q", event))
+		}
+		last = append(last[:0], event...)
+		r.bytes.Add(int64(len(event)))
 		if r.events.Add(1) == r.awaited.Load() {
 			r.arrived <- struct{}{}
 		}
 	}
+	if last == nil {
+		return nil
+	}
+	if !isFramed {
+		return versionInJSON.FindSubmatch(last)[1]
+	}
+	object := field(field(field(last, 2), 1)[len("k8s\x00"):], 2)
+	return field(field(object, 1), 6)
+}
+
+// kube-apiserver ends a watch that falls behind. Resume it, as an informer does.
+func (r *run) watch(number int) {
+	transport, one := r.connect(), request{Method: "GET", Path: r.Watches[number]}
+	response := r.start(transport, one, number)
+	go func() {
+		for {
+			if version := r.readEvents(response); version != nil {
+				one.Path = versionInPath.ReplaceAllString(one.Path, "resourceVersion="+string(version))
+			}
+			response = r.start(transport, one, number)
+		}
+	}()
 }
 
 func (r *run) awaitEvents() {
@@ -193,9 +237,7 @@ func main() {
 	r.config = &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: x509.NewCertPool()}
 	r.config.RootCAs.AppendCertsFromPEM(ca)
 
-	inParallel(8, len(r.Watches), func(n int) {
-		go r.countEvents(r.start(r.connect(), request{Method: "GET", Path: r.Watches[n]}, n))
-	})
+	inParallel(8, len(r.Watches), r.watch)
 	shared := r.connect()
 	warmUp := request{Method: "GET", Path: "/api/v1/namespaces/default"}
 	r.send(shared, warmUp, 0)

@@ -22,6 +22,7 @@ import conda
 
 HERE = pathlib.Path(__file__).resolve().parent
 SHARED = HERE.parents[2] / "shared"
+PORTS = iter(range(20000, 30000))
 sys.path.insert(0, str(HERE.parent / "e2e"))
 
 import machine  # noqa: E402
@@ -73,8 +74,12 @@ def gateway_api():
 
 
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
+    """A new one each time, below the range from which the kernel gives ports to clients."""
+    for port in PORTS:
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            return port
+    raise SystemExit("no port is free")
 
 
 def certificate(folder, subject="/CN=webhook"):
