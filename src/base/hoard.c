@@ -38,3 +38,8 @@ void hoard_memory(size_t size)
     free(first);
     (void)mallopt(M_TOP_PAD, STEP);
 }
+
+void hoard_release(void)
+{
+    (void)malloc_trim(0);
+}

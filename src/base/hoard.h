@@ -21,4 +21,7 @@
  * own in glibc, of 64 MiB: each may keep as much on top. */
 void hoard_memory(size_t size);
 
+/* For a process that does not hoard: give the free pages within the heaps back to the kernel. */
+void hoard_release(void);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
+#include "base/hoard.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
@@ -15,6 +16,7 @@ enum {
     ORDER_DELAY_MS = 1000, /* For the changes of different watches to get in order. */
     DISCOVERY_MS = 600000,
     RETRY_MS = 2000,
+    TRIM_MS = 5000,
     NAMES_MAX = 16 << 20
 };
 
@@ -178,6 +180,13 @@ static void on_settled(void *data)
     }
 }
 
+/* A list needs several times the memory of its objects, for a moment. */
+static void on_trim_due(void *data)
+{
+    (void)data;
+    hoard_release();
+}
+
 /* -- Life -------------------------------------------------------------------------------------- */
 
 static enum err begin_status(struct mirror_host *host)
@@ -244,12 +253,16 @@ enum err mirror_host_create(
     if (err == ERR_OK) {
         err = env_timer_create(options->env, on_discovery_due, host, &host->discovery_timer);
     }
+    if (err == ERR_OK) {
+        err = env_timer_create(options->env, on_trim_due, host, &host->trim_timer);
+    }
     if (err != ERR_OK) {
         mirror_host_destroy(&host);
         return err;
     }
     mirror_host_wake(host);
     env_timer_start(host->discovery_timer, 0, 0);
+    env_timer_start(host->trim_timer, TRIM_MS, TRIM_MS);
     *out_host = host;
     return ERR_OK;
 }
@@ -291,6 +304,7 @@ void mirror_host_close(struct mirror_host *host)
     api_client_cancel(host->options.settings->client, &host->request);
     api_resources_destroy(&host->discovery);
     env_timer_destroy(&host->discovery_timer);
+    env_timer_destroy(&host->trim_timer);
     env_timer_destroy(&host->settle_timer);
     env_timer_destroy(&host->timer);
 }

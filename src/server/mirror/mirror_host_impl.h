@@ -30,7 +30,7 @@ struct mirror_host {
     uint64_t delay_ms; /* How long a change waits in the queue. */
     bool is_closed;
     /* mirror_host.c */
-    struct env_timer *discovery_timer;
+    struct env_timer *discovery_timer, *trim_timer;
     struct api_request *request;
     struct api_resources *discovery;
     struct api_resources *discovered; /* NULL until the first discovery has ended. */
