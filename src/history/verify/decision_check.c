@@ -310,6 +310,19 @@ static struct bytes made_at(const struct running *running, uint32_t place)
     return bytes_of(NULL, 0);
 }
 
+/* The scheduler skips pods that it remembers as unschedulable. The replay has no such memory and
+ * may report on them too, which moves the later commands of the run. */
+static bool is_made_later(const struct running *running, uint32_t place, struct bytes operations)
+{
+    for (uint32_t i = 0; place > 0 && i < running->made_count; i++) {
+        if (running->made[i].place > place &&
+            bytes_are_equal(made_at(running, running->made[i].place), operations)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err tell_difference(struct running *running, const struct waiting *waiting,
     const struct reactor *reactor, struct bytes decided)
 {
@@ -369,7 +382,8 @@ static enum err compare(
         return err;
     }
     decided = made_at(running, look->place);
-    if (bytes_are_equal(decided, waiting->operations)) {
+    if (bytes_are_equal(decided, waiting->operations) ||
+        is_made_later(running, look->place, waiting->operations)) {
         running->decision_check->same++;
         return ERR_OK;
     }
