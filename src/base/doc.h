@@ -25,6 +25,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/inline.h"
 
 #define DOC_DEPTH_MAX 128
 #define DOC_COUNT_MAX (1u << 22)
@@ -69,66 +70,32 @@ struct doc_member {
 
 /* -- Values ------------------------------------------------------------------------------------ */
 
-static inline struct doc doc_null(void)
-{
-    return (struct doc){.type = DOC_NULL};
-}
-
-static inline struct doc doc_bool(bool value)
-{
-    return (struct doc){.type = DOC_BOOL, .boolean = value};
-}
-
-static inline struct doc doc_int(int64_t value)
-{
-    return (struct doc){.type = DOC_INT, .integer = value};
-}
-
+INLINE struct doc doc_null(void);
+INLINE struct doc doc_bool(bool value);
+INLINE struct doc doc_int(int64_t value);
 struct doc doc_uint(uint64_t value);
 
 /* `value` is finite. */
 struct doc doc_float(double value);
 
 /* `text` is UTF-8 and stays where it is; at most UINT32_MAX bytes. */
-static inline struct doc doc_string(struct bytes text)
-{
-    CHECK(text.size <= UINT32_MAX);
-    return (struct doc){.type = DOC_STRING, .count = (uint32_t)text.size, .text = text.base};
-}
+INLINE struct doc doc_string(struct bytes text);
 
 /* The same for a C string. */
-static inline struct doc doc_text(const char *text)
-{
-    return doc_string(bytes_of_string(text));
-}
+INLINE struct doc doc_text(const char *text);
 
 /* `bytes` stay where they are; at most UINT32_MAX bytes. */
 struct doc doc_binary(struct bytes bytes);
 
 /* Empty containers. */
-static inline struct doc doc_array(void)
-{
-    return (struct doc){.type = DOC_ARRAY};
-}
-
-static inline struct doc doc_object(void)
-{
-    return (struct doc){.type = DOC_OBJECT};
-}
+INLINE struct doc doc_array(void);
+INLINE struct doc doc_object(void);
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* The bytes of a string or binary. */
-static inline struct bytes doc_bytes(const struct doc *doc)
-{
-    CHECK(doc->type == DOC_STRING || doc->type == DOC_BINARY);
-    return bytes_of(doc->text, doc->count);
-}
-
-static inline struct bytes doc_key(const struct doc_member *member)
-{
-    return bytes_of(member->key, member->key_size);
-}
+INLINE struct bytes doc_bytes(const struct doc *doc);
+INLINE struct bytes doc_key(const struct doc_member *member);
 
 /* The member of that name; NULL where there is none or `doc` is no object or NULL. */
 const struct doc *doc_get(const struct doc *doc, struct bytes key);
@@ -182,5 +149,54 @@ MUST_USE enum err doc_object_finish(struct doc *object, uint32_t *out_duplicate)
  * place of the later one of two equal keys. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err doc_object_make(struct arena *arena, const struct doc_member *members,
     uint32_t count, struct doc *out_object, uint32_t *out_duplicate);
+
+#ifdef INLINE_DEFINITIONS
+INLINE struct doc doc_null(void)
+{
+    return (struct doc){.type = DOC_NULL};
+}
+
+INLINE struct doc doc_bool(bool value)
+{
+    return (struct doc){.type = DOC_BOOL, .boolean = value};
+}
+
+INLINE struct doc doc_int(int64_t value)
+{
+    return (struct doc){.type = DOC_INT, .integer = value};
+}
+
+INLINE struct doc doc_string(struct bytes text)
+{
+    CHECK(text.size <= UINT32_MAX);
+    return (struct doc){.type = DOC_STRING, .count = (uint32_t)text.size, .text = text.base};
+}
+
+INLINE struct doc doc_text(const char *text)
+{
+    return doc_string(bytes_of_string(text));
+}
+
+INLINE struct doc doc_array(void)
+{
+    return (struct doc){.type = DOC_ARRAY};
+}
+
+INLINE struct doc doc_object(void)
+{
+    return (struct doc){.type = DOC_OBJECT};
+}
+
+INLINE struct bytes doc_bytes(const struct doc *doc)
+{
+    CHECK(doc->type == DOC_STRING || doc->type == DOC_BINARY);
+    return bytes_of(doc->text, doc->count);
+}
+
+INLINE struct bytes doc_key(const struct doc_member *member)
+{
+    return bytes_of(member->key, member->key_size);
+}
+#endif
 
 #endif

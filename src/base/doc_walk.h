@@ -9,6 +9,7 @@
 #define BASE_DOC_WALK_H
 
 #include "base/doc.h"
+#include "base/inline.h"
 
 enum doc_walk_order {
     DOC_WALK_AS_IS,    /* Members in the order of their arrival. */
@@ -48,7 +49,10 @@ void doc_walk_init(struct doc_walk *walk, const struct doc *root, enum doc_walk_
 /* Only for doc_walk_next(), which does the common steps of DOC_WALK_AS_IS without a call. */
 struct doc_step doc_walk_step(struct doc_walk *walk);
 
-static inline struct doc_step doc_walk_next(struct doc_walk *walk)
+INLINE struct doc_step doc_walk_next(struct doc_walk *walk);
+
+#ifdef INLINE_DEFINITIONS
+INLINE struct doc_step doc_walk_next(struct doc_walk *walk)
 {
     struct doc_walk_frame *frame;
     struct doc_step step = {.kind = DOC_STEP_VALUE};
@@ -76,5 +80,6 @@ static inline struct doc_step doc_walk_next(struct doc_walk *walk)
     }
     return step;
 }
+#endif
 
 #endif

@@ -13,6 +13,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "base/inline.h"
 
 /* For printf's "%.*s". */
 #define TEXT_OF(bytes) (int)(bytes).size, (const char *)(bytes).base
@@ -25,20 +26,7 @@ __attribute__((format(printf, 3, 0))) MUST_USE enum err text_vformat(
 __attribute__((format(printf, 2, 3))) struct bytes text_format(
     struct arena *arena, const char *format, ...);
 
-static inline bool text_is(struct bytes text, const char *word)
-{
-    if (__builtin_constant_p(strlen(word))) {
-        return text.size == strlen(word) &&
-               (text.size == 0 || memcmp(text.base, word, strlen(word)) == 0);
-    }
-    /* Most words that are compared differ in their first letters: no look for their ends. */
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.base[i] != (uint8_t)word[i] || word[i] == '\0') {
-            return false;
-        }
-    }
-    return word[text.size] == '\0';
-}
+INLINE bool text_is(struct bytes text, const char *word);
 
 /* The same without regard to the case of ASCII letters. */
 bool text_is_alike(struct bytes text, const char *word);
@@ -71,5 +59,22 @@ bool text_read_duration(struct bytes text, uint64_t *out_ms);
 /* How long something took, in the form of Go's time.Duration: "293ms", "1m2.5s", "0s". */
 #define TEXT_DURATION_SIZE 40
 void text_write_duration(uint64_t duration_ms, char out_text[TEXT_DURATION_SIZE]);
+
+#ifdef INLINE_DEFINITIONS
+INLINE bool text_is(struct bytes text, const char *word)
+{
+    if (__builtin_constant_p(strlen(word))) {
+        return text.size == strlen(word) &&
+               (text.size == 0 || memcmp(text.base, word, strlen(word)) == 0);
+    }
+    /* Most words that are compared differ in their first letters: no look for their ends. */
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.base[i] != (uint8_t)word[i] || word[i] == '\0') {
+            return false;
+        }
+    }
+    return word[text.size] == '\0';
+}
+#endif
 
 #endif

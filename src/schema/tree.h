@@ -10,6 +10,7 @@
 #define SCHEMA_TREE_H
 
 #include "base/doc.h"
+#include "base/inline.h"
 
 struct tree {
     struct arena *arena;
@@ -21,13 +22,7 @@ void tree_init(struct tree *tree, struct arena *arena);
 /* As doc_object_set() and doc_array_append(); nothing happens after a failure. `key` stays where
  * it is. */
 void tree_set_bytes(struct tree *tree, struct doc *object, struct bytes key, struct doc value);
-
-static inline void tree_set(
-    struct tree *tree, struct doc *object, const char *key, struct doc value)
-{
-    tree_set_bytes(tree, object, bytes_of_string(key), value);
-}
-
+INLINE void tree_set(struct tree *tree, struct doc *object, const char *key, struct doc value);
 void tree_append(struct tree *tree, struct doc *array, struct doc value);
 
 /* Have the object in the member `key` get the members of the object `from`, which may stand beside
@@ -61,11 +56,7 @@ struct doc tree_without_nulls(struct tree *tree, const struct doc *object, const
 /* The member of an object that is not shared, to be changed in place; NULL where there is none.
  * Valid until the object gets another member. */
 struct doc *tree_member_bytes(struct doc *object, struct bytes key);
-
-static inline struct doc *tree_member(struct doc *object, const char *key)
-{
-    return tree_member_bytes(object, bytes_of_string(key));
-}
+INLINE struct doc *tree_member(struct doc *object, const char *key);
 
 /* The same, made as an empty object where it is missing or null; NULL after a failure. */
 struct doc *tree_object_in(struct tree *tree, struct doc *object, const char *key);
@@ -73,47 +64,69 @@ struct doc *tree_object_in(struct tree *tree, struct doc *object, const char *ke
 /* -- Reading, where a missing value is a zero value -------------------------------------------- */
 
 /* The text of a string member; empty where it is missing or no string. */
-static inline struct bytes tree_text(const struct doc *object, const char *key)
+INLINE struct bytes tree_text(const struct doc *object, const char *key);
+
+/* The number of an integer member; 0 where it is missing or no integer. */
+INLINE int64_t tree_int(const struct doc *object, const char *key);
+
+/* Whether the member is true. */
+INLINE bool tree_is_true(const struct doc *object, const char *key);
+
+/* The value at doc_lookup()'s path, NULL where it is missing or null. */
+const struct doc *tree_at(const struct doc *doc, const char *path);
+
+/* Elements or members of a container; 0 for anything else and for NULL. */
+INLINE uint32_t tree_count(const struct doc *container);
+
+/* Whether an array has an element equal to this one; NULL has none. */
+bool tree_has(const struct doc *array, const struct doc *element);
+
+/* Whether `text` has exactly the bytes of `word`. */
+INLINE bool tree_is_word(struct bytes text, const char *word);
+
+#ifdef INLINE_DEFINITIONS
+INLINE void tree_set(struct tree *tree, struct doc *object, const char *key, struct doc value)
+{
+    tree_set_bytes(tree, object, bytes_of_string(key), value);
+}
+
+INLINE struct doc *tree_member(struct doc *object, const char *key)
+{
+    return tree_member_bytes(object, bytes_of_string(key));
+}
+
+INLINE struct bytes tree_text(const struct doc *object, const char *key)
 {
     const struct doc *value = doc_get(object, bytes_of_string(key));
 
     return value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
 }
 
-/* The number of an integer member; 0 where it is missing or no integer. */
-static inline int64_t tree_int(const struct doc *object, const char *key)
+INLINE int64_t tree_int(const struct doc *object, const char *key)
 {
     const struct doc *value = doc_get(object, bytes_of_string(key));
 
     return value != NULL && value->type == DOC_INT ? value->integer : 0;
 }
 
-/* Whether the member is true. */
-static inline bool tree_is_true(const struct doc *object, const char *key)
+INLINE bool tree_is_true(const struct doc *object, const char *key)
 {
     const struct doc *value = doc_get(object, bytes_of_string(key));
 
     return value != NULL && value->type == DOC_BOOL && value->boolean;
 }
 
-/* The value at doc_lookup()'s path, NULL where it is missing or null. */
-const struct doc *tree_at(const struct doc *doc, const char *path);
-
-/* Elements or members of a container; 0 for anything else and for NULL. */
-static inline uint32_t tree_count(const struct doc *container)
+INLINE uint32_t tree_count(const struct doc *container)
 {
     return container != NULL && (container->type == DOC_ARRAY || container->type == DOC_OBJECT)
                ? container->count
                : 0;
 }
 
-/* Whether an array has an element equal to this one; NULL has none. */
-bool tree_has(const struct doc *array, const struct doc *element);
-
-/* Whether `text` has exactly the bytes of `word`. */
-static inline bool tree_is_word(struct bytes text, const char *word)
+INLINE bool tree_is_word(struct bytes text, const char *word)
 {
     return bytes_are_equal(text, bytes_of_string(word));
 }
+#endif
 
 #endif

@@ -611,7 +611,7 @@ def fuzz_per_decoder(tree):
 @rule
 def field_paths(tree):
     """A literal field name in a document lookup is in the schema tables (field_paths.py)."""
-    for found in field_lookups.findings(tree.root, list(tree.files((".c",), "src"))):
+    for found in field_lookups.findings(tree.root, list(tree.files((".c", ".h"), "src"))):
         yield Finding(*found)
 
 
