@@ -7,6 +7,7 @@
 #include "base/timestamp.h"
 #include "base/utf8.h"
 #include "state/mirror.h"
+#include "base/check.h"
 
 enum { ARENA_MAX = 256 << 20, KEY_MAX = 1024, MESSAGE_MAX = 400 };
 
@@ -83,6 +84,7 @@ static void merge_oldest(struct mirror_status *status)
     uint64_t first_ms = mirror_time_ms(&gaps[0], "from"),
              next_ms = mirror_time_ms(&gaps[1], "from");
 
+    CHECK(gaps != NULL);
     tree_set(
         &status->tree, &gaps[1], "from", time_of(status, first_ms < next_ms ? first_ms : next_ms));
     tree_set(&status->tree, &gaps[1], "reason", doc_text("several old gaps"));
