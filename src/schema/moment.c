@@ -111,7 +111,8 @@ static int days_of_month(int year, int month)
 
 enum err moment_parse(struct bytes text, struct moment *out_moment)
 {
-    struct cursor cursor = {.at = text.base, .end = text.base + text.size};
+    struct cursor cursor = {
+        .at = text.base, .end = text.size == 0 ? text.base : text.base + text.size};
     int year, month, day, hour, minute, second, zone;
     int32_t nanos = 0;
 

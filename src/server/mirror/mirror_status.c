@@ -3,11 +3,11 @@
 
 #include <stdio.h>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
 #include "state/mirror.h"
-#include "base/check.h"
 
 enum { ARENA_MAX = 256 << 20, KEY_MAX = 1024, MESSAGE_MAX = 400 };
 
