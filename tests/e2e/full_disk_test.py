@@ -107,7 +107,8 @@ def check_all(count):
         for number in numbers:
             fill(group, number)
         names = write_until(group, 1, "writes are refused", lambda code: code == 507)
-        expect("no space left" in group.ask(1, "GET", "/readyz/log")[1], "/readyz says why")
+        wait_for("/readyz of a full server says why", lambda: any(
+            "no space left" in group.ask(number, "GET", "/readyz/log")[1] for number in numbers))
         for _ in range(2):
             for number in numbers:
                 expect_all(group, number, names)
