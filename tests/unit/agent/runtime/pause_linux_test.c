@@ -82,7 +82,12 @@ static void it_waits_in_a_world_of_its_own_until_its_group_is_removed(void **cmo
     assert_true(process >= 0);
     assert_true(cgroup_has_process(cgroup, group));
 
+    /* execve() closes the channel before it sets up the arguments. */
     read_file(pid, "cmdline", &text);
+    for (int i = 0; i < 1000 && text.base[0] == '\0'; i++) {
+        assert_int_equal(poll(&ended, 1, 10), 0);
+        read_file(pid, "cmdline", &text);
+    }
     assert_string_equal((char *)text.base, "/pause");
     read_file(pid, "status", &text);
     assert_non_null(strstr((char *)text.base, "\nUid:\t65535\t65535\t65535\t65535\n"));
