@@ -124,6 +124,7 @@ static enum err propose(struct station *station, struct task *task,
     proposal->crew = crew;
     proposal->station = station;
     proposal->task = task;
+    proposal->first_place = task != NULL ? crew->reconcile->first_place : 0;
     proposal->place = task != NULL ? crew->look.place : 0;
     proposal->size = body.size;
     err = crew->ops->propose(crew->data, proposal, origin, body);
@@ -154,15 +155,16 @@ static uint64_t told_entry(const struct task *task)
                                      : task->causes[task->causes_count - 1];
 }
 
-/* Decision `place` took effect, or did not; 0: all of them. Their events go with them. */
-static void release_notes(struct task *task, uint32_t place, bool took_effect, uint64_t now_ms)
+/* Decisions `first` to `last` took effect, or did not; 0: all. Their events go with them. */
+static void release_notes(
+    struct task *task, uint32_t first, uint32_t last, bool took_effect, uint64_t now_ms)
 {
     struct list *link = task->notes.next;
 
     while (link != &task->notes) {
         struct held_note *held = LIST_ITEM(link, struct held_note, link);
         link = link->next;
-        if (place != 0 && held->after != place) {
+        if (last != 0 && (held->after < first || held->after > last)) {
             continue;
         }
         list_remove(&held->link);
@@ -221,8 +223,8 @@ static void land(struct task *task, uint64_t now_ms)
         return;
     }
     /* A run that is repeated makes its events again. */
-    release_notes(
-        task, 0, !task->is_failed && (task->frozen == NULL || !task->frozen->is_pending), now_ms);
+    release_notes(task, 0, 0,
+        !task->is_failed && (task->frozen == NULL || !task->frozen->is_pending), now_ms);
     list_remove(&task->link);
     list_push_back(&task->station->crew->landing, &task->link);
     task->phase = TASK_LANDING;
@@ -269,7 +271,7 @@ void crew_answered(struct crew_proposal *proposal, enum err result, bool is_comm
             task->frozen->may_have_effect = true;
         }
         if (proposal->place != 0) {
-            release_notes(task, proposal->place, took_effect, now_ms);
+            release_notes(task, proposal->first_place, proposal->place, took_effect, now_ms);
         }
         if (!took_effect && !(is_committed && is_conflict(result))) {
             crew->ops->on_failed(
@@ -304,10 +306,11 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
     struct crew_origin origin = {.reactor = task->station->reactor,
         .causes = task->causes,
         .causes_count = task->causes_count};
+    uint32_t first = crew->reconcile->first_place;
 
     if (crew_skips_command(task, place, result)) {
         if (place != 0) {
-            release_notes(task, place, false, crew->look.now_ms);
+            release_notes(task, first, place, false, crew->look.now_ms);
         }
         return ERR_OK;
     }
@@ -319,7 +322,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
     if (result != ERR_OK && place != 0 &&
         crew_is_objects_fault(result, crew->reconcile->refusal.why)) {
         task->is_partial = true;
-        release_notes(task, place, false, crew->look.now_ms);
+        release_notes(task, first, place, false, crew->look.now_ms);
         crew_warn(
             task, &crew->reaction->decisions[place - 1], result, crew->reconcile->refusal.why);
         crew->ops->on_failed(crew->data, origin.reactor, crew_task_key(task), "deciding", result);
@@ -328,6 +331,9 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
     if (result == ERR_OK && body->size > 0) {
         crew->look.place = place;
         origin.outcome = place == 0 ? NULL : crew->reaction->decisions[place - 1].outcome;
+        for (uint32_t i = first; origin.outcome != NULL && i <= place; i++) {
+            origin.outcome_count += crew->reaction->decisions[i - 1].outcome == origin.outcome;
+        }
         salt(crew, body);
         origin.has_look = add_look(crew, crew->seen, body);
         result = propose(task->station, task, &origin, buffer_bytes(body), NULL);
@@ -336,7 +342,7 @@ static enum err on_command(void *data, uint32_t place, enum err result, struct b
         task->is_over_quota = task->is_over_quota || result == ERR_QUOTA;
     }
     if (result != ERR_OK && place != 0) {
-        release_notes(task, place, false, crew->look.now_ms);
+        release_notes(task, first, place, false, crew->look.now_ms);
     }
     return result;
 }

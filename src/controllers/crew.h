@@ -56,6 +56,7 @@ struct crew_origin {
     const uint64_t *causes; /* Indices of entries, ascending. */
     uint32_t causes_count;  /* At most RECORDER_CAUSES_MAX. */
     const char *outcome;    /* As of the decision; NULL: none, or it is not separate. */
+    uint32_t outcome_count; /* Decisions with that outcome. */
     bool has_look;          /* The body ends with what was looked at (state/origin.h). */
 };
 

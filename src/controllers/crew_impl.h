@@ -115,7 +115,8 @@ struct crew_proposal {
     struct station *station; /* NULL: nobody waits for it any more. */
     struct task *task;       /* NULL: it records events. */
     struct frozen_run *run;  /* Not NULL: it is no command, but webhook calls. */
-    uint32_t place;          /* 1 + place of a separate decision; 0: all of them. */
+    uint32_t first_place;    /* Its first and last separate decision, counted from 1; */
+    uint32_t place;          /* 0: all of them. */
     size_t size;             /* Of its body. */
 };
 

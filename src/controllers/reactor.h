@@ -79,6 +79,8 @@ struct decision {
     int64_t grace_seconds; /* Of a deletion; -1: the object's own default. */
     bool is_foreground;    /* Of a deletion: what it owns goes first. */
     bool is_joined; /* It belongs to the command of the next one, where decisions are separate. */
+    bool can_batch; /* Where decisions are separate: it may share a command with adjacent ones that
+                       have the same outcome. Then a conflict of one fails all of them. */
     const char *outcome; /* A constant by which figures tell it apart; NULL: nobody counts it. */
     bool is_fence; /* Of an update: made even where nothing changes. Whoever decided from the same
                       version, such as the leader before, conflicts with it. */

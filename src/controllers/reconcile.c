@@ -14,9 +14,9 @@ static void on_chance_wanted(void *data, void *base, size_t size)
     seeded_random_fill(data, base, size);
 }
 
-static enum err command(struct reconcile *reconcile, uint32_t first, uint32_t count, uint32_t place)
+static enum err encode(struct reconcile *reconcile, uint32_t first, uint32_t count, uint32_t place,
+    struct buffer *out_body)
 {
-    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
     struct controller_user user;
     const struct writing_source source = {.view = reconcile->input.view,
         .now_ms = reconcile->input.now_ms,
@@ -26,17 +26,55 @@ static enum err command(struct reconcile *reconcile, uint32_t first, uint32_t co
         .caller = controller_user_init(&user, reconcile->reactor->name),
         .report = &reconcile->report,
         .webhook_cache = reconcile->webhook_cache};
-    enum err err;
 
+    reconcile->first_place = place == 0 ? 0 : first + 1;
     reconcile->report = (struct admission_report){0};
     /* What is decided after a refusal also depends on the results that led to it. */
     if (reconcile->webhook_cache != NULL && !reconcile->is_refused) {
         webhook_cache_clear_used(reconcile->webhook_cache);
     }
     seeded_random_begin(&reconcile->seeded_random, reconcile->seed, 1 + place);
-    err = decision_encode(
-        &source, &reconcile->reaction->decisions[first], count, &body, &reconcile->refusal);
+    return decision_encode(
+        &source, &reconcile->reaction->decisions[first], count, out_body, &reconcile->refusal);
+}
+
+static enum err command(struct reconcile *reconcile, uint32_t first, uint32_t count, uint32_t place)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+    enum err err = encode(reconcile, first, count, place, &body);
+
     return reconcile->on_command(reconcile->data, place, err, &body);
+}
+
+/* How many decisions from `first` on may share a command. */
+static uint32_t batch_size(const struct reaction *reaction, uint32_t first)
+{
+    const struct decision *decisions = reaction->decisions + first;
+    uint32_t count = 0;
+
+    while (count < RECONCILE_BATCH_MAX && first + count < reaction->decisions_count &&
+           decisions[count].can_batch && !decisions[count].is_joined &&
+           decisions[count].outcome == decisions[0].outcome) {
+        count++;
+    }
+    return count;
+}
+
+/* One command for `count` decisions. False: they need separate ones, because one of them fails, or
+ * because a policy or webhook has a result that belongs to a single object. */
+static bool command_batch(
+    struct reconcile *reconcile, uint32_t first, uint32_t count, enum err *out_err)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+    const struct webhook_cache *cache = reconcile->webhook_cache;
+
+    if (encode(reconcile, first, count, first + count, &body) != ERR_OK ||
+        (cache != NULL && cache->first_used != NULL) || reconcile->report.first_mutation != NULL ||
+        reconcile->report.annotations.type != DOC_NULL) {
+        return false;
+    }
+    *out_err = reconcile->on_command(reconcile->data, first + count, ERR_OK, &body);
+    return true;
 }
 
 /* Each decision by itself: one that cannot be carried out does not keep the others from it. */
@@ -45,18 +83,26 @@ static enum err command_each(struct reconcile *reconcile)
     const struct reaction *reaction = reconcile->reaction;
     struct arena_mark mark = arena_mark(reconcile->input.arena);
     enum err first_err = ERR_OK;
+    uint32_t single_until = 0; /* The end of a batch that was not possible. */
 
-    for (uint32_t i = 0, first = 0; i < reaction->decisions_count; i++) {
-        enum err err;
+    for (uint32_t first = 0, end; first < reaction->decisions_count; first = end) {
+        uint32_t count = first < single_until ? 0 : batch_size(reaction, first);
+        enum err err = ERR_OK;
 
-        if (reaction->decisions[i].is_joined) {
-            continue; /* The next one takes it along. */
+        end = first + count;
+        if (count >= RECONCILE_BATCH_MIN && !command_batch(reconcile, first, count, &err)) {
+            single_until = end;
         }
-        reconcile->refusal = (struct decision_refusal){0};
-        err = command(reconcile, first, i + 1 - first, i + 1);
+        if (count < RECONCILE_BATCH_MIN || first < single_until) {
+            end = first + 1;
+            while (end < reaction->decisions_count && reaction->decisions[end - 1].is_joined) {
+                end++;
+            }
+            reconcile->refusal = (struct decision_refusal){0};
+            err = command(reconcile, first, end - first, end);
+        }
         arena_release(reconcile->input.arena, mark);
         first_err = first_err == ERR_OK ? err : first_err;
-        first = i + 1;
     }
     reconcile->refusal = (struct decision_refusal){0};
     return first_err;

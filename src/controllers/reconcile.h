@@ -16,6 +16,11 @@
 #include "controllers/reactor.h"
 #include "controllers/seeded_random.h"
 
+/* How many decisions with can_batch share a command. Fewer keep an entry each, which makes the
+ * history of a small workload easier to read. */
+#define RECONCILE_BATCH_MIN 16
+#define RECONCILE_BATCH_MAX 64
+
 /* The controller has decided. This replaces any earlier decision of the same reconcile run. */
 typedef void (*reconcile_decided_fn)(void *data, const struct reaction *reaction);
 
@@ -44,6 +49,7 @@ struct reconcile {
     uint32_t decisions_count;
     bool is_refused;                /* Something was rejected, and the controller was told. */
     struct admission_report report; /* Of the command that on_command() is receiving. */
+    uint32_t first_place;           /* Of that command's first decision; 0 if its place is 0. */
     /* Private. */
     struct seeded_random seeded_random;
     struct decision_refusal refusal;

@@ -75,6 +75,7 @@ struct deciding {
     struct list link; /* In thinking.decided. */
     struct buffer actor, causes, body;
     const char *outcome; /* As of crew_origin. */
+    uint32_t outcome_count;
     uint64_t look_ns, decided_ns;
     struct front_webhook_job calls; /* With a cache: it is no command. */
 };
@@ -145,6 +146,7 @@ static enum err propose(
     deciding->host = host;
     deciding->asked = asked;
     deciding->outcome = origin->outcome;
+    deciding->outcome_count = origin->outcome_count;
     if (origin->outcome != NULL) {
         deciding->look_ns = host->thinking.look_ns;
         deciding->decided_ns = env_now_ns(host->options.env);
@@ -304,7 +306,7 @@ static void answer(struct deciding *deciding, enum err result, bool is_committed
 {
     struct reactor_host *host = deciding->host;
 
-    if (deciding->outcome != NULL) {
+    for (uint32_t i = 0; i < deciding->outcome_count; i++) {
         note_schedule(deciding, result);
     }
     crew_mail_answered(

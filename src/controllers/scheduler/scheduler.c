@@ -191,6 +191,7 @@ static enum err decide(struct pass *pass, const struct refusal *told, struct byt
     struct reactor_event event = {.schema = pass->kind};
     struct object_key key = lookup_key(told->pod);
     struct pod_condition condition = {.type = "PodScheduled", .is_true = node.size > 0};
+    struct decision *decision;
     struct tree tree;
     struct doc doc, *spec, *status;
     enum err err = object_doc_of(told->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc);
@@ -219,8 +220,11 @@ static enum err decide(struct pass *pass, const struct refusal *told, struct byt
     if (err != ERR_OK) {
         return err;
     }
-    pass->reaction->decisions[pass->reaction->decisions_count - 1].outcome =
-        condition.is_true ? scheduler_placed : scheduler_refused;
+    decision = &pass->reaction->decisions[pass->reaction->decisions_count - 1];
+    decision->outcome = condition.is_true ? scheduler_placed : scheduler_refused;
+    /* A pod that others write to fails at most one batch: after that it is no longer new. */
+    decision->can_batch =
+        condition.is_true && object_revision(told->pod) == object_created_revision(told->pod);
     event.about = doc;
     event.after = pass->reaction->decisions_count;
     event.reason = condition.is_true ? "Scheduled" : "FailedScheduling";
@@ -723,7 +727,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = "default-scheduler",
-    .version = 6,
+    .version = 7,
     .on_change = on_change,
     .react = react,
     .forget = forget,

@@ -4,10 +4,10 @@
  *
  * It has one key. One pass reads what has changed of the nodes and of the counts of what is on
  * them, takes the pods that wait by priority and age, and gives each the best node that it finds
- * and no rule (rule.h) refuses, or writes into it why there is none. Each pod is a command of its
- * own: it expects the pod as it was, and since only the leader's one pass at a time gives nodes,
- * what a pass counted is what there is. A pod that fits nowhere may take the place of less
- * important ones (preemption.h): it waits for them to end, and the room is kept for it.
+ * and no rule (rule.h) refuses, or writes into it why there is none. A command binds one pod, or a
+ * batch of new ones. It expects them as they were, and since only the leader's one pass at a time
+ * gives nodes, what a pass counted is what there is. A pod that fits nowhere may take the place of
+ * less important ones (preemption.h): it waits for them to end, and the room is kept for it.
  *
  * Why it is as it is: docs/internals/decisions/0071-scheduler.md.
  *

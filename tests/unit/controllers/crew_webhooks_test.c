@@ -198,7 +198,10 @@ static void nothing_is_created_in_a_namespace_that_began_to_terminate(void **cmo
 
 static void separate_commands_that_need_no_call_leave_at_once_and_only_once(void **cmocka_state)
 {
-    static const char *const names[] = {"a", "b", "c"};
+    /* Enough for a batch, which the call for one of them splits. */
+    static const char *const names[] = {
+        "a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "o", "p", "q"};
+    const size_t count = sizeof names / sizeof *names;
     uint32_t entries;
 
     (void)cmocka_state;
@@ -206,8 +209,8 @@ static void separate_commands_that_need_no_call_leave_at_once_and_only_once(void
         ", matchConditions: [{name: b, expression: \"request.name == 'b'\"}]");
     (void)crew_rig_put(&rig,
         "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: "
-        "{pods: '9'}, conditions: [{type: Ready, status: 'True'}]}}");
-    for (size_t i = 0; i < 3; i++) {
+        "{pods: '99'}, conditions: [{type: Ready, status: 'True'}]}}");
+    for (size_t i = 0; i < count; i++) {
         (void)crew_rig_put(&rig, (const char *)text_format(&rig.arena,
                                      "{apiVersion: v1, kind: Pod, metadata: {name: %s}, spec: "
                                      "{containers: [{name: c, image: i}]}}",
@@ -215,7 +218,7 @@ static void separate_commands_that_need_no_call_leave_at_once_and_only_once(void
                                      .base);
     }
     crew_rig_settle(&rig);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct doc pod = crew_rig_get(&rig, "pods", names[i]);
 
         assert_string_equal(crew_rig_text(&rig, &pod, "spec.nodeName"), i == 1 ? "" : "n1");
@@ -226,7 +229,7 @@ static void separate_commands_that_need_no_call_leave_at_once_and_only_once(void
     assert_int_equal(rig.pending_count, 1);
     assert_int_equal(crew_rig_commit(&rig), ERR_OK);
     assert_int_equal(rig.entries, entries + 1);
-    assert_int_equal(count_events("Scheduled"), 3);
+    assert_int_equal(count_events("Scheduled"), count);
 }
 
 static void a_fork_calls_nobody(void **cmocka_state)

@@ -10,11 +10,12 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "support/crew_rig.h"
 
-enum { COMMANDS_MAX = 8, BODY_MAX = 1 << 20 };
+enum { COMMANDS_MAX = 2 * RECONCILE_BATCH_MAX, BODY_MAX = 1 << 20 };
 
 /* The result of a reconcile run. */
 struct outcome {
@@ -116,6 +117,35 @@ static void decisions_that_stand_apart_are_commands_of_their_own(void **cmocka_s
     buffer_deinit(&outcome.bodies);
 }
 
+/* A full batch, then one in which the first decision is invalid. */
+static enum err decide_many(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    out_reaction->is_separate = true;
+    for (int i = 0; i < RECONCILE_BATCH_MAX + RECONCILE_BATCH_MIN; i++) {
+        struct bytes name = text_format(
+            input->arena, "%s%d%c", i == RECONCILE_BATCH_MAX ? "No Name" : "m", i, '\0');
+
+        assert_int_equal(make_map(input, out_reaction, (const char *)name.base), ERR_OK);
+        out_reaction->decisions[i].can_batch = true;
+    }
+    return ERR_OK;
+}
+
+static void a_batch_with_an_invalid_decision_is_split(void **cmocka_state)
+{
+    struct outcome outcome = {0};
+    struct reconcile reconcile;
+
+    (void)cmocka_state;
+    assert_int_equal(hold(decide_many, &reconcile, &outcome), ERR_INVALID);
+    assert_int_equal(outcome.count, 1 + RECONCILE_BATCH_MIN);
+    for (uint32_t i = 0; i < outcome.count; i++) {
+        assert_int_equal(outcome.places[i], RECONCILE_BATCH_MAX + i);
+        assert_int_equal(outcome.results[i], i == 1 ? ERR_INVALID : ERR_OK);
+    }
+    buffer_deinit(&outcome.bodies);
+}
+
 static enum err decide_twice(const struct reactor_input *input, struct reaction *out_reaction)
 {
     return make_map(input, out_reaction, input->refusal.size > 0 ? "other" : "No Name");
@@ -155,6 +185,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(decisions_that_stand_apart_are_commands_of_their_own),
+        cmocka_unit_test(a_batch_with_an_invalid_decision_is_split),
         cmocka_unit_test(who_is_refused_decides_once_more_and_knows_why),
         cmocka_unit_test(the_same_input_gives_the_same_bytes),
     };

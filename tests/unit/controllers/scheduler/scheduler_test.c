@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "controllers/reconcile.h"
 #include "controllers/scheduler/scheduler.h"
 #include "schema/tree.h"
 #include "support/scheduler_rig.h"
@@ -48,6 +49,75 @@ static void a_pod_gets_a_node_as_a_binding_gives_it(void **cmocka_state)
     assert_true(text_is(tree_text(condition, "status"), "True"));
     assert_true(text_is(tree_text(condition, "lastTransitionTime"), "2027-01-15T08:00:00Z"));
     assert_true(has_event(&rig, "Scheduled", "Successfully assigned default/a to n1"));
+    scheduler_rig_deinit(&rig);
+}
+
+/* Create `count` pods on an empty node, and run the scheduler once. */
+static void propose_bindings(struct scheduler_rig *rig, int count)
+{
+    scheduler_rig_init(rig, 1);
+    scheduler_rig_add_node(rig, "n1", 1000, 1000, "", "");
+    paper_cluster_settle(&rig->cluster);
+    for (int i = 0; i < count; i++) {
+        scheduler_rig_put_pod(
+            rig, (const char *)text_format(&rig->arena, "p%02d%c", i, '\0').base, "", "{}", "");
+    }
+    assert_true(paper_cluster_step(&rig->cluster));
+}
+
+static uint32_t count_events(struct scheduler_rig *rig)
+{
+    paper_cluster_settle(&rig->cluster);
+    paper_cluster_advance(&rig->cluster, 60000);
+    paper_cluster_settle(&rig->cluster);
+    return paper_cluster_list(&rig->cluster, "", "events", &rig->arena).count;
+}
+
+static void many_new_pods_are_bound_in_one_entry(void **cmocka_state)
+{
+    struct scheduler_rig rig;
+
+    (void)cmocka_state;
+    propose_bindings(&rig, RECONCILE_BATCH_MAX + 2);
+    assert_int_equal(rig.cluster.flights_count, 3);
+    assert_int_equal(count_events(&rig), RECONCILE_BATCH_MAX + 2);
+    scheduler_rig_assert(&rig, "p00", "n1", "");
+    scheduler_rig_assert(&rig, "p65", "n1", "");
+    scheduler_rig_deinit(&rig);
+}
+
+static void annotate(struct scheduler_rig *rig, const char *pod, const char *value)
+{
+    struct doc doc;
+    struct tree tree;
+
+    tree_init(&tree, &rig->arena);
+    assert_true(paper_cluster_get(&rig->cluster, "", "pods", pod, &rig->arena, &doc));
+    tree_set(&tree, tree_object_in(&tree, tree_object_in(&tree, &doc, "metadata"), "annotations"),
+        "note", doc_text(value));
+    assert_int_equal(paper_cluster_update(&rig->cluster, &doc), ERR_OK);
+}
+
+static void a_pod_that_keeps_changing_delays_its_batch_once(void **cmocka_state)
+{
+    struct scheduler_rig rig;
+
+    (void)cmocka_state;
+    propose_bindings(&rig, 20);
+    assert_int_equal(rig.cluster.flights_count, 1);
+    annotate(&rig, "p00", "1");
+    assert_true(paper_cluster_step(&rig.cluster));
+    assert_int_equal(rig.cluster.conflicts, 1);
+    assert_string_equal(scheduler_rig_node_of(&rig, "p19"), "");
+
+    assert_true(paper_cluster_step(&rig.cluster));
+    assert_int_equal(rig.cluster.flights_count, 2);
+    annotate(&rig, "p00", "2");
+    assert_true(paper_cluster_step(&rig.cluster));
+    assert_true(paper_cluster_step(&rig.cluster));
+    assert_string_equal(scheduler_rig_node_of(&rig, "p00"), "");
+    assert_string_equal(scheduler_rig_node_of(&rig, "p19"), "n1");
+    assert_int_equal(count_events(&rig), 20);
     scheduler_rig_deinit(&rig);
 }
 
@@ -481,6 +551,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pod_gets_a_node_as_a_binding_gives_it),
+        cmocka_unit_test(many_new_pods_are_bound_in_one_entry),
+        cmocka_unit_test(a_pod_that_keeps_changing_delays_its_batch_once),
         cmocka_unit_test(a_pod_that_fits_nowhere_says_why_and_waits),
         cmocka_unit_test(room_that_a_finished_pod_leaves_is_given_away),
         cmocka_unit_test(a_pod_hears_of_another_that_somebody_else_put_on_a_node),
