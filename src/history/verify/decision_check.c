@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "controllers/reconcile.h"
 #include "controllers/roster.h"
+#include "controllers/scheduler/scheduler.h"
 #include "history/replay/marker.h"
 #include "history/replay/redacted.h"
 #include "history/replay/replay.h"
@@ -314,6 +315,9 @@ static struct bytes made_at(const struct running *running, uint32_t place)
  * may report on them too, which moves the later commands of the run. */
 static bool is_made_later(const struct running *running, uint32_t place, struct bytes operations)
 {
+    if (running->tried != &scheduler_reactor) {
+        return false;
+    }
     for (uint32_t i = 0; place > 0 && i < running->made_count; i++) {
         if (running->made[i].place > place &&
             bytes_are_equal(made_at(running, running->made[i].place), operations)) {

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "controllers/roster.h"
 #include "history/replay/marker.h"
 #include "state/image.h"
@@ -105,6 +106,74 @@ static void what_was_decided_comes_out_again(void **cmocka_state)
     assert_true(decision_check.same >= 5); /* Account, certificate, set, pods, status. */
     assert_true(decision_check.events >= 1);
     assert_int_equal(decision_check.same + decision_check.events, court.crew.entries);
+    court_deinit(&court);
+}
+
+static void put_node(struct court *court)
+{
+    crew_rig_put(&court->crew,
+        "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: {cpu: '2', "
+        "memory: 1Gi, pods: '110'}, conditions: [{type: Ready, status: 'True'}]}}");
+    crew_rig_settle(&court->crew);
+}
+
+static void put_pod(struct court *court, int number, const char *requests)
+{
+    crew_rig_put(&court->crew,
+        (const char *)text_format(&court->crew.arena,
+            "{apiVersion: v1, kind: Pod, metadata: {name: p%02d, namespace: default}, spec: "
+            "{containers: [{name: c, image: i, resources: {requests: {%s}}}]}}%c",
+            number, requests, '\0')
+            .base);
+}
+
+static void assert_no_difference(struct court *court)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+
+    try_all(court, &decision_check);
+    assert_int_equal(decision_check.difference.size, 0);
+    assert_int_equal(decision_check.same + decision_check.events, court->crew.entries);
+}
+
+static void a_batch_of_bindings_is_replayed(void **cmocka_state)
+{
+    struct court court = {0};
+    struct doc pod;
+    uint32_t entries;
+
+    (void)cmocka_state;
+    court_init(&court);
+    put_node(&court);
+    entries = court.crew.entries;
+    for (int i = 0; i < 40; i++) {
+        put_pod(&court, i, "");
+    }
+    crew_rig_settle(&court.crew);
+    pod = crew_rig_get(&court.crew, "pods", "p39");
+    assert_string_equal(crew_rig_text(&court.crew, &pod, "spec.nodeName"), "n1");
+    assert_in_range(court.crew.entries - entries, 1, 5);
+    assert_no_difference(&court);
+    court_deinit(&court);
+}
+
+/* p01 takes the memory that p00 would need too. The leader does not look at p00 again, but the
+ * replay does, and reports its new reason before that of p02. */
+static void the_replay_may_report_on_pods_that_the_scheduler_skipped(void **cmocka_state)
+{
+    struct court court = {0};
+
+    (void)cmocka_state;
+    court_init(&court);
+    put_node(&court);
+    put_pod(&court, 0, "cpu: '3', memory: 600Mi");
+    crew_rig_settle(&court.crew);
+    put_pod(&court, 1, "memory: 600Mi");
+    crew_rig_settle(&court.crew);
+    court.crew.again = UINT32_MAX; /* The rig's own replay expects the same place. */
+    put_pod(&court, 2, "cpu: '4'");
+    crew_rig_settle(&court.crew);
+    assert_no_difference(&court);
     court_deinit(&court);
 }
 
@@ -253,6 +322,8 @@ int main(void)
         cmocka_unit_test(the_decisions_of_a_kept_log_are_the_same_in_every_build),
         cmocka_unit_test(a_state_that_is_not_what_a_leader_said_is_named),
         cmocka_unit_test(what_was_decided_comes_out_again),
+        cmocka_unit_test(a_batch_of_bindings_is_replayed),
+        cmocka_unit_test(the_replay_may_report_on_pods_that_the_scheduler_skipped),
         cmocka_unit_test(the_first_decision_that_is_another_is_named),
         cmocka_unit_test(other_versions_of_reactors_are_counted),
     };
