@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -118,6 +119,38 @@ static void temporary_failures_end_after_thirty_attempts(void **cmocka_state)
     assert_true(has_phase("Stopped"));
 }
 
+/* A pending deadline, as release 0.4.0 stored it, is still enforced after an upgrade. */
+static void the_golden_deadline_is_enforced(void **cmocka_state)
+{
+    AUTO(view_release) struct view *view = NULL;
+    AUTO(object_release) struct object *object = NULL;
+    struct rollback_deadline deadline;
+    uint8_t golden[1000];
+    struct tree tree;
+    FILE *file;
+    int64_t due_s;
+
+    (void)cmocka_state;
+    apply(POD ",\"healthyWithinSeconds\":100,\"confirmWithinSeconds\":200");
+    file = fopen(TESTS_DIR "/golden/rollback-deadline-1.bin", "rb");
+    assert_non_null(file);
+    object = object_create(&(struct object_parts){object_key_encoded(the_deadline()),
+        object_uid(the_deadline()), 1, 1, bytes_of(golden, fread(golden, 1, sizeof golden, file))});
+    assert_int_equal(fclose(file), 0);
+    view = state_view(rollback_rig.api.state);
+    tree_init(&tree, &rollback_rig.arena);
+    due_s = lookup_seconds(object_peek_text(object, "spec", "healthyBy"));
+    assert_true(rollback_deadline_is_pending(object));
+    assert_true(rollback_deadline_is_by(object, bytes_of_string("test")));
+    assert_int_equal(rollback_deadline_decide(&tree, view, object, due_s - 1, &deadline),
+        ROLLBACK_DEADLINE_WAIT);
+    assert_int_equal(rollback_deadline_decide(&tree, view, object, due_s, &deadline),
+        ROLLBACK_DEADLINE_ROLL_BACK);
+    assert_true(
+        text_is(rollback_deadline_read_key(tree_at(&deadline.doc, "spec.objects.0")).name, "web"));
+    assert_int_equal(tree.err, ERR_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -125,6 +158,8 @@ int main(void)
             health_must_last_ten_seconds, rollback_rig_setup, rollback_rig_teardown),
         cmocka_unit_test_setup_teardown(
             health_does_not_replace_a_confirmation, rollback_rig_setup, rollback_rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            the_golden_deadline_is_enforced, rollback_rig_setup, rollback_rig_teardown),
         cmocka_unit_test_setup_teardown(temporary_failures_end_after_thirty_attempts,
             rollback_rig_setup, rollback_rig_teardown),
     };
