@@ -22,9 +22,8 @@
 #define MIRROR_BY_AUDIT "mirror-audit"
 #define MIRROR_BY_FIELD_MANAGER "mirror-field-manager"
 #define MIRROR_BY_NONE "mirror-none"
-#define MIRROR_BY_INITIAL                                                                          \
-    "mirror-initial" /* Not a change: the object is older than the mirror.                         \
-                      */
+#define MIRROR_BY_INITIAL "mirror-initial" /* The object is older than the mirror. */
+#define MIRROR_BY_PREFIX "mirror-"
 
 /* A digest that stands for a Secret's value begins with this, which is "omitted: " in base64. */
 #define MIRROR_OMITTED "b21pdHRlZDog"

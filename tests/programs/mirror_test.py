@@ -348,7 +348,9 @@ def check_proofs_and_fork(mirror, folder):
     (folder / "key").write_text(mirror.run("log", "key"))
     subprocess.run([mirror.reckon, "log", "check", folder / "proof", "--key", folder / "key"],
                    check=True)
-    mirror.run("log", "verify", "--decisions")
+    verified = mirror.run("log", "verify", "--decisions")
+    expect("made in the mirrored cluster" in verified and "older version" not in verified,
+           "the decision check says why it skips mirrored changes: " + verified)
     (folder / "kubeconfig").write_text(mirror.run("kubeconfig"))
     fork = Mirror(folder / "fork", None)
     fork.run("fork", "--kubeconfig", str(folder / "kubeconfig"))

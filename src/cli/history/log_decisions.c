@@ -69,6 +69,10 @@ enum err log_decisions_tell(const struct decision_check *decision_check, struct 
             "%" PRIu64 " more not checked: an older version did not record their inputs\n",
             decision_check->silent);
     }
+    if (decision_check->mirrored > 0) {
+        add(out, &err, "%" PRIu64 " more not checked: they were made in the mirrored cluster\n",
+            decision_check->mirrored);
+    }
     if (decision_check->early > 0) {
         add(out, &err, "%" PRIu64 " more were based on a state that is no longer retained\n",
             decision_check->early);

@@ -18,6 +18,7 @@
 #include "history/verify/decision_check_difference.h"
 #include "state/command.h"
 #include "state/image.h"
+#include "state/mirror.h"
 #include "state/origin.h"
 #include "writer/webhook/webhook_record.h"
 
@@ -470,6 +471,8 @@ static enum err judge(
 
     if (waiting->entry.is_purged) {
         decision_check->purged++;
+    } else if (text_begins(header->actor.method, MIRROR_BY_PREFIX)) {
+        decision_check->mirrored++;
     } else if (waiting->is_recorded) {
         return check_causes(running, header, waiting->entry.index);
     } else if (waiting->sight == NULL) {

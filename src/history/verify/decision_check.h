@@ -43,6 +43,7 @@ struct decision_check {
     uint64_t events;      /* Event entries with a valid cause. */
     uint64_t fixes;       /* States that match a leader's state-hash record. */
     uint64_t silent;      /* Decisions by programs that did not record their input. */
+    uint64_t mirrored;    /* Changes by the controllers of a mirror's source. */
     uint64_t early;       /* Based on a state that is no longer retained or is too old. */
     uint64_t purged;      /* Decisions that were purged, or that depend on purged data. */
     struct decision_check_stranger strangers[DECISION_CHECK_STRANGERS_MAX];

@@ -27,6 +27,7 @@ static void what_could_not_be_decided_again_is_said(void **cmocka_state)
         .same = 40,
         .events = 1,
         .silent = 2,
+        .mirrored = 6,
         .early = 3,
         .purged = 4,
         .strangers = {{.reactor = "job-controller",
@@ -40,6 +41,7 @@ static void what_could_not_be_decided_again_is_said(void **cmocka_state)
         "entries 1 to 90: 40 decisions replayed, all matching\n"
         "1 more records Events for changes that took effect\n"
         "2 more not checked: an older version did not record their inputs\n"
+        "6 more not checked: they were made in the mirrored cluster\n"
         "3 more were based on a state that is no longer retained\n"
         "4 more depend on purged data\n"
         "5 more by job-controller 1, which this binary does not include: verify them with "
