@@ -16,6 +16,7 @@ import subprocess
 import sys
 import threading
 import time
+from typing import TextIO
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
@@ -26,6 +27,7 @@ import churn_load  # noqa: E402
 import servers  # noqa: E402
 from churn_load import CORE  # noqa: E402
 from harness import expect  # noqa: E402
+from servers import Json, Process, Server  # noqa: E402
 
 MIB = 1 << 20
 SAMPLE_S = 10
@@ -38,7 +40,7 @@ CASES = {
 }
 
 
-def process_usage(process):
+def process_usage(process: Process) -> dict[str, float]:
     """Resident memory by the kind of mapping, and other resources."""
     kib = dict.fromkeys(["anonymous memory", "mapped code", "mapped log"], 0)
     folder = pathlib.Path("/proc/%d" % process.pid)
@@ -56,7 +58,7 @@ def process_usage(process):
             "CPU time, s": servers.cpu_seconds(process)}
 
 
-def disk_mib(folder, pattern):
+def disk_mib(folder: str, pattern: str) -> float:
     total = 0
     for path in pathlib.Path(folder).glob(pattern):
         with contextlib.suppress(FileNotFoundError):
@@ -64,7 +66,7 @@ def disk_mib(folder, pattern):
     return total / MIB
 
 
-def server_usage(server):
+def server_usage(server: Server) -> dict[str, float]:
     status, data = server.group.status(1), server.group.data(1)
     return {**process_usage(server.group.processes[1]),
             "state, MiB": status["stateBytes"] / MIB,
@@ -78,7 +80,7 @@ def server_usage(server):
             "data directory, MiB": disk_mib(data, "**/*")}
 
 
-def agent_usage(process, data):
+def agent_usage(process: Process, data: str) -> dict[str, float]:
     usage = process_usage(process)
     del usage["mapped log, MiB"]
     # Pods come and go while du counts, so its exit code says nothing.
@@ -90,7 +92,7 @@ def agent_usage(process, data):
     return {"agent: " + name: value for name, value in usage.items()}
 
 
-def run_case(case, options, out):
+def run_case(case: Case, options: argparse.Namespace, out: TextIO) -> None:
     """Put one cluster under load and write a sample every SAMPLE_S seconds."""
     with contextlib.ExitStack() as stack:
         server = stack.enter_context(servers.reckon_server(options.reckon, *case.flags))
@@ -100,14 +102,14 @@ def run_case(case, options, out):
         else:
             churn_load.register_node(server)
             node = threading.Thread(target=churn_load.simulate_node, daemon=True,
-                                    args=[servers.Server(server.group, server.port, server.api)])
+                                    args=[Server(server.group, server.port, server.api)])
             node.start()
         churn_load.prepare(server)
         started, rounds = time.monotonic(), itertools.count()
         for second in range(0, round(options.minutes * 60) + 1, 2):
             time.sleep(max(0, started + second - time.monotonic()))
             if second % SAMPLE_S == 0:
-                sample = {"second": second, **server_usage(server)}
+                sample: Json = {"second": second, **server_usage(server)}
                 if case.has_agent:
                     sample.update(agent_usage(process, server.group.folder + "/agent"))
                 else:
@@ -121,7 +123,7 @@ def run_case(case, options, out):
                     churn_load.run_round(server, next(rounds))
 
 
-def report(name, samples, out):
+def report(name: str, samples: list[Json], out: TextIO) -> None:
     """Print the highest value of each metric in each of COLUMNS periods."""
     last = samples[-1]["second"]
     periods = collections.defaultdict(list)
@@ -139,7 +141,7 @@ def report(name, samples, out):
                               "peer": None, "ratio": None}), file=out)
 
 
-def parse_options():
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quick", action="store_true", help="run for 40 s")
     parser.add_argument("--minutes", type=float, default=70, help="duration (default 70)")
@@ -158,7 +160,7 @@ def parse_options():
     return options
 
 
-def main():
+def main() -> None:
     options = parse_options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     if options.worker:

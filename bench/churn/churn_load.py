@@ -3,10 +3,12 @@
 
 import json
 import time
+from typing import Any
 
 import harness
 from harness import expect, resource
 from host.workload import IMAGE
+from servers import Json, Server
 
 CORE = "/api/v1/namespaces/default/"
 JOBS = "/apis/batch/v1/namespaces/default/jobs"
@@ -18,15 +20,15 @@ REPLICAS = 3
 NODE = "simulated"
 
 
-def get(server, path):
+def get(server: Server, path: str) -> Json:
     return json.loads(server.must("GET", path))
 
 
-def now():
+def now() -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
 
-def register_node(server):
+def register_node(server: Server) -> None:
     capacity = {"cpu": "64", "memory": "256Gi", "pods": "250"}
     server.must("POST", "/api/v1/nodes", resource("v1", "Node", NODE, status={
         "capacity": capacity, "allocatable": capacity,
@@ -35,15 +37,15 @@ def register_node(server):
         "holderIdentity": NODE, "leaseDurationSeconds": 40}))
 
 
-def renew_lease(server):
+def renew_lease(server: Server) -> None:
     server.must("PATCH", LEASES + "/" + NODE, {"spec": {"renewTime": now()[:-1] + ".000000Z"}})
 
 
-def pod_status(phase, number):
+def pod_status(phase: str, number: int) -> Json:
     is_running = phase == "Running"
     address = "10.244.%d.%d" % (number // 250 % 250, number % 250 + 2)
-    state = ({"running": {"startedAt": now()}} if is_running else
-             {"terminated": {"exitCode": 0, "reason": "Completed", "finishedAt": now()}})
+    state: Json = ({"running": {"startedAt": now()}} if is_running else
+                   {"terminated": {"exitCode": 0, "reason": "Completed", "finishedAt": now()}})
     return {"status": {
         "phase": phase, "startTime": now(), "podIP": address, "podIPs": [{"ip": address}],
         "conditions": [{"type": name, "status": str(is_running or name == "PodScheduled"),
@@ -53,11 +55,11 @@ def pod_status(phase, number):
                                "ready": is_running, "restartCount": 0}]}}
 
 
-def simulate_node(server):
+def simulate_node(server: Server) -> None:
     """Report pods as running, complete those of Jobs and confirm deletions, until the end."""
-    def write(method, path, body=None):
+    def write(method: str, path: str, body: Any = None) -> None:
         code, text = server.ask(method, path, body)
-        expect(code in (200, 404), "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+        expect(code in (200, 404), "%s %s succeeds: %d %r" % (method, path, code, text[:500]))
 
     watch, number = server.connect(), 0
     revision = get(server, "/api/v1/nodes/" + NODE)["metadata"]["resourceVersion"]
@@ -77,14 +79,14 @@ def simulate_node(server):
                 write("DELETE", path + "?gracePeriodSeconds=0")
 
 
-def template(app, command=None, **spec):
+def template(app: str, command: list[str] | None = None, **spec: str) -> Json:
     return {"metadata": {"labels": {"app": app}}, "spec": {**spec, "containers": [{
         "name": "main", "image": IMAGE, **({"command": command} if command else {}),
         "env": [{"name": "SETTING_%d" % i, "value": "value-%d" % i} for i in range(10)],
         "resources": {"requests": {"cpu": "1m", "memory": "4Mi"}}}]}}
 
 
-def prepare(server):
+def prepare(server: Server) -> None:
     server.must("POST", harness.DEFINITIONS, resource(
         "apiextensions.k8s.io/v1", "CustomResourceDefinition", "widgets.example.com", spec={
             "group": "example.com", "scope": "Namespaced",
@@ -100,7 +102,7 @@ def prepare(server):
             "selector": {"matchLabels": {"app": app}}, "template": template(app)}))
 
 
-def run_round(server, number):
+def run_round(server: Server, number: int) -> None:
     """One rollout. A Job, a Service and a custom resource replace the oldest of their kind."""
     app, name = "app-%d" % (number % LIVE), "round-%d" % number
     if number >= LIVE:

@@ -18,13 +18,14 @@ import statistics
 import sys
 import tempfile
 import time
+from typing import Any, BinaryIO, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
 
 import harness  # noqa: E402
 from harness import DEFINITIONS, PATIENCE_S, expect  # noqa: E402
-from servers import Server, reckon_server  # noqa: E402
+from servers import Figure, Json, Server, reckon_server  # noqa: E402
 
 ROUTES = "/apis/gateway.networking.k8s.io/v1/namespaces/default/httproutes"
 CONNECTIONS = 16
@@ -32,7 +33,7 @@ DEFINITION_BYTES_MAX = 256 << 10
 
 
 @contextlib.contextmanager
-def kubernetes_server(_options):
+def kubernetes_server(_options: argparse.Namespace) -> Iterator[Server]:
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
             harness.Kubernetes(folder) as group:
         group.start_etcd()
@@ -42,7 +43,7 @@ def kubernetes_server(_options):
         yield Server(group, group.ports["api"], "kube-apiserver", "etcd")
 
 
-def read_created(stream):
+def read_created(stream: BinaryIO) -> None:
     """Read one response. http.client is too slow to keep all connections to reckon busy."""
     status = stream.readline()
     head = b"".join(iter(stream.readline, b"\r\n")).lower() if status else b""
@@ -53,12 +54,12 @@ def read_created(stream):
         body += stream.read(size + 2)
         if size == 0:
             break
-    expect(b" 201 " in status, "a route is created: %s %s" % (status, body[:500]))
+    expect(b" 201 " in status, "a route is created: %r %r" % (status, body[:500]))
 
 
-def create_routes(server, route, numbers):
+def create_routes(server: Server, route: Json, numbers: range) -> float:
     """Keep one create in flight on each connection. Returns the CPU seconds for each."""
-    requests = collections.deque()
+    requests: collections.deque[bytes] = collections.deque()
     for number in numbers:
         body = json.dumps({**route, "metadata": {"name": "r%d" % number}}).encode()
         requests.append(b"POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: bench\r\n"
@@ -79,22 +80,24 @@ def create_routes(server, route, numbers):
             if requests:
                 connection.sendall(requests.popleft())
                 busy.append((connection, stream))
-        return (server.total_cpu() - before) / len(numbers)
+        after = server.total_cpu()
+    return (after - before) / len(numbers)
 
 
-def without_rules(value):
+def without_rules(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: without_rules(part) for key, part in value.items()
                 if key != "x-kubernetes-validations"}
     return [without_rules(part) for part in value] if isinstance(value, list) else value
 
 
-def in_group(definition, group):
-    spec = {**definition["spec"], "group": group}
+def in_group(definition: Json, group: str) -> Json:
+    spec: Json = {**definition["spec"], "group": group}
     return {**definition, "metadata": {"name": spec["names"]["plural"] + "." + group}, "spec": spec}
 
 
-def measure_first_object(server, definition, route, samples):
+def measure_first_object(server: Server, definition: Json, route: Json,
+                         samples: int) -> Iterator[Figure]:
     times, failures = [], []
     for number in range(samples):
         group = "first%d.example.com" % number
@@ -108,7 +111,7 @@ def measure_first_object(server, definition, route, samples):
     yield "definition to first object", "failed creates", sum(failures), "requests"
 
 
-def measure_objects(server, options):
+def measure_objects(server: Server, options: argparse.Namespace) -> Iterator[Figure]:
     route = json.loads(harness.shared("extend/route.json").read_text())
     definition = next(one for one in harness.gateway_api()[0]
                       if one["spec"]["names"]["kind"] == "HTTPRoute")
@@ -116,7 +119,7 @@ def measure_objects(server, options):
     breaks_a_rule["metadata"]["name"] = "invalid"
     breaks_a_rule["spec"]["rules"][0]["matches"][0]["path"]["value"] = "relative"
 
-    def measure_creates(case, numbers, code):
+    def measure_creates(case: str, numbers: range, code: int) -> Figure:
         harness.wait_for("the schema is in effect", lambda: server.ask(
             "POST", ROUTES + "?dryRun=All", breaks_a_rule)[0] == code)
         warm_up = max(1, len(numbers) // 20)
@@ -131,7 +134,7 @@ def measure_objects(server, options):
                 {"spec": without_rules(definition["spec"])})
     yield measure_creates("create without CEL rules", range(half, options.objects), 201)
 
-    def measure_lists(query, samples):
+    def measure_lists(query: str, samples: int) -> float:
         times = []
         for _ in range(samples):
             server.settle()
@@ -150,7 +153,7 @@ def measure_objects(server, options):
     yield from measure_first_object(server, definition, route, options.samples)
 
 
-def real_definitions():
+def real_definitions() -> Iterator[Json]:
     """The public definitions, again and again under other groups."""
     public = [one for one in harness.public_definitions()
               if len(json.dumps(one, separators=(",", ":"))) < DEFINITION_BYTES_MAX]
@@ -159,15 +162,15 @@ def real_definitions():
             yield in_group(one, "%s.copy%d.example.com" % (one["spec"]["group"], number))
 
 
-def stored_collection(definition):
+def stored_collection(definition: Json) -> str:
     spec = definition["spec"]
     version = next(one["name"] for one in spec["versions"] if one["storage"])
     return "/apis/%s/%s/%s" % (spec["group"], version, spec["names"]["plural"])
 
 
-def measure_openapi(server, samples):
+def measure_openapi(server: Server, samples: int) -> float:
     """CPU seconds from a change of a small definition until OpenAPI v2 with it has been read."""
-    def probe(marker):
+    def probe(marker: str) -> Json:
         return harness.resource(
             "apiextensions.k8s.io/v1", "CustomResourceDefinition", "probes.example.com", spec={
                 "group": "example.com", "scope": "Cluster",
@@ -192,8 +195,9 @@ def measure_openapi(server, samples):
     return statistics.median(times[1:])
 
 
-def measure_definitions(server, options):
-    source, defined = real_definitions(), []
+def measure_definitions(server: Server, options: argparse.Namespace) -> Iterator[Figure]:
+    source = real_definitions()
+    defined: list[Json] = []
     for count in sorted(options.definitions):
         added = list(itertools.islice(source, count - len(defined)))
         server.retry_all([("POST", DEFINITIONS, one) for one in added], 2)
@@ -211,7 +215,7 @@ def measure_definitions(server, options):
         yield case, "memory in use", server.memory_mib(), "MiB"
 
 
-def parse_options():
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quick", action="store_true",
                         help="other defaults: 1,000 objects, 20 definitions, 1 sample")
@@ -232,7 +236,7 @@ def parse_options():
     return options
 
 
-def main():
+def main() -> None:
     options = parse_options()
     harness.shared("extend")
     harness.enter(*([] if options.no_peer else ["kubernetes"]))

@@ -13,7 +13,7 @@ from typing import Any, Dict, List
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests",
                                 "history"))
 
-import world  # noqa: E402
+import world as world  # noqa: E402
 
 NODES, NAMESPACES, APPLICATIONS, REPLICAS = 500, 200, 10, 15
 USERS, WORKERS = 50, 8

@@ -19,7 +19,7 @@ import tempfile
 import time
 import types
 import urllib.parse
-from typing import Callable, Dict, Iterator, List, TextIO, Tuple
+from typing import Any, Callable, Dict, Iterator, List, TextIO, Tuple
 
 import busy_cluster
 from busy_cluster import world
@@ -54,14 +54,14 @@ class Asker:
     def namespace(self) -> str:
         return busy_cluster.namespace_of(self.dice.randrange(busy_cluster.NAMESPACES))
 
-    def application(self, kind: str) -> Dict[str, object]:
+    def application(self, kind: str) -> Dict[str, Any]:
         return {"type": kind, "namespace": self.namespace(),
                 "name": "app-%d" % self.dice.randrange(busy_cluster.APPLICATIONS)}
 
     def user(self) -> str:
         return "user-%d" % self.dice.randrange(busy_cluster.USERS)
 
-    def pod(self) -> Dict[str, object]:
+    def pod(self) -> Dict[str, Any]:
         namespace = self.namespace()
         pods = self.api.get("/api/v1/namespaces/%s/pods" % namespace)["items"]
         return {"type": "pod", "namespace": namespace,
@@ -71,12 +71,12 @@ class Asker:
         """Behind the first tenth, in which the cluster is founded."""
         return self.dice.randrange(self.last // 10, self.last)
 
-    def hour(self) -> Dict[str, object]:
+    def hour(self) -> Dict[str, Any]:
         to = self.moment()
         return {"namespace": self.namespace(), "from": max(1, to - HOUR), "to": to}
 
 
-def record(verb: str, *parameters: Dict[str, object]) -> str:
+def record(verb: str, *parameters: Dict[str, Any]) -> str:
     return "/record/%s?%s" % (verb, "&".join(map(urllib.parse.urlencode, parameters)))
 
 
@@ -104,7 +104,7 @@ def questions(one: Asker) -> Iterator[Tuple[str, Callable[[], str]]]:
     yield "the first 500 of all pods", lambda: "/at/%d/api/v1/pods?limit=500" % one.moment()
 
 
-def pages(one: Asker) -> Iterator[Tuple[str, Callable[[], Dict[str, object]], str, str]]:
+def pages(one: Asker) -> Iterator[Tuple[str, Callable[[], Dict[str, Any]], str, str]]:
     """Name, what the address says, the view, and what is there when it is shown."""
     yield "the time line", lambda: {
         "type": one.dice.choice(["", "deploy", "cm"])}, "changes", ".row"

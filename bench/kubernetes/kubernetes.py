@@ -15,6 +15,7 @@ import resource
 import subprocess
 import sys
 import tempfile
+from typing import Any, Iterator, TextIO
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
@@ -22,7 +23,7 @@ sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
 import harness  # noqa: E402
 import objects  # noqa: E402
 from harness import expect  # noqa: E402
-from servers import Server, cpu_seconds, reckon_server, resident_mib  # noqa: E402
+from servers import Json, Process, Server, cpu_seconds, reckon_server, resident_mib  # noqa: E402
 
 CLIENT = ROOT / "build/bench/kubernetes_client"
 JSON, PROTOBUF = "application/json", "application/vnd.kubernetes.protobuf"
@@ -35,7 +36,7 @@ Figures = collections.namedtuple("Figures", "rate p99 cpu memory event_size", de
 
 
 @contextlib.contextmanager
-def kubernetes_server(_binary):
+def kubernetes_server(_binary: str) -> Iterator[Server]:
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
             harness.Kubernetes(folder) as group:
         group.start_etcd("--quota-backend-bytes=8589934592")
@@ -54,7 +55,7 @@ def kubernetes_server(_binary):
 class Load:
     """Runs client.go against one server, in one protocol."""
 
-    def __init__(self, server, is_protobuf, options):
+    def __init__(self, server: Server, is_protobuf: bool, options: argparse.Namespace) -> None:
         self.server, self.is_protobuf, self.options = server, is_protobuf, options
         self.is_peer = server.store is not None
         pki = None if self.is_peer else server.group.data(1) + "/pki/"
@@ -64,42 +65,44 @@ class Load:
                     "Cert": pki + "admin.crt" if pki else str(server.group.cert),
                     "Key": pki + "admin.key" if pki else str(server.group.key)}
 
-    def size(self, full):
+    def size(self, full: int) -> int:
         return max(2, full // 10) if self.options.quick else full
 
-    def rounds(self, of_peer):
+    def rounds(self, of_peer: int) -> int:
         """For requests that leave the state as large as it was, reckon gets ten times as many."""
         return self.size(of_peer) * (1 if self.is_peer else 10)
 
-    def create(self, path, value):
+    def create(self, path: str, value: Json) -> Json:
         if self.is_protobuf:
             return request("POST", path, objects.protobuf(value), PROTOBUF)
         return request("POST", path, value)
 
-    def namespace(self, name):
+    def namespace(self, name: str) -> str:
         self.server.must("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
         self.server.retry("GET", "/api/v1/namespaces/%s/serviceaccounts/default" % name)
         return "/api/v1/namespaces/" + name
 
-    def nodes(self, count):
+    def nodes(self, count: int) -> None:
         self.server.retry_all([("POST", "/api/v1/nodes", objects.node(n)) for n in range(count)], 4)
         harness.wait_for("the nodes have no taints", lambda: self.quiet() and (
             b'"taints"' not in self.server.must("GET", "/api/v1/nodes")))
 
-    def watch(self, path, selector=None):
+    def watch(self, path: str, selector: str | None = None) -> str:
         """The path of a watch that starts now."""
         version = json.loads(self.server.must("GET", path + "?limit=1"))["metadata"]
         return "%s?watch=true&resourceVersion=%s%s" % (
             path, version["resourceVersion"], "&fieldSelector=" + selector if selector else "")
 
-    def quiet(self):
+    def quiet(self) -> float:
         return self.server.settle(self.server.total_cpu)
 
-    def run(self, round_, rounds, per_round=1, process=None, **job):
+    def run(self, round_: list[Json], rounds: int, per_round: int = 1,
+            process: Process | None = None, **job: Any) -> Figures:
         """Figures for one of `per_round` operations. `process` stands in for the server."""
         cpu = (lambda: cpu_seconds(process)) if process else self.quiet
         with subprocess.Popen([CLIENT], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               text=True) as client:
+            assert client.stdout is not None
             print(json.dumps({**self.job, "Round": round_, "Rounds": rounds, **job}),
                   file=client.stdin, flush=True)
             expect(client.stdout.readline() == "ready\n", "the client connects")
@@ -113,24 +116,24 @@ class Load:
                            resident_mib(process) if process else self.server.total_memory_mib(),
                            round(result["event_bytes"] / count))
 
-    def warm(self, round_, rounds, **job):
+    def warm(self, round_: list[Json], rounds: int, **job: Any) -> Figures:
         """The same, after a tenth as many rounds that are not counted."""
         self.run(round_, max(1, rounds // 10), First=rounds, **job)
         return self.run(round_, rounds, **job)
 
 
-def request(method, path, body=b"", content_type=JSON):
+def request(method: str, path: str, body: Any = b"", content_type: str = JSON) -> Json:
     data = body if isinstance(body, bytes) else json.dumps(body).encode()
     return {"Method": method, "Path": path, "Type": content_type if data else "",
             "Body": base64.b64encode(data).decode()}
 
 
-def report_running(pods):
+def report_running(pods: str) -> Json:
     return request("PATCH", "%s/p%s/status" % (pods, objects.ROUND), objects.running(),
                    "application/strategic-merge-patch+json")
 
 
-def measure_requests(load):
+def measure_requests(load: Load) -> Iterator[tuple[str, Figures]]:
     space = load.namespace("requests")
     yield "ConfigMap create", load.warm(
         [load.create(space + "/configmaps", objects.config_map())], load.size(4000))
@@ -151,7 +154,7 @@ def measure_requests(load):
     yield "apply of a Deployment", load.warm([apply], load.rounds(1000), Modulus=100)
 
 
-def measure_deployment(load):
+def measure_deployment(load: Load) -> Iterator[tuple[str, Figures]]:
     load.nodes(100)
     for name, count in ("warm-up", 200), ("shop", load.size(2000)):
         bound = load.watch(load.namespace(name) + "/pods", "spec.nodeName!%3D")
@@ -161,20 +164,21 @@ def measure_deployment(load):
     yield "Deployment of %d pods, per pod" % count, figures._replace(p99=None)
 
 
-def measure_lower_bound(load, size, job):
+def measure_lower_bound(load: Load, size: int, job: Json) -> Figures:
     """The same load on a process that only writes events of the same size."""
     pki = load.server.group.data(1) + "/pki/"
     with subprocess.Popen([load.options.lower_bound, pki + "server.crt", pki + "server.key",
                            str(size)], stdout=subprocess.PIPE) as process:
+        assert process.stdout is not None
         return load.run([request("POST", "/")], process=process, HTTP2=False,
                         Address="127.0.0.1:%d" % int(process.stdout.readline()), **job)
 
 
-def measure_watches(load):
+def measure_watches(load: Load) -> Iterator[tuple[str, Figures]]:
     maps = load.namespace("watches") + "/configmaps"
     create = [load.create(maps, objects.config_map())]
-    job = {"rounds": load.size(300), "per_round": WATCHERS, "Events": WATCHERS, "Workers": 1,
-           "Lockstep": True, "Watches": [load.watch(maps)] * WATCHERS}
+    job: Json = {"rounds": load.size(300), "per_round": WATCHERS, "Events": WATCHERS, "Workers": 1,
+                 "Lockstep": True, "Watches": [load.watch(maps)] * WATCHERS}
     figures = load.run(create, **job)
     yield "watch event, one change at a time", figures
     if not load.is_peer:
@@ -184,7 +188,7 @@ def measure_watches(load):
         Watches=[load.watch(maps)] * WATCHERS)
 
 
-def measure_fleet(load):
+def measure_fleet(load: Load) -> Iterator[tuple[str, Figures]]:
     pods, count = load.namespace("fleet") + "/pods", load.size(5000)
     life = [load.create(pods, objects.pod(nodeName="n" + objects.SHARE)), report_running(pods),
             request("DELETE", "%s/p%s?gracePeriodSeconds=0" % (pods, objects.ROUND))]
@@ -199,7 +203,7 @@ def measure_fleet(load):
         Workers=count, Reconnect=True)
 
 
-def measure_memory(load):
+def measure_memory(load: Load) -> Iterator[tuple[str, Figures]]:
     pods, count = load.namespace("shop") + "/pods", load.size(load.options.pods)
     load.nodes(max(1, count // 100))
     yield "one of %d running pods" % count, load.run(
@@ -213,7 +217,7 @@ PROTOCOLS = {"json": "HTTP/1.1 with JSON", "protobuf": "HTTP/2 with protobuf"}
 METRICS = ("rate", "1/s"), ("p99", "ms"), ("cpu", "ms"), ("memory", "MiB")
 
 
-def parse_options():
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quick", action="store_true",
                         help="a tenth of the sizes; requests and watches only; JSON only")
@@ -231,11 +235,11 @@ def parse_options():
     return options
 
 
-def text_of(value):
+def text_of(value: float | None) -> str:
     return "" if value is None else "%.3g" % value if value < 100 else "{:,.0f}".format(value)
 
 
-def report(case, protocol, ours, peer, out):
+def report(case: str, protocol: str, ours: Figures, peer: Figures | None, out: TextIO) -> None:
     cells = []
     for metric, unit in METRICS:
         value, other = getattr(ours, metric), peer and getattr(peer, metric)
@@ -248,15 +252,17 @@ def report(case, protocol, ours, peer, out):
     print_row(case, *cells, "%.1f" % (peer.cpu / ours.cpu) if peer else "")
 
 
-def print_row(*cells):
+def print_row(*cells: str) -> None:
     print("%-38s %20s %16s %18s %14s %9s" % cells, flush=True)
 
 
-def main():
+def main() -> None:
     options = parse_options()
     subprocess.run(["go", "build", "-o", CLIENT, ROOT / "bench/kubernetes/client.go"], check=True)
     harness.enter(*([] if options.no_peer else ["kubernetes"]))
-    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    starts: list[Any] = [reckon_server] if options.no_peer else [reckon_server, kubernetes_server]
     print("Each cell is reckon / Kubernetes. CPU time and memory are those of all processes.")
     with open(options.out, "w", encoding="utf-8") as out:
         for protocol in options.protocol:
@@ -266,9 +272,8 @@ def main():
             for part in options.only:
                 if part == "memory" and protocol != options.protocol[-1]:
                     continue
-                found = [{}, {}]
-                for figures, start in zip(found, [reckon_server] if options.no_peer else
-                                          [reckon_server, kubernetes_server]):
+                found: list[dict[str, Figures]] = [{}, {}]
+                for figures, start in zip(found, starts):
                     with start(options.reckon) as server:
                         figures.update(PARTS[part](Load(server, protocol == "protobuf", options)))
                 for case, ours in found[0].items():

@@ -1,18 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """The benchmark's objects, as JSON and as protobuf. client.go replaces ROUND and SHARE."""
 
+from typing import Any, Iterable
+
+Json = dict[str, Any]
+
 ROUND, SHARE = "@@@@@@@@", "########"
 TIME = "2026-01-01T00:00:00Z"
 IMAGE = "registry.example.com/shop/checkout:2.14.1"
 LABELS = {"app.kubernetes.io/name": "checkout", "app.kubernetes.io/part-of": "shop", "tier": "web"}
 
 
-def config_map():
+def config_map() -> Json:
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c" + ROUND},
             "data": {"settings": "0123456789abcdef" * 64}}
 
 
-def pod_spec(**fields):
+def pod_spec(**fields: str) -> Json:
     return {**fields, "containers": [{
         "name": "app", "image": IMAGE, "ports": [{"name": "http", "containerPort": 8080}],
         "env": [{"name": "SETTING_%d" % n, "value": "the value of setting %d" % n}
@@ -21,12 +25,12 @@ def pod_spec(**fields):
         "readinessProbe": {"httpGet": {"path": "/ready", "port": 8080}, "periodSeconds": 5}}]}
 
 
-def pod(**spec):
+def pod(**spec: str) -> Json:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p" + ROUND, "labels": LABELS},
             "spec": pod_spec(**spec)}
 
 
-def running():
+def running() -> Json:
     """The status that a kubelet reports."""
     return {"status": {
         "phase": "Running", "startTime": TIME, "hostIP": "192.0.2.1", "podIP": "10.244.0.7",
@@ -41,24 +45,24 @@ def running():
             "state": {"running": {"startedAt": TIME}}}]}}
 
 
-def deployment(name, replicas, **metadata):
+def deployment(name: str, replicas: int, **metadata: Any) -> Json:
     labels = {**LABELS, "app.kubernetes.io/name": name}
     return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name, **metadata},
             "spec": {"replicas": replicas, "selector": {"matchLabels": labels},
                      "template": {"metadata": {"labels": labels}, "spec": pod_spec()}}}
 
 
-def node(number):
+def node(number: int) -> Json:
     room = {"cpu": "64", "memory": "256Gi", "pods": "110"}
     return {"metadata": {"name": "n%08d" % number}, "status": {
         "capacity": room, "allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}}
 
 
-def varint(number):
+def varint(number: int) -> bytes:
     return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
 
 
-def field(number, *parts):
+def field(number: int, *parts: Any) -> bytes:
     """An integer, or a string, or a message of the given parts."""
     if isinstance(parts[0], int):
         return varint(number << 3) + varint(parts[0])
@@ -66,11 +70,11 @@ def field(number, *parts):
     return varint(number << 3 | 2) + varint(len(body)) + body
 
 
-def pairs(number, items):
+def pairs(number: int, items: Iterable[Any]) -> bytes:
     return b"".join(field(number, field(1, key), field(2, value)) for key, value in items)
 
 
-def container_message(one):
+def container_message(one: Json) -> bytes:
     probe = one["readinessProbe"]
     get = field(2, field(1, probe["httpGet"]["path"]),
                 field(2, field(1, 0), field(2, probe["httpGet"]["port"])))
@@ -84,7 +88,7 @@ def container_message(one):
         field(11, field(1, get), field(4, probe["periodSeconds"]))])
 
 
-def protobuf(value):
+def protobuf(value: Json) -> bytes:
     """One of the ConfigMaps or Pods above, with the field numbers of k8s.io/api."""
     metadata, spec = value["metadata"], value.get("spec")
     body = field(1, field(1, metadata["name"]), pairs(11, metadata.get("labels", {}).items()))

@@ -8,6 +8,7 @@ import pathlib
 import re
 import sys
 import tempfile
+from typing import Any, Callable, TextIO
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/kubernetes")]
@@ -20,7 +21,7 @@ SHOP = "/api/v1/namespaces/shop/"
 WRITERS = 4
 
 
-def create(client, number):
+def create(client: Any, number: int) -> None:
     """Half of the objects are running pods, the others ConfigMaps and Deployments."""
     name = "checkout-%d" % number
     if number % 2 == 0:
@@ -34,13 +35,14 @@ def create(client, number):
         client.ask("POST", SHOP + "configmaps", dict(objects.config_map(), metadata={"name": name}))
 
 
-def change(client, number):
+def change(client: Any, number: int) -> None:
     client.ask("PATCH", SHOP + "pods/checkout-%d" % (number - number % 2),
                {"metadata": {"annotations": {"round": str(number)}}})
 
 
-def write(source, mirror, action, count):
-    def work(first):
+def write(source: Source, mirror: Mirror | None, action: Callable[[Any, int], None],
+          count: int) -> None:
+    def work(first: int) -> None:
         client = source.client()
         for number in range(first, count, WRITERS):
             action(client, number)
@@ -52,16 +54,16 @@ def write(source, mirror, action, count):
         mirror.wait("the mirror has caught up", SHOP + "configmaps/" + action.__name__)
 
 
-def report(mirror, case, out):
+def report(mirror: Mirror, case: str, out: TextIO) -> None:
     status = pathlib.Path("/proc/%d/status" % mirror.process.pid).read_text()
     for metric, field in (("resident", "VmRSS"), ("anonymous", "RssAnon"), ("peak", "VmHWM")):
-        value = round(int(re.search(field + r":\s*(\d+)", status)[1]) / 1024, 1)
+        value = round(int(re.findall(field + r":\s*(\d+)", status)[0]) / 1024, 1)
         print("%-24s %-10s %6.1f MiB" % (case, metric, value), flush=True)
         print(json.dumps({"bench": "mirror", "case": case, "metric": metric, "value": value,
                           "unit": "MiB"}), file=out)
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--reckon", default=str(ROOT / "build/release/reckon"))
     parser.add_argument("--objects", type=int, default=10000)

@@ -10,12 +10,13 @@ import os
 import pathlib
 import subprocess
 import tempfile
+from typing import Any, Callable, Iterator
 
 import agent
 import harness
-import servers
 from host import workload
 from node_cgroups import NodeCgroups
+from servers import Server
 
 CONTAINERD = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"),
                           "unpacked/containerd/usr/bin")
@@ -36,11 +37,11 @@ cni = {{bin_dir = "/usr/lib/cni", conf_dir = "{folder}/cni"}}
 SOCKET = "/run/containerd/containerd.sock"
 
 
-def run(*words):
+def run(*words: Any) -> None:
     subprocess.run(words, check=True, stdout=subprocess.DEVNULL, timeout=harness.PATIENCE_S)
 
 
-def protect_host(folder):
+def protect_host(folder: pathlib.Path) -> None:
     """Cover what the kubelet and containerd change at fixed paths."""
     for path in "/run", "/var/lib", "/var/log":
         run("mount", "--no-mtab", "-t", "tmpfs", "tmpfs", path)
@@ -50,14 +51,14 @@ def protect_host(folder):
         run("mount", "--bind", stand_in, "/proc/sys/" + name)
 
 
-def unmount_below(folder):
+def unmount_below(folder: pathlib.Path) -> None:
     mounts = [line.split()[1] for line in pathlib.Path("/proc/mounts").read_text().splitlines()]
     for path in reversed(mounts):
         if path.startswith("%s/" % folder):
             run("umount", "--lazy", path)
 
 
-def start_containerd(spawn, folder):
+def start_containerd(spawn: Callable[..., None], folder: pathlib.Path) -> None:
     (folder / "cni").mkdir()
     (folder / "cni/10-bridge.conflist").write_text(json.dumps({
         "cniVersion": "1.0.0", "name": "pods", "plugins": [{
@@ -75,7 +76,7 @@ def start_containerd(spawn, folder):
         run("ctr", "--address", SOCKET, "--namespace", "k8s.io", "images", "import", archive)
 
 
-def start_kubelet(spawn, folder, cgroups):
+def start_kubelet(spawn: Callable[..., None], folder: pathlib.Path, cgroups: NodeCgroups) -> None:
     cgroups.create_pod_parent()
     (folder / "kubelet.json").write_text(json.dumps({
         "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
@@ -91,7 +92,7 @@ def start_kubelet(spawn, folder, cgroups):
 
 
 @contextlib.contextmanager
-def cluster():
+def cluster() -> Iterator[tuple[Server, NodeCgroups]]:
     """The API server and the node's cgroups, once the node takes pods."""
     harness.expect(CONTAINERD.is_dir(), "containerd is unpacked; run tools/install bench")
     os.environ["PATH"] = "%s:%s" % (CONTAINERD, os.environ["PATH"])
@@ -106,13 +107,13 @@ def cluster():
                     "--leader-elect=false", "--kube-api-qps=1000", "--kube-api-burst=1000")
         cgroups = stack.enter_context(NodeCgroups(folder.name))
 
-        def spawn(name, *flags):
+        def spawn(name: str, *flags: Any) -> None:
             with open(folder / (name + ".log"), "ab") as log:
                 group.processes[name] = subprocess.Popen([*cgroups.wrapper, name, *flags],
                                                          stdout=log, stderr=log)
 
         start_containerd(spawn, folder)
         start_kubelet(spawn, folder, cgroups)
-        server = servers.Server(group, group.ports["api"], "kube-apiserver", "etcd")
+        server = Server(group, group.ports["api"], "kube-apiserver", "etcd")
         agent.wait_for_node(server)
         yield server, cgroups

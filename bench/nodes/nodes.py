@@ -17,6 +17,7 @@ import signal
 import statistics
 import sys
 import time
+from typing import Iterable, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/programs"), str(ROOT / "bench/support")]
@@ -28,6 +29,7 @@ import servers  # noqa: E402
 from harness import expect  # noqa: E402
 from host import workload  # noqa: E402
 from node_cgroups import NodeCgroups  # noqa: E402
+from servers import Figure, Json, Server  # noqa: E402
 
 PODS = "/api/v1/namespaces/default/pods"
 SHELL = b"sh\0-c\0trap exit TERM; sleep 86400 & wait\0"
@@ -35,12 +37,12 @@ SLEEP = b"sleep\x0086400\0"
 Startup = collections.namedtuple("Startup", "running_s process_s cpu_s")
 
 
-def now():
+def now() -> float:
     """The clock of the start times in /proc."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
-def process_files(cgroups, name):
+def process_files(cgroups: NodeCgroups, name: str) -> Iterator[tuple[bytes, str]]:
     """The command line and another file in /proc, for each process of the node."""
     for pid in cgroups.pids():
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -48,33 +50,33 @@ def process_files(cgroups, name):
             yield (folder / "cmdline").read_bytes(), (folder / name).read_text()
 
 
-def memory_by_program(cgroups):
+def memory_by_program(cgroups: NodeCgroups) -> dict[str, float]:
     """Proportional set size in MiB, without the pods' own processes."""
-    programs = collections.Counter()
+    programs: dict[str, float] = collections.defaultdict(float)
     for command, rollup in process_files(cgroups, "smaps_rollup"):
         if rollup and command not in (SHELL, SLEEP):
             name = os.path.basename(command.partition(b"\0")[0].decode())
             programs["pause" if name == "sleep" else name] += int(
-                re.search(r"^Pss:\s*(\d+)", rollup, re.MULTILINE)[1]) / 1024
+                re.findall(r"^Pss:\s*(\d+)", rollup, re.MULTILINE)[0]) / 1024
     return programs
 
 
-def process_start_times(cgroups):
+def process_start_times(cgroups: NodeCgroups) -> list[float]:
     """When each pod's shell started its child."""
     return [int(stat.rpartition(")")[2].split()[19]) / os.sysconf("SC_CLK_TCK")
             for command, stat in process_files(cgroups, "stat") if command == SLEEP]
 
 
 @contextlib.contextmanager
-def watch_pods(server):
+def watch_pods(server: Server) -> Iterator[Iterator[Json]]:
     """Events from now on, starting with the pods that exist."""
     with contextlib.closing(server.connect()) as connection:
         connection.request("GET", PODS + "?watch=true&resourceVersion=0")
         yield map(json.loads, connection.getresponse())
 
 
-def running_times(events, count):
-    times = {}
+def running_times(events: Iterator[Json], count: int) -> list[float]:
+    times: dict[str, float] = {}
     for event in events:
         expect(event["type"] != "ERROR" and event["object"]["status"]["phase"] != "Failed",
                "pods start: %s" % event)
@@ -85,7 +87,7 @@ def running_times(events, count):
     raise SystemExit("the watch ended with %d of %d pods running" % (len(times), count))
 
 
-def start_pods(server, cgroups, count):
+def start_pods(server: Server, cgroups: NodeCgroups, count: int) -> Startup:
     """Times count from the first create."""
     with concurrent.futures.ThreadPoolExecutor(1) as pool, watch_pods(server) as events:
         watcher = pool.submit(running_times, events, count)
@@ -100,7 +102,8 @@ def start_pods(server, cgroups, count):
                    [one - started for one in process_start_times(cgroups)], cpu)
 
 
-def measure_single(server, cgroups, pause_s):
+def measure_single(server: Server, cgroups: NodeCgroups,
+                   pause_s: float) -> tuple[float, float, float]:
     time.sleep(pause_s)
     startup = start_pods(server, cgroups, 1)
     with watch_pods(server) as events:
@@ -109,7 +112,7 @@ def measure_single(server, cgroups, pause_s):
     return startup.running_s[0], startup.process_s[0], startup.cpu_s
 
 
-def measure_rest(cgroups, seconds):
+def measure_rest(cgroups: NodeCgroups, seconds: float) -> tuple[float, dict[str, float]]:
     """The share of a core in the second half of the rest, and the memory at its end."""
     time.sleep(seconds / 2)
     before = cgroups.cpu_seconds()
@@ -117,7 +120,7 @@ def measure_rest(cgroups, seconds):
     return (cgroups.cpu_seconds() - before) / (seconds / 2), memory_by_program(cgroups)
 
 
-def measure(server, cgroups, options):
+def measure(server: Server, cgroups: NodeCgroups, options: argparse.Namespace) -> Iterator[Figure]:
     idle_share, idle = measure_rest(cgroups, options.rest)
     yield "no pods", "memory", sum(idle.values()), "MiB"
     yield "no pods", "CPU at rest", idle_share * 100, "% of a core"
@@ -140,18 +143,19 @@ def measure(server, cgroups, options):
     yield case, "memory per pod", (sum(full.values()) - sum(idle.values())) / options.pods, "MiB"
     yield case, "CPU at rest", full_share * 100, "% of a core"
     print("memory with %s: %s" % (case, ", ".join(
-        "%s %.1f MiB" % program for program in full.most_common())), file=sys.stderr)
+        "%s %.1f MiB" % program for program in sorted(full.items(), key=lambda one: -one[1]))),
+        file=sys.stderr)
 
 
 @contextlib.contextmanager
-def reckon_cluster(binary):
+def reckon_cluster(binary: str) -> Iterator[tuple[Server, NodeCgroups]]:
     with servers.reckon_server(binary) as server, \
             NodeCgroups(os.path.basename(server.group.folder)) as cgroups, \
             agent.reckon_agent(server, cgroups.wrapper):
         yield server, cgroups
 
 
-def parse_options():
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quick", action="store_true",
                         help="other defaults: 10 pods, 2 samples, 2 s of rest")
@@ -170,14 +174,14 @@ def parse_options():
     return options
 
 
-def main():
+def main() -> None:
     options = parse_options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     harness.enter(*([] if options.no_peer else ["kubernetes", "kube-proxy"]))
     agent.add_uplink()
     with reckon_cluster(options.reckon) as cluster:
         ours = list(measure(*cluster, options))
-    theirs = itertools.repeat(None)
+    theirs: Iterable[float | None] = itertools.repeat(None)
     if not options.no_peer:
         with kubelet.cluster() as cluster:
             theirs = [figure[2] for figure in measure(*cluster, options)]

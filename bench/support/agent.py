@@ -6,15 +6,17 @@ import json
 import os
 import shutil
 import subprocess
+from typing import Any, Iterator, Sequence
 
 from harness import PATIENCE_S, expect, wait_for
 from host import workload
+from servers import Process, Server
 
 ADDRESS = "10.213.0.1"
 NODE = "node1"
 
 
-def add_uplink():
+def add_uplink() -> None:
     """A node needs an address and a default route. This one leads nowhere."""
     for words in (["link", "add", "lan", "type", "bridge"], ["link", "set", "lan", "up"],
                   ["address", "add", ADDRESS + "/24", "dev", "lan"],
@@ -22,8 +24,8 @@ def add_uplink():
         subprocess.run(["ip", *words], check=True)
 
 
-def wait_for_node(server):
-    def takes_pods():
+def wait_for_node(server: Server) -> None:
+    def takes_pods() -> object:
         code, text = server.ask("GET", "/api/v1/nodes/" + NODE)
         node = json.loads(text) if code == 200 else None
         return node and not node["spec"].get("taints") and any(
@@ -34,7 +36,7 @@ def wait_for_node(server):
 
 
 @contextlib.contextmanager
-def reckon_agent(server, wrapper=()):
+def reckon_agent(server: Server, wrapper: Sequence[Any] = ()) -> Iterator[Process]:
     """The process of an agent that has workload.IMAGE. Its data directory is FOLDER/agent.
 
     It runs a copy of the binary, so that it shares no pages of it with the server.
@@ -48,7 +50,7 @@ def reckon_agent(server, wrapper=()):
         process = subprocess.Popen([*wrapper, *command, "--join", token], stdout=subprocess.PIPE,
                                    stderr=log, text=True)
     try:
-        expect(any("serves at" in line for line in process.stdout), "the agent starts")
+        expect(any("serves at" in line for line in process.stdout or []), "the agent starts")
         subprocess.run([group.reckon, "image", "import", workload.write_image(group.folder),
                         "--data", data], check=True, stdout=subprocess.DEVNULL)
         wait_for_node(server)

@@ -5,43 +5,50 @@ import concurrent.futures
 import contextlib
 import ctypes
 import http.client
-import itertools
 import json
 import pathlib
 import re
+import subprocess
 import tempfile
 import time
+from typing import Any, Callable, Iterator
 
 from harness import PATIENCE_S, expect, server_group
 
 QUIET_S, QUIET_SHARE = 0.5, 0.1  # A server is quiet if it uses less of a core for this long.
 POLL_S = 0.02
 
+Connection = http.client.HTTPSConnection
+Figure = tuple[str, str, float, str]  # Case, metric, value, unit.
+Json = dict[str, Any]
+Process = subprocess.Popen[Any]
 
-def cpu_seconds(process):
+
+def cpu_seconds(process: Process) -> float:
     clock = ctypes.c_int()
     expect(ctypes.CDLL(None).clock_getcpuclockid(process.pid, ctypes.byref(clock)) == 0,
-           "%s runs" % process.args[0])
+           "%r runs" % (process.args,))
     return time.clock_gettime(clock.value)
 
 
-def resident_mib(process):
+def resident_mib(process: Process) -> float:
     status = pathlib.Path("/proc/%d/status" % process.pid).read_text()
-    return int(re.search(r"VmRSS:\s*(\d+)", status)[1]) / 1024
+    return int(re.findall(r"VmRSS:\s*(\d+)", status)[0]) / 1024
 
 
 class Server:
     """What is measured in both systems. `api` and `store` name processes of `group`."""
 
-    def __init__(self, group, port, api, store=None):
+    def __init__(self, group: Any, port: int, api: Any, store: str | None = None) -> None:
         self.group, self.port, self.api, self.store = group, port, api, store
         self.connection = self.connect()
 
-    def connect(self):
+    def connect(self) -> Connection:
         return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.group.tls,
                                            timeout=PATIENCE_S)
 
-    def ask(self, method, path, body=None, connection=None):
+    def ask(self, method: str, path: str, body: Any = None,
+            connection: Connection | None = None) -> tuple[int, bytes]:
         connection = connection or self.connection
         try:
             connection.request(method, path, body and json.dumps(body), {
@@ -53,24 +60,27 @@ class Server:
             connection.close()
             return 0, repr(error).encode()
 
-    def must(self, method, path, body=None):
+    def must(self, method: str, path: str, body: Any = None) -> bytes:
         code, text = self.ask(method, path, body)
-        expect(200 <= code < 300, "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+        expect(200 <= code < 300, "%s %s succeeds: %d %r" % (method, path, code, text[:500]))
         return text
 
-    def retry(self, method, path, body=None, connection=None):
+    def retry(self, method: str, path: str, body: Any = None,
+              connection: Connection | None = None) -> int:
         """Repeat a request until it succeeds. Returns the number of failures."""
         end = time.monotonic() + PATIENCE_S
-        for failures in itertools.count():
+        failures = 0
+        while True:
             code, text = self.ask(method, path, body, connection)
             if 200 <= code < 300 or code == 409 and failures > 0:
                 return failures
             expect(code in (0, 403, 404, 429, 500, 503, 504) and time.monotonic() < end,
-                   "%s %s succeeds: %d %s" % (method, path, code, text[:500]))
+                   "%s %s succeeds: %d %r" % (method, path, code, text[:500]))
+            failures += 1
             time.sleep(POLL_S)
 
-    def retry_all(self, requests, connections):
-        def work(share):
+    def retry_all(self, requests: list[Any], connections: int) -> None:
+        def work(share: list[Any]) -> None:
             with contextlib.closing(self.connect()) as connection:
                 for method, path, body in share:
                     self.retry(method, path, body, connection)
@@ -78,19 +88,19 @@ class Server:
         with concurrent.futures.ThreadPoolExecutor(connections) as pool:
             list(pool.map(work, [requests[first::connections] for first in range(connections)]))
 
-    def api_cpu(self):
+    def api_cpu(self) -> float:
         return cpu_seconds(self.group.processes[self.api])
 
-    def total_cpu(self):
+    def total_cpu(self) -> float:
         return sum(map(cpu_seconds, self.group.processes.values()))
 
-    def memory_mib(self):
+    def memory_mib(self) -> float:
         return resident_mib(self.group.processes[self.api])
 
-    def total_memory_mib(self):
+    def total_memory_mib(self) -> float:
         return sum(map(resident_mib, self.group.processes.values()))
 
-    def settle(self, cpu=None):
+    def settle(self, cpu: Callable[[], float] | None = None) -> float:
         """Wait until `cpu` (the API server's) is quiet. Returns it at the start of the quiet."""
         cpu = cpu or self.api_cpu
         for _ in range(int(PATIENCE_S / QUIET_S)):
@@ -100,7 +110,7 @@ class Server:
                 return before
         raise SystemExit("the server does not become quiet")
 
-    def restart(self):
+    def restart(self) -> None:
         self.connection.close()
         process = self.group.processes.pop(self.api)
         process.terminate()
@@ -113,7 +123,7 @@ class Server:
 
 
 @contextlib.contextmanager
-def reckon_server(binary, *flags):
+def reckon_server(binary: str, *flags: str) -> Iterator[Server]:
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder, \
             server_group.Group(binary, folder, *flags) as group:
         group.begin(1)

@@ -5,7 +5,8 @@
     lint.py [--root DIR] [--build DIR] c|python|types
 
 c: clang-tidy with the tree's .clang-tidy, on sources that are built; python: flake8; types: mypy,
-on tools alone. Exits 1 where there is a finding, and 77 (ctest: skipped) without the linter.
+on tools and benchmarks. Exits 1 where there is a finding, and 77 (ctest: skipped) without the
+linter.
 """
 
 import argparse
@@ -57,6 +58,16 @@ def lint_c(program: str, root: pathlib.Path, build: pathlib.Path) -> bool:
             lambda path: run([program, "--quiet", "-p", str(build), path], root), files)))
 
 
+def check_types(program: str, root: pathlib.Path) -> bool:
+    files = new_files(root, ".py")
+    tools = [path for path in files if path.startswith("tools/") or path == "tests/lint/lint.py"]
+    benchmarks = [path for path in files if path.startswith("bench/")]
+    # Benchmarks import the tests' helpers, which have no annotations.
+    lenient = ["--ignore-missing-imports", "--no-warn-return-any"]
+    return all([not tools or run([program, "--strict", *tools], root),
+                not benchmarks or run([program, "--strict", *lenient, *benchmarks], root)])
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -76,9 +87,7 @@ def main() -> int:
         files = new_files(options.root, ".py")
         is_clean = not files or run([program, "--max-line-length=100", *files], options.root)
     else:
-        files = [path for path in new_files(options.root, ".py")
-                 if path.startswith("tools/") or path == "tests/lint/lint.py"]
-        is_clean = not files or run([program, "--strict", *files], options.root)
+        is_clean = check_types(program, options.root)
     return 0 if is_clean else 1
 
 
