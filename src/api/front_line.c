@@ -127,10 +127,6 @@ static void on_sent(void *data, enum err result)
 
     free(write->base);
     free(write);
-    if (line->output.size == 0) {
-        buffer_deinit(&line->output);
-        buffer_init(&line->output, OUTPUT_MAX);
-    }
     line->writes--;
     line->stalled_ms = 0;
     line->on_written(line->data, result);
@@ -203,6 +199,11 @@ bool front_line_send(struct front_line *line)
 void front_line_flush(struct front_line *line)
 {
     let_go(line);
+    /* Free it now, so that the next connection gets the same memory while it is in the cache. */
+    if (line->output.size == 0) {
+        buffer_deinit(&line->output);
+        buffer_init(&line->output, OUTPUT_MAX);
+    }
     if (env_stream_queued(line->stream) == 0) {
         line->stalled_ms = 0;
     } else if (line->stalled_ms == 0) {
