@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "controllers/reconcile.h"
 #include "controllers/roster.h"
-#include "controllers/scheduler/scheduler.h"
 #include "history/replay/marker.h"
 #include "history/replay/redacted.h"
 #include "history/replay/replay.h"
