@@ -470,10 +470,10 @@ static enum err judge(
 
     if (waiting->entry.is_purged) {
         decision_check->purged++;
-    } else if (text_begins(header->actor.method, MIRROR_BY_PREFIX)) {
-        decision_check->mirrored++;
     } else if (waiting->is_recorded) {
         return check_causes(running, header, waiting->entry.index);
+    } else if (waiting->sight == NULL && text_begins(header->actor.method, MIRROR_BY_PREFIX)) {
+        decision_check->mirrored++;
     } else if (waiting->sight == NULL) {
         decision_check->silent++;
     } else if (reactor == NULL) {
