@@ -101,7 +101,7 @@ struct reactor_event {
 struct reaction {
     struct decision decisions[REACTOR_DECISIONS_MAX];
     uint32_t decisions_count;
-    bool is_separate; /* Each decision is a command of its own, else all or none take effect. */
+    bool is_separate; /* A command for each decision or batch, else all or none take effect. */
     struct reactor_event events[REACTOR_EVENTS_MAX]; /* Recorded once the decisions took effect. */
     uint32_t events_count;
     uint64_t again_ms; /* Look at the key again at this wall-clock time; 0: when it is touched. */

@@ -77,7 +77,7 @@ static bool command_batch(
     return true;
 }
 
-/* Each decision by itself: one that cannot be carried out does not keep the others from it. */
+/* A command for each decision or batch. A decision that cannot be encoded stops no other. */
 static enum err command_each(struct reconcile *reconcile)
 {
     const struct reaction *reaction = reconcile->reaction;
