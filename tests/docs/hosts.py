@@ -10,9 +10,12 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import time
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(TOP / "tests/e2e"))
+
+import polling  # noqa: E402
+
 SYSTEM_PATH = "/usr/sbin:/sbin:/usr/bin:/bin"
 PATIENCE_S = 240
 
@@ -132,8 +135,7 @@ class Host:
 
     def wait(self, script):
         """Repeat commands until they succeed."""
-        end = time.monotonic() + PATIENCE_S
-        while time.monotonic() < end:
+        for _ in polling.attempts(PATIENCE_S):
             if self.attempt(script).returncode == 0:
                 return
         self.run(script)

@@ -18,6 +18,7 @@ import time
 
 import desk
 import machine
+import polling
 import traces
 from streams_test import read_until
 
@@ -84,11 +85,13 @@ def end_all(begun):
 def noticed(here, place, claim, what):
     """Wait for it; what changes meanwhile is on its way to those who watch."""
     begun = time.monotonic()
-    while not claim():
+    for _ in polling.attempts(NOTICED_S):
+        if claim():
+            break
         here.k("create", "configmap", "at-%d" % time.monotonic_ns(), tells=False)
-        if time.monotonic() > begun + NOTICED_S:
-            raise SystemExit("after %d s it is not so that %s; %d connections stand" % (
-                NOTICED_S, what, desk.connections(place.address)))
+    else:
+        raise SystemExit("after %d s it is not so that %s; %d connections stand" % (
+            NOTICED_S, what, desk.connections(place.address)))
     print("after %.0f s: %s" % (time.monotonic() - begun, what), flush=True)
 
 

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 
+import polling
 from kubectl_test import TIMEOUT_S, Cluster, kubectls
 
 DEPLOYMENT = {
@@ -48,7 +49,7 @@ class Here:
         return self.run("kubectl", *words, **options)
 
     def wait_for(self, text, *words):
-        for _ in range(1000):
+        for _ in polling.attempts(3 * TIMEOUT_S):
             told = self.kubectl(*words)
             if text in told:
                 return told

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 
+import polling
 from machine import kubectls
 
 TIMEOUT_S = 60
@@ -79,7 +80,7 @@ class Cluster:
     def wait_for_voters(self, count):
         """Servers that join become voters when they have caught up."""
         follow = [self.reckon, "member", "list", "--json", "--data", self.data(1)]
-        for _ in range(1000):
+        for _ in polling.attempts(TIMEOUT_S):
             text = subprocess.run(follow, capture_output=True, text=True, check=True,
                                   timeout=TIMEOUT_S).stdout
             if len(re.findall(r'voter"?\s*:\s*true|"role"\s*:\s*"voter"', text)) >= count:

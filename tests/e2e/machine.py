@@ -15,9 +15,9 @@ import signal
 import ssl
 import subprocess
 import sys
-import time
 import urllib.request
 
+import polling
 import traces
 
 TIMEOUT_S = 180
@@ -298,11 +298,7 @@ class Machine:
         return value.get("items", value)
 
     def until(self, claim, what):
-        """Ask again until it is true. Each question takes a moment: there is no sleep."""
-        end = time.monotonic() + TIMEOUT_S
-        while not claim():
-            if time.monotonic() > end:
-                raise SystemExit("waited too long until %s" % what)
+        polling.until(claim, what, TIMEOUT_S)
 
     def expect_nodes(self):
         """All take pods: they are ready, and the taint of a node that is not has gone."""

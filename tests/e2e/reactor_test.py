@@ -14,8 +14,8 @@ import os
 import re
 import sys
 import tempfile
-import time
 
+import polling
 from kubectl_test import Cluster, Session, kubectls
 
 SERVERS = 3
@@ -23,11 +23,7 @@ PATIENCE_S = 60
 
 
 def await_that(what, claim):
-    """Ask until `claim()` holds; each question is a process of its own, so this does not spin."""
-    end = time.monotonic() + PATIENCE_S
-    while not claim():
-        if time.monotonic() > end:
-            raise SystemExit("in vain: %s" % what)
+    polling.until(claim, what, PATIENCE_S)
 
 
 def items(session, *words):

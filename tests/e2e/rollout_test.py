@@ -22,9 +22,9 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 import kubectl_test
+import polling
 
 TIMEOUT_S = 120
 NODES = ("n1", "n2", "n3")
@@ -81,8 +81,7 @@ class Client:
 
     def request(self, method, path, body=None, kind="application/json"):
         """Again while no server can answer."""
-        ends = time.monotonic() + TIMEOUT_S
-        while True:
+        for _ in polling.attempts(TIMEOUT_S):
             try:
                 connection = self.open()
                 connection.request(method, path, None if body is None else json.dumps(body),
@@ -94,7 +93,7 @@ class Client:
                     return status, json.loads(text)
             except (OSError, http.client.HTTPException):
                 pass
-            check(time.monotonic() < ends, "no server answers %s %s" % (method, path))
+        raise SystemExit("no server answers %s %s" % (method, path))
 
 
 class Kubelets(threading.Thread):
@@ -218,9 +217,9 @@ class Trial:
         check("successfully rolled out" in text, "rollout status says: " + text)
         check(self.images() == {image}, "pods of %s, not of %s" % (self.images(), image))
         # A smaller size counts as rolled out before the pods that are too many are gone.
-        ends = time.monotonic() + TIMEOUT_S
-        while self.get("deployment", "web")["status"].get("availableReplicas") != replicas:
-            check(time.monotonic() < ends, "not %d pods become available" % replicas)
+        polling.until(
+            lambda: self.get("deployment", "web")["status"].get("availableReplicas") == replicas,
+            "%d pods are available" % replicas, TIMEOUT_S)
 
     def bounds(self, most, fewest):
         check(self.kubelets.most <= most, "%d pods, at most %d" % (self.kubelets.most, most))
@@ -307,9 +306,7 @@ class Trial:
         self.run("delete", "replicasets", "--all", "--wait=false")
 
     def rolled_out_to_nothing(self):
-        ends = time.monotonic() + TIMEOUT_S
-        while self.get("pods")["items"]:
-            check(time.monotonic() < ends, "pods are left")
+        polling.until(lambda: not self.get("pods")["items"], "no pods are left", TIMEOUT_S)
 
 
 def main():

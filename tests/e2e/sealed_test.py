@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 
+import polling
 from kubectl_test import TIMEOUT_S, Cluster, kubectls
 
 VALUE = "the-hedgehog-sleeps-under-the-woodpile"
@@ -74,7 +75,7 @@ class Here:
         return base64.b64decode(coded).decode()
 
     def wait_for(self, text, *words):
-        for _ in range(1000):
+        for _ in polling.attempts(3 * TIMEOUT_S):
             if text in self.run(*words):
                 return
         raise SystemExit("%s: no %r in %s" % (" ".join(words), text, self.run(*words)))

@@ -7,9 +7,9 @@ import os
 import ssl
 import subprocess
 import sys
-import time
 
 import machine
+import polling
 
 PATIENCE_S = 180
 
@@ -28,8 +28,7 @@ def enter():
 
 def wait_for(what, look):
     """Call `look` until it returns something true, and return that."""
-    end = time.monotonic() + PATIENCE_S
-    while time.monotonic() < end:
+    for _ in polling.attempts(PATIENCE_S):
         try:
             found = look()
         except (OSError, http.client.HTTPException, subprocess.CalledProcessError):

@@ -19,6 +19,7 @@ import tempfile
 import threading
 
 import world
+import polling  # After world, which extends the search path.
 
 
 def join(left, right):
@@ -90,7 +91,7 @@ def put(api, count):
 
 def wait_for(cluster, *words):
     """The server's status, once it has all of the words."""
-    for _ in range(10000):
+    for _ in polling.attempts(world.TIMEOUT_S):
         told = cluster.run("status", "--data", cluster.data(1))
         if all(word in told.split() for word in words):
             return

@@ -659,7 +659,8 @@ def no_sleeps(tree):
     for source in tree.c_files("tests"):
         yield from source.findings(c_sleep, "{}() as synchronisation")
     for source in tree.files((".py", ".sh", ""), "tests"):
-        if source.parts[1] != "tidy":
+        # polling.py pauses between two checks of a condition.
+        if source.parts[1] != "tidy" and source.path != "tests/e2e/polling.py":
             yield from source.findings(shell_sleep, "{} as synchronisation", source.text)
             yield from source.findings(python_sleep, "{}() as synchronisation", source.text)
 

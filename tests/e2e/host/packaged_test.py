@@ -16,11 +16,11 @@ import stat
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import machine  # noqa: E402
+import polling  # noqa: E402
 import workload  # noqa: E402
 
 ADDRESS = "10.213.0.1"
@@ -33,9 +33,7 @@ def run(*words, **options):
 
 
 def until(claim, what):
-    deadline = time.monotonic() + machine.TIMEOUT_S
-    while not claim():
-        assert time.monotonic() < deadline, "timed out: " + what
+    polling.until(claim, what, machine.TIMEOUT_S)
 
 
 class Host:
