@@ -46,6 +46,7 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
         target_include_directories(unit_objects PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
         target_compile_definitions(unit_objects PRIVATE
             TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}" RECKON="$<TARGET_FILE:reckon>")
+        target_compile_options(unit_objects PRIVATE -g0)
         target_link_libraries(unit_objects PRIVATE sim bench_support)
     endif()
     foreach(source ${unit_tests})
@@ -55,6 +56,10 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
         target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
         target_compile_definitions(${target} PRIVATE
             TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+        if(is_debug)
+            # Test cases run once: optimizing them takes longer than it saves.
+            target_compile_options(${target} PRIVATE -O0)
+        endif()
         if(name STREQUAL "agent/images/unpack_linux")
             # It writes archives, too: by the shared library, which then also reads them.
             target_link_libraries(${target} PRIVATE ${ARCHIVE_LINK_LIBRARIES})
