@@ -114,6 +114,7 @@ enum err history_rig_write_body(struct history_rig *rig, enum command_kind kind,
     struct entry_header fields = {.kind = kind,
         .time_ms = rig->time_ms,
         .actor.user = bytes_of_string(rig->user),
+        .actor.method = rig->method,
         .causes = rig->causes};
     enum err outcome;
 

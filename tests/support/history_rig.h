@@ -32,6 +32,7 @@ struct history_rig {
     /* Of the next entries; may be set. */
     uint64_t time_ms;
     const char *user;
+    struct bytes method;
     const struct origin *origin; /* NULL: entries of kind 1. */
     bool is_packed;              /* Entries of kind 7; they need an origin. */
     struct causes causes;

@@ -15,6 +15,7 @@
 #include "controllers/roster.h"
 #include "history/replay/marker.h"
 #include "state/image.h"
+#include "state/mirror.h"
 #include "support/crew_rig.h"
 #include "support/history_rig.h"
 
@@ -198,6 +199,22 @@ static void the_first_decision_that_is_another_is_named(void **cmocka_state)
     court_deinit(&court);
 }
 
+static void the_method_of_a_mirror_does_not_skip_the_replay(void **cmocka_state)
+{
+    AUTO(decision_check_deinit) struct decision_check decision_check = {0};
+    struct court court = {.lie = "\xa8replicas"};
+
+    (void)cmocka_state;
+    court_init(&court);
+    court.record.method = bytes_of_string(MIRROR_BY_AUDIT);
+    crew_rig_put(&court.crew, WEB);
+    crew_rig_wait(&court.crew, 5000);
+    try_all(&court, &decision_check);
+    assert_true(decision_check.difference.size > 0);
+    assert_int_equal(decision_check.last, court.lied);
+    court_deinit(&court);
+}
+
 static void other_versions_of_reactors_are_counted(void **cmocka_state)
 {
     AUTO(decision_check_deinit) struct decision_check decision_check = {0};
@@ -325,6 +342,7 @@ int main(void)
         cmocka_unit_test(a_batch_of_bindings_is_replayed),
         cmocka_unit_test(the_replay_may_report_on_pods_that_the_scheduler_skipped),
         cmocka_unit_test(the_first_decision_that_is_another_is_named),
+        cmocka_unit_test(the_method_of_a_mirror_does_not_skip_the_replay),
         cmocka_unit_test(other_versions_of_reactors_are_counted),
     };
 
