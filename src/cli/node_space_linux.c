@@ -216,6 +216,13 @@ static bool was_early(const struct first *first)
     return lived_ms < first->options->early_ms;
 }
 
+/* SIGKILL comes from outside, so it does not show that the agent cannot start. */
+static bool has_failed_to_start(const struct first *first, int status)
+{
+    return first->starts == 1 && was_early(first) &&
+           !(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+}
+
 /* Reap whatever has ended inside; does not return where the node is over. */
 static void reap(struct first *first)
 {
@@ -227,7 +234,7 @@ static void reap(struct first *first)
             continue;
         }
         first->agent = 0;
-        if (first->is_stopping || (first->starts == 1 && was_early(first))) {
+        if (first->is_stopping || has_failed_to_start(first, status)) {
             _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
         }
         if (!was_early(first)) {

@@ -143,20 +143,19 @@ static void a_node_has_processes_and_a_network_of_its_own(void **cmocka_state)
     assert_int_equal(up_host_close(&record, &error), ERR_OK);
 }
 
-static void an_agent_that_dies_comes_back_to_what_it_had_started(void **cmocka_state)
+static void assert_restart(const char *ending, uint32_t early_ms)
 {
     char path[] = "/tmp/reckon-space-XXXXXX";
     int file = mkstemp(path);
     char script[256];
     char text[4096];
 
-    (void)cmocka_state;
     assert_true(file >= 0);
     snprintf(script, sizeof script,
         "if [ -s %s ]; then kill -0 $(cat %s) && echo alive; exec sleep 600;"
-        "else sleep 600 & echo $! >%s; kill -9 $$; fi",
-        path, path, path);
-    start(script, 0);
+        "else sleep 600 & echo $! >%s; %s; fi",
+        path, path, path, ending);
+    start(script, early_ms);
     read_until("alive\n", text, sizeof text);
     assert_string_equal(text, "alive\n");
     assert_int_equal(kill(node, SIGTERM), 0);
@@ -165,6 +164,18 @@ static void an_agent_that_dies_comes_back_to_what_it_had_started(void **cmocka_s
     read_until("", text, sizeof text);
     close(file);
     assert_int_equal(unlink(path), 0);
+}
+
+static void an_agent_that_dies_comes_back_to_what_it_had_started(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_restart("exit 1", 0);
+}
+
+static void an_agent_that_is_killed_early_is_restarted(void **cmocka_state)
+{
+    (void)cmocka_state;
+    assert_restart("kill -9 $$", 60000);
 }
 
 static void a_signal_ends_the_agent_and_then_the_node(void **cmocka_state)
@@ -240,6 +251,8 @@ int main(void)
             a_node_has_processes_and_a_network_of_its_own, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             an_agent_that_dies_comes_back_to_what_it_had_started, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            an_agent_that_is_killed_early_is_restarted, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_signal_ends_the_agent_and_then_the_node, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_node_that_is_killed_leaves_nothing, set_up, tear_down),
