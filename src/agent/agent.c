@@ -662,6 +662,11 @@ struct service_feed *agent_feed(struct agent *agent)
     return agent->feed;
 }
 
+bool agent_is_starting(const struct agent *agent)
+{
+    return agent == NULL || !agent->has_begun;
+}
+
 const struct pod_worker *agent_find(
     const struct agent *agent, struct bytes namespace, struct bytes name)
 {

@@ -86,6 +86,9 @@ bool agent_configure_dns(struct agent *agent, const struct doc *config_map);
 /* The cluster's Services and EndpointSlices; lives as long as the agent. */
 struct service_feed *agent_feed(struct agent *agent);
 
+/* True until the agent has listed its pods and adopted their containers. Accepts NULL. */
+bool agent_is_starting(const struct agent *agent);
+
 /* The pod of that namespace and name that is run here; NULL: none. */
 const struct pod_worker *agent_find(
     const struct agent *agent, struct bytes namespace, struct bytes name);
@@ -98,7 +101,8 @@ void agent_outputs(const struct agent *agent,
 MUST_USE enum err agent_expose(
     struct agent *agent, enum stats_export_form form, struct buffer *out);
 
-/* Append the JSON of the kubelet's /pods, and of its /configz. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* Append the JSON of the kubelet's /pods, and of its /configz. ERR_TOO_BIG, ERR_NO_MEMORY;
+ * ERR_UNAVAILABLE for the pods of an agent that is starting. */
 MUST_USE enum err agent_write_pods(const struct agent *agent, struct buffer *out);
 MUST_USE enum err agent_write_config(const struct agent *agent, struct buffer *out);
 

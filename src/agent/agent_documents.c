@@ -23,6 +23,9 @@ enum err agent_write_pods(const struct agent *agent, struct buffer *out)
     struct bytes key;
     uint32_t cursor = 0;
 
+    if (agent_is_starting(agent)) {
+        return ERR_UNAVAILABLE;
+    }
     while (reflector_next(agent->pods, &cursor, &key, &pod)) {
         tree_append(&tree, &items, *pod);
     }

@@ -410,9 +410,12 @@ static enum err find_target(void *data, const struct node_request *request,
     struct stream_target *out_target, struct error *error)
 {
     struct agent_host *host = data;
-    const struct pod_worker *worker =
-        host->agent == NULL ? NULL : agent_find(host->agent, request->namespace, request->pod);
+    const struct pod_worker *worker;
 
+    if (agent_is_starting(host->agent)) {
+        return error_set(error, ERR_UNAVAILABLE, "the node's agent is starting; try again");
+    }
+    worker = agent_find(host->agent, request->namespace, request->pod);
     if (worker == NULL) {
         return error_set(error, ERR_NOT_FOUND, "pod \"%.*s\" does not exist on this node",
             TEXT_OF(request->pod));
@@ -449,7 +452,7 @@ static enum err add_host_figures(const struct agent_host *host, struct buffer *o
 static enum err read_figures(void *data, enum stats_export_form form, struct buffer *out)
 {
     struct agent_host *host = data;
-    enum err err = host->agent == NULL ? ERR_NOT_FOUND : agent_expose(host->agent, form, out);
+    enum err err = host->agent == NULL ? ERR_UNAVAILABLE : agent_expose(host->agent, form, out);
 
     return err == ERR_OK && form == STATS_EXPORT_AGENT ? add_host_figures(host, out) : err;
 }
@@ -459,7 +462,7 @@ static enum err write_document(void *data, enum node_request_kind kind, struct b
     const struct agent *agent = ((struct agent_host *)data)->agent;
 
     if (agent == NULL) {
-        return ERR_NOT_FOUND;
+        return ERR_UNAVAILABLE;
     }
     return kind == NODE_REQUEST_PODS ? agent_write_pods(agent, out)
                                      : agent_write_config(agent, out);

@@ -43,14 +43,8 @@ def inside(here, name, script):
 
 def restart_agent(here):
     old = here.agent(1)
-
-    def age():
-        return int(subprocess.check_output(["ps", "-o", "etimes=", str(old)]))
-
-    # `reckon up` restarts the whole node if its first agent exits early.
-    here.until(lambda: here.get("node", "node1") and age() > 10, "the agent has run for a while")
     os.kill(old, signal.SIGKILL)
-    here.until(lambda: here.agent(1) != old, "the agent is back")
+    here.await_new_agent(1, old)
 
 
 def calls(here, method):

@@ -271,6 +271,12 @@ class Machine:
         self.until(look, "node%d has an agent" % number)
         return found[0]
 
+    def await_new_agent(self, number, old):
+        """Until the process `old` has a successor that has adopted the node's pods."""
+        self.until(lambda: old not in self.agents(), "the old agent has exited")
+        self.until(lambda: self.k("get", "--raw", "/api/v1/nodes/node%d/proxy/pods" % number,
+                                  code=None, tells=False), "the new agent has its pods")
+
     # -- kubectl ---------------------------------------------------------------------------------
 
     def command(self, words):

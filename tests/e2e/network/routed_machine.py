@@ -140,8 +140,7 @@ class RoutedMachine(machine.Machine):
         for number in range(1, self.nodes + 1):
             before = self.agent(number)
             os.kill(before, signal.SIGTERM)
-            self.until(lambda number=number, before=before: self.agent(number) != before,
-                       "the agent has restarted")
+            self.await_new_agent(number, before)
 
     def expect_no_warning(self, text):
         for number in range(1, self.nodes + 1):

@@ -309,6 +309,23 @@ static void a_pod_that_is_not_restarted_succeeds(void **cmocka_state)
     await_text(POD, "status.containerStatuses.0.state.terminated.reason", "Completed");
 }
 
+static void a_starting_agent_does_not_report_an_empty_node(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 1 << 20};
+
+    (void)cmocka_state;
+    make_pod("p", WEB);
+    await_text(POD, "status.phase", "Running");
+    close_agent();
+    open_agent();
+    assert_int_equal(agent_write_pods(rig.agent, &text), ERR_UNAVAILABLE);
+    while (agent_is_starting(rig.agent)) {
+        posix_world_run_for(&rig.api.world, 5);
+    }
+    assert_non_null(agent_find(rig.agent, bytes_of_string("one"), bytes_of_string("p")));
+    assert_int_equal(agent_write_pods(rig.agent, &text), ERR_OK);
+}
+
 static void a_new_agent_finds_what_runs(void **cmocka_state)
 {
     char id[RUNTIME_ID_MAX + 1];
@@ -575,6 +592,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_image_that_is_missing_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_container_that_ends_is_started_again, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pod_that_is_not_restarted_succeeds, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_starting_agent_does_not_report_an_empty_node, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_agent_finds_what_runs, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_left_of_unknown_pods_is_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(
