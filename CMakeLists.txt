@@ -53,9 +53,10 @@ if(RECKON_SANITIZE MATCHES "address")
     add_link_options(-no-pie)
 endif()
 # With -O1 the sanitized servers and simulations take half the CPU time. GCC then gives false
-# warnings about uninitialized variables; the release build checks for those.
+# warnings about uninitialized variables; the release and Clang builds check for those. clang-tidy
+# reads these flags, so Clang must know them too.
 if(RECKON_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND RECKON_OPTIMIZE)
-    add_compile_options(-O1 -fno-var-tracking-assignments -Wno-maybe-uninitialized)
+    add_compile_options(-O1 -Wno-uninitialized)
 endif()
 if(RECKON_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)
