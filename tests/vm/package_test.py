@@ -231,28 +231,42 @@ def check_apparmor(guest):
         kubectl("delete", "pod", *contexts)
 
 
-def check_firewall_reload(guest):
-    """Debian's nftables.conf begins with "flush ruleset"."""
-    guest.run("systemctl start nftables; systemctl reload nftables; modprobe br_netfilter")
+def wait_for_traffic(guest):
     guest.until(is_served, "the LoadBalancer")
     guest.until(lambda: inside("low", "timeout 10 wget -qO- http://high") == "high",
                 "a Service from a pod")
+
+
+def check_firewall_reload(guest):
+    """Debian's nftables.conf begins with "flush ruleset"."""
+    guest.run("systemctl start nftables; systemctl reload nftables; modprobe br_netfilter")
+    wait_for_traffic(guest)
     guest.until(lambda: "masquerade" in guest.run("nft list table ip reckon || true"),
                 "masquerading")
 
 
-def check_ufw(guest):
-    """With the manual's rules, and SSH for this test."""
+def manual_commands(pattern):
+    """The manual's firewall commands. The guest is the only node, so the test is an outsider."""
     manual = pathlib.Path(__file__).resolve().parents[2] / "docs/workloads/networking.md"
-    rules = [line.replace("NODES", "192.168.90.0/24")
-             for line in manual.read_text().splitlines() if re.match("ufw (route )?allow", line)]
+    return [line.replace("NODES", ADDRESS + "/32")
+            for line in manual.read_text().splitlines() if re.match(pattern, line)]
+
+
+def check_ufw(guest):
     try:
-        guest.run("; ".join([*rules, "ufw allow 22/tcp", "ufw --force enable"]))
-        guest.until(is_served, "the LoadBalancer")
-        guest.until(lambda: inside("low", "timeout 10 wget -qO- http://high") == "high",
-                    "a Service from a pod")
+        guest.run("; ".join([*manual_commands("ufw (route )?allow"), "ufw allow 22/tcp",
+                             "ufw --force enable"]))
+        wait_for_traffic(guest)
     finally:
         guest.run("ufw disable")
+
+
+def check_firewalld(guest):
+    try:
+        guest.run("; ".join(["systemctl start firewalld", *manual_commands("firewall-cmd ")]))
+        wait_for_traffic(guest)
+    finally:
+        guest.run("systemctl stop firewalld")
 
 
 def check_upgrade(guest):
@@ -330,8 +344,8 @@ def main():
     arguments = parser.parse_args()
     checks = [check_installation, check_workload, check_backup_and_audit_log, check_cgroups,
               check_resize, check_huge_pages, check_reservation, check_apparmor,
-              check_firewall_reload, check_ufw, check_upgrade, check_reboot, check_power_cut,
-              check_up_in_container, check_removal]
+              check_firewall_reload, check_ufw, check_firewalld, check_upgrade, check_reboot,
+              check_power_cut, check_up_in_container, check_removal]
     os.chdir(arguments.work)
     guest = Guest(arguments.image, arguments.work)
     try:
