@@ -79,7 +79,7 @@ static void check_external_name(struct service_check *check)
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
         const struct doc *other = tree_at(check->spec, others[i]);
 
-        if (other != NULL && other->count > 0) {
+        if (other != NULL && (other->type == DOC_STRING || other->count > 0)) {
             forbid(check, others[i], "may not be set for ExternalName services");
         }
     }

@@ -24,6 +24,10 @@ static void an_external_name_has_nothing_but_a_name(void **cmocka_state)
         NULL,
         WRONG("spec.clusterIPs: Forbidden: may not be set for ExternalName services",
             "spec.externalName: Required value"));
+    complaints_assert("services",
+        "{\"metadata\":{\"name\":\"n\",\"namespace\":\"default\"},\"spec\":{\"type\":"
+        "\"ExternalName\",\"externalName\":\"a\",\"ipFamilyPolicy\":\"\"}}",
+        NULL, WRONG("spec.ipFamilyPolicy: Forbidden: may not be set for ExternalName services"));
 }
 
 static void addresses_fit_one_another(void **cmocka_state)
