@@ -52,11 +52,9 @@ endif()
 if(RECKON_SANITIZE MATCHES "address")
     add_link_options(-no-pie)
 endif()
-# With -O1 the sanitized servers and simulations take half the CPU time. GCC then gives false
-# warnings about uninitialized variables; the release and Clang builds check for those. clang-tidy
-# reads these flags, so Clang must know them too.
+# With -O1 the sanitized servers and simulations take half the CPU time.
 if(RECKON_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND RECKON_OPTIMIZE)
-    add_compile_options(-O1 -Wno-uninitialized)
+    add_compile_options(-O1)
 endif()
 if(RECKON_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)

@@ -23,6 +23,8 @@
 static inline void poison(void *base, size_t size)
 {
 #ifdef POISON_IS_ON
+    /* GCC takes the const parameter for a read of fresh memory. Only the address is used. */
+    __asm__("" : "+r"(base));
     __asan_poison_memory_region(base, size);
 #else
     (void)base;
