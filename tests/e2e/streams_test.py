@@ -258,6 +258,26 @@ def libraries_work(up):
         print("@kubernetes/client-node is not installed: not tried")
 
 
+def starting_agent(up):
+    """A new agent that cannot list its pods does not deny that they exist."""
+    node = int(up.get("pod", "web")["spec"]["nodeName"][-1])
+    old = up.agent(node)
+    ports = ", ".join(up.api(number).rpartition(":")[2] for number in range(1, up.servers + 1))
+    with open("/proc/%d/ns/net" % old, "rb") as space:
+        nft = ["nsenter", "--net=/proc/%d/fd/%d" % (os.getpid(), space.fileno()), "nft"]
+        subprocess.run([*nft, "table ip cut { chain output { type filter hook output priority 0;"
+                        " tcp dport { %s } reject with tcp reset; }; }" % ports], check=True)
+        os.kill(old, signal.SIGKILL)
+        up.until(lambda: old not in up.agents(), "the old agent has exited")
+        up.until(lambda: up.k("get", "--raw", "/api/v1/nodes/node%d/proxy/configz" % node,
+                              code=None), "the new agent listens")
+        for words in (["logs", "web", "-c", "web"], ["exec", "web", "-c", "web", "--", "true"]):
+            up.k(*words, code=1, expect="ServiceUnavailable.*agent is starting")
+        subprocess.run([*nft, "delete table ip cut"], check=True)
+    up.await_new_agent(node, old)
+    up.k("exec", "web", "-c", "web", "--", "echo", "back", expect="back")
+
+
 def main():
     machine.enter()
     kubectls = machine.all_kubectls()
@@ -283,6 +303,7 @@ def main():
             files_are_copied(up, folder)
             pods_are_reached_through_servers(up)
         libraries_work(up)
+        starting_agent(up)
     return 0
 
 
