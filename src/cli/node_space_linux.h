@@ -28,7 +28,7 @@ struct node_space_options {
     uint16_t registry;       /* This port of the node's loopback is the gateway's; 0: none is. */
     const char *data;        /* The agent's folder; made where it is missing. */
     const char *const *args; /* The agent: NULL-ended, args[0] is its path. */
-    uint32_t early_ms;       /* An agent that lived shorter in its first run failed to start. */
+    uint32_t early_ms;       /* A first run that ends sooner, except by SIGKILL, failed to start. */
 };
 
 /* Blocks until it is over. The exit code is the agent's. ERR_FORBIDDEN: not root. */
