@@ -246,7 +246,7 @@ class Trial:
         self.end()
 
     def undo(self):
-        for _ in range(200):  # The annotation reaches the ReplicaSet a moment later.
+        for _ in polling.attempts(30):  # The annotation reaches the ReplicaSet a moment later.
             history = self.run("rollout", "history", "deployment", "web")
             if re.search(r"^2 +two$", history, re.MULTILINE):
                 break

@@ -20,6 +20,7 @@ import tempfile
 import urllib.parse
 
 from world import Refused, start
+import polling  # After world, which extends the search path.
 from machine import TOP
 
 MARKER = "only-for-the-first-owner"
@@ -168,7 +169,7 @@ def check_audit(cluster, api):
 
 
 def expect_audited(cluster, user, key):
-    for _ in range(200):
+    for _ in polling.attempts(30):
         entries = cluster.run("log", "show", "--user", user, "--data", cluster.data(1))
         if key in entries:
             return
