@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/env_posix_thread.h"
 
+#include <errno.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,17 +14,24 @@ struct env_posix_thread {
     struct env *env;
     pthread_t thread;
     struct env_job stop; /* Ends the loop from inside. */
+    sem_t wakeup;        /* Posted once: when it is resumed, or stopped before that. */
+    bool is_resumed;
 };
 
 static void *run_thread(void *data)
 {
     struct env_posix_thread *thread = data;
 
-    env_posix_run(thread->env);
+    while (sem_wait(&thread->wakeup) != 0) {
+        CHECK(errno == EINTR);
+    }
+    if (thread->is_resumed) {
+        env_posix_run(thread->env);
+    }
     return NULL;
 }
 
-enum err env_posix_thread_start(
+enum err env_posix_thread_start_suspended(
     struct env *env, const char *name, struct env_posix_thread **out_thread)
 {
     struct env_posix_thread *thread = calloc(1, sizeof *thread);
@@ -35,11 +44,13 @@ enum err env_posix_thread_start(
         return ERR_NO_MEMORY;
     }
     thread->env = env;
+    CHECK(sem_init(&thread->wakeup, 0, 0) == 0);
     sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
     code = pthread_create(&thread->thread, NULL, run_thread, thread);
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     if (code != 0) {
+        CHECK(sem_destroy(&thread->wakeup) == 0);
         free(thread);
         return ERR_TOO_MANY;
     }
@@ -47,6 +58,24 @@ enum err env_posix_thread_start(
     (void)pthread_setname_np(thread->thread, short_name);
     *out_thread = thread;
     return ERR_OK;
+}
+
+void env_posix_thread_resume(struct env_posix_thread *thread)
+{
+    CHECK(!thread->is_resumed);
+    thread->is_resumed = true;
+    CHECK(sem_post(&thread->wakeup) == 0);
+}
+
+enum err env_posix_thread_start(
+    struct env *env, const char *name, struct env_posix_thread **out_thread)
+{
+    enum err err = env_posix_thread_start_suspended(env, name, out_thread);
+
+    if (err == ERR_OK) {
+        env_posix_thread_resume(*out_thread);
+    }
+    return err;
 }
 
 static void on_stop_due(struct env_job *job)
@@ -62,8 +91,13 @@ void env_posix_thread_stop(struct env_posix_thread **pointer)
     if (thread == NULL) {
         return;
     }
-    thread->stop.on_done = on_stop_due;
-    env_post(thread->env, &thread->stop);
+    if (thread->is_resumed) {
+        thread->stop.on_done = on_stop_due;
+        env_post(thread->env, &thread->stop);
+    } else {
+        CHECK(sem_post(&thread->wakeup) == 0);
+    }
     CHECK(pthread_join(thread->thread, NULL) == 0);
+    CHECK(sem_destroy(&thread->wakeup) == 0);
     free(thread);
 }

@@ -20,8 +20,15 @@ struct env_posix_thread;
 MUST_USE enum err env_posix_thread_start(
     struct env *env, const char *name, struct env_posix_thread **out_thread);
 
+/* The same in two steps, for threads of which all or none may run: the thread exists, but does not
+ * touch `env` before env_posix_thread_resume(), which is called at most once. */
+MUST_USE enum err env_posix_thread_start_suspended(
+    struct env *env, const char *name, struct env_posix_thread **out_thread);
+void env_posix_thread_resume(struct env_posix_thread *thread);
+
 /* End the loop after its present turn and wait for the thread; what was posted and not yet
- * answered is answered by env_posix_destroy(). Leaves NULL; accepts NULL inside. */
+ * answered is answered by env_posix_destroy(). A suspended thread never runs its loop. Leaves NULL;
+ * accepts NULL inside. */
 void env_posix_thread_stop(struct env_posix_thread **thread);
 
 #endif

@@ -418,7 +418,7 @@ static enum err find_address(struct api_host *host, struct error *error)
 }
 
 /* The first front is made. The one aside comes next, so that the others know it. */
-static enum err start_fronts(struct api_host *host)
+static enum err prepare_fronts(struct api_host *host)
 {
     struct front *first = host->fronts[0].front;
     struct api_front *fronts = host->fronts;
@@ -428,9 +428,8 @@ static enum err start_fronts(struct api_host *host)
         err = front_create_beside(first, fronts[i].env, false, &fronts[i].front);
     }
     for (unsigned i = 0; err == ERR_OK && i < FRONTS; i++) {
-        err = env_posix_thread_start(
+        err = env_posix_thread_start_suspended(
             fronts[i].env, i == ASIDE ? "aside" : "front", &fronts[i].thread);
-        host->fronts_running += err == ERR_OK ? 1 : 0;
     }
     return err;
 }
@@ -554,7 +553,7 @@ static enum err begin(struct api_host *host, struct error *error)
     front_set_relay_tls(host->fronts[0].front, host->node_tls, host->pod_tls);
     front_set_proxy_tls(host->fronts[0].front, host->proxy_tls);
     err = follow_source(host);
-    err = err == ERR_OK ? start_fronts(host) : err;
+    err = err == ERR_OK ? prepare_fronts(host) : err;
     err = err == ERR_OK ? make_metric_reader(host) : err;
     return err == ERR_OK ? err
                          : error_set(error, err, "cannot start the API server: %s", err_text(err));
@@ -579,6 +578,11 @@ enum err api_host_create(
         api_host_destroy(&host);
         return err;
     }
+    /* Nothing may fail after this: a front that has run ends only through api_host_stop(). */
+    for (unsigned i = 0; i < FRONTS; i++) {
+        env_posix_thread_resume(host->fronts[i].thread);
+    }
+    host->fronts_running = FRONTS;
     *out_host = host;
     return ERR_OK;
 }

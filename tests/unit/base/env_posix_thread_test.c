@@ -49,10 +49,44 @@ static void a_job_goes_to_another_thread_and_comes_back(void **cmocka_state)
     posix_world_deinit(&world);
 }
 
+static void on_expired(void *data)
+{
+    *(bool *)data = true;
+}
+
+static bool runs_its_loop(bool is_resumed)
+{
+    struct env *env;
+    struct env_timer *timer;
+    struct env_posix_thread *thread;
+    bool has_run = false;
+
+    assert_int_equal(env_posix_create(&env), ERR_OK);
+    assert_int_equal(env_timer_create(env, on_expired, &has_run, &timer), ERR_OK);
+    env_timer_start(timer, 0, 0);
+    assert_int_equal(env_posix_thread_start_suspended(env, "suspended", &thread), ERR_OK);
+    if (is_resumed) {
+        env_posix_thread_resume(thread);
+    }
+    env_posix_thread_stop(&thread);
+    env_timer_destroy(&timer);
+    env_posix_destroy(&env);
+    return has_run;
+}
+
+static void a_suspended_thread_runs_only_if_resumed(void **cmocka_state)
+{
+    (void)cmocka_state;
+
+    assert_false(runs_its_loop(false));
+    assert_true(runs_its_loop(true));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_job_goes_to_another_thread_and_comes_back),
+        cmocka_unit_test(a_suspended_thread_runs_only_if_resumed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

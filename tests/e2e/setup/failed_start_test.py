@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A server that cannot start names the cause and exits with 1, while clients keep connecting to
+all of its ports, as the nodes of a running cluster do.
+
+    failed_start_test.py RECKON
+"""
+
+import collections
+import contextlib
+import os
+import pathlib
+import socket
+import sys
+import tempfile
+import threading
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from server_group import Group, enter, expect  # noqa: E402
+
+PORTS = (6443, 7420, 9100)
+BUSY_PORT = 9200
+OPEN_CONNECTIONS = 30
+TOO_MANY_FILES = 5000
+
+
+@contextlib.contextmanager
+def connecting_clients():
+    done = threading.Event()
+
+    def connect():
+        connections = collections.deque(maxlen=OPEN_CONNECTIONS)
+        while not done.wait(0.001):
+            for port in PORTS:
+                with contextlib.suppress(OSError):
+                    connections.append(socket.create_connection(("127.0.0.1", port), timeout=0.01))
+
+    thread = threading.Thread(target=connect)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+def expect_failure(group, flag, value, cause):
+    flags = {"--listen": "127.0.0.1:7420", "--metrics": "127.0.0.1:9100", flag: value}
+    done = group.run(1, "server", *(word for pair in flags.items() for word in pair), check=False)
+    last_line = done.stderr.splitlines()[-1]
+    expect(done.returncode == 1 and cause in last_line, done)
+
+
+def main():
+    enter()
+    with tempfile.TemporaryDirectory(prefix="reckon-failed-start-") as folder, \
+            Group(sys.argv[1], folder) as group, socket.create_server(("127.0.0.1", BUSY_PORT)):
+        # Listing these takes long enough for a client to connect.
+        crowded = pathlib.Path(folder, "manifests")
+        crowded.mkdir()
+        for number in range(TOO_MANY_FILES):
+            (crowded / ("%d.yaml" % number)).touch()
+        busy = "127.0.0.1:%d" % BUSY_PORT
+        group.begin(1)
+        expect(group.create(1, "kept")[0] == 201, "the ConfigMap is created")
+        group.kill(1)
+        with connecting_clients():
+            for case in (("--manifests", str(crowded), "has more than"),
+                         ("--manifests", "/none", "cannot list /none"),
+                         ("--token-auth-file", "/none", "/none"),
+                         ("--authentication-config", "/none", "/none"),
+                         ("--tls-san", "a b", "--tls-san"),
+                         ("--api", busy, busy),
+                         ("--metrics", busy, busy)):
+                expect_failure(group, *case)
+        group.start(1)
+        group.kubectl(1, "get", "configmap", "kept")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
