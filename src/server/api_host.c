@@ -541,7 +541,7 @@ static enum err begin(struct api_host *host, struct error *error)
         err = find_address(host, error);
     }
     if (err != ERR_OK) {
-        error_prefix(error, "cannot start the API server: ");
+        error_prefix(error, "cannot start the API server");
         return err;
     }
     front_set_token_key(host->fronts[0].front, host->token_key);

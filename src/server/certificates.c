@@ -384,7 +384,7 @@ enum err certificates_create(const struct certificates_options *options,
         err = env_timer_create(options->env, on_timer_expired, certificates, &certificates->timer);
     }
     if (err != ERR_OK) {
-        error_prefix(error, "%s/pki: ", options->dir);
+        error_prefix(error, "%s/pki", options->dir);
         certificates_destroy(&certificates);
         return err;
     }

@@ -95,7 +95,7 @@ static enum err read_node(const struct csi_registry *registry, struct csi_driver
     csi_call_init(&call, &line);
     err = csi_call_ask(&call, "/csi.v1.Node/NodeGetInfo", error);
     if (err != ERR_OK) {
-        error_prefix(error, "NodeGetInfo: ");
+        error_prefix(error, "NodeGetInfo");
         return err;
     }
     answer = buffer_bytes(&call.answer);

@@ -409,8 +409,8 @@ static enum err run_mounts(struct volumes_call *call)
         if (err == ERR_OK) {
             call->mounts[i].source = wanted->bind;
         } else {
-            error_prefix(&call->error,
-                "failed to prepare subPath for volumeMount \"%.63s\": ", wanted->volume);
+            error_prefix(&call->error, "failed to prepare subPath for volumeMount \"%.63s\"",
+                wanted->volume);
         }
     }
     return err;

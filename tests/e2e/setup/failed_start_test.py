@@ -49,7 +49,7 @@ def expect_failure(group, flag, value, cause):
     flags = {"--listen": "127.0.0.1:7420", "--metrics": "127.0.0.1:9100", flag: value}
     done = group.run(1, "server", *(word for pair in flags.items() for word in pair), check=False)
     last_line = done.stderr.splitlines()[-1]
-    expect(done.returncode == 1 and cause in last_line, done)
+    expect(done.returncode == 1 and cause in last_line and ": :" not in last_line, done)
 
 
 def main():
