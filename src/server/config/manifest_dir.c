@@ -122,7 +122,8 @@ static enum err list(const struct manifest_dir *dir, struct listing *listing)
         if (err != ERR_OK && i == 0) {
             return err;
         }
-        if (err != ERR_OK && manifest_file_is_named(walk.parent->text)) {
+        /* A directory that we may not list is reported like a file that we may not read. */
+        if (err == ERR_FORBIDDEN || (err != ERR_OK && manifest_file_is_named(walk.parent->text))) {
             walk.err = add_file(listing, &dir->listing, walk.parent->text);
         }
     }

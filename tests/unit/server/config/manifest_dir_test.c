@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <linux/capability.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -58,11 +61,34 @@ static void a_broken_file_is_reported_and_stops_no_other(void **cmocka_state)
     assert_null(strstr(rig.out, "notes.txt"));
 }
 
+static void an_unreadable_subdirectory_is_reported(void **cmocka_state)
+{
+    char dir[128];
+    char locked[160];
+
+    (void)cmocka_state;
+    if (geteuid() == 0) { /* File permissions apply to the programs started from now on. */
+        assert_int_equal(prctl(PR_CAPBSET_DROP, CAP_DAC_OVERRIDE, 0, 0, 0), 0);
+        assert_int_equal(prctl(PR_CAPBSET_DROP, CAP_DAC_READ_SEARCH, 0, 0, 0), 0);
+    }
+    snprintf(dir, sizeof dir, "%s/manifests", rig.dir);
+    snprintf(locked, sizeof locked, "%s/locked", dir);
+    assert_int_equal(mkdir(dir, 0700), 0);
+    assert_int_equal(mkdir(locked, 0), 0);
+    assert_int_equal(
+        reckon_rig_start(&rig, 1, NULL, "--api", "127.0.0.1:0", "--manifests", dir, NULL),
+        RECKON_RIG_SERVING);
+    reckon_rig_wait(&rig, "locked: ", "object", "list", "/events", "--json", "--data",
+        rig.servers[1].data, NULL);
+    assert_int_equal(rmdir(locked), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_broken_file_is_reported_and_stops_no_other, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_unreadable_subdirectory_is_reported, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
