@@ -62,6 +62,9 @@ class Group:
     def data(self, number):
         return "%s/%d/data" % (self.folder, number)
 
+    def address(self, number):
+        return "127.0.0.%d:7420" % number
+
     def run(self, number, *words, check=True):
         return subprocess.run([self.reckon, *words, "--data", self.data(number)], check=check,
                               capture_output=True, text=True, timeout=PATIENCE_S)
@@ -74,7 +77,7 @@ class Group:
         with open("%s/%d.log" % (self.folder, number), "a", encoding="utf-8") as log:
             process = subprocess.Popen(
                 [self.reckon, "server", "--data", self.data(number), "--listen",
-                 "127.0.0.%d:7420" % number, *self.flags, *flags],
+                 self.address(number), *self.flags, *flags],
                 stdout=subprocess.PIPE, stderr=log, text=True)
         self.processes[number] = process
         expect(any("API at" in line for line in process.stdout), "server %d starts" % number)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A server that cannot start names the cause and exits with 1, while clients keep connecting to
-all of its ports, as the nodes of a running cluster do.
+its ports, as the nodes of a running cluster do.
 
     failed_start_test.py RECKON
 """
@@ -19,8 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from server_group import Group, enter, expect  # noqa: E402
 
-PORTS = (6443, 7420, 9100)
-BUSY_PORT = 9200
+PORTS = (6443, 7420)  # Those of a Group's servers, in the test's own network namespace.
 OPEN_CONNECTIONS = 30
 TOO_MANY_FILES = 5000
 
@@ -46,8 +45,7 @@ def connecting_clients():
 
 
 def expect_failure(group, flag, value, cause):
-    flags = {"--listen": "127.0.0.1:7420", "--metrics": "127.0.0.1:9100", flag: value}
-    done = group.run(1, "server", *(word for pair in flags.items() for word in pair), check=False)
+    done = group.run(1, "server", "--listen", group.address(1), flag, value, check=False)
     last_line = done.stderr.splitlines()[-1]
     expect(done.returncode == 1 and cause in last_line and ": :" not in last_line, done)
 
@@ -55,13 +53,13 @@ def expect_failure(group, flag, value, cause):
 def main():
     enter()
     with tempfile.TemporaryDirectory(prefix="reckon-failed-start-") as folder, \
-            Group(sys.argv[1], folder) as group, socket.create_server(("127.0.0.1", BUSY_PORT)):
+            Group(sys.argv[1], folder) as group, socket.create_server(("127.0.0.1", 0)) as listener:
         # Listing these takes long enough for a client to connect.
         crowded = pathlib.Path(folder, "manifests")
         crowded.mkdir()
         for number in range(TOO_MANY_FILES):
             (crowded / ("%d.yaml" % number)).touch()
-        busy = "127.0.0.1:%d" % BUSY_PORT
+        busy = "%s:%d" % listener.getsockname()
         group.begin(1)
         expect(group.create(1, "kept")[0] == 201, "the ConfigMap is created")
         group.kill(1)
