@@ -194,7 +194,11 @@ enum env_file_flags {
     ENV_FILE_READ_ONLY = 1, /* Otherwise read and write. */
     ENV_FILE_CREATE = 2,    /* Make it where it is missing, mode 0600. */
     ENV_FILE_EXCLUSIVE = 4, /* With CREATE: fail with ERR_EXISTS where it is there. */
-    ENV_FILE_LOCK = 8,      /* Take a lock; ERR_BUSY where another process holds it. */
+    /* Take the exclusive lock. ERR_BUSY: another holder has it, or shared locks were not released
+     * within 30 s (the simulation does not wait). */
+    ENV_FILE_LOCK = 8,
+    /* For readers, and to test for the exclusive lock. ERR_BUSY: that lock is held. */
+    ENV_FILE_LOCK_SHARED = 16,
 };
 
 MUST_USE enum err env_file_open(struct env *env, const char *path, unsigned flags,

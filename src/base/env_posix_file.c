@@ -18,6 +18,8 @@
 /* Names in one folder; more are not ours. */
 enum { DIR_NAMES_MAX = 1000000 };
 
+enum { LOCK_WAIT_MS = 30000, LOCK_POLL_MS = 10 };
+
 #define ZEROS_SIZE ((size_t)1024 * 1024)
 
 struct env_file {
@@ -45,6 +47,39 @@ static int open_flags(unsigned flags)
     return result;
 }
 
+static enum err try_lock(int fd, int how)
+{
+    int code;
+
+    RETRY(code, flock(fd, how | LOCK_NB));
+    if (code == 0) {
+        return ERR_OK;
+    }
+    return errno == EWOULDBLOCK ? ERR_BUSY : last_err();
+}
+
+static enum err lock(int fd, unsigned flags)
+{
+    if ((flags & ENV_FILE_LOCK) == 0) {
+        return (flags & ENV_FILE_LOCK_SHARED) != 0 ? try_lock(fd, LOCK_SH) : ERR_OK;
+    }
+    /* A blocking flock() would also wait for an exclusive holder, and has no timeout. */
+    for (int waited_ms = 0; waited_ms < LOCK_WAIT_MS; waited_ms += LOCK_POLL_MS) {
+        enum err err = try_lock(fd, LOCK_EX);
+
+        if (err != ERR_BUSY) {
+            return err;
+        }
+        err = try_lock(fd, LOCK_SH);
+        err = err == ERR_OK ? try_lock(fd, LOCK_UN) : err;
+        if (err != ERR_OK) {
+            return err;
+        }
+        uv_sleep(LOCK_POLL_MS);
+    }
+    return ERR_BUSY;
+}
+
 enum err env_posix_file_open(struct env *env, const char *path, unsigned flags,
     struct env_file **out_file, struct error *error)
 {
@@ -52,7 +87,6 @@ enum err env_posix_file_open(struct env *env, const char *path, unsigned flags,
     struct stat stat;
     enum err err;
     int fd;
-    int code;
 
     (void)env;
     RETRY(fd, open(path, open_flags(flags), 0600));
@@ -63,15 +97,12 @@ enum err env_posix_file_open(struct env *env, const char *path, unsigned flags,
         close(fd);
         return error_set(error, ERR_INVALID, "%s is not a regular file", path);
     }
-    if ((flags & ENV_FILE_LOCK) != 0) {
-        RETRY(code, flock(fd, LOCK_EX | LOCK_NB));
-        if (code != 0) {
-            err = errno == EWOULDBLOCK ? ERR_BUSY : last_err();
-            error_set(error, err, "cannot lock %s: %s", path,
-                err == ERR_BUSY ? "locked by another process" : strerrordesc_np(errno));
-            close(fd);
-            return err;
-        }
+    err = lock(fd, flags);
+    if (err != ERR_OK) {
+        error_set(error, err, "cannot lock %s: %s", path,
+            err == ERR_BUSY ? "locked by another process" : strerrordesc_np(errno));
+        close(fd);
+        return err;
     }
     file = calloc(1, sizeof *file);
     if (file == NULL) {

@@ -31,7 +31,7 @@ struct inode {
     uint64_t number;
     size_t refs;
     bool is_dir;
-    bool is_locked;
+    int locks; /* The number of shared locks, or -1 for the exclusive one. */
     struct image cache;
     struct image durable;
     struct list operations;
@@ -212,18 +212,18 @@ uint64_t env_sim_inode_size(const struct inode *inode)
     return inode->cache.size;
 }
 
-bool env_sim_inode_lock(struct inode *inode)
+bool env_sim_inode_lock(struct inode *inode, bool is_shared)
 {
-    if (inode->is_locked) {
+    if (is_shared ? inode->locks < 0 : inode->locks != 0) {
         return false;
     }
-    inode->is_locked = true;
+    inode->locks += is_shared ? 1 : -1;
     return true;
 }
 
 void env_sim_inode_unlock(struct inode *inode)
 {
-    inode->is_locked = false;
+    inode->locks = inode->locks > 0 ? inode->locks - 1 : 0;
 }
 
 size_t env_sim_inode_read(const struct inode *inode, uint64_t offset, void *base, size_t size)
@@ -607,7 +607,7 @@ static void settle_content(struct inode *inode, struct env_sim *sim)
     }
     drop_operations(inode);
     image_copy(&inode->cache, &inode->durable);
-    inode->is_locked = false;
+    inode->locks = 0;
 }
 
 static void settle_names(struct disk *disk, struct env_sim *sim)

@@ -62,8 +62,8 @@ bool env_sim_inode_is_dir(const struct inode *inode);
 uint64_t env_sim_inode_number(const struct inode *inode);
 uint64_t env_sim_inode_size(const struct inode *inode);
 
-/* False where somebody else has it. */
-bool env_sim_inode_lock(struct inode *inode);
+/* False if the lock conflicts with one that is held. */
+bool env_sim_inode_lock(struct inode *inode, bool is_shared);
 void env_sim_inode_unlock(struct inode *inode);
 
 size_t env_sim_inode_read(const struct inode *inode, uint64_t offset, void *base, size_t size);

@@ -204,6 +204,7 @@ enum err env_sim_file_open(struct env *env, const char *path, unsigned flags,
 {
     struct boot *boot = env_sim_boot(env);
     struct disk *disk = boot->host->disk;
+    bool has_lock = (flags & (ENV_FILE_LOCK | ENV_FILE_LOCK_SHARED)) != 0;
     struct inode *inode;
     struct env_file *file;
     enum err err;
@@ -225,7 +226,7 @@ enum err env_sim_file_open(struct env *env, const char *path, unsigned flags,
     if (env_sim_inode_is_dir(inode)) {
         return error_set(error, ERR_INVALID, "%s is not a regular file", path);
     }
-    if ((flags & ENV_FILE_LOCK) != 0 && !env_sim_inode_lock(inode)) {
+    if (has_lock && !env_sim_inode_lock(inode, (flags & ENV_FILE_LOCK) == 0)) {
         return error_set(error, ERR_BUSY, "cannot lock %s: locked by another process", path);
     }
     file = env_sim_alloc(sizeof *file);
@@ -233,7 +234,7 @@ enum err env_sim_file_open(struct env *env, const char *path, unsigned flags,
     file->boot = boot;
     file->inode = env_sim_inode_ref(inode);
     file->is_read_only = (flags & ENV_FILE_READ_ONLY) != 0;
-    file->has_lock = (flags & ENV_FILE_LOCK) != 0;
+    file->has_lock = has_lock;
     list_push_back(&boot->files, &file->link);
     boot->handles_count++;
     *out_file = file;

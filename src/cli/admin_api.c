@@ -58,7 +58,7 @@ bool admin_api_is_running(const char *dir)
 
     return snprintf(path, sizeof path, "%s/lock", dir) < (int)sizeof path &&
            env_posix_create(&env) == ERR_OK &&
-           env_file_open(env, path, ENV_FILE_LOCK, &lock, NULL) == ERR_BUSY;
+           env_file_open(env, path, ENV_FILE_LOCK_SHARED, &lock, NULL) == ERR_BUSY;
 }
 
 static void on_answered(void *data, const struct api_outcome *outcome)

@@ -20,7 +20,7 @@ static enum err take_lock(struct data_log *data_log, struct error *error)
     if (snprintf(path, sizeof path, "%s/lock", data_log->dir) >= (int)sizeof path) {
         return error_set(error, ERR_INVALID, "%s: the path is too long", data_log->dir);
     }
-    err = env_file_open(data_log->env, path, ENV_FILE_LOCK, &data_log->lock, error);
+    err = env_file_open(data_log->env, path, ENV_FILE_LOCK_SHARED, &data_log->lock, error);
     if (err == ERR_BUSY) {
         return error_set(error, err,
             "%s: the data directory is in use by a server: stop it, or query it with --server",

@@ -77,7 +77,7 @@ enum err up_dir_holder(struct env *env, const char *dir, int *out_pid, struct er
     enum err err;
 
     snprintf(path, sizeof path, "%.*s/" UP_DIR_LOCK, UP_DIR_MAX, dir);
-    err = env_file_open(env, path, ENV_FILE_LOCK, &lock, error);
+    err = env_file_open(env, path, ENV_FILE_LOCK_SHARED, &lock, error);
     if (err == ERR_OK) {
         *out_pid = 0;
         return ERR_OK;
@@ -101,7 +101,7 @@ static bool is_held(struct env *env, const char *path)
 {
     AUTO(env_file_close) struct env_file *lock = NULL;
 
-    return env_file_open(env, path, ENV_FILE_LOCK, &lock, NULL) == ERR_BUSY;
+    return env_file_open(env, path, ENV_FILE_LOCK_SHARED, &lock, NULL) == ERR_BUSY;
 }
 
 /* Members outlive a `reckon up` that was killed by a moment. */

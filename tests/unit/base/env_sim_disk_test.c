@@ -425,6 +425,13 @@ static void a_lock_excludes_and_rot_shows(void **cmocka_state)
         env_file_open(machine.env, "f", ENV_FILE_LOCK | ENV_FILE_READ_ONLY, &machine.file, NULL),
         ERR_OK);
     assert_int_equal(write_text(&machine, 0, "abc"), ERR_IO);
+    assert_int_equal(
+        env_file_open(machine.env, "f", ENV_FILE_LOCK_SHARED, &second, NULL), ERR_BUSY);
+    env_file_close(&machine.file);
+    assert_int_equal(open_file(&machine, "f", ENV_FILE_LOCK_SHARED), ERR_OK);
+    assert_int_equal(env_file_open(machine.env, "f", ENV_FILE_LOCK_SHARED, &second, NULL), ERR_OK);
+    env_file_close(&second);
+    assert_int_equal(env_file_open(machine.env, "f", ENV_FILE_LOCK, &second, NULL), ERR_BUSY);
     machine_deinit(&machine);
 }
 
