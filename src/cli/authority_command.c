@@ -331,7 +331,7 @@ static enum err probe_all(struct rotation *rotation, struct error *error)
     enum err err = make_probe(rotation, error);
 
     if (err == ERR_OK) {
-        err = console_status(&rotation->console, &record, error);
+        err = console_query_status(&rotation->console, &record, error);
     }
     for (uint32_t i = 0; err == ERR_OK && i < record.replica.members_count; i++) {
         probe_server(rotation, &record.replica.members[i]);

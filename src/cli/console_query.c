@@ -110,3 +110,14 @@ enum err console_query_find(struct console *console, const struct object_key *ke
     env_random(console->env, out_object->uid, sizeof out_object->uid);
     return console_query_ask(console, &query, on_found, out_object, error);
 }
+
+enum err console_query_status(
+    struct console *console, struct status_record *out_record, struct error *error)
+{
+    /* Any linearizable read will do. */
+    const struct object_key key = object_key_of("", "namespaces", "", "default");
+    struct console_object ignored;
+    enum err err = console_query_find(console, &key, &ignored, error);
+
+    return err == ERR_OK ? console_status(console, out_record, error) : err;
+}

@@ -33,4 +33,9 @@ MUST_USE enum err console_query_read(struct console *console, const struct state
 MUST_USE enum err console_query_find(struct console *console, const struct object_key *key,
     struct console_object *out_object, struct error *error);
 
+/* console_status() once the server has applied all that was committed. Needs a quorum. A write does
+ * not imply this: a follower forwards it even before it has any of the log. */
+MUST_USE enum err console_query_status(
+    struct console *console, struct status_record *out_record, struct error *error);
+
 #endif

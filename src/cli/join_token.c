@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "cli/console_query.h"
 #include "cli/history/console_fork.h"
 #include "server/authority.h"
 #include "server/join_record.h"
@@ -91,13 +92,11 @@ enum err join_token_create(struct console *console, const char *resource,
     if (err == ERR_OK) {
         err = fill_token(console, &token, error);
     }
-    /* The write comes first: a server that has just joined knows no members until it has caught up
-     * with the log. */
     if (err == ERR_OK) {
-        err = record_token(console, &token, resource, error);
+        err = console_query_status(console, &record, error);
     }
     if (err == ERR_OK) {
-        err = console_status(console, &record, error);
+        err = record_token(console, &token, resource, error);
     }
     if (err == ERR_OK) {
         add_addresses(&record.replica, &token);

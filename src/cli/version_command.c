@@ -171,7 +171,7 @@ static enum err show_cluster(struct console *console, bool is_json, struct error
     struct report report = {.is_json = is_json};
     struct status_record record;
     struct levels levels;
-    enum err err = console_status(console, &record, error);
+    enum err err = console_query_status(console, &record, error);
 
     if (err == ERR_OK) {
         err = read_levels(console, &record.replica, &levels, error);
