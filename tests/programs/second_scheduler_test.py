@@ -53,8 +53,11 @@ def main():
         side = Side("reckon", 6443, cluster.group.tls)
         do = Actor(side, "default")
         side.add_nodes()
-        start_scheduler(cluster)
+        # kube-scheduler can retry a pod before its volume cache has the update that caused the
+        # retry, and then waits five minutes. So the volume is ready before it starts.
         add_local_volume(cluster, do)
+        cluster.kubectl("wait", "pv/w", "--for=jsonpath={.status.phase}=Available", "--timeout=2m")
+        start_scheduler(cluster)
         do.pod("plain", schedulerName=NAME)
         do.pod("nowhere", schedulerName=NAME, nodeSelector={"no": "node"})
         do.pod("volume", schedulerName=NAME, volumes=[
