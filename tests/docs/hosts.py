@@ -130,7 +130,8 @@ class Host:
         """The output of commands that must succeed."""
         done = self.attempt(script, is_shown=True)
         if done.returncode != 0:
-            raise SystemExit("exit code %d" % done.returncode)
+            raise SystemExit("%s# %s\n%sexit code %d"
+                             % (self.name, script.rstrip(), done.stdout, done.returncode))
         return done.stdout
 
     def wait(self, script):
