@@ -3,8 +3,10 @@
 
 #include "base/text.h"
 #include "base/uuid.h"
+#include "schema/builtin.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+#include "writer/batch/identical_pods.h"
 #include "writer/metadata.h"
 
 enum { MS_PER_S = 1000 };
@@ -45,21 +47,26 @@ static void tell_refusal(const struct writing *writing, const struct decision *d
     }
 }
 
-static enum err create(
-    struct writing *writing, const struct decision *decision, struct decision_refusal *out_refusal)
+static enum err create(struct writing *writing, struct identical_pods *pods,
+    const struct decision *decision, struct decision_refusal *out_refusal)
 {
     struct object_key key = key_of(decision->schema, &decision->doc);
     struct doc object;
-    enum err err = schema_decode(
-        decision->schema->object, &decision->doc, writing->source.arena, &object, NULL, NULL);
+    enum err err;
 
-    if (err == ERR_OK && view_get(writing->source.view, &key) != NULL) {
-        err = ERR_EXISTS;
+    if (view_get(writing->source.view, &key) != NULL) {
+        return ERR_EXISTS;
     }
-    if (err == ERR_OK) {
-        err = writing_create(writing, decision->schema, &object);
-        tell_refusal(writing, decision, err, out_refusal);
+    if (decision->schema->builtin == KIND_POD) {
+        err = identical_pods_create(pods, writing, &decision->doc);
+    } else {
+        err = schema_decode(
+            decision->schema->object, &decision->doc, writing->source.arena, &object, NULL, NULL);
+        if (err == ERR_OK) {
+            err = writing_create(writing, decision->schema, &object);
+        }
     }
+    tell_refusal(writing, decision, err, out_refusal);
     return err;
 }
 
@@ -110,6 +117,19 @@ static enum err update(
     return err;
 }
 
+static enum err bind_pod(struct writing *writing, struct identical_pods *pods,
+    const struct decision *decision, struct decision_refusal *out_refusal)
+{
+    struct object *pod;
+    enum err err = find(writing, decision, &pod);
+
+    if (err == ERR_OK) {
+        err = identical_pods_bind(pods, writing, pod, text_at(&decision->doc, "spec.nodeName"));
+        tell_refusal(writing, decision, err, out_refusal);
+    }
+    return err;
+}
+
 static enum err remove_object(
     struct writing *writing, const struct decision *decision, struct decision_refusal *out_refusal)
 {
@@ -148,6 +168,7 @@ static uint32_t count_alike(const struct decision *decisions, uint32_t place)
 enum err decision_encode(const struct writing_source *source, const struct decision *decisions,
     uint32_t count, struct buffer *out_body, struct decision_refusal *out_refusal)
 {
+    struct identical_pods pods = {0};
     struct writing writing;
     bool is_pending = false;
     enum err err = ERR_OK;
@@ -156,7 +177,7 @@ enum err decision_encode(const struct writing_source *source, const struct decis
     for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
         switch (decisions[i].kind) {
         case DECISION_CREATE:
-            err = create(&writing, &decisions[i], out_refusal);
+            err = create(&writing, &pods, &decisions[i], out_refusal);
             if (err != ERR_OK && out_refusal != NULL) {
                 out_refusal->admitted = count_alike(decisions, i);
             }
@@ -166,6 +187,9 @@ enum err decision_encode(const struct writing_source *source, const struct decis
             break;
         case DECISION_DELETE:
             err = remove_object(&writing, &decisions[i], out_refusal);
+            break;
+        case DECISION_BIND:
+            err = bind_pod(&writing, &pods, &decisions[i], out_refusal);
             break;
         }
         is_pending = is_pending || err == ERR_PENDING;

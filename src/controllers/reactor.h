@@ -12,7 +12,8 @@
  * lose.
  *
  * Owner    reactors are constants; input and reaction belong to the crew.
- * Thread   the crew's: a reactor may think for long, and touches nothing but its input.
+ * Thread   the crew's: a reactor may think for long, and touches nothing but its input. Its keys
+ *          are reconciled in parallel unless it has forget().
  * Promise  react() is a function of its input: the same view, key, time and chance give the same
  *          decisions.
  */
@@ -69,8 +70,10 @@ enum decision_kind {
     DECISION_UPDATE, /* `doc` is the whole object as it shall be, status included; expects
                         metadata.uid and resourceVersion as they stand in it. An update that changes
                         nothing is dropped. */
-    DECISION_DELETE  /* Of `doc`, as the API does it: with finalizers or a grace period it only gets
+    DECISION_DELETE, /* Of `doc`, as the API does it: with finalizers or a grace period it only gets
                         its deletionTimestamp. */
+    DECISION_BIND    /* Assign a pod to a node. `doc` needs only spec.nodeName and the metadata of
+                        object_doc_reference(). */
 };
 
 struct decision {

@@ -41,12 +41,31 @@ struct sync {
 
 /* -- What is worth looking at ------------------------------------------------------------------ */
 
+/* Whether a new pod got its node, and nothing changed that a ReplicaSet counts or selects by. */
+static bool is_binding(const struct change *change)
+{
+    const struct object *before = change->before, *after = change->after;
+    struct pod_facts facts;
+
+    if (before == NULL || after == NULL || object_peek_has(before, "spec", "nodeName") ||
+        !object_peek_has(after, "spec", "nodeName") ||
+        object_peek_has(before, "status", "conditions") ||
+        !bytes_are_equal(object_peek_value(before, "metadata", NULL),
+            object_peek_value(after, "metadata", NULL)) ||
+        !bytes_are_equal(object_peek_text(before, "status", "phase"),
+            object_peek_text(after, "status", "phase"))) {
+        return false;
+    }
+    pod_facts_read(after, &facts);
+    return !facts.is_ready;
+}
+
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
     if (kind->builtin == KIND_REPLICA_SET) {
         reactor_touch(touch, change_key(change));
-    } else if (kind->builtin == KIND_POD) {
+    } else if (kind->builtin == KIND_POD && !is_binding(change)) {
         claims_touch(change, builtin_kind(KIND_REPLICA_SET), view, touch);
     }
 }

@@ -155,6 +155,7 @@ struct pass {
     size_t size;       /* Bytes of the pods that it updates. */
     bool is_short;     /* Other pods wait for the next pass. */
     bool has_left_out; /* A pod, for the back-off of its namespace. */
+    bool has_placed;   /* The last pod that was examined got a node. */
     bool has_failure;  /* A pod needed too much memory. */
 };
 
@@ -189,15 +190,48 @@ static bool is_told(struct pass *pass, const struct refusal *refusal)
                tree_text(tree_at(&doc, "status"), "nominatedNodeName"), refusal->nominated);
 }
 
-/* Decide about a pod: its node, or (empty) why it has none. */
-static enum err decide(struct pass *pass, const struct refusal *told, struct bytes node)
+static enum err decide_binding(struct pass *pass, const struct object *pod, struct bytes node)
 {
-    struct reactor_event event = {.schema = pass->kind};
-    struct object_key key = lookup_key(told->pod);
-    struct pod_condition condition = {.type = "PodScheduled", .is_true = node.size > 0};
+    struct reactor_event event = {.schema = pass->kind, .reason = "Scheduled"};
+    struct object_key key = lookup_key(pod);
+    struct doc spec = doc_object();
     struct decision *decision;
     struct tree tree;
-    struct doc doc, *spec, *status;
+    enum err err = object_doc_reference(pod, pass->input->arena, &event.about);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    tree_init(&tree, pass->input->arena);
+    tree_set(&tree, &spec, "nodeName", doc_string(node));
+    tree_set(&tree, &event.about, "spec", spec);
+    err = tree.err == ERR_OK
+              ? reaction_decide(pass->reaction, DECISION_BIND, pass->kind, event.about)
+              : tree.err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    decision = &pass->reaction->decisions[pass->reaction->decisions_count - 1];
+    decision->outcome = scheduler_placed;
+    /* A pod that others write to fails at most one batch: after that it is no longer new. */
+    decision->can_batch = object_revision(pod) == object_created_revision(pod);
+    event.after = pass->reaction->decisions_count;
+    reaction_note(pass->reaction, pass->input->arena, &event, false,
+        "Successfully assigned %.*s/%.*s to %.*s", TEXT_OF(key.namespace), TEXT_OF(key.name),
+        TEXT_OF(node));
+    return ERR_OK;
+}
+
+/* Write into a pod why it has no node. */
+static enum err decide_refusal(struct pass *pass, const struct refusal *told)
+{
+    struct reactor_event event = {.schema = pass->kind, .reason = "FailedScheduling"};
+    struct pod_condition condition = {.type = "PodScheduled",
+        .reason = "Unschedulable",
+        .message = told->message,
+        .has_generation = true};
+    struct tree tree;
+    struct doc doc, *status;
     enum err err = object_doc_of(told->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc);
 
     if (err != ERR_OK) {
@@ -205,41 +239,22 @@ static enum err decide(struct pass *pass, const struct refusal *told, struct byt
     }
     tree_init(&tree, pass->input->arena);
     condition.now = now_of(pass, &tree);
-    if (!condition.is_true) {
-        condition.has_generation = true;
-        condition.reason = "Unschedulable";
-        condition.message = told->message;
-    }
     pod_condition_set(&tree, &doc, &condition);
-    spec = tree_object_in(&tree, &doc, "spec");
     status = tree_object_in(&tree, &doc, "status");
     if (tree.err != ERR_OK) {
         return tree.err;
     }
     (void)doc_object_remove(status, bytes_of_string("nominatedNodeName"));
     tree_set_some(&tree, status, "nominatedNodeName", told->nominated);
-    tree_set_some(&tree, spec, "nodeName", node);
     err = tree.err == ERR_OK ? reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc)
                              : tree.err;
     if (err != ERR_OK) {
         return err;
     }
-    decision = &pass->reaction->decisions[pass->reaction->decisions_count - 1];
-    decision->outcome = condition.is_true ? scheduler_placed : scheduler_refused;
-    /* A pod that others write to fails at most one batch: after that it is no longer new. */
-    decision->can_batch =
-        condition.is_true && object_revision(told->pod) == object_created_revision(told->pod);
+    pass->reaction->decisions[pass->reaction->decisions_count - 1].outcome = scheduler_refused;
     event.about = doc;
     event.after = pass->reaction->decisions_count;
-    event.reason = condition.is_true ? "Scheduled" : "FailedScheduling";
-    if (condition.is_true) {
-        reaction_note(pass->reaction, pass->input->arena, &event, false,
-            "Successfully assigned %.*s/%.*s to %.*s", TEXT_OF(key.namespace), TEXT_OF(key.name),
-            TEXT_OF(node));
-    } else {
-        reaction_note(
-            pass->reaction, pass->input->arena, &event, true, "%.*s", TEXT_OF(told->message));
-    }
+    reaction_note(pass->reaction, pass->input->arena, &event, true, "%.*s", TEXT_OF(told->message));
     return ERR_OK;
 }
 
@@ -305,7 +320,7 @@ static enum err tell_refused(struct pass *pass)
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < pass->refusals_count && err == ERR_OK && has_room(pass, 0); i++) {
-        err = decide(pass, &pass->refusals[i], bytes_of(NULL, 0));
+        err = decide_refusal(pass, &pass->refusals[i]);
     }
     for (uint32_t i = 0; i < preemption->victims_count && err == ERR_OK && has_room(pass, size);
          i++) {
@@ -448,15 +463,21 @@ static enum err take_place(
     return turn_away(pass, object, refusal);
 }
 
-static enum err settle(struct pass *pass, const struct object *object, uint32_t node)
+/* `kept` is the pod if it was read into the arena of the placement, else NULL. */
+static enum err settle(
+    struct pass *pass, const struct object *object, const struct placement_pod *kept, uint32_t node)
 {
     struct placement *placement = &pass->placement;
-    struct refusal told = {.pod = object};
     struct placement_pod pod;
     struct device_allocator *allocator = NULL;
     bool is_waiting = false; /* For a volume that others make, or a claim that this pass writes. */
-    enum err err = placement_read_pod(placement, object, placement->arena, &pod);
+    enum err err = ERR_OK;
 
+    if (kept != NULL) {
+        pod = *kept;
+    } else {
+        err = placement_read_pod(placement, object, placement->arena, &pod);
+    }
     if (err == ERR_OK && pod.has_devices) {
         err = device_allocator_create(&pass->devices, object, pass->input->arena, &allocator);
         is_waiting = err == ERR_OK && device_allocator_must_wait(allocator);
@@ -473,8 +494,9 @@ static enum err settle(struct pass *pass, const struct object *object, uint32_t 
     }
     placement_assign(placement, &pod, node);
     node_search_placed(&pass->search, node);
+    pass->has_placed = true;
     pass->size += object_body(object).size;
-    return decide(pass, &told, placement->nodes[node].name);
+    return decide_binding(pass, object, placement->nodes[node].name);
 }
 
 /* The best node for the pod; the one that it waits for, where that suits it now. */
@@ -511,6 +533,8 @@ static enum err schedule(struct pass *pass, struct object *object)
     const struct node_cache *cache = pass->memory->cache;
     struct bytes nominated = object_peek_text(object, "status", "nominatedNodeName");
     bool has_lost = is_displaced(pass, nominated);
+    /* After a pod that got a node the next is likely to get one too, so it is read to stay. */
+    bool is_kept = pass->has_placed && !has_lost && object_body(object).size <= LARGE_SIZE;
     struct placement_pod pod;
     uint32_t node = PLACEMENT_NOWHERE;
     enum err err;
@@ -523,7 +547,9 @@ static enum err schedule(struct pass *pass, struct object *object)
         return expect(pass, object, nominated);
     }
     arena_reset(&pass->reconcile);
-    err = placement_read_pod(&pass->placement, object, &pass->reconcile, &pod);
+    pass->has_placed = false;
+    err = placement_read_pod(
+        &pass->placement, object, is_kept ? pass->placement.arena : &pass->reconcile, &pod);
     if (has_lost) {
         pod.nominated = bytes_of(NULL, 0); /* It looks for another one. */
     }
@@ -545,7 +571,8 @@ static enum err schedule(struct pass *pass, struct object *object)
     if (err != ERR_OK) {
         return err;
     }
-    return node != PLACEMENT_NOWHERE ? settle(pass, object, node) : take_place(pass, object, &pod);
+    return node != PLACEMENT_NOWHERE ? settle(pass, object, is_kept ? &pod : NULL, node)
+                                     : take_place(pass, object, &pod);
 }
 
 /* A pod that is beyond a limit is told so, and keeps no other pod waiting. */

@@ -74,19 +74,6 @@ static void enqueue_attached(
     }
 }
 
-static bool has_claims(const struct object *pod)
-{
-    static const char *const words[] = {"persistentVolumeClaim", "volumeClaimTemplate"};
-    struct bytes volumes = object_peek_value(pod, "spec", "volumes");
-
-    for (size_t i = 0; volumes.size > 0 && i < sizeof words / sizeof words[0]; i++) {
-        if (memmem(volumes.base, volumes.size, words[i], strlen(words[i])) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_same(const struct change *change, const char *first, const char *second)
 {
     return change->before != NULL && change->after != NULL &&
@@ -175,7 +162,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     switch (kind->builtin) {
     case KIND_POD:
         if (!(is_same(change, "spec", "nodeName") && is_same(change, "status", "phase")) &&
-            has_claims(object)) {
+            volume_needs_may_have(object)) {
             enqueue_node(object_peek_text(object, "spec", "nodeName"), touch);
         }
         break;
@@ -331,7 +318,8 @@ static enum err read_pods(struct pass *pass)
         struct bytes phase = object_peek_text(pod, "status", "phase");
         struct volume_needs_names names;
 
-        if (!has_claims(pod) || text_is(phase, "Succeeded") || text_is(phase, "Failed")) {
+        if (!volume_needs_may_have(pod) || text_is(phase, "Succeeded") ||
+            text_is(phase, "Failed")) {
             continue;
         }
         err = volume_needs_names(pod, pass->input->arena, &names);

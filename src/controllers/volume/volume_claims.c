@@ -90,8 +90,8 @@ static void on_pod_changed(
     struct arena arena;
 
     (void)view;
-    if (change->before != NULL && change->after != NULL &&
-        occupancy_is_same(change->before, change->after)) {
+    if (!volume_needs_may_have(pod) || (change->before != NULL && change->after != NULL &&
+                                           occupancy_is_same(change->before, change->after))) {
         return;
     }
     arena_init(&arena, PICK_MAX);

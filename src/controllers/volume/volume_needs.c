@@ -251,6 +251,19 @@ static bool is_named(const struct volume_needs_names *names, struct bytes name)
     return false;
 }
 
+bool volume_needs_may_have(const struct object *pod)
+{
+    static const char *const words[] = {"persistentVolumeClaim", "volumeClaimTemplate"};
+    struct bytes volumes = object_peek_value(pod, "spec", "volumes");
+
+    for (size_t i = 0; volumes.size > 0 && i < sizeof words / sizeof words[0]; i++) {
+        if (memmem(volumes.base, volumes.size, words[i], strlen(words[i])) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err volume_needs_names(
     const struct object *pod, struct arena *arena, struct volume_needs_names *out_names)
 {

@@ -49,6 +49,9 @@ struct volume_needs_names {
     uint32_t count;
 };
 
+/* A test without decoding: false if the pod has neither a claim nor a claim template. */
+bool volume_needs_may_have(const struct object *pod);
+
 /* At most VOLUME_NEEDS_MAX + 1 are read; a pod with that many never runs. ERR_NO_MEMORY,
  * ERR_TOO_BIG, ERR_CORRUPT. */
 MUST_USE enum err volume_needs_names(

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
+#include "base/doc_yaml.h"
 #include "base/text.h"
 #include "controllers/roster.h"
 #include "schema/moment.h"
@@ -127,6 +128,29 @@ static void ready_pods_show_in_the_status(void **cmocka_state)
     crew_rig_settle(&rig);
     assert_string_equal(status("readyReplicas"), "1");
     assert_string_equal(status("availableReplicas"), "1");
+}
+
+static void only_a_binding_that_changes_more_is_reconciled(void **cmocka_state)
+{
+    struct doc pod, conditions;
+
+    (void)cmocka_state;
+    put_set(2);
+    crew_rig_settle(&rig);
+    pod = crew_rig_nth(&rig, "pods", 0);
+    set_member(&pod, "spec", "nodeName", doc_text("node"));
+    crew_rig_put_doc(&rig, kind_named("pods"), pod);
+    crew_mail_deliver(&rig.mail, rig.crew);
+    assert_true(crew_is_idle(rig.crew));
+    assert_int_equal(doc_yaml_decode(bytes_of_string("[{type: Ready, status: 'True'}]"), &rig.arena,
+                         &conditions, NULL),
+        ERR_OK);
+    pod = crew_rig_nth(&rig, "pods", 1);
+    set_member(&pod, "spec", "nodeName", doc_text("node"));
+    set_member(&pod, "status", "conditions", conditions);
+    crew_rig_put_doc(&rig, kind_named("pods"), pod);
+    crew_rig_settle(&rig);
+    assert_string_equal(status("readyReplicas"), "1");
 }
 
 static void a_pod_is_available_after_min_ready_seconds(void **cmocka_state)
@@ -364,6 +388,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_replicaset_makes_its_pods),
         TEST(ready_pods_show_in_the_status),
+        TEST(only_a_binding_that_changes_more_is_reconciled),
         TEST(a_pod_is_available_after_min_ready_seconds),
         TEST(a_lost_or_finished_pod_is_replaced),
         TEST(scaling_down_deletes_those_that_do_least),

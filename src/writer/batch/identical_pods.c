@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "writer/batch/identical_pods.h"
+
+#include "base/auto.h"
+#include "base/pack.h"
+#include "base/text.h"
+#include "base/uuid.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+#include "schema/pod/pod_condition.h"
+#include "schema/schema_decode.h"
+#include "schema/syntax.h"
+#include "state/object_doc.h"
+#include "writer/admission/admission_rules.h"
+#include "writer/admission/dynamic/admission_chain.h"
+
+enum { SUFFIX_SIZE = 5 }; /* The random part of a generated name. */
+
+/* -- Token volumes ----------------------------------------------------------------------------- */
+
+/* The offset of the next suffix of a token volume's name at or after `from`, or the body's size. */
+static size_t find_suffix(struct bytes body, size_t from)
+{
+    static const char start[] = "\xb5kube-api-access-"; /* A MessagePack string of 21 bytes. */
+    const uint8_t *found = memmem(body.base + from, body.size - from, start, sizeof start - 1);
+    size_t at = found == NULL ? body.size : (size_t)(found - body.base) + sizeof start - 1;
+
+    return body.size - at < SUFFIX_SIZE ? body.size : at;
+}
+
+static bool is_suffix(const uint8_t *text)
+{
+    for (size_t i = 0; i < SUFFIX_SIZE; i++) {
+        if ((text[i] < 'a' || text[i] > 'z') && (text[i] < '0' || text[i] > '9')) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether two encoded pods differ in each name of a token volume, and in nothing else. A name that
+ * is the same in both was not generated, so a copy must not replace it. */
+static bool differ_in_suffixes(struct bytes a, struct bytes b)
+{
+    if (a.size != b.size) {
+        return false;
+    }
+    for (size_t from = 0, at; from < a.size; from = at + SUFFIX_SIZE) {
+        at = find_suffix(a, from);
+        if (memcmp(a.base + from, b.base + from, at - from) != 0) {
+            return false;
+        }
+        if (at < a.size && (!is_suffix(a.base + at) || !is_suffix(b.base + at) ||
+                               memcmp(a.base + at, b.base + at, SUFFIX_SIZE) == 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- Creation ---------------------------------------------------------------------------------- */
+
+/* Whether one name is valid if the other is. */
+static bool are_sibling_names(struct bytes a, struct bytes b)
+{
+    size_t prefix = a.size - SUFFIX_SIZE;
+
+    return a.size == b.size && a.size > SUFFIX_SIZE && memcmp(a.base, b.base, prefix) == 0 &&
+           is_suffix(a.base + prefix) && is_suffix(b.base + prefix);
+}
+
+/* Containers that were made from one template are usually shared. */
+static bool is_equal(const struct doc *a, const struct doc *b)
+{
+    return (a->type == DOC_OBJECT && b->type == DOC_OBJECT && a->count == b->count &&
+               a->members == b->members) ||
+           doc_is_equal(a, b);
+}
+
+static bool are_equal_except(const struct doc *a, const struct doc *b, const char *key)
+{
+    if (a == NULL || b == NULL || a->type != DOC_OBJECT || b->type != DOC_OBJECT ||
+        a->count != b->count) {
+        return false;
+    }
+    for (uint32_t i = 0; i < a->count; i++) {
+        struct bytes name = doc_key(&a->members[i]);
+
+        if (!bytes_are_equal(name, doc_key(&b->members[i])) ||
+            (!text_is(name, key) && !is_equal(&a->members[i].value, &b->members[i].value))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool are_siblings(const struct doc *a, const struct doc *b)
+{
+    return are_sibling_names(GET_TEXT(a, Pod.metadata.name), GET_TEXT(b, Pod.metadata.name)) &&
+           are_equal_except(GET(a, Pod.metadata), GET(b, Pod.metadata), "name") &&
+           are_equal_except(a, b, "metadata");
+}
+
+static enum err copy_creation(
+    struct identical_pods *pods, struct writing *writing, struct bytes name)
+{
+    const struct admission admission = {
+        .writing = writing, .kind = builtin_kind(KIND_POD), .object = &pods->admitted};
+    struct operation operation = pods->creation;
+    struct bytes model = operation.payload, suffix;
+    uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
+    uint8_t *payload = arena_copy(writing->source.arena, model);
+    struct doc *metadata = tree_member(&pods->admitted, "metadata");
+    enum err err;
+
+    if (uid == NULL || payload == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    /* In the order of writing_create(), which decision replay relies on. */
+    writing->source.on_chance_wanted(writing->source.data, uid, UUID_SIZE);
+    uuid_stamp(uid);
+    suffix = writing_name(writing, bytes_of(NULL, 0));
+    if (suffix.size != SUFFIX_SIZE) {
+        return ERR_NO_MEMORY;
+    }
+    for (size_t at = find_suffix(model, 0); at < model.size; at = find_suffix(model, at)) {
+        memcpy(payload + at, suffix.base, SUFFIX_SIZE);
+    }
+    operation.key.name = name;
+    operation.uid = uid;
+    operation.payload = bytes_of(payload, model.size);
+    SET_FIELD(&writing->tree, metadata, ObjectMeta.name, doc_string(name));
+    err = admission_rules_check(&admission);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = writing_add(writing, &operation);
+    if (err != ERR_OK) {
+        return err;
+    }
+    pods->copies++;
+    return admission_quota_charge(writing, admission.kind, NULL, &pods->admitted, true);
+}
+
+enum err identical_pods_create(
+    struct identical_pods *pods, struct writing *writing, const struct doc *pod)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_POD);
+    bool is_sibling = pods->given != NULL && are_siblings(pods->given, pod);
+    uint32_t first = writing->count;
+    enum err err;
+
+    if (is_sibling && pods->can_copy) {
+        return copy_creation(pods, writing, GET_TEXT(pod, Pod.metadata.name));
+    }
+    pods->given = NULL;
+    err = schema_decode(kind->object, pod, writing->source.arena, &pods->admitted, NULL, NULL);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = writing_create(writing, kind, &pods->admitted);
+    if (err != ERR_OK || admission_chain_has_rules(writing->source.view)) {
+        return err;
+    }
+    pods->can_copy = is_sibling && writing->count == first + 1 &&
+                     differ_in_suffixes(pods->creation.payload, writing->operations[first].payload);
+    pods->creation = writing->operations[first];
+    pods->given = pod;
+    return ERR_OK;
+}
+
+/* -- Binding ----------------------------------------------------------------------------------- */
+
+/* The start of a delta (state/delta.h) with two edits, of which the first sets spec.nodeName. */
+static const char node_edit[] = "\x82\xa4spec\x92\x02\x81\xa8nodeName\x92\x01";
+
+/* What follows the node in the delta of a binding. Empty if the binding changed more than the node
+ * and the status, as it may if an earlier release stored the pod. */
+static struct bytes status_edit_of(const struct operation *operation)
+{
+    struct bytes delta = operation->payload, rest;
+    struct pack_reader reader;
+
+    if (operation->kind != OPERATION_DELTA || !text_begins(delta, node_edit)) {
+        return bytes_of(NULL, 0);
+    }
+    pack_reader_init(&reader, delta);
+    reader.at = sizeof node_edit - 1;
+    pack_read_skip(&reader);
+    rest = bytes_of(delta.base + reader.at, delta.size - reader.at);
+    return find_suffix(rest, 0) == rest.size ? rest : bytes_of(NULL, 0);
+}
+
+/* Sets `*out_is_copied` unless the delta is too large to be preferred to the whole object. */
+static enum err copy_binding(const struct identical_pods *pods, struct writing *writing,
+    const struct object *pod, struct bytes node, bool *out_is_copied)
+{
+    AUTO(buffer_deinit) struct buffer delta = {.size_max = OBJECT_BODY_MAX};
+    struct operation operation = {.kind = OPERATION_DELTA,
+        .uid = object_uid(pod),
+        .is_expecting = true,
+        .expected_revision = object_revision(pod)};
+    size_t size = object_body(pod).size;
+    struct pack_writer writer;
+
+    pack_writer_init(&writer, &delta);
+    pack_write_raw(&writer, bytes_of_string(node_edit));
+    pack_write_str(&writer, node);
+    pack_write_raw(&writer, pods->status_edit);
+    if (pack_writer_result(&writer) != ERR_OK) {
+        return pack_writer_result(&writer);
+    }
+    if (delta.size >= size / 2 || size + delta.size > OBJECT_BODY_MAX) {
+        return ERR_OK;
+    }
+    if (object_key_decode(object_key_encoded(pod), &operation.key) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    operation.payload =
+        bytes_of(arena_copy(writing->source.arena, buffer_bytes(&delta)), delta.size);
+    *out_is_copied = true;
+    return operation.payload.base == NULL ? ERR_NO_MEMORY : writing_add(writing, &operation);
+}
+
+static enum err write_binding(struct writing *writing, const struct object *pod, struct bytes node)
+{
+    const struct pod_condition condition = {
+        .type = "PodScheduled", .now = writing->now, .is_true = true};
+    struct arena *arena = writing->source.arena;
+    struct tree *tree = &writing->tree;
+    struct doc old, bound, spec, decoded;
+    const struct writing_change change = {
+        .kind = builtin_kind(KIND_POD), .before = pod, .old = &old, .is_whole = true};
+    enum err err = object_doc_of(pod, change.kind, 0, arena, &old);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    bound = tree_shallow(tree, &old);
+    spec = tree_shallow(tree, GET(&old, Pod.spec));
+    pod_condition_set(tree, &bound, &condition);
+    SET_FIELD(tree, &spec, PodSpec.nodeName, doc_string(node));
+    SET_FIELD(tree, &bound, Pod.spec, spec);
+    if (tree->err != ERR_OK) {
+        return tree->err;
+    }
+    (void)doc_object_remove(tree_member(&bound, "status"), bytes_of_string("nominatedNodeName"));
+    err = schema_decode(change.kind->object, &bound, arena, &decoded, NULL, NULL);
+    return err == ERR_OK ? writing_change(writing, &change, &decoded) : err;
+}
+
+enum err identical_pods_bind(struct identical_pods *pods, struct writing *writing,
+    const struct object *pod, struct bytes node)
+{
+    uint32_t first = writing->count;
+    bool is_copied = false;
+    enum err err = ERR_OK;
+
+    if (pods->bound != NULL && syntax_is_right(SCHEMA_FORMAT_dns_subdomain, node) &&
+        differ_in_suffixes(object_body(pods->bound), object_body(pod))) {
+        err = copy_binding(pods, writing, pod, node, &is_copied);
+    }
+    if (err != ERR_OK || is_copied) {
+        pods->copies += is_copied;
+        return err;
+    }
+    pods->bound = NULL;
+    err = write_binding(writing, pod, node);
+    if (err == ERR_OK && writing->count == first + 1 &&
+        !admission_chain_has_rules(writing->source.view)) {
+        pods->status_edit = status_edit_of(&writing->operations[first]);
+        pods->bound = pods->status_edit.size > 0 ? pod : NULL;
+    }
+    return err;
+}
