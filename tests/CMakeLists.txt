@@ -20,7 +20,7 @@ set(RECKON_SEEDS 15 CACHE STRING "How many seeds each simulation test runs, at m
 # Unit tests whose code runs on more than one thread: ./check runs them under TSan as well.
 set(thread_tests "^base/(beacon|env|trace|queue|run)" "^log/(archive|journal|store|storage|run|recent)"
     "^server/(ahead|reactor_host)$" "^agent/runtime/runtime_oci$" "^agent/dns/node_resolver$"
-    "^agent/stream/(output_(reader|keeper|session)|forward_session)$")
+    "^agent/stream/(output_(reader|keeper|session)|forward_session)$" "^controllers/crew_job$")
 set(sanitizer_environment "ASAN_OPTIONS=strict_string_checks=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 

@@ -27,6 +27,7 @@ struct env_ops {
     enum err (*worker_create)(struct env *, const char *name, struct env_worker **);
     void (*worker_submit)(struct env_worker *, struct env_job *);
     void (*worker_destroy)(struct env_worker *);
+    uint32_t (*cpu_count)(struct env *); /* For env_pool.h. NULL: there are no threads. */
     void (*post)(struct env *, struct env_job *);
     enum err (*listen)(struct env *, const char *address, env_accepted_fn, void *,
         struct env_listener **, struct error *);

@@ -2,6 +2,7 @@
 #include "base/env_posix.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -469,6 +470,15 @@ static void on_check(uv_check_t *handle)
 
 /* -- The world ------------------------------------------------------------------------------- */
 
+static uint32_t cpu_count(struct env *env)
+{
+    cpu_set_t cpus;
+
+    (void)env;
+    /* This fails only on a machine with more CPUs than the set holds. */
+    return sched_getaffinity(0, sizeof cpus, &cpus) == 0 ? (uint32_t)CPU_COUNT(&cpus) : CPU_SETSIZE;
+}
+
 const struct env_ops env_posix_ops = {
     .now_ns = now_ns,
     .wall_ms = wall_ms,
@@ -483,6 +493,7 @@ const struct env_ops env_posix_ops = {
     .worker_create = env_posix_worker_create,
     .worker_submit = env_posix_worker_submit,
     .worker_destroy = env_posix_worker_destroy,
+    .cpu_count = cpu_count,
     .post = env_posix_post,
     .listen = env_posix_listen,
     .listen_along = env_posix_listen_along,

@@ -39,14 +39,17 @@ struct crew_evaluation {
 
 static bool takes_long(struct meter *meter)
 {
-    const struct crew *crew = LIST_ITEM(meter, struct crew, meter);
+    const struct crew_job *job = LIST_ITEM(meter, struct crew_job, meter);
 
     return meter->steps >
-           STEPS_MIN + (uint64_t)STEPS_PER_DECISION * crew->reaction->decisions_count;
+           STEPS_MIN + (uint64_t)STEPS_PER_DECISION * job->reconcile.reaction->decisions_count;
 }
 
-void crew_evaluation_prepare(struct crew *crew, struct frozen_run *run, struct reconcile *reconcile)
+void crew_evaluation_prepare(struct crew_job *job)
 {
+    struct crew *crew = job->station->crew;
+    struct frozen_run *run = job->run;
+    struct reconcile *reconcile = &job->reconcile;
     struct crew_evaluation *evaluation = run->evaluation;
 
     if (crew->ops->root_certificate != NULL) {
@@ -55,9 +58,9 @@ void crew_evaluation_prepare(struct crew *crew, struct frozen_run *run, struct r
     if (crew->ops->proxy_ca != NULL) {
         reconcile->input.proxy_ca = crew->ops->proxy_ca(crew->data);
     }
-    crew->meter = (struct meter){.should_stop = takes_long};
+    job->meter = (struct meter){.should_stop = takes_long};
     if (evaluation == NULL) {
-        reconcile->meter = crew->ops->evaluate != NULL ? &crew->meter : NULL;
+        reconcile->meter = crew->ops->evaluate != NULL ? &job->meter : NULL;
         return;
     }
     /* Evaluation time does not count against the webhook deadline. */

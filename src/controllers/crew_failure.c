@@ -39,27 +39,25 @@ static bool find_subject(const struct task *task, const struct decision *decisio
            object_doc_reference(object, arena, &event->about) == ERR_OK;
 }
 
-void crew_warn(
-    struct task *task, const struct decision *decision, enum err err, struct bytes refusal)
+struct note *crew_warning(
+    const struct task *task, const struct decision *decision, enum err err, struct bytes refusal)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_MEMORY_MAX};
-    struct reactor_event event = {
-        .is_warning = true, .reason = "FailedReconcile", .message = refusal};
-    struct note *note;
+    struct reactor_event event = {.is_warning = true, .reason = "FailedReconcile"};
 
-    if (!find_subject(task, decision, &arena, &event)) {
-        return;
+    if (err == ERR_TIMEOUT && decision == NULL) {
+        refusal = bytes_of_string("the admission webhooks took more than 34 seconds together");
     }
+    if (err == ERR_OK || !crew_is_objects_fault(err, refusal) ||
+        !find_subject(task, decision, &arena, &event)) {
+        return NULL;
+    }
+    event.message = refusal;
     if (refusal.size == 0) {
         event.message = text_format(&arena,
             "%s: one reconcile may write objects of 2 MiB, %d of them, in 4 MiB log entries, and "
             "use 256 MiB of memory",
             err_text(err), REACTOR_DECISIONS_MAX);
     }
-    note = note_create(&event);
-    if (note != NULL) {
-        recorder_put(task->station->recorder, note,
-            task->causes_count == 0 ? 0 : task->causes[task->causes_count - 1],
-            task->station->crew->look.now_ms);
-    }
+    return note_create(&event);
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Inside the crew: what its parts share. crew.c carries out decisions, crew_touch.c finds out which
- * keys are to be looked at, crew_mail.c keeps what the crew is told while it thinks.
+ * Inside the crew: what its parts share. crew.c keeps the queues, crew_job.c reconciles,
+ * crew_touch.c finds out which keys are to be looked at, crew_mail.c keeps what the crew is told
+ * while it thinks.
  *
  * Owner    the crew; only the files crew*.c include this.
- * Thread   one at a time; a proposal's answer is written by who gives it.
+ * Thread   one at a time, except for crew_job_run() and crew_show(); a proposal's answer is
+ *          written by who gives it.
  */
 #ifndef CONTROLLERS_CREW_IMPL_H
 #define CONTROLLERS_CREW_IMPL_H
@@ -32,10 +34,14 @@ enum task_phase { TASK_READY, TASK_FLYING, TASK_LANDING, TASK_DELAYED };
 struct station {
     struct crew *crew;
     const struct reactor *reactor;
-    void *memory;      /* The reactor's; NULL: nothing. */
-    struct map tasks;  /* By key. */
-    struct list ready; /* Of struct task. */
-    uint32_t weight;   /* Decisions of its last look. */
+    void *memory;        /* The reactor's; NULL: nothing. */
+    struct map tasks;    /* By key. */
+    struct list ready;   /* Of struct task. */
+    struct heap alarms;  /* Of struct task, by the wall clock. */
+    bool has_missed;     /* A touch was lost; the next turn tells the crew. */
+    uint32_t weight;     /* Decisions of its last look. */
+    size_t size;         /* Bytes of that look's commands. */
+    bool is_memory_used; /* By a job of the batch that is being prepared. */
     struct recorder *recorder;
     struct crew_proposal *recording; /* Events under way; NULL: none. */
     uint64_t record_at_ms;           /* Events wait until then after a failure; 0: no failure. */
@@ -124,6 +130,30 @@ struct crew_proposal {
     size_t size;             /* Of its body. */
 };
 
+/* The scratch memory of one thread. */
+struct crew_workspace {
+    struct arena arena;
+    struct reaction *reaction;
+};
+
+/* One reconcile, or the encoding of a controller's Events; see crew_job.c. */
+struct crew_job {
+    struct station *station;
+    struct task *task; /* NULL: it records Events. */
+    uint64_t now_ms;
+    struct origin_look look; /* Its input, for the log. */
+    struct buffer measured;  /* What the controller's measure() wrote. */
+    struct frozen_run *run;  /* The task's, or else `own_run`. */
+    struct frozen_run own_run;
+    struct meter meter;
+    struct reconcile reconcile;
+    enum err result;
+    struct note *warning; /* An Event about `result`; may be NULL. */
+    struct list outputs;  /* The commands of a reconcile, until they are proposed, */
+    size_t size;          /* and then their bytes. */
+    struct buffer events; /* The command that records Events. */
+};
+
 struct crew {
     const struct crew_ops *ops;
     void *data;
@@ -136,24 +166,18 @@ struct crew {
     bool has_missed;                   /* A touch was lost: walk again. */
     uint64_t walk_ms;                  /* Not before, while there is little room. */
     struct object_key_bytes walked_to; /* The walk goes on behind this key. */
-    struct heap alarms;                /* Of struct task, by the wall clock. */
-    uint64_t turned_ms;                /* What that said in the last turn. */
+    uint64_t turned_ms;                /* The wall clock in the last turn. */
     struct list landing;               /* Of struct task. */
     struct list flying;                /* Of struct crew_proposal. */
     uint32_t flying_count;
     size_t flying_bytes;
-    size_t calls_size;     /* Of the webhook calls under way, which the two above leave out. */
-    struct frozen_run run; /* Of a task that has none of its own. */
-    struct meter meter;    /* Of the reconcile that is running. */
-    struct arena arena;
-    struct reaction *reaction;
-    const struct reconcile *reconcile;  /* That is running. */
-    struct origin_look look;            /* What is being looked at. */
-    struct view *heard;                 /* In a turn: the newest state with what was heard, */
-    const struct view *seen;            /* and without it. */
-    struct buffer measured;             /* Of it, for the reactor that looks. */
-    struct seeded_random seeded_random; /* Of the events that are being recorded. */
-    struct fork_random fork_random;     /* In a fork. */
+    size_t calls_size; /* Of the webhook calls under way, which the two above leave out. */
+    uint32_t threads;
+    struct crew_workspace workspaces[ENV_POOL_THREADS_MAX];
+    struct crew_job *jobs;          /* The current batch. */
+    struct view *heard;             /* In a turn: the newest state with what was heard, */
+    struct view *seen;              /* and without it. */
+    struct fork_random fork_random; /* In a fork. */
 };
 
 static inline struct bytes crew_task_key(const struct task *task)
@@ -161,28 +185,59 @@ static inline struct bytes crew_task_key(const struct task *task)
     return bytes_of(task->key, task->key_size);
 }
 
+static inline bool crew_is_conflict(enum err result)
+{
+    return result == ERR_CONFLICT || result == ERR_NOT_FOUND || result == ERR_EXISTS ||
+           result == ERR_STALE;
+}
+
+/* Decisions `first` to `last` took effect, or did not; 0: all. Their events go with them. Unless
+ * `took_effect`, it writes to the task alone. */
+void crew_release_notes(
+    struct task *task, uint32_t first, uint32_t last, bool took_effect, uint64_t now_ms);
+
+/* Once no proposal of the task is under way, have it wait for the view to show their outcome. */
+void crew_land(struct task *task, uint64_t now_ms);
+
+/* The steps of a job, in a turn. Only crew_job_run() may run in parallel. */
+void crew_job_prepare(struct crew_job *job, struct task *task, uint64_t now_ms);
+void crew_job_prepare_events(struct crew_job *job, struct station *station, uint64_t now_ms);
+void crew_job_run(struct crew_job *job, struct crew_workspace *workspace);
+void crew_job_finish(struct crew_job *job);
+
 /* Have the task wait for its turn, whatever it waited for. */
 void crew_set_ready(struct task *task);
+
+/* The controllers first, first + step, ... that crew_show() shows changes to. */
+struct crew_audience {
+    const struct view *view; /* The newest. */
+    uint64_t at_ms;          /* Of ops->now(). */
+    uint32_t first, step;
+};
+
+/* crew_applied() for some controllers. It writes only to their stations and tasks, so calls for
+ * different controllers may run in parallel. */
+void crew_show(struct crew *crew, const struct crew_audience *audience,
+    const struct change_list *changes, uint64_t index);
 
 /* Touch everything, some at a time: what is there shows as created. */
 void crew_walk(struct crew *crew, const struct view *view);
 
 /* The state of the run that begins: the task's frozen one, or a new one. */
-struct frozen_run *crew_begin_run(struct task *task);
+struct frozen_run *crew_begin_run(struct crew_job *job);
 
 /* Run the reactor with the frozen input of `run`, which has a view. Any thread. */
 MUST_USE enum err crew_run_frozen(const struct frozen_run *run, struct reconcile *reconcile);
 
 /* The same in a turn. */
-MUST_USE enum err crew_run_again(
-    struct crew *crew, const struct frozen_run *run, struct reconcile *reconcile);
+MUST_USE enum err crew_run_again(struct crew_job *job);
 
 /* Whether the command at `place` waits for webhooks, or was dealt with in an earlier run. */
-bool crew_skips_command(struct task *task, uint32_t place, enum err result);
+bool crew_skips_command(struct frozen_run *run, uint32_t place, enum err result);
 
-/* If `run`, which used `view`, is pending, freeze it, and have the webhooks called or the
+/* If the job's run is pending, freeze it, and have the webhooks called or the
  * expressions evaluated. An error ends it. */
-MUST_USE enum err crew_end_run(struct task *task, struct frozen_run *run, struct view *view);
+MUST_USE enum err crew_end_run(struct crew_job *job);
 
 /* The shell has given the cache back. */
 void crew_webhooks_called(struct crew_proposal *proposal);
@@ -196,8 +251,7 @@ void crew_thaw(struct task *task);
 /* Give the reconcile the CAs, and the memo of a finished evaluation, or else a meter that keeps the
  * turn short.
  */
-void crew_evaluation_prepare(
-    struct crew *crew, struct frozen_run *run, struct reconcile *reconcile);
+void crew_evaluation_prepare(struct crew_job *job);
 
 /* Hand the frozen run of `proposal` to ops->evaluate(). ERR_BUSY if too many are under way. */
 MUST_USE enum err crew_evaluation_begin(struct crew_proposal *proposal);
@@ -208,8 +262,9 @@ void crew_evaluation_destroy(struct crew_evaluation **evaluation);
 /* Whether a failure comes from a limit or a refusal. `refusal` is the API's message, or empty. */
 bool crew_is_objects_fault(enum err err, struct bytes refusal);
 
-/* Record such a failure of the running reconcile, or of one of its decisions (else NULL). */
-void crew_warn(
-    struct task *task, const struct decision *decision, enum err err, struct bytes refusal);
+/* The Event about such a failure of a reconcile, or of one of its decisions (else NULL). The caller
+ * owns it. Returns NULL for other results. Any thread of a turn. */
+struct note *crew_warning(
+    const struct task *task, const struct decision *decision, enum err err, struct bytes refusal);
 
 #endif

@@ -64,7 +64,7 @@ static struct task *find_or_make(struct station *station, struct bytes key)
     if (task == NULL) {
         task = make_task(station, key);
     }
-    station->crew->has_missed = station->crew->has_missed || task == NULL;
+    station->has_missed = station->has_missed || task == NULL;
     return task;
 }
 
@@ -113,14 +113,32 @@ void reactor_touch_first(struct reactor_touch *touch, struct bytes key)
 
 /* -- Changes ----------------------------------------------------------------------------------- */
 
-static void show_change(struct crew *crew, const struct change *change,
-    const struct schema_kind *kind, const struct view *view, uint64_t index)
+static void show_change(struct crew *crew, const struct crew_audience *audience,
+    const struct change *change, const struct schema_kind *kind, uint64_t index)
 {
-    for (uint32_t i = 0; i < crew->stations_count; i++) {
+    for (uint32_t i = audience->first; i < crew->stations_count; i += audience->step) {
         struct station *station = &crew->stations[i];
-        struct reactor_touch touch = {
-            .station = station, .index = index, .at_ms = crew->ops->now(crew->data)};
-        station->reactor->on_change(change, kind, view, &touch);
+        struct reactor_touch touch = {.station = station, .index = index, .at_ms = audience->at_ms};
+        station->reactor->on_change(change, kind, audience->view, &touch);
+    }
+}
+
+void crew_show(struct crew *crew, const struct crew_audience *audience,
+    const struct change_list *changes, uint64_t index)
+{
+    for (uint32_t i = 0; i < changes->count; i++) {
+        const struct schema_kind *kind;
+        struct object_key key;
+        if (object_key_decode(change_key(&changes->items[i]), &key) != ERR_OK) {
+            continue;
+        }
+        kind = registry_kind_of(audience->view, &key);
+        if (kind != NULL && kind->builtin == KIND_REPLICA_SET && changes->items[i].after != NULL) {
+            object_peek_prepare(changes->items[i].after); /* Each Deployment reads its labels. */
+        }
+        if (kind != NULL) {
+            show_change(crew, audience, &changes->items[i], kind, index);
+        }
     }
 }
 
@@ -132,20 +150,9 @@ void crew_applied(struct crew *crew, const struct change_list *changes, uint64_t
         return;
     }
     view = crew->ops->view(crew->data);
-    for (uint32_t i = 0; i < changes->count; i++) {
-        const struct schema_kind *kind;
-        struct object_key key;
-        if (object_key_decode(change_key(&changes->items[i]), &key) != ERR_OK) {
-            continue;
-        }
-        kind = registry_kind_of(view, &key);
-        if (kind != NULL && kind->builtin == KIND_REPLICA_SET && changes->items[i].after != NULL) {
-            object_peek_prepare(changes->items[i].after); /* Each Deployment reads its labels. */
-        }
-        if (kind != NULL) {
-            show_change(crew, &changes->items[i], kind, view, index);
-        }
-    }
+    crew_show(crew,
+        &(struct crew_audience){.view = view, .at_ms = crew->ops->now(crew->data), .step = 1},
+        changes, index);
 }
 
 void crew_miss(struct crew *crew)
@@ -172,6 +179,7 @@ void crew_heard(struct crew *crew, const struct object *object, uint64_t at_ms)
 
 void crew_walk(struct crew *crew, const struct view *view)
 {
+    const struct crew_audience all = {.view = view, .at_ms = crew->ops->now(crew->data), .step = 1};
     struct object_map_cursor cursor;
     const struct schema_kind *kind = NULL;
     struct object_key last = {0};
@@ -200,7 +208,7 @@ void crew_walk(struct crew *crew, const struct view *view)
         last = key;
         if (kind != NULL) {
             change = (struct change){.revision = object_revision(object), .after = object};
-            show_change(crew, &change, kind, view, 0);
+            show_change(crew, &all, &change, kind, 0);
         }
     }
 }

@@ -33,8 +33,9 @@ void crew_thaw(struct task *task)
     task->frozen = NULL;
 }
 
-struct frozen_run *crew_begin_run(struct task *task)
+struct frozen_run *crew_begin_run(struct crew_job *job)
 {
+    struct task *task = job->task;
     struct crew *crew = task->station->crew;
     struct frozen_run *run = task->frozen;
 
@@ -43,8 +44,7 @@ struct frozen_run *crew_begin_run(struct task *task)
         crew_thaw(task);
     }
     if (task->frozen == NULL) {
-        crew->run = (struct frozen_run){0};
-        return &crew->run;
+        return &job->own_run;
     }
     task->frozen->is_pending = false;
     return task->frozen;
@@ -71,28 +71,19 @@ enum err crew_run_frozen(const struct frozen_run *run, struct reconcile *reconci
     return err;
 }
 
-enum err crew_run_again(
-    struct crew *crew, const struct frozen_run *run, struct reconcile *reconcile)
+enum err crew_run_again(struct crew_job *job)
 {
+    const struct frozen_run *run = job->run;
     enum err err = run->result;
 
-    crew->look = run->look;
-    buffer_clear(&crew->measured);
-    if (err != ERR_OK) {
-        return err;
+    if (err == ERR_OK && run->measured.size > 0) {
+        err = buffer_append(&job->measured, run->measured.base, run->measured.size);
     }
-    if (run->measured.size > 0) {
-        err = buffer_append(&crew->measured, run->measured.base, run->measured.size);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return crew_run_frozen(run, reconcile);
+    return err == ERR_OK ? crew_run_frozen(run, &job->reconcile) : err;
 }
 
-bool crew_skips_command(struct task *task, uint32_t place, enum err result)
+bool crew_skips_command(struct frozen_run *run, uint32_t place, enum err result)
 {
-    struct frozen_run *run = task->frozen != NULL ? task->frozen : &task->station->crew->run;
     uint8_t *byte = &run->is_handled[place / CHAR_BIT], bit = (uint8_t)(1U << place % CHAR_BIT);
     bool was_handled = place != 0 && (*byte & bit) != 0;
 
@@ -105,41 +96,41 @@ bool crew_skips_command(struct task *task, uint32_t place, enum err result)
 }
 
 /* Keep the input of the run that has just ended. */
-static enum err freeze(struct task *task, struct view *view)
+static enum err freeze(struct crew_job *job)
 {
+    struct task *task = job->task;
     struct crew *crew = task->station->crew;
     struct frozen_run *run = task->frozen;
 
     if (run == NULL) {
         run = task->frozen = malloc(sizeof *run);
         if (run == NULL) {
-            webhook_cache_deinit(&crew->run.cache);
+            webhook_cache_deinit(&job->own_run.cache);
             return ERR_NO_MEMORY;
         }
-        *run = crew->run;
+        *run = job->own_run;
         run->first_ms = crew->ops->now(crew->data);
     }
     if (run->view != NULL) {
         return ERR_OK;
     }
-    run->view = view_ref(view);
+    run->view = view_ref(crew->seen);
     run->deadline_ms = crew->ops->now(crew->data) + WEBHOOK_DEADLINE_MS;
-    run->look = crew->look;
+    run->look = job->look;
     run->causes_count = task->causes_count;
     memcpy(run->causes, task->causes, sizeof run->causes);
     buffer_deinit(&run->measured);
-    buffer_init(&run->measured, crew->measured.size);
-    return crew->measured.size == 0
+    buffer_init(&run->measured, job->measured.size);
+    return job->measured.size == 0
                ? ERR_OK
-               : buffer_append(&run->measured, crew->measured.base, crew->measured.size);
+               : buffer_append(&run->measured, job->measured.base, job->measured.size);
 }
 
-static enum err call(struct task *task)
+static enum err call(struct task *task, bool is_evaluation)
 {
     struct crew *crew = task->station->crew;
     struct frozen_run *run = task->frozen;
     uint64_t now_ms = crew->ops->now(crew->data);
-    bool is_evaluation = crew->meter.is_stopped;
     struct crew_proposal *proposal;
     enum err err;
 
@@ -169,8 +160,10 @@ static enum err call(struct task *task)
     return ERR_OK;
 }
 
-enum err crew_end_run(struct task *task, struct frozen_run *run, struct view *view)
+enum err crew_end_run(struct crew_job *job)
 {
+    struct task *task = job->task;
+    struct frozen_run *run = job->run;
     enum err err;
 
     crew_evaluation_destroy(&run->evaluation); /* Webhook results would invalidate its memo. */
@@ -180,9 +173,9 @@ enum err crew_end_run(struct task *task, struct frozen_run *run, struct view *vi
         }
         return ERR_OK;
     }
-    err = freeze(task, view);
+    err = freeze(job);
     if (err == ERR_OK) {
-        err = call(task);
+        err = call(task, job->meter.is_stopped);
     }
     if (err != ERR_OK) {
         crew_thaw(task);

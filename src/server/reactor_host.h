@@ -4,7 +4,7 @@
  * leads, from the moment its state is confirmed to be the newest.
  *
  * The crew thinks on a worker, one turn a job, from a view: the loop thread has the log to serve,
- * however many objects there are.
+ * however many objects there are. The worker shares the reconciles of a turn with a thread pool.
  *
  *   loop thread   changes, answers ──▶ mail ─┐ view                     ┌──▶ replica_propose()
  *   worker                                   └──▶ crew_turn() ──▶ decided
