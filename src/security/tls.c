@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * OpenSSL reads and writes through a BIO of our own that borrows the fed chunk and appends to the
- * caller's buffer. Without read-ahead OpenSSL takes record after record out of the chunk and keeps
- * an unfinished one itself, so nothing of the chunk has to be copied aside.
- */
-#include "security/tls.h"
+#include "security/tls_impl.h"
 
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -12,115 +7,20 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/gate.h"
 #include "security/openssl.h"
-#include "security/tls_acceptance.h"
+#include "security/tls/tls_library.h"
 
 /* All three authenticate; the order is that of their speed with hardware for AES. */
 #define CIPHERS_TLS13 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 #define CIPHERS_TLS12 "ECDHE+AESGCM:ECDHE+CHACHA20"
 
-enum {
-    /* Header, explicit nonce (TLS 1.2), inner type, tag: what a record adds at most. */
-    RECORD_OVERHEAD = 5 + 8 + 1 + 16,
-    /* Room for an answer to the peer's key update that goes out with the next write. */
-    WRITE_SLACK = 64,
-    CHAIN_SIZE_MAX = 32768,
-    PROTOCOL_SIZE_MAX = 255, /* RFC 7301, 3.1. */
-    HOST_SIZE_MAX = 253,     /* RFC 1035, 2.3.4. */
-    PROTOCOLS_SIZE_MAX = TLS_PROTOCOLS_MAX * (1 + PROTOCOL_SIZE_MAX),
-};
-
-/* Of the sessions that share an SSL_CTX; lives as long as that. */
-struct tls_rules {
-    struct tls_acceptance acceptance;
-    bool trusts_anybody;
-    char host[HOST_SIZE_MAX + 1]; /* "": peers are judged by their role. */
-    size_t protocols_size;
-    uint8_t protocols[PROTOCOLS_SIZE_MAX]; /* Each with its size in front. */
-};
-
-/* What new sessions take; those that stand keep what they took. */
-struct tls_context {
-    struct gate *gate; /* Closed while the next is replaced. */
-    SSL_CTX *ssl_ctx;
-    struct tls_rules *rules; /* The SSL_CTX's. */
-};
-
-/* `error` is set once and stays; `is_ready` never goes back. */
-struct tls_session {
-    SSL *ssl;
-    struct buffer *output;
-    struct bytes input;    /* What is left of the fed chunk. */
-    size_t handshake_size; /* Bytes taken in before the session was ready. */
-    bool is_ready;
-    bool is_closed;      /* We have sent close_notify. */
-    bool is_peer_closed; /* The peer has. */
-    enum err bio_error;  /* Why the BIO failed; ERR_OK: it did not. */
-    char protocol[PROTOCOL_SIZE_MAX + 1];
-    struct pki_identity peer;
-    struct error refusal; /* Why we do not accept the peer's certificate. */
-    struct error error;
-};
-
-/* -- The BIO -- */
+enum { CHAIN_SIZE_MAX = 32768 };
 
 static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
-static BIO_METHOD *bio_method;
 static int rules_index = -1;
-
-static int bio_read(BIO *bio, char *base, size_t size, size_t *out_size)
-{
-    struct tls_session *session = BIO_get_data(bio);
-
-    BIO_clear_retry_flags(bio);
-    if (session->input.size == 0) {
-        BIO_set_retry_read(bio);
-        return 0;
-    }
-    if (!session->is_ready) {
-        size_t left = TLS_HANDSHAKE_SIZE_MAX - session->handshake_size;
-
-        size = size < left ? size : left;
-        if (size == 0) {
-            session->bio_error = ERR_TOO_BIG;
-            return 0;
-        }
-    }
-    size = size < session->input.size ? size : session->input.size;
-    memcpy(base, session->input.base, size);
-    session->input = bytes_of(session->input.base + size, session->input.size - size);
-    if (!session->is_ready) {
-        session->handshake_size += size;
-    }
-    *out_size = size;
-    return 1;
-}
-
-static int bio_write(BIO *bio, const char *base, size_t size, size_t *out_size)
-{
-    struct tls_session *session = BIO_get_data(bio);
-
-    BIO_clear_retry_flags(bio);
-    session->bio_error = buffer_append(session->output, base, size);
-    if (session->bio_error != ERR_OK) {
-        return 0;
-    }
-    *out_size = size;
-    return 1;
-}
-
-static long bio_ctrl(BIO *bio, int command, long number, void *pointer)
-{
-    (void)bio;
-    (void)number;
-    (void)pointer;
-    return command == BIO_CTRL_FLUSH ? 1 : 0;
-}
 
 static void on_context_freed(
     void *parent, void *rules, CRYPTO_EX_DATA *data, int index, long number, void *pointer)
@@ -135,34 +35,8 @@ static void on_context_freed(
 
 static void init_once(void)
 {
-    bio_method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "tls_session");
-    CHECK(bio_method != NULL);
-    CHECK(BIO_meth_set_read_ex(bio_method, bio_read) == 1);
-    CHECK(BIO_meth_set_write_ex(bio_method, bio_write) == 1);
-    CHECK(BIO_meth_set_ctrl(bio_method, bio_ctrl) == 1);
     rules_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, on_context_freed);
     CHECK(rules_index >= 0);
-}
-
-/* -- Contexts -- */
-
-/* OpenSSL's hook in place of X509_verify_cert(): 0 ends the handshake with an alert. */
-static int verify_peer(X509_STORE_CTX *store, void *data)
-{
-    const struct tls_rules *rules = data;
-    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct tls_session *session = SSL_get_app_data(ssl);
-
-    if (rules->trusts_anybody) {
-        return 1;
-    }
-    if (rules->host[0] != '\0') {
-        return tls_acceptance_judge_host(store, rules->host, &session->refusal) == ERR_OK;
-    }
-    return tls_acceptance_judge(&rules->acceptance, store, &session->peer, &session->refusal) ==
-                   ERR_OK
-               ? 1
-               : 0;
 }
 
 /* RFC 7301, 3.2: a server that knows none of the offered protocols refuses. */
@@ -370,7 +244,8 @@ static enum err set_rules(
     SSL_CTX_set_mode(ssl_ctx, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_session_cache_mode(ssl_ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(ssl_ctx, CHAIN_SIZE_MAX);
-    SSL_CTX_set_cert_verify_callback(ssl_ctx, verify_peer, context->rules);
+    SSL_CTX_set_cert_verify_callback(ssl_ctx, tls_session_verify_peer, context->rules);
+    SSL_CTX_set_keylog_callback(ssl_ctx, tls_session_note_secret);
     if (SSL_CTX_set_num_tickets(ssl_ctx, 0) != 1 ||
         SSL_CTX_set_min_proto_version(
             ssl_ctx, options->allows_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION) != 1 ||
@@ -399,10 +274,11 @@ static enum err set_rules(
 }
 
 /* Both are there, or neither; the rules go with the SSL_CTX. */
-static enum err make_ssl_ctx(struct tls_context *context, struct error *error)
+static enum err make_ssl_ctx(
+    struct tls_context *context, OSSL_LIB_CTX *library, struct error *error)
 {
     struct tls_rules *rules = calloc(1, sizeof *rules);
-    SSL_CTX *ssl_ctx = rules == NULL ? NULL : SSL_CTX_new(TLS_method());
+    SSL_CTX *ssl_ctx = rules == NULL ? NULL : SSL_CTX_new_ex(library, NULL, TLS_method());
 
     if (ssl_ctx == NULL || SSL_CTX_set_ex_data(ssl_ctx, rules_index, rules) != 1) {
         enum err err = openssl_fail(error, ERR_NO_MEMORY, "cannot create a TLS context");
@@ -428,7 +304,7 @@ enum err tls_context_create(
     if (context == NULL || gate_create(&context->gate) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = make_ssl_ctx(context, error);
+    err = make_ssl_ctx(context, options->has_many_peers ? tls_library() : NULL, error);
     if (err == ERR_OK) {
         err = set_rules(context, options, error);
     }
@@ -470,329 +346,4 @@ void tls_context_destroy(struct tls_context **context)
         free(*context);
         *context = NULL;
     }
-}
-
-/* -- Sessions -- */
-
-/* Keep the reason why OpenSSL failed, and say it in our words. */
-static enum err fail(struct tls_session *session)
-{
-    unsigned long foreign = ERR_peek_last_error();
-    const char *reason = ERR_reason_error_string(foreign);
-    struct error *error = &session->error;
-    bool is_ssl = ERR_GET_LIB(foreign) == ERR_LIB_SSL;
-    int code = ERR_GET_REASON(foreign);
-
-    reason = reason == NULL ? "no reason given" : reason;
-    session->input = (struct bytes){0};
-    if (code == ERR_R_MALLOC_FAILURE || session->bio_error == ERR_NO_MEMORY) {
-        error_set(error, ERR_NO_MEMORY, "out of memory");
-    } else if (session->refusal.code != ERR_OK && !session->is_ready) {
-        *error = session->refusal;
-    } else if (session->bio_error != ERR_OK) {
-        error_set(error, ERR_TOO_BIG, "the peer caused the %s to exceed its size limit",
-            session->is_ready ? "output" : "handshake");
-    } else if (is_ssl && code == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-        error_set(error, ERR_UNAUTHORIZED, "the peer presented no certificate");
-    } else if (is_ssl && code > SSL_AD_REASON_OFFSET && code <= SSL_AD_REASON_OFFSET + 255) {
-        error_set(error, ERR_REFUSED, "the peer refused the connection: %s", reason);
-    } else {
-        error_set(error, ERR_TLS, "TLS failed: %s", reason);
-    }
-    ERR_clear_error();
-    return error->code;
-}
-
-static void become_ready(struct tls_session *session)
-{
-    const unsigned char *protocol = NULL;
-    unsigned size = 0;
-
-    SSL_get0_alpn_selected(session->ssl, &protocol, &size);
-    CHECK(size <= PROTOCOL_SIZE_MAX);
-    if (size > 0) {
-        memcpy(session->protocol, protocol, size);
-    }
-    session->is_ready = true;
-}
-
-/* Move the handshake on as far as the input allows. */
-static enum err shake_hands(struct tls_session *session)
-{
-    int result;
-
-    ERR_clear_error();
-    result = SSL_do_handshake(session->ssl);
-    if (result == 1) {
-        become_ready(session);
-        return ERR_OK;
-    }
-    return SSL_get_error(session->ssl, result) == SSL_ERROR_WANT_READ ? ERR_OK : fail(session);
-}
-
-static enum err start(
-    struct tls_session *session, struct tls_context *context, bool is_server, uint64_t wall_ms)
-{
-    struct tls_rules *rules;
-    bool takes_anonymous;
-    BIO *bio;
-
-    ERR_clear_error();
-    gate_enter(context->gate);
-    rules = context->rules; /* The session's SSL_CTX keeps them alive. */
-    takes_anonymous = (rules->acceptance.roles & TLS_ACCEPT(PKI_ROLE_ANONYMOUS)) != 0;
-    session->ssl = SSL_new(context->ssl_ctx);
-    gate_leave(context->gate);
-    bio = BIO_new(bio_method);
-    if (session->ssl == NULL || bio == NULL || SSL_set_app_data(session->ssl, session) != 1) {
-        BIO_free(bio);
-        ERR_clear_error();
-        return ERR_NO_MEMORY;
-    }
-    BIO_set_data(bio, session);
-    BIO_set_init(bio, 1);
-    SSL_set_bio(session->ssl, bio, bio);
-    X509_VERIFY_PARAM_set_time(SSL_get0_param(session->ssl), (time_t)(wall_ms / 1000));
-    SSL_set_verify(session->ssl,
-        SSL_VERIFY_PEER | (takes_anonymous ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT), NULL);
-    if (is_server) {
-        SSL_set_accept_state(session->ssl);
-        return ERR_OK;
-    }
-    /* RFC 6066, 3: only DNS names are sent. */
-    if (rules->host[0] != '\0' && !tls_acceptance_is_ip_address(rules->host) &&
-        SSL_set_tlsext_host_name(session->ssl, rules->host) != 1) {
-        ERR_clear_error();
-        return ERR_NO_MEMORY;
-    }
-    SSL_set_connect_state(session->ssl);
-    return shake_hands(session);
-}
-
-enum err tls_session_create(struct tls_context *context, bool is_server, uint64_t wall_ms,
-    struct buffer *output, struct tls_session **out_session)
-{
-    AUTO(tls_session_destroy) struct tls_session *session = calloc(1, sizeof *session);
-    size_t size = output->size;
-    enum err err;
-
-    if (session == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    session->output = output;
-    err = start(session, context, is_server, wall_ms);
-    if (err != ERR_OK) {
-        output->size = size;
-        return err;
-    }
-    *out_session = session;
-    session = NULL;
-    return ERR_OK;
-}
-
-void tls_session_destroy(struct tls_session **session)
-{
-    if (*session != NULL) {
-        SSL_free((*session)->ssl);
-        free(*session);
-        *session = NULL;
-    }
-}
-
-void tls_session_feed(struct tls_session *session, struct bytes chunk)
-{
-    CHECK(session->input.size == 0);
-    if (session->error.code == ERR_OK && !session->is_peer_closed) {
-        session->input = chunk;
-    }
-}
-
-/* Decrypt into `base` until it is full, or the input is used up, or something ended. */
-static enum err read_records(
-    struct tls_session *session, uint8_t *base, size_t size, size_t *out_size)
-{
-    size_t done = 0;
-
-    ERR_clear_error();
-    while (done < size) {
-        size_t got = 0;
-        int result = SSL_read_ex(session->ssl, base + done, size - done, &got);
-
-        if (result == 1) {
-            done += got;
-            continue;
-        }
-        result = SSL_get_error(session->ssl, result);
-        if (result == SSL_ERROR_ZERO_RETURN) {
-            session->is_peer_closed = true;
-            session->input = (struct bytes){0};
-        } else if (result != SSL_ERROR_WANT_READ) {
-            fail(session);
-        }
-        break;
-    }
-    /* What was authentic before a failure is still given out; the next call reports. */
-    if (done == 0 && session->error.code != ERR_OK) {
-        return session->error.code;
-    }
-    if (done == 0 && session->is_peer_closed) {
-        return ERR_CLOSED;
-    }
-    *out_size = done;
-    return ERR_OK;
-}
-
-enum err tls_session_read(struct tls_session *session, void *base, size_t size, size_t *out_size)
-{
-    CHECK(size > 0);
-    if (session->error.code != ERR_OK) {
-        return session->error.code;
-    }
-    if (session->is_peer_closed) {
-        return ERR_CLOSED;
-    }
-    if (!session->is_ready) {
-        enum err err = shake_hands(session);
-
-        if (err != ERR_OK) {
-            return err;
-        }
-        if (!session->is_ready) {
-            CHECK(session->input.size == 0);
-            *out_size = 0;
-            return ERR_OK;
-        }
-    }
-    return read_records(session, base, size, out_size);
-}
-
-enum err tls_session_end(struct tls_session *session)
-{
-    session->input = (struct bytes){0};
-    if (session->error.code != ERR_OK) {
-        return session->error.code;
-    }
-    if (session->is_peer_closed) {
-        return ERR_CLOSED;
-    }
-    return error_set(&session->error, ERR_CONNECTION, "the connection was closed %s",
-        session->is_ready ? "without close_notify: data may be truncated"
-                          : "in the middle of the handshake");
-}
-
-size_t tls_sealed_size(size_t size)
-{
-    size_t records = size / TLS_RECORD_SIZE_MAX + 1;
-
-    return size + records * RECORD_OVERHEAD + WRITE_SLACK;
-}
-
-static enum err write_record(struct tls_session *session, const uint8_t *base, size_t size)
-{
-    size_t done = 0;
-
-    ERR_clear_error();
-    if (SSL_write_ex(session->ssl, base, size, &done) != 1) {
-        return fail(session);
-    }
-    CHECK(done == size);
-    return ERR_OK;
-}
-
-/* Small parts are gathered into full records; large ones are encrypted from where they lie. */
-static enum err write_parts(struct tls_session *session, const struct bytes *parts, size_t count)
-{
-    uint8_t staged[TLS_RECORD_SIZE_MAX];
-    size_t staged_size = 0;
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; i < count && err == ERR_OK; i++) {
-        struct bytes part = parts[i];
-
-        while (part.size > 0 && err == ERR_OK) {
-            size_t size = part.size - part.size % TLS_RECORD_SIZE_MAX;
-
-            if (staged_size == 0 && size > 0) {
-                err = write_record(session, part.base, size);
-            } else {
-                size = sizeof staged - staged_size;
-                size = size < part.size ? size : part.size;
-                memcpy(staged + staged_size, part.base, size);
-                staged_size += size;
-                if (staged_size == sizeof staged) {
-                    err = write_record(session, staged, staged_size);
-                    staged_size = 0;
-                }
-            }
-            part = bytes_of(part.base + size, part.size - size);
-        }
-    }
-    return err == ERR_OK && staged_size > 0 ? write_record(session, staged, staged_size) : err;
-}
-
-enum err tls_session_write(struct tls_session *session, const struct bytes *parts, size_t count)
-{
-    struct buffer *output = session->output;
-    size_t size = 0;
-
-    CHECK(session->is_ready);
-    if (session->error.code != ERR_OK) {
-        return session->error.code;
-    }
-    if (session->is_closed) {
-        return ERR_CLOSED;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (parts[i].size > output->size_max - size) {
-            return ERR_TOO_BIG;
-        }
-        size += parts[i].size;
-    }
-    if (size == 0) {
-        return ERR_OK;
-    }
-    if (tls_sealed_size(size) > output->size_max - output->size) {
-        return ERR_TOO_BIG;
-    }
-    if (buffer_reserve(output, tls_sealed_size(size)) == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    return write_parts(session, parts, count);
-}
-
-void tls_session_close(struct tls_session *session)
-{
-    if (!session->is_ready || session->is_closed || session->error.code != ERR_OK) {
-        return;
-    }
-    session->is_closed = true;
-    ERR_clear_error();
-    /* Where the output has no room, the peer will see a cut instead of an end. */
-    (void)SSL_shutdown(session->ssl);
-    ERR_clear_error();
-}
-
-bool tls_session_is_ready(const struct tls_session *session)
-{
-    return session->is_ready;
-}
-
-const struct pki_identity *tls_session_peer(const struct tls_session *session)
-{
-    return session->is_ready ? &session->peer : NULL;
-}
-
-const struct error *tls_session_refusal(const struct tls_session *session)
-{
-    return &session->refusal;
-}
-
-const char *tls_session_protocol(const struct tls_session *session)
-{
-    return session->protocol;
-}
-
-const struct error *tls_session_error(const struct tls_session *session)
-{
-    return &session->error;
 }

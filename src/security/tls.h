@@ -78,10 +78,11 @@ struct tls_options {
                                              `authority`; may be NULL. */
     const char *const *protocols;         /* ALPN names (RFC 7301) in order of preference, ended by
                                              NULL; NULL: no ALPN. */
-    bool tells_refusal; /* Who shows a certificate of the authority that breaks our
-                           limits is let in as anonymous, so that it can be told
-                           why: tls_session_refusal(). */
-    bool allows_tls12;  /* For foreign clients of the API; never for peers. */
+    bool tells_refusal;  /* Who shows a certificate of the authority that breaks our
+                            limits is let in as anonymous, so that it can be told
+                            why: tls_session_refusal(). */
+    bool allows_tls12;   /* For foreign clients of the API; never for peers. */
+    bool has_many_peers; /* Spend about a megabyte once, to make handshakes quicker. */
 };
 
 /* One context serves both sides of connections. A server's own chain includes its authority, so
@@ -150,6 +151,14 @@ bool tls_session_is_ready(const struct tls_session *session);
 
 /* Whom we talk to; NULL until the session is ready. PKI_ROLE_ANONYMOUS: no certificate. */
 const struct pki_identity *tls_session_peer(const struct tls_session *session);
+
+/* Free the unused nine tenths of the peer's identity. The session must be ready. Afterwards
+ * tls_session_peer() must not be called, and its earlier results are invalid. */
+void tls_session_pack_peer(struct tls_session *session);
+
+/* Copy the identity that tls_session_pack_peer() has packed. Organizations beyond its count are
+ * left uninitialized. */
+void tls_session_unpack_peer(const struct tls_session *session, struct pki_identity *out_peer);
 
 /* Why a peer that is let in has no name: see tls_options.tells_refusal. Code ERR_OK: it has one, or
  * showed nothing. Lives as long as the session. */

@@ -335,6 +335,7 @@ static enum err make_tls(struct api_host *host, struct error *error)
                    TLS_ACCEPT(PKI_ROLE_CLIENT) | TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
         .protocols = protocols,
         .tells_refusal = true,
+        .has_many_peers = true,
         .allows_tls12 = true};
     const struct authority_api_names names = {.listen = host->options.listen,
         .advertise = host->advertise,

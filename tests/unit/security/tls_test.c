@@ -587,6 +587,59 @@ static void keys_can_be_updated_while_talking(void **cmocka_state)
     }
 }
 
+/* The last round asks for records of 512 bytes, which only OpenSSL's record layer can do. */
+static void each_suite_and_a_limit_of_the_record_size_work(void **cmocka_state)
+{
+    static const char *const suites[] = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384",
+        "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"};
+    static char sent[40000], got[sizeof sent];
+    struct tls_options b = options_of(&server_1, ANYBODY);
+
+    (void)cmocka_state;
+    b.has_many_peers = true;
+    memset(sent, 'a', sizeof sent - 1);
+    for (size_t i = 0; i < 4; i++) {
+        AUTO(raw_client_deinit) struct raw_client raw = {0};
+        AUTO(tls_end_deinit) struct tls_end server;
+
+        raw_client_init(&raw, TLS1_3_VERSION);
+        assert_int_equal(SSL_set_ciphersuites(raw.ssl, suites[i]), 1);
+        assert_int_equal(SSL_set_tlsext_max_fragment_length(raw.ssl, i == 3), 1);
+        tls_end_init(&server, &b, true, CREDENTIALS_NOW_MS);
+        raw_client_settle(&raw, &server);
+        assert_int_equal(SSL_key_update(raw.ssl, SSL_KEY_UPDATE_REQUESTED), 1);
+        assert_int_equal(SSL_write(raw.ssl, sent, sizeof sent - 1), sizeof sent - 1);
+        raw_client_settle(&raw, &server);
+        tls_end_assert_received(&server, sent);
+        tls_end_send(&server, sent);
+        tls_session_close(server.session);
+        raw_client_settle(&raw, &server);
+        memset(got, 0, sizeof got);
+        for (int at = 0, size = 1; size > 0; at += size) {
+            size = SSL_read(raw.ssl, got + at, (int)sizeof got - at);
+        }
+        assert_string_equal(got, sent);
+        assert_int_equal(SSL_get_shutdown(raw.ssl), SSL_RECEIVED_SHUTDOWN);
+    }
+}
+
+static void a_packed_identity_is_the_same(void **cmocka_state)
+{
+    AUTO(tls_pair_deinit) struct tls_pair pair;
+    struct tls_options a = options_of(&admin, SERVERS), b = options_of(&server_1, ANYBODY);
+    struct pki_identity before, after = {0};
+
+    (void)cmocka_state;
+    b.has_many_peers = true;
+    tls_pair_init(&pair, &a, &b, CREDENTIALS_NOW_MS);
+    tls_pair_shake_hands(&pair);
+    memcpy(&before, tls_session_peer(pair.server.session), sizeof before);
+    tls_session_pack_peer(pair.server.session);
+    tls_session_unpack_peer(pair.server.session, &after);
+    assert_int_equal(after.role, PKI_ROLE_ADMIN);
+    assert_memory_equal(&after, &before, sizeof before);
+}
+
 static void a_context_names_the_option_that_is_wrong(void **cmocka_state)
 {
     static const char *const empty_protocol[] = {"", NULL};
@@ -677,6 +730,8 @@ int main(void)
         cmocka_unit_test(tls_1_2_is_spoken_only_where_allowed),
         cmocka_unit_test(tls_1_2_output_stays_within_what_was_said),
         cmocka_unit_test(keys_can_be_updated_while_talking),
+        cmocka_unit_test(each_suite_and_a_limit_of_the_record_size_work),
+        cmocka_unit_test(a_packed_identity_is_the_same),
         cmocka_unit_test(a_context_names_the_option_that_is_wrong),
         cmocka_unit_test(an_allocation_that_fails_is_reported_and_harmless),
     };

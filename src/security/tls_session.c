@@ -1,0 +1,555 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * OpenSSL reads and writes through a BIO of our own that borrows the fed chunk and appends to the
+ * caller's buffer. Without read-ahead OpenSSL takes record after record out of the chunk and keeps
+ * an unfinished one itself, so nothing of the chunk has to be copied aside.
+ *
+ * A TLS 1.3 server frees OpenSSL's connection after the handshake, and continues with tls_record.h.
+ */
+#include "security/tls_impl.h"
+
+#include <openssl/err.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/auto.h"
+#include "base/check.h"
+#include "security/tls/tls_record.h"
+
+enum {
+    /* Header, explicit nonce (TLS 1.2), inner type, tag: what a record adds at most. */
+    RECORD_OVERHEAD = 5 + 8 + 1 + 16,
+    /* Room for an answer to the peer's key update that goes out with the next write. */
+    WRITE_SLACK = 64,
+    /* The members of an identity that follow its organizations. */
+    PEER_TAIL_SIZE = sizeof(struct pki_identity) - offsetof(struct pki_identity, fingerprint),
+};
+
+/* `error` is set once and stays; `is_ready` never goes back. */
+struct tls_session {
+    SSL *ssl; /* NULL once `record` has taken over. */
+    struct tls_record *record;
+    struct tls_record_secrets secrets; /* Erased when the handshake ends. */
+    unsigned secrets_count;
+    struct buffer *output;
+    struct bytes input;    /* What is left of the fed chunk. */
+    size_t handshake_size; /* Bytes taken in before the session was ready. */
+    bool is_ready;
+    bool is_closed;      /* We have sent close_notify. */
+    bool is_peer_closed; /* The peer has. */
+    enum err bio_error;  /* Why the BIO failed; ERR_OK: it did not. */
+    char protocol[PROTOCOL_SIZE_MAX + 1];
+    struct pki_identity *peer; /* NULL once it is packed. */
+    uint8_t *packed_peer;
+    size_t packed_size;
+    struct error refusal; /* Why we do not accept the peer's certificate. */
+    struct error error;
+};
+
+/* -- OpenSSL's callbacks -- */
+
+static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
+static BIO_METHOD *bio_method;
+
+static int bio_read(BIO *bio, char *base, size_t size, size_t *out_size)
+{
+    struct tls_session *session = BIO_get_data(bio);
+
+    BIO_clear_retry_flags(bio);
+    if (session->input.size == 0) {
+        BIO_set_retry_read(bio);
+        return 0;
+    }
+    if (!session->is_ready) {
+        size_t left = TLS_HANDSHAKE_SIZE_MAX - session->handshake_size;
+
+        size = size < left ? size : left;
+        if (size == 0) {
+            session->bio_error = ERR_TOO_BIG;
+            return 0;
+        }
+    }
+    size = size < session->input.size ? size : session->input.size;
+    memcpy(base, session->input.base, size);
+    session->input = bytes_of(session->input.base + size, session->input.size - size);
+    if (!session->is_ready) {
+        session->handshake_size += size;
+    }
+    *out_size = size;
+    return 1;
+}
+
+static int bio_write(BIO *bio, const char *base, size_t size, size_t *out_size)
+{
+    struct tls_session *session = BIO_get_data(bio);
+
+    BIO_clear_retry_flags(bio);
+    session->bio_error = buffer_append(session->output, base, size);
+    if (session->bio_error != ERR_OK) {
+        return 0;
+    }
+    *out_size = size;
+    return 1;
+}
+
+static long bio_ctrl(BIO *bio, int command, long number, void *pointer)
+{
+    (void)bio;
+    (void)number;
+    (void)pointer;
+    return command == BIO_CTRL_FLUSH ? 1 : 0;
+}
+
+static void init_once(void)
+{
+    bio_method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "tls_session");
+    CHECK(bio_method != NULL);
+    CHECK(BIO_meth_set_read_ex(bio_method, bio_read) == 1);
+    CHECK(BIO_meth_set_write_ex(bio_method, bio_write) == 1);
+    CHECK(BIO_meth_set_ctrl(bio_method, bio_ctrl) == 1);
+}
+
+int tls_session_verify_peer(X509_STORE_CTX *store, void *data)
+{
+    const struct tls_rules *rules = data;
+    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    struct tls_session *session = SSL_get_app_data(ssl);
+
+    if (rules->trusts_anybody) {
+        return 1;
+    }
+    if (rules->host[0] != '\0') {
+        return tls_acceptance_judge_host(store, rules->host, &session->refusal) == ERR_OK;
+    }
+    return tls_acceptance_judge(&rules->acceptance, store, session->peer, &session->refusal) ==
+                   ERR_OK
+               ? 1
+               : 0;
+}
+
+/* Whether `line` has the label and ends in a secret, which is then decoded to `out_secret`. */
+static bool read_secret(const char *line, const char *label, uint8_t *out_secret)
+{
+    return strncmp(line, label, strlen(label)) == 0 &&
+           OPENSSL_hexstr2buf_ex(
+               out_secret, SHA384_DIGEST_LENGTH, NULL, strrchr(line, ' ') + 1, '\0') == 1;
+}
+
+void tls_session_note_secret(const SSL *ssl, const char *line)
+{
+    struct tls_session *session = SSL_get_app_data(ssl);
+
+    if (SSL_is_server(ssl) == 1 && !session->is_ready &&
+        (read_secret(line, "CLIENT_TRAFFIC_SECRET_0 ", session->secrets.client) ||
+            read_secret(line, "SERVER_TRAFFIC_SECRET_0 ", session->secrets.server))) {
+        session->secrets_count++;
+    }
+}
+
+/* -- Sessions -- */
+
+/* Keep the reason why OpenSSL failed, and say it in our words. */
+static enum err fail(struct tls_session *session)
+{
+    unsigned long foreign = ERR_peek_last_error();
+    const char *reason = ERR_reason_error_string(foreign);
+    struct error *error = &session->error;
+    bool is_ssl = ERR_GET_LIB(foreign) == ERR_LIB_SSL;
+    int code = ERR_GET_REASON(foreign);
+
+    reason = reason == NULL ? "no reason given" : reason;
+    session->input = (struct bytes){0};
+    if (code == ERR_R_MALLOC_FAILURE || session->bio_error == ERR_NO_MEMORY) {
+        error_set(error, ERR_NO_MEMORY, "out of memory");
+    } else if (session->refusal.code != ERR_OK && !session->is_ready) {
+        *error = session->refusal;
+    } else if (session->bio_error != ERR_OK) {
+        error_set(error, ERR_TOO_BIG, "the peer caused the %s to exceed its size limit",
+            session->is_ready ? "output" : "handshake");
+    } else if (is_ssl && code == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
+        error_set(error, ERR_UNAUTHORIZED, "the peer presented no certificate");
+    } else if (is_ssl && code > SSL_AD_REASON_OFFSET && code <= SSL_AD_REASON_OFFSET + 255) {
+        error_set(error, ERR_REFUSED, "the peer refused the connection: %s", reason);
+    } else {
+        error_set(error, ERR_TLS, "TLS failed: %s", reason);
+    }
+    ERR_clear_error();
+    return error->code;
+}
+
+/* OpenSSL stays in charge of TLS 1.2 and of clients that asked for short records (RFC 6066, 4).
+ * It has used no application key yet, because it sends no tickets and does not read ahead. */
+static bool can_take_over(const struct tls_session *session)
+{
+    uint8_t limit = SSL_SESSION_get_max_fragment_length(SSL_get_session(session->ssl));
+
+    return session->secrets_count == 2 && SSL_version(session->ssl) == TLS1_3_VERSION &&
+           SSL_has_pending(session->ssl) == 0 &&
+           (limit < TLSEXT_max_fragment_length_512 || limit > TLSEXT_max_fragment_length_4096);
+}
+
+static void become_ready(struct tls_session *session)
+{
+    const unsigned char *protocol = NULL;
+    unsigned size = 0;
+
+    SSL_get0_alpn_selected(session->ssl, &protocol, &size);
+    CHECK(size <= PROTOCOL_SIZE_MAX);
+    if (size > 0) {
+        memcpy(session->protocol, protocol, size);
+    }
+    session->is_ready = true;
+    if (can_take_over(session)) {
+        session->record = tls_record_create(
+            SSL_get_current_cipher(session->ssl), &session->secrets, session->output);
+    }
+    OPENSSL_cleanse(&session->secrets, sizeof session->secrets);
+    if (session->record != NULL) {
+        SSL_free(session->ssl);
+        session->ssl = NULL;
+    }
+}
+
+/* Move the handshake on as far as the input allows. */
+static enum err shake_hands(struct tls_session *session)
+{
+    int result;
+
+    ERR_clear_error();
+    result = SSL_do_handshake(session->ssl);
+    if (result == 1) {
+        become_ready(session);
+        return ERR_OK;
+    }
+    return SSL_get_error(session->ssl, result) == SSL_ERROR_WANT_READ ? ERR_OK : fail(session);
+}
+
+static enum err start(
+    struct tls_session *session, struct tls_context *context, bool is_server, uint64_t wall_ms)
+{
+    struct tls_rules *rules;
+    bool takes_anonymous;
+    BIO *bio;
+
+    CHECK(CRYPTO_THREAD_run_once(&once, init_once) == 1);
+    ERR_clear_error();
+    gate_enter(context->gate);
+    rules = context->rules; /* The session's SSL_CTX keeps them alive. */
+    takes_anonymous = (rules->acceptance.roles & TLS_ACCEPT(PKI_ROLE_ANONYMOUS)) != 0;
+    session->ssl = SSL_new(context->ssl_ctx);
+    gate_leave(context->gate);
+    bio = BIO_new(bio_method);
+    session->peer = calloc(1, sizeof *session->peer);
+    if (session->peer == NULL || session->ssl == NULL || bio == NULL ||
+        SSL_set_app_data(session->ssl, session) != 1) {
+        BIO_free(bio);
+        ERR_clear_error();
+        return ERR_NO_MEMORY;
+    }
+    BIO_set_data(bio, session);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(session->ssl, bio, bio);
+    X509_VERIFY_PARAM_set_time(SSL_get0_param(session->ssl), (time_t)(wall_ms / 1000));
+    SSL_set_verify(session->ssl,
+        SSL_VERIFY_PEER | (takes_anonymous ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT), NULL);
+    if (is_server) {
+        SSL_set_mode(session->ssl, SSL_MODE_RELEASE_BUFFERS);
+        SSL_set_accept_state(session->ssl);
+        return ERR_OK;
+    }
+    /* RFC 6066, 3: only DNS names are sent. */
+    if (rules->host[0] != '\0' && !tls_acceptance_is_ip_address(rules->host) &&
+        SSL_set_tlsext_host_name(session->ssl, rules->host) != 1) {
+        ERR_clear_error();
+        return ERR_NO_MEMORY;
+    }
+    SSL_set_connect_state(session->ssl);
+    return shake_hands(session);
+}
+
+enum err tls_session_create(struct tls_context *context, bool is_server, uint64_t wall_ms,
+    struct buffer *output, struct tls_session **out_session)
+{
+    AUTO(tls_session_destroy) struct tls_session *session = calloc(1, sizeof *session);
+    size_t size = output->size;
+    enum err err;
+
+    if (session == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    session->output = output;
+    err = start(session, context, is_server, wall_ms);
+    if (err != ERR_OK) {
+        output->size = size;
+        return err;
+    }
+    *out_session = session;
+    session = NULL;
+    return ERR_OK;
+}
+
+void tls_session_destroy(struct tls_session **session)
+{
+    if (*session != NULL) {
+        SSL_free((*session)->ssl);
+        tls_record_destroy(&(*session)->record);
+        OPENSSL_cleanse(&(*session)->secrets, sizeof(*session)->secrets);
+        free((*session)->peer);
+        free((*session)->packed_peer);
+        free(*session);
+        *session = NULL;
+    }
+}
+
+void tls_session_feed(struct tls_session *session, struct bytes chunk)
+{
+    CHECK(session->input.size == 0);
+    if (session->error.code == ERR_OK && !session->is_peer_closed) {
+        session->input = chunk;
+    }
+}
+
+/* The counterpart of tls_record_read(). */
+static enum err read_with_openssl(SSL *ssl, uint8_t *base, size_t size, size_t *out_size)
+{
+    int result;
+
+    ERR_clear_error();
+    result = SSL_read_ex(ssl, base, size, out_size);
+    if (result == 1) {
+        return ERR_OK;
+    }
+    *out_size = 0;
+    result = SSL_get_error(ssl, result);
+    if (result == SSL_ERROR_ZERO_RETURN) {
+        return ERR_CLOSED;
+    }
+    return result == SSL_ERROR_WANT_READ ? ERR_OK : ERR_TLS;
+}
+
+/* Decrypt into `base` until it is full, or the input is used up, or something ended. */
+static enum err read_records(
+    struct tls_session *session, uint8_t *base, size_t size, size_t *out_size)
+{
+    size_t done = 0, got = 1;
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && got > 0 && done < size) {
+        got = 0;
+        err =
+            session->record != NULL
+                ? tls_record_read(session->record, &session->input, base + done, size - done, &got)
+                : read_with_openssl(session->ssl, base + done, size - done, &got);
+        done += got;
+    }
+    if (err == ERR_CLOSED) {
+        session->is_peer_closed = true;
+        session->input = (struct bytes){0};
+    } else if (err != ERR_OK) {
+        fail(session);
+    }
+    /* What was authentic before a failure is still given out; the next call reports. */
+    if (done == 0 && session->error.code != ERR_OK) {
+        return session->error.code;
+    }
+    if (done == 0 && session->is_peer_closed) {
+        return ERR_CLOSED;
+    }
+    *out_size = done;
+    return ERR_OK;
+}
+
+enum err tls_session_read(struct tls_session *session, void *base, size_t size, size_t *out_size)
+{
+    CHECK(size > 0);
+    if (session->error.code != ERR_OK) {
+        return session->error.code;
+    }
+    if (session->is_peer_closed) {
+        return ERR_CLOSED;
+    }
+    if (!session->is_ready) {
+        enum err err = shake_hands(session);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (!session->is_ready) {
+            CHECK(session->input.size == 0);
+            *out_size = 0;
+            return ERR_OK;
+        }
+    }
+    return read_records(session, base, size, out_size);
+}
+
+enum err tls_session_end(struct tls_session *session)
+{
+    session->input = (struct bytes){0};
+    if (session->error.code != ERR_OK) {
+        return session->error.code;
+    }
+    if (session->is_peer_closed) {
+        return ERR_CLOSED;
+    }
+    return error_set(&session->error, ERR_CONNECTION, "the connection was closed %s",
+        session->is_ready ? "without close_notify: data may be truncated"
+                          : "in the middle of the handshake");
+}
+
+size_t tls_sealed_size(size_t size)
+{
+    size_t records = size / TLS_RECORD_SIZE_MAX + 1;
+
+    return size + records * RECORD_OVERHEAD + WRITE_SLACK;
+}
+
+static enum err write_record(struct tls_session *session, const uint8_t *base, size_t size)
+{
+    size_t done = 0;
+
+    ERR_clear_error();
+    if (SSL_write_ex(session->ssl, base, size, &done) != 1) {
+        return fail(session);
+    }
+    CHECK(done == size);
+    return ERR_OK;
+}
+
+/* Small parts are gathered into full records; large ones are encrypted from where they lie. */
+static enum err write_parts(struct tls_session *session, const struct bytes *parts, size_t count)
+{
+    uint8_t staged[TLS_RECORD_SIZE_MAX];
+    size_t staged_size = 0;
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < count && err == ERR_OK; i++) {
+        struct bytes part = parts[i];
+
+        while (part.size > 0 && err == ERR_OK) {
+            size_t size = part.size - part.size % TLS_RECORD_SIZE_MAX;
+
+            if (staged_size == 0 && size > 0) {
+                err = write_record(session, part.base, size);
+            } else {
+                size = sizeof staged - staged_size;
+                size = size < part.size ? size : part.size;
+                memcpy(staged + staged_size, part.base, size);
+                staged_size += size;
+                if (staged_size == sizeof staged) {
+                    err = write_record(session, staged, staged_size);
+                    staged_size = 0;
+                }
+            }
+            part = bytes_of(part.base + size, part.size - size);
+        }
+    }
+    return err == ERR_OK && staged_size > 0 ? write_record(session, staged, staged_size) : err;
+}
+
+enum err tls_session_write(struct tls_session *session, const struct bytes *parts, size_t count)
+{
+    struct buffer *output = session->output;
+    size_t size = 0;
+
+    CHECK(session->is_ready);
+    if (session->error.code != ERR_OK) {
+        return session->error.code;
+    }
+    if (session->is_closed) {
+        return ERR_CLOSED;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (parts[i].size > output->size_max - size) {
+            return ERR_TOO_BIG;
+        }
+        size += parts[i].size;
+    }
+    if (size == 0) {
+        return ERR_OK;
+    }
+    if (tls_sealed_size(size) > output->size_max - output->size) {
+        return ERR_TOO_BIG;
+    }
+    if (buffer_reserve(output, tls_sealed_size(size)) == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (session->record == NULL) {
+        return write_parts(session, parts, count);
+    }
+    return tls_record_write(session->record, parts, size) == ERR_OK ? ERR_OK : fail(session);
+}
+
+void tls_session_close(struct tls_session *session)
+{
+    if (!session->is_ready || session->is_closed || session->error.code != ERR_OK) {
+        return;
+    }
+    session->is_closed = true;
+    ERR_clear_error();
+    /* Where the output has no room, the peer will see a cut instead of an end. */
+    if (session->record != NULL) {
+        tls_record_close(session->record);
+    } else {
+        (void)SSL_shutdown(session->ssl);
+    }
+    ERR_clear_error();
+}
+
+bool tls_session_is_ready(const struct tls_session *session)
+{
+    return session->is_ready;
+}
+
+const struct pki_identity *tls_session_peer(const struct tls_session *session)
+{
+    CHECK(session->peer != NULL);
+    return session->is_ready ? session->peer : NULL;
+}
+
+void tls_session_pack_peer(struct tls_session *session)
+{
+    uint8_t *packed = (uint8_t *)session->peer;
+    size_t size;
+
+    CHECK(session->is_ready);
+    CHECK(packed != NULL);
+    size = offsetof(struct pki_identity, organizations) +
+           session->peer->organizations_count * sizeof session->peer->organizations[0];
+    memmove(packed + size, packed + offsetof(struct pki_identity, fingerprint), PEER_TAIL_SIZE);
+    session->peer = NULL;
+    session->packed_size = size + PEER_TAIL_SIZE;
+    session->packed_peer = malloc(session->packed_size);
+    if (session->packed_peer == NULL) {
+        session->packed_peer = packed;
+        return;
+    }
+    memcpy(session->packed_peer, packed, session->packed_size);
+    free(packed);
+}
+
+void tls_session_unpack_peer(const struct tls_session *session, struct pki_identity *out_peer)
+{
+    size_t size = session->packed_size - PEER_TAIL_SIZE;
+
+    CHECK(session->packed_peer != NULL);
+    memcpy(out_peer, session->packed_peer, size);
+    memcpy((uint8_t *)out_peer + offsetof(struct pki_identity, fingerprint),
+        session->packed_peer + size, PEER_TAIL_SIZE);
+}
+
+const struct error *tls_session_refusal(const struct tls_session *session)
+{
+    return &session->refusal;
+}
+
+const char *tls_session_protocol(const struct tls_session *session)
+{
+    return session->protocol;
+}
+
+const struct error *tls_session_error(const struct tls_session *session)
+{
+    return &session->error;
+}
