@@ -52,7 +52,7 @@ struct fork_choice; /* history/fork/fork_view.h */
 /* Who asks: borrowed texts that stay until the answer. */
 struct core_actor {
     struct bytes user;
-    struct bytes groups[CORE_GROUPS_MAX];
+    const struct bytes *groups; /* Borrowed too; at most CORE_GROUPS_MAX. */
     unsigned groups_count;
     struct bytes method;     /* How it was authenticated: "certificate", "anonymous". */
     struct bytes credential; /* Serial number of the certificate. */

@@ -23,7 +23,7 @@
 #include "state/command.h"
 #include "state/object_doc.h"
 
-enum { SALT_SIZE = 16 };
+enum { SALT_SIZE = 16, FIRST_BLOCK_SIZE = 2048 };
 
 /*
  * Who changes what of struct exchange, in the order of its fields; all others read it:
@@ -54,7 +54,13 @@ struct exchange *exchange_create(
     exchange->shared = shared;
     exchange->sink = sink;
     exchange->sink_data = data;
-    arena_init(&exchange->arena, EXCHANGE_MEMORY_MAX);
+    /* A watch keeps the arena's first block for an hour and needs little of it. */
+    arena_init(&exchange->arena, FIRST_BLOCK_SIZE);
+    if (arena_alloc(&exchange->arena, 0) == NULL) {
+        free(exchange);
+        return NULL;
+    }
+    exchange->arena.size_max = EXCHANGE_MEMORY_MAX;
     buffer_init(&exchange->body, EXCHANGE_BODY_MAX);
     buffer_init(&exchange->reply.body, EXCHANGE_REPLY_MAX);
     buffer_init(&exchange->reply.headers, EXCHANGE_HEADERS_MAX);

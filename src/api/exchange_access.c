@@ -36,14 +36,17 @@ static bool fail_unauthorized(struct exchange *exchange)
     return refuse(exchange, bytes_of_string("Unauthorized"));
 }
 
-static bool add_group(struct exchange *exchange, struct bytes group)
+bool exchange_set_groups(struct exchange *exchange, const struct bytes *groups, unsigned count)
 {
-    if (exchange->actor.groups_count == CORE_GROUPS_MAX) {
-        exchange_fail(exchange, failure_bad(&exchange->arena,
-                                    "there are too many groups (limit: %d)", CORE_GROUPS_MAX));
+    struct bytes *copy = arena_alloc_array(&exchange->arena, count, sizeof *copy);
+
+    if (copy == NULL) {
+        exchange_fail_err(exchange, ERR_NO_MEMORY);
         return false;
     }
-    exchange->actor.groups[exchange->actor.groups_count++] = group;
+    memcpy(copy, groups, count * sizeof *copy);
+    exchange->actor.groups = copy;
+    exchange->actor.groups_count = count;
     return true;
 }
 
@@ -308,12 +311,10 @@ static bool take_token(struct exchange *exchange)
     if (err != ERR_OK) { /* It was revoked. */
         return fail_unauthorized(exchange);
     }
-    exchange->actor.groups_count = user.groups_count;
-    memcpy(exchange->actor.groups, user.groups, sizeof user.groups);
     exchange->actor.method = bytes_of_string(user.method != NULL ? user.method : "token");
     exchange->user_uid = user.uid;
     exchange->user_extra = user.extra;
-    return true;
+    return exchange_set_groups(exchange, user.groups, user.groups_count);
 }
 
 /* -- Acting as somebody else ------------------------------------------------------------------- */
@@ -324,7 +325,7 @@ enum { GUISE_GROUPS_MAX = 31 };
 struct guise {
     struct bytes user;
     struct bytes uid;
-    struct bytes groups[GUISE_GROUPS_MAX];
+    struct bytes groups[GUISE_GROUPS_MAX + 1]; /* One may be implied. */
     unsigned groups_count;
     struct doc extra;
     exchange_permit_fn permit;
@@ -510,24 +511,23 @@ static bool impersonate(struct exchange *exchange, exchange_permit_fn permit)
         text_format(&exchange->arena, "%.*s as %.*s", TEXT_OF(actor->method), TEXT_OF(actor->user));
     actor->method = bytes_of_string("impersonation");
     actor->user = guise.user;
-    actor->groups_count = guise.groups_count;
-    memcpy(actor->groups, guise.groups, sizeof guise.groups);
     exchange->user_uid = guise.uid;
     exchange->user_extra = guise.extra;
     if (guise.groups_count == 0 && split_account(guise.user, &namespace, &name)) {
-        actor->groups[actor->groups_count++] = bytes_of_string("system:serviceaccounts");
-        actor->groups[actor->groups_count++] =
+        guise.groups[guise.groups_count++] = bytes_of_string("system:serviceaccounts");
+        guise.groups[guise.groups_count++] =
             text_format(&exchange->arena, "system:serviceaccounts:%.*s", TEXT_OF(namespace));
     }
-    for (unsigned i = 0; i < actor->groups_count; i++) {
-        has_authenticated = has_authenticated ||
-                            text_is(actor->groups[i], "system:authenticated") ||
-                            text_is(actor->groups[i], "system:unauthenticated");
+    for (unsigned i = 0; i < guise.groups_count; i++) {
+        has_authenticated = has_authenticated || text_is(guise.groups[i], "system:authenticated") ||
+                            text_is(guise.groups[i], "system:unauthenticated");
     }
-    return has_authenticated ||
-           add_group(exchange,
-               bytes_of_string(text_is(guise.user, "system:anonymous") ? "system:unauthenticated"
-                                                                       : "system:authenticated"));
+    if (!has_authenticated) {
+        guise.groups[guise.groups_count++] =
+            bytes_of_string(text_is(guise.user, "system:anonymous") ? "system:unauthenticated"
+                                                                    : "system:authenticated");
+    }
+    return exchange_set_groups(exchange, guise.groups, guise.groups_count);
 }
 
 static void note_certificate(struct exchange *exchange)

@@ -85,4 +85,8 @@ void exchange_check_lag(struct exchange *exchange, exchange_step_fn on_step);
  * deny every user, and tell kubelets that they have no pods. */
 void exchange_await_state(struct exchange *exchange, exchange_step_fn on_step);
 
+/* Give the actor a copy of the array; the names stay borrowed. False: it failed, and the failure
+ * was answered. */
+bool exchange_set_groups(struct exchange *exchange, const struct bytes *groups, unsigned count);
+
 #endif

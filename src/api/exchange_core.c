@@ -27,6 +27,7 @@ void exchange_release(struct exchange *exchange)
     if (exchange->past.back.on_released != NULL) {
         exchange->past.back.on_released(exchange);
     }
+    free(exchange->past.read);
     buffer_deinit(&exchange->errand.body);
     buffer_deinit(&exchange->errand.reply.body);
     buffer_deinit(&exchange->errand.reply.headers);
@@ -214,7 +215,7 @@ static bool has_heartbeats(const struct exchange *exchange)
 
 static void on_past_read(struct core_read_past *past_read)
 {
-    struct exchange *exchange = LIST_ITEM(past_read, struct exchange, past.past_read);
+    struct exchange *exchange = LIST_ITEM(past_read, struct exchange_past_read, request)->exchange;
 
     view_release(&exchange->view);
     exchange->view = past_read->view;
@@ -232,8 +233,9 @@ void exchange_read_past(struct exchange *exchange, exchange_step_fn on_step)
         return;
     }
     if (begin_waiting(exchange, on_step)) {
-        exchange->past.past_read.on_done = on_past_read;
-        core_read_past(exchange->shared->core, exchange->shared->env, &exchange->past.past_read);
+        exchange->past.read->request.on_done = on_past_read;
+        core_read_past(
+            exchange->shared->core, exchange->shared->env, &exchange->past.read->request);
     }
 }
 

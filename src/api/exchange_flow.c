@@ -507,6 +507,7 @@ void exchange_flow_deinit(struct exchange *exchange)
 {
     buffer_deinit(&exchange->flow.list_item);
     buffer_deinit(&exchange->flow.chosen);
+    view_release(&exchange->list.candidates);
     arena_deinit(&exchange->flow.scratch);
     image_writer_destroy(&exchange->image);
     gzip_writer_destroy(&exchange->gzip);

@@ -4,6 +4,7 @@
 #include "api/answer.h"
 #include "api/history/past_access.h"
 #include "api/kube_proto.h"
+#include "api/list/exchange_candidates.h"
 #include "api/list/exchange_neighbour.h"
 #include "api/metrics/exchange_metrics.h"
 #include "base/auto.h"
@@ -339,15 +340,9 @@ enum err exchange_write_list_head(struct exchange *exchange, struct buffer *out)
 
 static void answer_list(struct exchange *exchange)
 {
-    struct object_key_range range;
     struct view_list list;
-    enum err err = object_key_range_of(bytes_of_string(exchange->route.kind->stored_group),
-        bytes_of_string(exchange->route.kind->plural), exchange->route.namespace, &range);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, exchange->view, &range, exchange->list.token.after, 0);
-    }
-    if (err != ERR_OK) {
+    if (exchange_candidates_list(exchange, exchange->list.token.after, &list) != ERR_OK) {
         exchange_fail(exchange, failure_bad(&exchange->arena, "invalid continue token"));
         return;
     }

@@ -54,6 +54,7 @@ struct exchange_list {
     bool sends_initial; /* sendInitialEvents=true */
     bool has_initial;   /* sendInitialEvents was given. */
     bool allows_bookmarks;
+    struct view *candidates;     /* Owned; NULL unless an index has narrowed the objects. */
     struct continue_token token; /* With an empty key, the list starts at the first object. */
 };
 

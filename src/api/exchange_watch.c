@@ -5,13 +5,14 @@
 #include "api/history/past_access.h"
 #include "api/history/timeline.h"
 #include "api/kube_proto.h"
+#include "api/list/exchange_candidates.h"
 #include "api/list/exchange_choice.h"
 #include "api/list/exchange_neighbour.h"
+#include "api/watch/exchange_shared_events.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "schema/builtin.h"
 #include "state/object_doc.h"
 
 enum {
@@ -164,15 +165,9 @@ static enum err add_bookmark(
 
 static enum err begin_state(struct exchange *exchange)
 {
-    const struct schema_kind *kind = exchange->route.kind;
     struct exchange_watch *watch = &exchange->watch;
-    struct object_key_range range;
-    enum err err = object_key_range_of(bytes_of_string(kind->stored_group),
-        bytes_of_string(kind->plural), exchange->route.namespace, &range);
+    enum err err = exchange_candidates_list(exchange, bytes_of(NULL, 0), &watch->state);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&watch->state, exchange->view, &range, bytes_of(NULL, 0), 0);
-    }
     watch->is_telling = err == ERR_OK;
     return err;
 }
@@ -275,6 +270,7 @@ static enum err add_state(struct exchange *exchange, struct buffer *out)
         }
         watch->is_telling = false;
         view_release(&exchange->view);
+        view_release(&exchange->list.candidates);
         if (list->sends_initial && list->allows_bookmarks) {
             err = add_bookmark(exchange, watch->start_revision, true, out);
         }
@@ -316,6 +312,17 @@ static enum err match(struct exchange *exchange, const struct object *object,
     return err;
 }
 
+/* Only one node watches a pod by its node. A text that was cached for that event would stay in
+ * memory until the change leaves the window. */
+static bool is_worth_caching(const struct exchange *exchange, const struct object *object)
+{
+    const struct bytes *node = exchange_candidates_node(exchange);
+
+    return node == NULL || node->size == 0 ||
+           object_text(object, exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON).size >
+               0;
+}
+
 static enum err add_converted_change(
     struct exchange *exchange, const struct change *change, struct buffer *out)
 {
@@ -334,8 +341,13 @@ static enum err add_converted_change(
     old = choose(exchange, change->before);
     new = choose(exchange, change->after);
     if (is_copied(exchange, new) && old != EXCHANGE_UNDECIDED) {
-        return exchange_append_kept(
-            exchange, old == EXCHANGE_WANTED ? "MODIFIED" : "ADDED", change->after, out);
+        const char *type = old == EXCHANGE_WANTED ? "MODIFIED" : "ADDED";
+
+        if (is_worth_caching(exchange, change->after)) {
+            return exchange_append_kept(exchange, type, change->after, out);
+        }
+        err = match(exchange, change->after, new, &after, &is);
+        return err == ERR_OK ? add_told(exchange, type, change->after, &after, out) : err;
     }
     err = match(exchange, change->before, old, &before, &was);
     if (err == ERR_OK) {
@@ -499,9 +511,43 @@ static void resume(struct exchange *exchange)
     }
 }
 
+/* Send events until there are no more, the client has no room, or the turn is over. */
+static enum err send_events(struct exchange *exchange)
+{
+    AUTO(buffer_deinit) struct buffer events = {.size_max = EVENT_MAX + EXCHANGE_QUEUE_MAX};
+    struct exchange_watch *watch = &exchange->watch;
+    bool may_share = exchange_shared_events_apply(exchange);
+    struct feed_cursor from = watch->cursor;
+    uint32_t count;
+    enum err err;
+
+    if (may_share) {
+        exchange_shared_events_send(exchange);
+    }
+    do {
+        count = exchange->shared->watch_events;
+        buffer_clear(&events);
+        err = add_state(exchange, &events);
+        if (err == ERR_OK && !watch->is_telling) {
+            err = add_caught_up(exchange, &events);
+        }
+        if (err == ERR_OK && !watch->is_telling && watch->catchup.phase == CATCHUP_OVER) {
+            err = add_changes(exchange, &events);
+        }
+        count = exchange->shared->watch_events - count;
+        if (events.size > 0) {
+            exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(&events));
+        }
+        if (may_share && err == ERR_OK && events.size > 0 && has_seen_all(exchange)) {
+            exchange_shared_events_keep(exchange, from, count, &events);
+        }
+        may_share = false;
+    } while (err == ERR_OK && events.size > 0);
+    return err;
+}
+
 void exchange_watch_advance(struct exchange *exchange)
 {
-    AUTO(buffer_deinit) struct buffer events = {0};
     struct exchange_watch *watch = &exchange->watch;
     bool is_initial = watch->is_telling;
     enum err err;
@@ -516,20 +562,7 @@ void exchange_watch_advance(struct exchange *exchange)
     }
     watch->is_busy = true;
     watch->work = 0;
-    buffer_init(&events, EVENT_MAX + EXCHANGE_QUEUE_MAX);
-    do {
-        buffer_clear(&events);
-        err = add_state(exchange, &events);
-        if (err == ERR_OK && !watch->is_telling) {
-            err = add_caught_up(exchange, &events);
-        }
-        if (err == ERR_OK && !watch->is_telling && watch->catchup.phase == CATCHUP_OVER) {
-            err = add_changes(exchange, &events);
-        }
-        if (events.size > 0) {
-            exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(&events));
-        }
-    } while (err == ERR_OK && events.size > 0);
+    err = send_events(exchange);
     watch->is_busy = false;
     if (is_initial && watch->work < EXCHANGE_TURN) {
         exchange_charge(exchange, watch->work);
@@ -550,6 +583,8 @@ void exchange_watch_advance(struct exchange *exchange)
     } else if (watch->work >= EXCHANGE_TURN) {
         exchange_pause(exchange, exchange_watch_advance);
     } else if (has_seen_all(exchange)) {
+        arena_deinit(&watch->arena); /* A parked watch holds no scratch memory. */
+        arena_init(&watch->arena, SCRATCH_MAX);
         watch_dispatch_park(&exchange->shared->dispatch, &watch->subscription);
     }
 }
@@ -642,20 +677,14 @@ static bool precedes_restore(const struct view *view, uint64_t revision)
 static void subscribe(struct exchange *exchange)
 {
     struct exchange_watch *watch = &exchange->watch;
-    const struct field_selector *fields = &watch->selector.fields;
     const struct object_key key = {.group = bytes_of_string(exchange->route.kind->stored_group),
         .resource = bytes_of_string(exchange->route.kind->plural),
         .namespace = exchange->route.namespace,
         .name = watch->selector.name};
-    const struct bytes *node = NULL;
 
-    for (uint32_t i = 0; exchange->route.kind == builtin_kind(KIND_POD) && i < fields->count; i++) {
-        if (!fields->items[i].is_negated && strcmp(fields->items[i].path, "spec.nodeName") == 0) {
-            node = &fields->items[i].value;
-        }
-    }
     list_push_back(&exchange->shared->watches, &watch->link);
-    watch_dispatch_add(&exchange->shared->dispatch, &watch->subscription, &key, node);
+    watch_dispatch_add(&exchange->shared->dispatch, &watch->subscription, &key,
+        exchange_candidates_node(exchange));
 }
 
 /* Begin to stream: exchange->view is what the client knows, or is to be told now. */

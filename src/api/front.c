@@ -7,12 +7,39 @@
 #include "api/apply/exchange_deadline.h"
 #include "api/identity/revocation.h"
 #include "base/check.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "writer/failure.h"
 
 enum { TICK_MS = 1000, FRONT_SMALL_MAX = 64 << 10 };
 
 bool front_is_full(const struct front *front, size_t size)
 {
     return size > FRONT_SMALL_MAX && budget_is_spent(core_held(front->core));
+}
+
+void front_drop_reply(struct exchange *exchange)
+{
+    struct exchange_reply *reply = exchange_reply(exchange);
+    struct arena *arena = exchange_arena(exchange);
+    bool is_read = text_is(exchange_head(exchange)->method, "GET");
+    struct failure failure =
+        is_read ? failure_make(arena, 429, "TooManyRequests", FRONT_UNREAD_TEXT)
+                : failure_make(arena, 500, "InternalError",
+                      "the request ended with status %u, but its response was dropped: %s",
+                      reply->code, FRONT_UNREAD_TEXT);
+    struct doc status;
+
+    reply->code = failure.code;
+    reply->content_type = "application/json";
+    reply->cache_control = "no-cache, private";
+    buffer_clear(&reply->headers);
+    free(buffer_take(&reply->body, &(size_t){0}));
+    if ((is_read && buffer_append(&reply->headers, "Retry-After: 1\r\n", 16) != ERR_OK) ||
+        failure_doc(&failure, arena, &status) != ERR_OK ||
+        doc_json_encode(&status, DOC_JSON_COMPACT, &reply->body) != ERR_OK) {
+        buffer_clear(&reply->body); /* The status code is all that the client gets. */
+    }
 }
 
 static void on_accepted(void *data, struct env_stream *stream)

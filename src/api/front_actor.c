@@ -3,69 +3,62 @@
 
 _Static_assert(PKI_ORGANIZATIONS_MAX + 2 <= CORE_GROUPS_MAX, "each organization is a group");
 
-static void add_group(struct core_actor *actor, const char *group)
+/* Clears `*is_complete` if there is no memory. */
+static struct bytes keep(struct arena *arena, const char *text, bool *is_complete)
 {
-    actor->groups[actor->groups_count++] = bytes_of_string(group);
+    uint8_t *copy = arena_copy(arena, bytes_of_string(text));
+
+    *is_complete = *is_complete && copy != NULL;
+    return bytes_of(copy, copy == NULL ? 0 : strlen(text));
 }
 
-void front_actor_make(const struct pki_identity *identity, bool is_secured, const char *source,
-    struct core_actor *out_actor)
+enum err front_actor_make(const struct pki_identity *identity, bool is_secured, const char *source,
+    struct arena *arena, struct core_actor *out_actor)
 {
-    struct core_actor *actor = out_actor;
+    size_t count = identity == NULL ? 0 : identity->organizations_count;
+    struct bytes *groups = arena_alloc_array(arena, count + 2, sizeof *groups);
+    bool is_complete = groups != NULL;
+    struct core_actor actor = {.source = keep(arena, source, &is_complete), .groups = groups};
 
-    *actor = (struct core_actor){.source = bytes_of_string(source)};
+    if (groups == NULL) {
+        return ERR_NO_MEMORY;
+    }
     if (!is_secured) {
-        actor->user = bytes_of_string("test");
-        actor->method = bytes_of_string("none");
-        add_group(actor, PKI_ORGANIZATION_MASTERS);
-        return;
+        actor.user = bytes_of_string("test");
+        actor.method = bytes_of_string("none");
+        groups[actor.groups_count++] = bytes_of_string(PKI_ORGANIZATION_MASTERS);
+    } else if (identity == NULL || identity->role == PKI_ROLE_ANONYMOUS) {
+        actor.user = bytes_of_string("system:anonymous");
+        actor.method = bytes_of_string("anonymous");
+        groups[actor.groups_count++] = bytes_of_string("system:unauthenticated");
+    } else {
+        actor.user = keep(arena, identity->common_name, &is_complete);
+        actor.method = bytes_of_string("certificate");
+        actor.credential = keep(arena, identity->serial, &is_complete);
+        actor.end_ms = identity->not_after_ms;
+        for (size_t i = 0; i < count; i++) {
+            groups[actor.groups_count++] = keep(arena, identity->organizations[i], &is_complete);
+        }
+        if (identity->role == PKI_ROLE_ADMIN || identity->role == PKI_ROLE_SERVER) {
+            groups[actor.groups_count++] = bytes_of_string(PKI_ORGANIZATION_MASTERS);
+        }
+        groups[actor.groups_count++] = bytes_of_string("system:authenticated");
     }
-    if (identity == NULL || identity->role == PKI_ROLE_ANONYMOUS) {
-        actor->user = bytes_of_string("system:anonymous");
-        actor->method = bytes_of_string("anonymous");
-        add_group(actor, "system:unauthenticated");
-        return;
+    if (!is_complete) {
+        return ERR_NO_MEMORY;
     }
-    actor->user = bytes_of_string(identity->common_name);
-    actor->method = bytes_of_string("certificate");
-    actor->credential = bytes_of_string(identity->serial);
-    actor->end_ms = identity->not_after_ms;
-    for (size_t i = 0; i < identity->organizations_count; i++) {
-        add_group(actor, identity->organizations[i]);
-    }
-    if (identity->role == PKI_ROLE_ADMIN || identity->role == PKI_ROLE_SERVER) {
-        add_group(actor, PKI_ORGANIZATION_MASTERS);
-    }
-    add_group(actor, "system:authenticated");
+    *out_actor = actor;
+    return ERR_OK;
 }
 
-void front_actor_refuse(struct core_actor *actor, const char *reason)
+enum err front_actor_refuse(struct core_actor *actor, const char *reason, struct arena *arena)
 {
+    bool is_complete = true;
+
     *actor = (struct core_actor){.user = bytes_of_string("system:anonymous"),
         .method = bytes_of_string("refused"),
-        .refusal = bytes_of_string(reason),
+        .refusal = keep(arena, reason, &is_complete),
         .credential = actor->credential,
         .source = actor->source};
-}
-
-static struct bytes keep(struct arena *arena, struct bytes text)
-{
-    uint8_t *copy = arena_copy(arena, text);
-
-    return bytes_of(copy, copy == NULL ? 0 : text.size);
-}
-
-void front_actor_copy(
-    const struct core_actor *from, struct arena *arena, struct core_actor *out_actor)
-{
-    *out_actor = (struct core_actor){.user = keep(arena, from->user),
-        .groups_count = from->groups_count,
-        .method = keep(arena, from->method),
-        .credential = keep(arena, from->credential),
-        .end_ms = from->end_ms,
-        .source = keep(arena, from->source),
-        .refusal = keep(arena, from->refusal)};
-    for (unsigned i = 0; i < from->groups_count; i++) {
-        out_actor->groups[i] = keep(arena, from->groups[i]);
-    }
+    return is_complete ? ERR_OK : ERR_NO_MEMORY;
 }

@@ -2,7 +2,7 @@
 /*
  * Who a client is, by its certificate alone.
  *
- * Owner    texts are borrowed from the identity and `source`.
+ * Owner    the actor's texts and groups are allocated in the arena.
  * Thread   any: pure functions.
  */
 #ifndef API_FRONT_ACTOR_H
@@ -13,16 +13,13 @@
 #include "security/pki_identity.h"
 
 /* `identity` may be NULL: it showed none. Where nothing is secured everybody is an administrator.
- */
-void front_actor_make(const struct pki_identity *identity, bool is_secured, const char *source,
-    struct core_actor *out_actor);
+ * ERR_NO_MEMORY. */
+MUST_USE enum err front_actor_make(const struct pki_identity *identity, bool is_secured,
+    const char *source, struct arena *arena, struct core_actor *out_actor);
 
-/* Nobody, whose every request is answered with 401 and `reason`, which must stay: the certificate
- * was revoked, or cannot be taken. */
-void front_actor_refuse(struct core_actor *actor, const char *reason);
-
-/* A copy with texts of its own; those for which there is no memory are empty. */
-void front_actor_copy(
-    const struct core_actor *from, struct arena *arena, struct core_actor *out_actor);
+/* Nobody, whose every request is answered with 401 and `reason`, which is copied: the certificate
+ * was revoked, or cannot be taken. ERR_NO_MEMORY. */
+MUST_USE enum err front_actor_refuse(
+    struct core_actor *actor, const char *reason, struct arena *arena);
 
 #endif

@@ -77,8 +77,8 @@ struct front_connection {
     bool is_paused;
     bool is_resting; /* Others have their turn, then `rest` sends more. */
     struct env_job rest;
-    size_t held; /* Of core_held(). */
-    struct core_actor actor;
+    size_t held;         /* Of core_held(). */
+    const char *refusal; /* Why the client's certificate is not accepted, or NULL. */
     char source[ENV_ADDRESS_MAX];
 };
 
@@ -156,15 +156,8 @@ struct front_connection *front_connection_of(struct list *link)
 /* With HTTP/2 what there is to send is made on demand; false where there is nothing. */
 static bool pull_streams(struct front_connection *connection)
 {
-    struct front_line *line = &connection->line;
-
-    if (connection->phase != STREAMS) {
-        return false;
-    }
-    if (front_streams_pull(connection->streams, &line->plain, FRONT_LINE_PIECE_SIZE) != ERR_OK) {
-        line->is_failed = true;
-    }
-    return front_line_unsent(line) > 0;
+    return connection->phase == STREAMS &&
+           front_streams_pull(connection->streams, &connection->line) > 0;
 }
 
 static void on_rested(struct env_job *job);
@@ -234,7 +227,7 @@ static void begin_reply(struct front_connection *connection)
 {
     exchange_destroy(&connection->exchange);
     connection->is_uploading = false;
-    buffer_clear(&connection->upload);
+    free(buffer_take(&connection->upload, &(size_t){0}));
     set_phase(connection, REPLYING);
     connection->deadline_ms = 0;
     pump(connection);
@@ -345,14 +338,36 @@ static void refuse_head(struct front_connection *connection, enum err err)
     }
 }
 
+/* Returns `storage`, or NULL without TLS. */
+static const struct pki_identity *identity_of(
+    const struct front_connection *connection, struct pki_identity *storage)
+{
+    if (connection->line.tls == NULL) {
+        return NULL;
+    }
+    tls_session_unpack_peer(connection->line.tls, storage);
+    return storage;
+}
+
 struct exchange *front_connection_exchange(
     struct front_connection *connection, const struct exchange_sink *of, void *data)
 {
     struct exchange *exchange = exchange_create(&connection->front->shared, of, data);
+    struct pki_identity identity;
+    enum err err;
 
-    if (exchange != NULL) {
-        /* It may outlive the connection. */
-        front_actor_copy(&connection->actor, exchange_arena(exchange), exchange_actor(exchange));
+    if (exchange == NULL) {
+        return NULL;
+    }
+    /* The actor is copied, because the exchange may outlive the connection. */
+    err = front_actor_make(identity_of(connection, &identity), connection->line.tls != NULL,
+        connection->source, exchange_arena(exchange), exchange_actor(exchange));
+    if (err == ERR_OK && connection->refusal != NULL) {
+        err = front_actor_refuse(
+            exchange_actor(exchange), connection->refusal, exchange_arena(exchange));
+    }
+    if (err != ERR_OK) {
+        exchange_destroy(&exchange);
     }
     return exchange;
 }
@@ -623,6 +638,10 @@ static void advance(struct front_connection *connection)
         }
     }
     connection->is_advancing = false;
+    if (connection->input.size == 0 && connection->input.capacity > 0) {
+        free(buffer_take(&connection->input, &(size_t){0}));
+        note_held(connection);
+    }
     if (connection->phase != CLOSED && !connection->line.is_failed && connection->is_paused &&
         connection->input.size <= INPUT_PAUSE) {
         connection->is_paused = false;
@@ -637,26 +656,26 @@ static void advance(struct front_connection *connection)
 
 /* -- Receiving --------------------------------------------------------------------------------- */
 
-static const struct pki_identity *identity_of(const struct front_connection *connection)
-{
-    return connection->line.tls == NULL ? NULL : tls_session_peer(connection->line.tls);
-}
-
 static bool is_revoked(const struct front_connection *connection)
 {
-    return revocation_has_identity(connection->front->shared.window.view, identity_of(connection));
+    struct pki_identity identity;
+
+    return revocation_has_identity(
+        connection->front->shared.window.view, identity_of(connection, &identity));
 }
 
 static void identify(struct front_connection *connection)
 {
+    struct tls_session *tls = connection->line.tls;
+
     connection->is_identified = true;
-    front_actor_make(identity_of(connection), connection->line.tls != NULL, connection->source,
-        &connection->actor);
+    if (tls != NULL) {
+        tls_session_pack_peer(tls);
+    }
     if (is_revoked(connection)) {
-        front_actor_refuse(&connection->actor, "Unauthorized");
-    } else if (connection->line.tls != NULL &&
-               tls_session_refusal(connection->line.tls)->code != ERR_OK) {
-        front_actor_refuse(&connection->actor, tls_session_refusal(connection->line.tls)->text);
+        connection->refusal = "Unauthorized";
+    } else if (tls != NULL && tls_session_refusal(tls)->code != ERR_OK) {
+        connection->refusal = tls_session_refusal(tls)->text;
     }
 }
 

@@ -42,6 +42,13 @@ struct front {
 /* What is said, with 431, about a head that is too large. */
 #define FRONT_HEAD_TEXT "the request headers are too large (limits: 64 KiB, 100 headers)"
 
+/* The message for an HTTP/2 connection with more than FRONT_REPLIES_MAX bytes of responses. */
+#define FRONT_UNREAD_TEXT "too many unread responses are pending on this connection (limit: 64 MiB)"
+
+/* Replace the finished response with an error that names that limit: 429 for a GET, which the
+ * client may repeat, and 500 for other methods, which have taken effect. */
+void front_drop_reply(struct exchange *exchange);
+
 /* Whether all connections hold so much that a body, of which `size` bytes are here, must not go on.
  * Small ones may. */
 bool front_is_full(const struct front *front, size_t size);

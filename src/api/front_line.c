@@ -7,7 +7,7 @@
 #include "base/check.h"
 
 enum {
-    READ_SIZE = 16 << 10,
+    READ_SIZE = 32 << 10,
     WRITE_SIZE = 256 << 10, /* Given to the kernel at once: each time wakes the client. */
     OUTPUT_MAX = 1 << 20    /* Of ciphertext. */
 };
@@ -48,12 +48,9 @@ enum err front_line_decrypt(struct front_line *line, struct bytes chunk, struct 
     line->has_heard = true;
     tls_session_feed(line->tls, chunk);
     while (err == ERR_OK && size > 0) {
-        uint8_t *base = buffer_reserve(input, READ_SIZE);
-        if (base == NULL) {
-            return ERR_TOO_BIG;
-        }
-        err = tls_session_read(line->tls, base, READ_SIZE, &size);
-        buffer_commit(input, err == ERR_OK ? size : 0);
+        uint8_t piece[READ_SIZE];
+        err = tls_session_read(line->tls, piece, sizeof piece, &size);
+        err = err == ERR_OK ? buffer_append(input, piece, size) : err;
     }
     return err;
 }
@@ -103,6 +100,7 @@ void front_line_write(struct front_line *line, const struct bytes *parts, size_t
         size += parts[i].size;
     }
     if (size <= WRITE_SIZE && has_room(line) && front_line_unsent(line) == 0) {
+        line->turn_size += size;
         seal(line, parts, count);
         return;
     }
@@ -185,12 +183,12 @@ bool front_line_is_tired(const struct front_line *line)
 bool front_line_send(struct front_line *line)
 {
     while (!line->is_failed && has_room(line) && !front_line_is_tired(line)) {
-        if (front_line_unsent(line) == 0) {
-            return true;
-        }
-        send_piece(line);
         if (line->output.size >= WRITE_SIZE) {
             let_go(line);
+        } else if (front_line_unsent(line) == 0) {
+            return true;
+        } else {
+            send_piece(line);
         }
     }
     return false;

@@ -2,21 +2,23 @@
 #include "api/front_streams.h"
 
 #include <nghttp2/nghttp2.h>
-#include <stdio.h>
 #include <stdlib.h>
 
+#include "api/front_streams_impl.h"
+#include "api/http/http2_memory.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
-#include "base/timestamp.h"
 
 enum {
     STREAM_WINDOW = 256 << 10,
     CONNECTION_WINDOW = 1 << 20,
-    REPLY_HEADERS_MAX = 64,
     CONTINUATIONS_MAX = 8,
     ACKNOWLEDGEMENTS_MAX = 1000, /* That the client provoked and does not take. */
-    TAKEN_MAX = 64 << 10         /* Bytes kept in front of those that are not sent yet. */
+    FRAME_HEAD_SIZE = 9,
+    DATA_SIZE_MAX = TLS_RECORD_SIZE_MAX - FRAME_HEAD_SIZE, /* A frame fills one TLS record. */
+    SMALL_REPLY_MAX = 64 << 10, /* Such a response is buffered even beyond FRONT_REPLIES_MAX. */
+    TAKEN_MAX = 64 << 10        /* Bytes kept in front of those that are not sent yet. */
 };
 
 struct front_streams {
@@ -24,12 +26,15 @@ struct front_streams {
     struct front_connection *connection;
     nghttp2_session *session;
     struct list all;
-    struct list taken;   /* Streams of which the client took something. */
-    struct list closed;  /* To be freed: their exchange may be at work. */
-    uint64_t begun;      /* Streams so far. */
-    size_t bodies_size;  /* Of requests. */
-    size_t replies_size; /* Of answers, what is not sent yet. */
-    bool is_in_session;  /* nghttp2 calls us: it must not be made to send. */
+    struct list taken;       /* Streams of which the client took something. */
+    struct list starved;     /* Streams that wait until replies_size is within its limit. */
+    struct front_line *line; /* Of front_streams_pull(), while that runs, */
+    size_t pulled;           /* and how many bytes it has written. */
+    struct list closed;      /* To be freed: their exchange may be at work. */
+    uint64_t begun;          /* Streams so far. */
+    size_t bodies_size;      /* Of requests. */
+    size_t replies_size;     /* Of answers, what is not sent yet. */
+    bool is_in_session;      /* nghttp2 calls us: it must not be made to send. */
     bool is_pulling;
 };
 
@@ -39,11 +44,12 @@ struct front_streams {
  */
 struct stream {
     struct list link;       /* In front_streams.all. */
-    struct list taken_link; /* In front_streams.taken, or in itself. */
+    struct list taken_link; /* In front_streams.taken or .starved, or in itself. */
     struct front_streams *streams;
     struct exchange *exchange;
     struct buffer body; /* Of the answer, from body_at on. */
     size_t body_at;
+    struct bytes lent;    /* In place of `body`, while on_streamed() runs. */
     size_t request_size;  /* Bytes of the request's body, counted in bodies_size. */
     struct buffer upload; /* Of a body that is fed, what the exchange did not take yet. */
     size_t head_size;
@@ -59,6 +65,7 @@ struct stream {
     bool has_ended;
     bool is_cut;     /* The answer ended too early. */
     bool is_patient; /* The client may take all the time it wants. */
+    bool is_reset;   /* The rest of its answer is dropped. */
     bool is_closed;  /* In front_streams.closed. */
 };
 
@@ -71,7 +78,12 @@ static uint64_t now_of(const struct front_streams *streams)
 
 static size_t unsent(const struct stream *stream)
 {
-    return stream->body.size - stream->body_at;
+    return stream->body.size - stream->body_at + stream->lent.size;
+}
+
+static bool is_full(const struct front_streams *streams)
+{
+    return streams->replies_size > FRONT_REPLIES_MAX;
 }
 
 /* Let the connection send what there is to send now, unless it does so anyway. */
@@ -89,6 +101,7 @@ static ssize_t on_wanted(nghttp2_session *session, int32_t id, uint8_t *base, si
     size_t left = unsent(stream);
     (void)session;
     (void)id;
+    (void)base;
     (void)data;
 
     if (left == 0 && !stream->has_ended) {
@@ -98,57 +111,38 @@ static ssize_t on_wanted(nghttp2_session *session, int32_t id, uint8_t *base, si
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* The stream is reset. */
     }
     size = left < size ? left : size;
-    if (size > 0) {
-        memcpy(base, stream->body.base + stream->body_at, size);
-        stream->body_at += size;
-        stream->streams->replies_size -= size;
-        stream->taken_ms = now_of(stream->streams);
-        if (stream->exchange != NULL) {
-            list_remove(&stream->taken_link);
-            list_push_back(&stream->streams->taken, &stream->taken_link);
-        }
-    }
-    if (unsent(stream) == 0) {
-        buffer_deinit(&stream->body);
-        buffer_init(&stream->body, EXCHANGE_REPLY_MAX);
-        stream->body_at = 0;
-        *flags |= stream->has_ended && !stream->is_cut ? NGHTTP2_DATA_FLAG_EOF : 0;
-    }
+    size = size < DATA_SIZE_MAX ? size : DATA_SIZE_MAX;
+    *flags |= size > 0 ? NGHTTP2_DATA_FLAG_NO_COPY : 0;
+    *flags |= size == left && stream->has_ended && !stream->is_cut ? NGHTTP2_DATA_FLAG_EOF : 0;
     return (ssize_t)size;
 }
 
-/* Names are sent in lower case (RFC 9113, 8.2). */
-static void add_field(
-    nghttp2_nv *fields, size_t *count, const char *name, struct bytes value, struct arena *arena)
+/* Write the DATA frame that on_wanted() has announced. */
+static int on_data_due(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
+    size_t size, nghttp2_data_source *source, void *data)
 {
-    uint8_t *lower = arena_copy(arena, bytes_of_string(name));
-    uint8_t *kept = arena_copy(arena, value);
+    struct front_streams *streams = data;
+    struct stream *stream = source->ptr;
+    const uint8_t *base =
+        stream->lent.size > 0 ? stream->lent.base : stream->body.base + stream->body_at;
+    (void)session;
+    (void)frame;
 
-    if (*count == REPLY_HEADERS_MAX || lower == NULL || kept == NULL) {
-        return;
+    front_line_write(streams->line,
+        (const struct bytes[]){bytes_of(head, FRAME_HEAD_SIZE), bytes_of(base, size)}, 2);
+    if (stream->lent.size > 0) {
+        stream->lent = bytes_of(base + size, stream->lent.size - size);
+    } else {
+        buffer_use(&stream->body, &stream->body_at, size);
     }
-    for (size_t i = 0; name[i] != '\0'; i++) {
-        lower[i] |= name[i] >= 'A' && name[i] <= 'Z' ? 0x20 : 0;
+    streams->pulled += FRAME_HEAD_SIZE + size;
+    streams->replies_size -= size;
+    stream->taken_ms = now_of(streams);
+    if (stream->exchange != NULL) {
+        list_remove(&stream->taken_link);
+        list_push_back(&streams->taken, &stream->taken_link);
     }
-    fields[(*count)++] =
-        (nghttp2_nv){.name = lower, .namelen = strlen(name), .value = kept, .valuelen = value.size};
-}
-
-/* The further lines of the answer's head, "Name: value" each. */
-static void add_lines(nghttp2_nv *fields, size_t *count, struct bytes lines, struct arena *arena)
-{
-    struct bytes line;
-
-    while (text_next(&lines, '\n', &line)) {
-        struct bytes name;
-        line.size -= line.size > 0 && line.base[line.size - 1] == '\r';
-        if (text_next(&line, ':', &name)) {
-            struct bytes text = text_format(arena, "%.*s", TEXT_OF(name));
-            if (text.size > 0) {
-                add_field(fields, count, (const char *)text.base, text_trim(line), arena);
-            }
-        }
-    }
+    return streams->pulled < FRONT_LINE_PIECE_SIZE ? 0 : NGHTTP2_ERR_PAUSE;
 }
 
 static void reset(struct stream *stream, uint32_t code)
@@ -159,28 +153,11 @@ static void reset(struct stream *stream, uint32_t code)
 /* Submit the head; `length` of the body, or a negative number where it is not known. */
 static void submit(struct stream *stream, int64_t length)
 {
-    struct exchange_reply *reply = exchange_reply(stream->exchange);
-    struct arena *arena = exchange_arena(stream->exchange);
     nghttp2_data_provider provider = {.source.ptr = stream, .read_callback = on_wanted};
     nghttp2_nv fields[REPLY_HEADERS_MAX];
-    size_t count = 0;
-    char code[16];
-    char size[32];
-    char date[TIMESTAMP_HTTP_SIZE + 1];
+    size_t count = front_streams_make_fields(
+        stream->exchange, length, env_wall_ms(stream->streams->front->env), fields);
 
-    timestamp_write_http(env_wall_ms(stream->streams->front->env), date);
-    snprintf(code, sizeof code, "%u", reply->code);
-    snprintf(size, sizeof size, "%lld", (long long)length);
-    add_field(fields, &count, ":status", bytes_of_string(code), arena);
-    add_field(fields, &count, "date", bytes_of_string(date), arena);
-    add_field(fields, &count, "cache-control", bytes_of_string(reply->cache_control), arena);
-    if (reply->content_type != NULL) {
-        add_field(fields, &count, "content-type", bytes_of_string(reply->content_type), arena);
-    }
-    if (length >= 0 && reply->code != 304) {
-        add_field(fields, &count, "content-length", bytes_of_string(size), arena);
-    }
-    add_lines(fields, &count, buffer_bytes(&reply->headers), arena);
     stream->has_head = true;
     if (nghttp2_submit_response(stream->streams->session, stream->id, fields, count,
             unsent(stream) > 0 || !stream->has_ended ? &provider : NULL) != 0) {
@@ -207,8 +184,13 @@ static void on_replied(void *data)
     struct stream *stream = data;
     struct exchange_reply *reply = exchange_reply(stream->exchange);
     struct front_streams *streams = stream->streams;
-    int64_t length = (int64_t)reply->body.size;
+    int64_t length;
 
+    /* The requests of a burst all start before the first response is counted. */
+    if (is_full(streams) && !stream->is_head && reply->body.size > SMALL_REPLY_MAX) {
+        front_drop_reply(stream->exchange);
+    }
+    length = (int64_t)reply->body.size;
     if (!stream->is_closed && !stream->is_head && reply->code != 304) {
         stream->body = reply->body;
         reply->body = (struct buffer){0};
@@ -223,12 +205,34 @@ static void on_replied(void *data)
     pump(streams);
 }
 
+/* Copy what is left of the chunk that the stream has borrowed. */
+static void keep_lent(struct stream *stream)
+{
+    struct bytes rest = stream->lent;
+
+    stream->lent = bytes_of(NULL, 0);
+    if (buffer_append(&stream->body, rest.base, rest.size) != ERR_OK) {
+        stream->streams->replies_size -= rest.size;
+        stream->is_reset = true;
+        reset(stream, NGHTTP2_INTERNAL_ERROR);
+        pump(stream->streams);
+    }
+}
+
 static void on_streamed(void *data, struct bytes chunk)
 {
     struct stream *stream = data;
     struct front_streams *streams = stream->streams;
 
-    if (stream->is_closed) {
+    if (stream->is_closed || stream->is_reset) {
+        return;
+    }
+    /* A list makes its first chunk without asking for room. The client may repeat the request. */
+    if (!stream->has_head && is_full(streams) && chunk.size > SMALL_REPLY_MAX &&
+        !exchange_is_relayed(stream->exchange)) {
+        stream->is_reset = true;
+        reset(stream, NGHTTP2_REFUSED_STREAM);
+        pump(streams);
         return;
     }
     if (stream->body_at >= TAKEN_MAX) {
@@ -238,13 +242,14 @@ static void on_streamed(void *data, struct bytes chunk)
     if (unsent(stream) == 0) {
         stream->taken_ms = now_of(streams);
     }
-    if (chunk.size > 0) {
-        if (buffer_append(&stream->body, chunk.base, chunk.size) != ERR_OK) {
-            reset(stream, NGHTTP2_INTERNAL_ERROR);
-            pump(streams);
-            return;
-        }
-        streams->replies_size += chunk.size;
+    stream->lent = chunk;
+    streams->replies_size += chunk.size;
+    /* A relay may free the chunk while it is sent. */
+    if (stream->body.size > 0 || exchange_is_relayed(stream->exchange)) {
+        keep_lent(stream);
+    }
+    if (stream->is_reset) {
+        return;
     }
     if (!stream->has_head) {
         const struct exchange_reply *reply = exchange_reply(stream->exchange);
@@ -255,6 +260,7 @@ static void on_streamed(void *data, struct bytes chunk)
         (void)nghttp2_session_resume_data(streams->session, stream->id);
     }
     pump(streams);
+    keep_lent(stream);
 }
 
 static void on_ended(void *data)
@@ -271,9 +277,15 @@ static void on_ended(void *data)
 
 static size_t queued(void *data)
 {
-    const struct stream *stream = data;
+    struct stream *stream = data;
 
-    return unsent(stream);
+    if (!is_full(stream->streams) && !stream->is_reset) {
+        return unsent(stream);
+    }
+    if (list_is_empty(&stream->taken_link) && !stream->is_reset) {
+        list_push_back(&stream->streams->starved, &stream->taken_link);
+    }
+    return unsent(stream) + EXCHANGE_QUEUE_MAX;
 }
 
 /* Give the exchange more of the body; the client may send as much again. */
@@ -354,32 +366,6 @@ static int on_headers_begun(nghttp2_session *session, const nghttp2_frame *frame
     return nghttp2_session_set_stream_user_data(session, stream->id, stream);
 }
 
-static void read_field(struct http_head *head, struct bytes name, struct bytes value)
-{
-    struct http_header *header = &head->headers[head->headers_count];
-
-    if (text_is(name, ":method")) {
-        head->method = value;
-        return;
-    }
-    if (text_is(name, ":path")) {
-        head->target = value;
-        return;
-    }
-    if (text_is(name, ":authority")) {
-        name = bytes_of_string("host");
-    } else if (name.base[0] == ':') {
-        return;
-    }
-    if (text_is(name, "content-length")) {
-        (void)!text_read_uint(value, &head->content_length); /* nghttp2 has looked at it. */
-    }
-    head->expects_continue =
-        head->expects_continue || (text_is(name, "expect") && text_is_alike(value, "100-continue"));
-    *header = (struct http_header){.name = name, .value = value};
-    head->headers_count++;
-}
-
 static int on_field(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
     size_t name_size, const uint8_t *value, size_t value_size, uint8_t flags, void *data)
 {
@@ -406,7 +392,8 @@ static int on_field(nghttp2_session *session, const nghttp2_frame *frame, const 
     if (kept_name == NULL || kept_value == NULL) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
-    read_field(head, bytes_of(kept_name, name_size), text_trim(bytes_of(kept_value, value_size)));
+    front_streams_read_field(
+        head, bytes_of(kept_name, name_size), text_trim(bytes_of(kept_value, value_size)));
     return 0;
 }
 
@@ -436,9 +423,8 @@ static void take_head(struct stream *stream, bool is_whole)
         refuse(stream, 400, "BadRequest", "the request is malformed");
     } else if (head->content_length > EXCHANGE_BODY_MAX && !stream->is_uploading) {
         refuse(stream, 413, "RequestEntityTooLarge", "Request entity too large: limit is 3145728");
-    } else if (stream->streams->replies_size > FRONT_REPLIES_MAX) {
-        refuse(stream, 429, "TooManyRequests",
-            "too many unread responses are pending on this connection (limit: 64 MiB)");
+    } else if (is_full(stream->streams)) {
+        refuse(stream, 429, "TooManyRequests", FRONT_UNREAD_TEXT);
     } else if (head->expects_continue) {
         (void)nghttp2_submit_headers(
             stream->streams->session, NGHTTP2_FLAG_NONE, stream->id, NULL, &go_on, 1, NULL);
@@ -569,10 +555,14 @@ enum err front_streams_feed(struct front_streams *streams, struct bytes input)
 /* Let the watches go on of whose bytes something was taken; false where there are none. */
 static bool resume_taken(struct front_streams *streams)
 {
-    bool has_any = !list_is_empty(&streams->taken);
+    bool has_any;
     struct list *link;
     struct list some;
 
+    if (!is_full(streams) && (link = list_pop_front(&streams->starved)) != NULL) {
+        list_push_back(&streams->taken, link);
+    }
+    has_any = !list_is_empty(&streams->taken);
     list_init(&some);
     while ((link = list_pop_front(&streams->taken)) != NULL) {
         list_push_back(&some, link);
@@ -585,29 +575,30 @@ static bool resume_taken(struct front_streams *streams)
     return has_any;
 }
 
-enum err front_streams_pull(struct front_streams *streams, struct buffer *out, size_t limit)
+size_t front_streams_pull(struct front_streams *streams, struct front_line *line)
 {
-    enum err err = ERR_OK;
     bool has_more = true;
 
     CHECK(!streams->is_pulling);
     streams->is_pulling = true;
-    while (err == ERR_OK && has_more && out->size < limit) {
+    streams->line = line;
+    streams->pulled = 0;
+    while (!line->is_failed && has_more && streams->pulled < FRONT_LINE_PIECE_SIZE) {
         const uint8_t *base;
         ssize_t size;
         streams->is_in_session = true;
         size = nghttp2_session_mem_send(streams->session, &base);
         streams->is_in_session = false;
-        if (size < 0) {
-            err = ERR_NO_MEMORY;
+        if (size < 0 || (size > 0 && buffer_append(&line->plain, base, (size_t)size) != ERR_OK)) {
+            line->is_failed = true;
         } else if (size > 0) {
-            err = buffer_append(out, base, (size_t)size);
-        } else {
+            streams->pulled += (size_t)size;
+        } else if (streams->pulled < FRONT_LINE_PIECE_SIZE) {
             has_more = resume_taken(streams);
         }
     }
     streams->is_pulling = false;
-    return err;
+    return streams->pulled;
 }
 
 size_t front_streams_held(const struct front_streams *streams)
@@ -672,6 +663,7 @@ bool front_streams_is_finished(const struct front_streams *streams)
 
 static int make_session(struct front_streams *streams)
 {
+    nghttp2_mem memory = http2_memory();
     nghttp2_session_callbacks *callbacks = NULL;
     nghttp2_option *option = NULL;
     int result = nghttp2_session_callbacks_new(&callbacks);
@@ -686,6 +678,7 @@ static int make_session(struct front_streams *streams)
         nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
         nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_sent);
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_closed);
+        nghttp2_session_callbacks_set_send_data_callback(callbacks, on_data_due);
         nghttp2_option_set_stream_reset_rate_limit(option, FRONT_RESETS_BURST, FRONT_RESETS_RATE);
         nghttp2_option_set_max_continuations(option, CONTINUATIONS_MAX);
         nghttp2_option_set_max_outbound_ack(option, ACKNOWLEDGEMENTS_MAX);
@@ -693,7 +686,8 @@ static int make_session(struct front_streams *streams)
         nghttp2_option_set_no_auto_window_update(option, 1);
         /* Clients written in Go send blanks around values, which count for nothing. */
         nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option, 1);
-        result = nghttp2_session_server_new2(&streams->session, callbacks, streams, option);
+        result =
+            nghttp2_session_server_new3(&streams->session, callbacks, streams, option, &memory);
     }
     nghttp2_option_del(option);
     nghttp2_session_callbacks_del(callbacks);
@@ -716,6 +710,7 @@ struct front_streams *front_streams_create(struct front *front, struct front_con
     streams->connection = connection;
     list_init(&streams->all);
     list_init(&streams->taken);
+    list_init(&streams->starved);
     list_init(&streams->closed);
     if (make_session(streams) != 0 ||
         nghttp2_submit_settings(streams->session, NGHTTP2_FLAG_NONE, settings,

@@ -15,7 +15,8 @@
  * Thread   the front's thread.
  * Limit    FRONT_STREAMS_MAX streams; heads as in HTTP/1.1 (http_head.h); FRONT_BODIES_MAX bytes of
  *          requests that arrive or are worked at, and FRONT_REPLIES_MAX bytes of answers beyond
- *          which the next request gets 429. FRONT_REQUEST_MS for a request to arrive (408),
+ *          which requests and large answers are refused and streamed answers pause.
+ *          FRONT_REQUEST_MS for a request to arrive (408),
  *          FRONT_STALL_MS for a client that takes nothing of an answer. A client that resets more
  *          than FRONT_RESETS_RATE streams a second for long, or floods with what must be
  *          acknowledged or continued, loses the connection.
@@ -25,6 +26,7 @@
 #define API_FRONT_STREAMS_H
 
 #include "api/front_impl.h"
+#include "api/front_line.h"
 
 #define FRONT_STREAMS_MAX 250
 #define FRONT_BODIES_MAX (16u << 20)
@@ -44,9 +46,9 @@ void front_streams_destroy(struct front_streams **streams);
 /* What arrived. ERR_MALFORMED: not HTTP/2, or a flood; what is still to be pulled says why. */
 MUST_USE enum err front_streams_feed(struct front_streams *streams, struct bytes input);
 
-/* Append frames to `out` until it has `limit` bytes or there is nothing to send now. */
-MUST_USE enum err front_streams_pull(
-    struct front_streams *streams, struct buffer *out, size_t limit);
+/* Write frames to `line` until they have FRONT_LINE_PIECE_SIZE bytes or there is nothing to send
+ * now, and return their size. A failure is noted in the line. */
+size_t front_streams_pull(struct front_streams *streams, struct front_line *line);
 
 /* Bytes of requests and answers that are here. */
 size_t front_streams_held(const struct front_streams *streams);

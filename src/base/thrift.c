@@ -33,3 +33,14 @@ void thrift_release(void)
     (void)malloc_trim(0);
     (void)dl_iterate_phdr(release_object, &page);
 }
+
+void thrift_discard(void *base, size_t size)
+{
+    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    uintptr_t begin = ((uintptr_t)base + page - 1) & ~(page - 1);
+    uintptr_t end = ((uintptr_t)base + size) & ~(page - 1);
+
+    if (begin < end) {
+        (void)madvise((void *)begin, end - begin, MADV_DONTNEED);
+    }
+}

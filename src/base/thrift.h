@@ -10,7 +10,13 @@
 #ifndef BASE_THRIFT_H
 #define BASE_THRIFT_H
 
+#include <stddef.h>
+
 /* Takes well below a millisecond, and some dozen page faults afterwards. */
 void thrift_release(void);
+
+/* Give back the whole pages within an allocation whose contents do not matter. They take no memory
+ * until they are written to. */
+void thrift_discard(void *base, size_t size);
 
 #endif

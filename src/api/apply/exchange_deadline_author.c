@@ -129,7 +129,9 @@ void exchange_deadline_record_author(struct exchange *exchange, struct tree *tre
     if (tree->err == ERR_OK && actor->details.size > 0) {
         tree->err = doc_msgpack_decode(actor->details, tree->arena, &details, NULL);
     }
-    memcpy(user.groups, actor->groups, sizeof user.groups);
+    for (unsigned i = 0; i < actor->groups_count; i++) {
+        user.groups[i] = actor->groups[i];
+    }
     author = describe_user(tree, &user);
     tree_set_some(tree, &author, "credential", exchange->credential);
     SET_FIELD(tree, spec, RollbackDeadlineSpec.author, author);
@@ -191,10 +193,11 @@ static bool set_actor(struct exchange *exchange, const struct exchange_user *use
     struct doc details, other;
     struct tree tree;
 
+    if (!exchange_set_groups(exchange, user->groups, user->groups_count)) {
+        return false;
+    }
     exchange->actor.user = user->name;
-    exchange->actor.groups_count = user->groups_count;
     exchange->actor.details = bytes_of(NULL, 0);
-    memcpy(exchange->actor.groups, user->groups, sizeof user->groups);
     exchange->user_uid = user->uid;
     exchange->user_extra = user->extra;
     tree_init(&tree, &exchange->arena);

@@ -228,7 +228,8 @@ static void on_seated(struct exchange *exchange)
 /* The request enters at the exempt priority level, so that no FlowSchema can delay it. */
 void exchange_deadline_roll_back(struct exchange_deadline_job *job)
 {
-    job->exchange->actor =
-        (struct core_actor){.groups = {bytes_of_string("system:masters")}, .groups_count = 1};
+    static const struct bytes masters = {(const uint8_t *)"system:masters", 14};
+
+    job->exchange->actor = (struct core_actor){.groups = &masters, .groups_count = 1};
     exchange_fairness_enter(job->exchange, on_seated);
 }

@@ -90,17 +90,20 @@ static struct bytes keep_text(struct memo *memo, struct bytes text)
 static void copy_access(struct memo *memo, const struct audit_observation *event)
 {
     const struct core_actor *from = event->actor;
+    struct bytes *groups = arena_alloc_array(&memo->arena, from->groups_count, sizeof *groups);
 
+    memo->is_incomplete = memo->is_incomplete || groups == NULL;
     memo->actor = (struct core_actor){.user = keep(memo, from->user),
-        .groups_count = from->groups_count,
+        .groups = groups,
+        .groups_count = groups == NULL ? 0 : from->groups_count,
         .method = keep(memo, from->method),
         .credential = keep(memo, from->credential),
         .source = keep(memo, from->source),
         .details = keep(memo, from->details),
         .agent = keep_text(memo, from->agent),
         .command = keep_text(memo, from->command)};
-    for (unsigned i = 0; i < from->groups_count; i++) {
-        memo->actor.groups[i] = keep(memo, from->groups[i]);
+    for (unsigned i = 0; i < memo->actor.groups_count; i++) {
+        groups[i] = keep(memo, from->groups[i]);
     }
     memo->event = (struct audit_observation){.actor = &memo->actor,
         .refused = event->refused,

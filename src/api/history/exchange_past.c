@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/history/exchange_past.h"
 
+#include <stdlib.h>
+
 #include "api/encryption/seal_keys.h"
 #include "api/exchange_access.h"
 #include "api/exchange_impl.h"
@@ -129,7 +131,7 @@ static bool may_read_state(struct exchange *exchange)
 
     /* Forks and rollbacks read every kind, and have their own rules. */
     if (route->kind == NULL ||
-        past_access_allows(exchange, exchange->past.past_read.revision, exchange->view)) {
+        past_access_allows(exchange, exchange_past_result(exchange)->revision, exchange->view)) {
         return true;
     }
     action.group = bytes_of_string(route->kind->group);
@@ -147,13 +149,13 @@ static struct bytes time_text(struct exchange *exchange)
 {
     char text[TIMESTAMP_SIZE + 1];
 
-    timestamp_write(exchange->past.past_read.time_ms, text);
+    timestamp_write(exchange_past_result(exchange)->time_ms, text);
     return text_format(&exchange->arena, "%s", text);
 }
 
 static void fail_past(struct exchange *exchange)
 {
-    const struct core_read_past *past_read = &exchange->past.past_read;
+    const struct core_read_past *past_read = exchange_past_result(exchange);
     struct arena *arena = &exchange->arena;
 
     if (!exchange->past.is_asked && past_read->result != ERR_NO_MEMORY) {
@@ -180,7 +182,7 @@ static void fail_past(struct exchange *exchange)
 
 void exchange_past_read_done(struct exchange *exchange)
 {
-    const struct core_read_past *past_read = &exchange->past.past_read;
+    const struct core_read_past *past_read = exchange_past_result(exchange);
 
     if (past_read->result != ERR_OK) {
         fail_past(exchange);
@@ -209,9 +211,17 @@ void exchange_past_read_done(struct exchange *exchange)
 enum err exchange_past_prepare_read(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
-    struct core_read_past *past_read = &exchange->past.past_read;
+    struct core_read_past *past_read;
     enum err err;
 
+    if (exchange->past.read == NULL) {
+        exchange->past.read = malloc(sizeof *exchange->past.read);
+    }
+    if (exchange->past.read == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    exchange->past.read->exchange = exchange;
+    past_read = &exchange->past.read->request;
     *past_read = (struct core_read_past){.when = exchange->past.when,
         .queue = past_access_queue(exchange),
         .gone = exchange->past.gone,
@@ -244,8 +254,15 @@ enum err exchange_past_prepare_read(struct exchange *exchange)
         bytes_of_string(SEAL_KEYS_RESOURCE), bytes_of(NULL, 0), &past_read->keys);
 }
 
+const struct core_read_past *exchange_past_result(const struct exchange *exchange)
+{
+    static const struct core_read_past none;
+
+    return exchange->past.read != NULL ? &exchange->past.read->request : &none;
+}
+
 uint64_t exchange_now_ms(const struct exchange *exchange)
 {
-    return exchange->past.is_asked ? exchange->past.past_read.time_ms
+    return exchange->past.is_asked ? exchange_past_result(exchange)->time_ms
                                    : env_wall_ms(exchange->shared->env);
 }

@@ -17,13 +17,20 @@
 
 struct exchange;
 
+/* The request to the core thread, and later its result. It is too large for every exchange to have.
+ */
+struct exchange_past_read {
+    struct core_read_past request;
+    struct exchange *exchange;
+};
+
 struct exchange_past {
     bool is_asked;
     struct bytes path;   /* As received, with "/at/WHEN". */
     struct bytes moment; /* The WHEN segment of the path. */
     struct when when;
     struct object_key_bytes gone; /* The key of a deleted object whose last version is requested. */
-    struct core_read_past past_read;    /* The request to the core thread, and later its result. */
+    struct exchange_past_read *read;    /* Owned; NULL before the first read of the past. */
     const struct core_inquiry *inquiry; /* The query passed to exchange_run_query(). */
     struct exchange_back back;
 };
@@ -41,10 +48,13 @@ bool exchange_past_has_own_types(struct exchange *exchange);
 /* As exchange_read() with the state as of past.when. */
 void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchange *exchange));
 
-/* The first function prepares past.past_read. The second handles its result, and calls the next
+/* The first function prepares past.read. The second handles its result, and calls the next
  * step with that state as exchange->view. */
 MUST_USE enum err exchange_past_prepare_read(struct exchange *exchange);
 void exchange_past_read_done(struct exchange *exchange);
+
+/* The result of the last read of the past; zeroed if there was none. */
+const struct core_read_past *exchange_past_result(const struct exchange *exchange);
 
 /*
  * Run a history query. The result in exchange->past.inquiry is valid only during the next step. The

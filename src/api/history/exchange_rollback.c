@@ -292,7 +292,7 @@ static void read_present(struct exchange *exchange)
 /* A rollback does not guess what an ambiguous time means (history/replay/past_clock.h). */
 static bool check_time(struct exchange *exchange)
 {
-    const struct core_read_past *read = &exchange->past.past_read;
+    const struct core_read_past *read = exchange_past_result(exchange);
 
     if (read->other_revision == 0) {
         return true;
@@ -321,7 +321,7 @@ static void on_target_read(struct exchange *exchange)
     if (!exchange_rollback_authorize_scope(exchange, exchange->view) || !check_time(exchange)) {
         return;
     }
-    rollback->time_ms = exchange->past.past_read.time_ms;
+    rollback->time_ms = exchange_past_result(exchange)->time_ms;
     if (rollback->changes.type != DOC_NULL) {
         if (exchange_plan_view(exchange, &rollback->changes, &rollback->scopes, &back->then)) {
             back->after = view_ref(exchange->view);
@@ -330,7 +330,7 @@ static void on_target_read(struct exchange *exchange)
         return;
     }
     back->then = view_ref(exchange->view);
-    back->revision = exchange->past.past_read.revision;
+    back->revision = exchange_past_result(exchange)->revision;
     rollback->scan.volumes.revision = back->revision;
     if (!rollback->has_until) {
         read_present(exchange);

@@ -58,7 +58,7 @@ static void deny_scope(struct exchange *exchange, const struct rbac_action *acti
 {
     if (is_past && exchange->past.gone.size > 0) {
         /* A 403 would reveal that the former tenant had an object of this name. */
-        exchange->past.past_read.result = ERR_NOT_FOUND;
+        exchange->past.read->request.result = ERR_NOT_FOUND;
         exchange_past_read_done(exchange);
         return;
     }

@@ -9,24 +9,23 @@ bool exchange_watch_catchup_begin(struct exchange *exchange, uint64_t revision)
     if (revision == 0 || !past_access_allows(exchange, revision, NULL)) {
         return false;
     }
-    exchange->watch.catchup = (struct exchange_watch_catchup){.phase = CATCHUP_WANTED};
+    exchange->watch.catchup.phase = CATCHUP_WANTED;
     return true;
 }
 
 void exchange_watch_catchup_deinit(struct exchange *exchange)
 {
     if (exchange->watch.catchup.phase == CATCHUP_TOLD) {
-        change_list_deinit(&exchange->watch.catchup.request.changes);
+        change_list_deinit(&exchange->watch.catchup.read->request.changes);
     }
     exchange->watch.catchup.phase = CATCHUP_OVER;
 }
 
 static void on_caught_up(struct core_catchup *request)
 {
-    struct exchange_watch_catchup *catchup =
-        LIST_ITEM(request, struct exchange_watch_catchup, request);
-    struct exchange_watch *watch = LIST_ITEM(catchup, struct exchange_watch, catchup);
-    struct exchange *exchange = LIST_ITEM(watch, struct exchange, watch);
+    struct exchange *exchange =
+        LIST_ITEM(request, struct exchange_watch_catchup_read, request)->exchange;
+    struct exchange_watch_catchup *catchup = &exchange->watch.catchup;
     bool is_active = !exchange->is_abandoned && exchange->is_watching;
 
     if (request->result == ERR_OK && !is_active) {
@@ -50,8 +49,17 @@ void exchange_watch_catchup_ask(struct exchange *exchange)
 {
     struct exchange_watch *watch = &exchange->watch;
     const struct schema_kind *kind = exchange->route.kind;
-    struct core_catchup *request = &watch->catchup.request;
+    struct core_catchup *request;
 
+    if (watch->catchup.read == NULL) {
+        watch->catchup.read = arena_alloc(&exchange->arena, sizeof *watch->catchup.read);
+    }
+    if (watch->catchup.read == NULL) {
+        watch->catchup.phase = CATCHUP_PUT_OFF;
+        return;
+    }
+    watch->catchup.read->exchange = exchange;
+    request = &watch->catchup.read->request;
     *request = (struct core_catchup){
         .after = watch->revision, .queue = past_access_queue(exchange), .on_done = on_caught_up};
     /* The namespace may have been recreated since the last batch. */
@@ -73,11 +81,11 @@ const struct change *exchange_watch_catchup_next(struct exchange *exchange)
     struct exchange_watch *watch = &exchange->watch;
     struct exchange_watch_catchup *catchup = &watch->catchup;
 
-    if (catchup->next < catchup->request.changes.count) {
-        return &catchup->request.changes.items[catchup->next++];
+    if (catchup->next < catchup->read->request.changes.count) {
+        return &catchup->read->request.changes.items[catchup->next++];
     }
     /* The batch has been sent. The watch cache may cover the rest by now. */
-    watch->revision = catchup->request.revision;
+    watch->revision = catchup->read->request.revision;
     exchange_watch_catchup_deinit(exchange);
     if (watch->revision < exchange->shared->window.floor) {
         catchup->phase = CATCHUP_WANTED;

@@ -22,9 +22,15 @@ enum exchange_watch_catchup_phase {
     CATCHUP_FAILED,    /* The changes are no longer retained. */
 };
 
+struct exchange_watch_catchup_read {
+    struct core_catchup request;
+    struct exchange *exchange;
+};
+
 struct exchange_watch_catchup {
     enum exchange_watch_catchup_phase phase;
-    struct core_catchup request;
+    struct exchange_watch_catchup_read
+        *read; /* In the exchange's arena; NULL until it is needed. */
     uint32_t next;
 };
 

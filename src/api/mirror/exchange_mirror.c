@@ -51,7 +51,8 @@ bool exchange_mirror_allow(struct exchange *exchange)
 void exchange_mirror_warn_of_gap(struct exchange *exchange)
 {
     const struct when *when = &exchange->past.when;
-    uint64_t time_ms = when->revision != 0 ? exchange->past.past_read.time_ms : when->time_ms;
+    uint64_t time_ms =
+        when->revision != 0 ? exchange_past_result(exchange)->time_ms : when->time_ms;
     const struct doc *gap;
     struct doc status;
 

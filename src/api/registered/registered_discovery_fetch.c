@@ -66,6 +66,7 @@ static const struct exchange_sink sink = {.on_replied = on_ended,
 /* Send the request with the same user name as Kubernetes' aggregator. */
 static void send_request(struct extension *extension)
 {
+    static const struct bytes masters = {(const uint8_t *)"system:masters", 14};
     struct exchange *request = exchange_create(extension->shared, &sink, extension);
     struct exchange_registration *registration =
         request == NULL ? NULL : arena_alloc(&request->arena, sizeof *registration);
@@ -84,7 +85,8 @@ static void send_request(struct extension *extension)
     request->head.headers[request->head.headers_count++] = (struct http_header){
         .name = bytes_of_string("Accept"), .value = bytes_of_string("application/json")};
     request->actor.user = bytes_of_string("system:kube-aggregator");
-    request->actor.groups[request->actor.groups_count++] = bytes_of_string("system:masters");
+    request->actor.groups = &masters;
+    request->actor.groups_count = 1;
     request->actor.source = bytes_of_string("127.0.0.1");
     buffer_init(&extension->received, REGISTERED_DISCOVERY_SIZE_MAX);
     extension->request = request;

@@ -26,6 +26,12 @@ static uint32_t bucket_of(uint64_t resource, enum scope scope, struct bytes valu
     return (uint32_t)((resource + scope + (value.size == 0 ? 0 : hash_of(value))) % BUCKETS);
 }
 
+/* The namespace counts too, because every kubelet watches kube-root-ca.crt in many of them. */
+static uint32_t bucket_of_name(uint64_t resource, struct bytes namespace, struct bytes name)
+{
+    return bucket_of(resource + (namespace.size == 0 ? 0 : hash_of(namespace)), SCOPE_NAME, name);
+}
+
 void watch_dispatch_init(
     struct watch_dispatch *dispatch, struct env *env, const struct watch_dispatch_ops *ops)
 {
@@ -46,7 +52,7 @@ void watch_dispatch_add(struct watch_dispatch *dispatch, struct watch_subscripti
     uint64_t resource = hash_of(key->resource);
 
     if (key->name.size > 0) {
-        subscription->bucket = bucket_of(resource, SCOPE_NAME, key->name);
+        subscription->bucket = bucket_of_name(resource, key->namespace, key->name);
     } else if (node != NULL) {
         subscription->bucket = bucket_of(resource, SCOPE_NODE, *node);
     } else {
@@ -118,7 +124,8 @@ static bool wake_some(struct watch_dispatch *dispatch, const struct change *chan
     resource = hash_of(key.resource);
     wake_bucket(dispatch, bucket_of(resource, SCOPE_ALL, bytes_of(NULL, 0)));
     wake_bucket(dispatch, bucket_of(resource, SCOPE_NAMESPACE, key.namespace));
-    wake_bucket(dispatch, bucket_of(resource, SCOPE_NAME, key.name));
+    wake_bucket(dispatch, bucket_of_name(resource, bytes_of(NULL, 0), key.name));
+    wake_bucket(dispatch, bucket_of_name(resource, key.namespace, key.name));
     if (key.group.size == 0 && text_is(key.resource, "pods")) {
         wake_node(dispatch, resource, change->before);
         wake_node(dispatch, resource, change->after);
@@ -151,6 +158,7 @@ static void serve(void *data)
     while ((link = list_pop_front(&dispatch->awake)) != NULL) {
         list_push_back(&due, link);
     }
+    dispatch->is_serving = true;
     while ((link = list_pop_front(&due)) != NULL) {
         uint32_t count;
 
@@ -159,6 +167,9 @@ static void serve(void *data)
         watches += count > 0;
         events += count;
     }
+    dispatch->is_serving = false;
+    buffer_deinit(&dispatch->last.text);
+    dispatch->last.kind = NULL;
     if (dispatch->count == 0 || watches < WATCH_DISPATCH_BURST_WATCHES || events < 2 * watches) {
         env_timer_destroy(&dispatch->timer);
     } else if (dispatch->timer != NULL ||

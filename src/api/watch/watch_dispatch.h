@@ -13,6 +13,8 @@
 #ifndef API_WATCH_WATCH_DISPATCH_H
 #define API_WATCH_WATCH_DISPATCH_H
 
+#include "api/feed.h"
+#include "base/buffer.h"
 #include "base/env.h"
 #include "base/list.h"
 #include "state/change.h"
@@ -36,13 +38,29 @@ struct watch_dispatch_ops {
     uint32_t (*on_due)(struct watch_subscription *subscription);
 };
 
+struct schema_kind;
+
+/* Encoded events, and which watches they are for (exchange_shared_events.h). */
+struct watch_events {
+    const struct schema_kind *kind; /* NULL: there are none. */
+    uint8_t namespace[OBJECT_KEY_NAMESPACE_MAX];
+    size_t namespace_size;
+    bool is_protobuf;
+    bool ends_with_namespace;
+    struct feed_cursor from;
+    uint32_t count;
+    struct buffer text;
+};
+
 struct watch_dispatch {
     struct env *env;
     const struct watch_dispatch_ops *ops;
     struct list awake;
-    struct list *buckets;    /* NULL until a watch is parked. */
-    struct env_timer *timer; /* NULL except during a burst. */
-    uint32_t count;          /* The number of subscriptions. */
+    struct list *buckets;     /* NULL until a watch is parked. */
+    struct env_timer *timer;  /* NULL except during a burst. */
+    uint32_t count;           /* The number of subscriptions. */
+    bool is_serving;          /* A round of on_due calls is running. */
+    struct watch_events last; /* Of that round. */
 };
 
 void watch_dispatch_init(

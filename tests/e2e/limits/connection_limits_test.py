@@ -19,6 +19,7 @@ import ssl
 import struct
 import sys
 import tempfile
+import types
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import server_group  # noqa: E402
@@ -99,7 +100,8 @@ class Client:
 
     def request(self, method, path, flags=END_HEADERS | END_STREAM):
         fields = {":method": method, ":scheme": "https", ":path": path, ":authority": API[0],
-                  "content-type": "application/json"}
+                  "content-type": "application/" + (
+                      "merge-patch+json" if method == "PATCH" else "json")}
         stream = next(self.ids)
         self.send(HEADERS, flags, stream, "".join(
             "\0%c%s%c%s" % (len(name), name, len(value), value)
@@ -163,6 +165,38 @@ def unread_responses(group):
         expect(client.succeeds(client.request("GET", MAPS + "/large")), "reading makes room")
 
 
+def burst(client, count, method, path):
+    """Send the requests in one TLS record, so that all start before the first is answered."""
+    frames = []
+    client.socket, real = types.SimpleNamespace(sendall=frames.append), client.socket
+    streams = []
+    for _ in range(count):
+        streams.append(client.request(method, path, END_HEADERS))
+        client.send(DATA, END_STREAM, streams[-1], b"{}" if method == "PATCH" else b"")
+    client.socket = real
+    client.socket.sendall(b"".join(frames))
+    return streams
+
+
+def bursts(group):
+    """Each response or event has 2.7 MB, as in unread_responses()."""
+    path = "/api/v1/namespaces/kube-public/configmaps"
+    large = {"metadata": {"name": "large", "labels": {"large": ""}}, "data": {"a": "\x01" * 450000}}
+    expect(group.ask(1, "POST", path, large)[0] == 201, "the ConfigMap is created")
+    with Client(group) as client:
+        streams = burst(client, 220, "GET", path + "?watch=true&labelSelector=large")
+        for _ in streams:  # The server gives the watches their turns between the pings.
+            client.ping()
+        expect(group.ask(1, "GET", path + "/large")[0] == 200, "other clients are served")
+    for method, query, refusal in (("GET", "/large", '"code":429'),
+                                   ("PATCH", "/large?dryRun=All", "ended with status 200")):
+        with Client(group) as client:
+            streams = burst(client, 30, method, path + query)
+            refused = [one for one in streams if not client.succeeds(one)]
+            expect(len(refused) == 5, "25 responses are buffered, not %d" % (30 - len(refused)))
+            expect(refusal in client.read(refused[0]), "the client learns what happened")
+
+
 def survives(group, send_frames, count):
     with Client(group) as client:
         try:
@@ -211,8 +245,8 @@ def file_descriptors(group):
     resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
 
 
-CASES = [concurrent_streams, bodies_in_flight, unread_responses, stream_resets, continuation_frames,
-         file_descriptors]
+CASES = [concurrent_streams, bodies_in_flight, unread_responses, bursts, stream_resets,
+         continuation_frames, file_descriptors]
 
 
 def main(reckon, word=""):

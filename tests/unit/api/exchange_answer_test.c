@@ -163,6 +163,7 @@ static void ask_short(struct exchange_shared *shared, const struct question *que
     struct exchange *exchange = exchange_create(shared, &sink, out_reply);
     struct exchange_reply *reply = exchange_reply(exchange);
     struct bytes body = bytes_of_string(question->body);
+    AUTO(arena_deinit) struct arena of_actor = {.size_max = 4096};
     char head[512];
 
     *out_reply = (struct reply){.text = {.size_max = 1 << 20}};
@@ -170,7 +171,9 @@ static void ask_short(struct exchange_shared *shared, const struct question *que
         question->path, question->headers);
     assert_int_equal(http_head_decode(bytes_of_string(head), exchange_head(exchange)), ERR_OK);
     assert_int_equal(buffer_append(exchange_body(exchange), body.base, body.size), ERR_OK);
-    front_actor_make(NULL, false, "test", exchange_actor(exchange));
+    assert_int_equal(
+        front_actor_make(NULL, false, "test", &of_actor, exchange_actor(exchange)), ERR_OK);
+    arena_deinit(exchange_arena(exchange));
     arena_init(exchange_arena(exchange), memory);
     alloc_fault_after(allocations);
     exchange_start(exchange);

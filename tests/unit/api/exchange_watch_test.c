@@ -93,6 +93,7 @@ static void client_deinit(struct client *client)
 
 static void begin(struct client *client, const char *target)
 {
+    static const struct bytes masters = {(const uint8_t *)"system:masters", 14};
     struct http_head *head;
 
     client->watch = exchange_create(&client->rig.front->shared, &sink, client);
@@ -101,7 +102,7 @@ static void begin(struct client *client, const char *target)
     head->method = bytes_of_string("GET");
     head->target = bytes_of_string(target);
     exchange_actor(client->watch)->user = bytes_of_string("system:admin");
-    exchange_actor(client->watch)->groups[0] = bytes_of_string("system:masters");
+    exchange_actor(client->watch)->groups = &masters;
     exchange_actor(client->watch)->groups_count = 1;
     exchange_start(client->watch);
 }

@@ -10,6 +10,16 @@
 
 #include "base/text.h"
 
+static struct arena arena;
+
+static void make(const struct pki_identity *identity, bool is_secured, const char *source,
+    struct core_actor *out_actor)
+{
+    arena_deinit(&arena);
+    arena_init(&arena, 4096);
+    assert_int_equal(front_actor_make(identity, is_secured, source, &arena, out_actor), ERR_OK);
+}
+
 static void assert_groups(const struct core_actor *actor, const char *const *groups)
 {
     unsigned count = 0;
@@ -34,14 +44,14 @@ static void a_certificate_says_who_it_is(void **cmocka_state)
     struct core_actor actor;
 
     (void)cmocka_state;
-    front_actor_make(&identity, true, "10.0.0.1", &actor);
+    make(&identity, true, "10.0.0.1", &actor);
     assert_true(text_is(actor.user, "system:node:a"));
     assert_true(text_is(actor.method, "certificate"));
     assert_true(text_is(actor.credential, "07"));
     assert_true(text_is(actor.source, "10.0.0.1"));
     assert_groups(&actor, client_groups);
     identity.role = PKI_ROLE_ADMIN;
-    front_actor_make(&identity, true, "10.0.0.1", &actor);
+    make(&identity, true, "10.0.0.1", &actor);
     assert_groups(&actor, admin_groups);
 }
 
@@ -52,10 +62,10 @@ static void who_shows_nothing_is_anonymous(void **cmocka_state)
     struct core_actor actor;
 
     (void)cmocka_state;
-    front_actor_make(&identity, true, "", &actor);
+    make(&identity, true, "", &actor);
     assert_true(text_is(actor.user, "system:anonymous"));
     assert_groups(&actor, groups);
-    front_actor_make(NULL, true, "", &actor);
+    make(NULL, true, "", &actor);
     assert_true(text_is(actor.user, "system:anonymous"));
 }
 
@@ -65,26 +75,24 @@ static void without_security_everybody_is_an_administrator(void **cmocka_state)
     struct core_actor actor;
 
     (void)cmocka_state;
-    front_actor_make(NULL, false, "", &actor);
+    make(NULL, false, "", &actor);
     assert_groups(&actor, groups);
 }
 
-static void a_copy_has_texts_of_its_own(void **cmocka_state)
+static void an_actor_has_texts_of_its_own(void **cmocka_state)
 {
     static const char *const groups[] = {"system:masters", NULL};
     char source[] = "10.0.0.1";
-    struct core_actor actor, copy;
-    struct arena arena;
+    struct core_actor actor;
 
     (void)cmocka_state;
-    arena_init(&arena, 4096);
-    front_actor_make(NULL, false, source, &actor);
-    front_actor_copy(&actor, &arena, &copy);
+    make(NULL, false, source, &actor);
     source[0] = 'x';
-    assert_true(text_is(copy.source, "10.0.0.1"));
-    assert_true(text_is(copy.user, "test"));
-    assert_groups(&copy, groups);
+    assert_true(text_is(actor.source, "10.0.0.1"));
+    assert_true(text_is(actor.user, "test"));
+    assert_groups(&actor, groups);
     arena_deinit(&arena);
+    assert_int_equal(front_actor_make(NULL, false, source, &arena, &actor), ERR_NO_MEMORY);
 }
 
 int main(void)
@@ -93,7 +101,7 @@ int main(void)
         cmocka_unit_test(a_certificate_says_who_it_is),
         cmocka_unit_test(who_shows_nothing_is_anonymous),
         cmocka_unit_test(without_security_everybody_is_an_administrator),
-        cmocka_unit_test(a_copy_has_texts_of_its_own),
+        cmocka_unit_test(an_actor_has_texts_of_its_own),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

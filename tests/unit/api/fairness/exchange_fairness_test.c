@@ -53,13 +53,15 @@ static const struct exchange_sink sink = {
 /* The user "slow" has the priority level of that name; others are exempt. */
 static void begin(struct client *client, const char *user, const char *target)
 {
+    static const struct bytes masters = {(const uint8_t *)"system:masters", 14};
+    static const struct bytes readers = {(const uint8_t *)"readers", 7};
     struct core_actor *actor;
 
     client->exchange = exchange_create(&rig.front->shared, &sink, client);
     actor = exchange_actor(client->exchange);
     actor->user = bytes_of_string(user);
-    actor->groups[actor->groups_count++] =
-        bytes_of_string(strcmp(user, "slow") == 0 ? "readers" : "system:masters");
+    actor->groups = strcmp(user, "slow") == 0 ? &readers : &masters;
+    actor->groups_count = 1;
     exchange_head(client->exchange)->method = bytes_of_string("GET");
     exchange_head(client->exchange)->target = bytes_of_string(target);
     exchange_start(client->exchange);

@@ -53,13 +53,15 @@ static inline void begin(
     struct client *client, const char *user, const char *line, struct bytes body)
 {
     static const struct exchange_sink sink = {.on_replied = on_replied};
+    static const struct bytes masters = {(const uint8_t *)"system:masters", 14};
     struct bytes target = bytes_of_string(line);
     struct core_actor *actor;
 
     *client = (struct client){.exchange = exchange_create(&rig.front->shared, &sink, client)};
     actor = exchange_actor(client->exchange);
     actor->user = bytes_of_string(user);
-    actor->groups[actor->groups_count++] = bytes_of_string("system:masters");
+    actor->groups = &masters;
+    actor->groups_count = 1;
     assert_true(text_next(&target, ' ', &exchange_head(client->exchange)->method));
     exchange_head(client->exchange)->target = target;
     if (body.size > 0) {

@@ -128,6 +128,7 @@ TEST_WITH(a_change_wakes_the_watches_that_it_concerns, set_up, tear_down)
     assert_int_equal(change(rig, object_key_of("", "pods", "a", "q"), "n2", "n2"), ALL | IN_A);
     assert_int_equal(change(rig, object_key_of("", "pods", "a", "p"), "", "n1"), EVERY - SECRETS);
     assert_int_equal(change(rig, object_key_of("", "pods", "b", "q"), "n1", NULL), ALL | ON_N1);
+    assert_int_equal(change(rig, object_key_of("", "pods", "b", "p"), "n2", "n2"), ALL);
     assert_int_equal(change(rig, object_key_of("", "secrets", "a", "p"), "", ""), SECRETS);
     assert_int_equal(change(rig, object_key_of("", "namespaces", "", "a"), "", ""), 0);
     assert_int_equal(change(rig, object_key_of("", "namespaces", "", "a"), "", NULL), EVERY);
