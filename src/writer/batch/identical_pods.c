@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/pack.h"
+#include "base/pick.h"
 #include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
@@ -14,7 +15,86 @@
 #include "writer/admission/admission_rules.h"
 #include "writer/admission/dynamic/admission_chain.h"
 
-enum { SUFFIX_SIZE = 5 }; /* The random part of a generated name. */
+enum {
+    SUFFIX_SIZE = 5, /* The random part of a generated name. */
+    RULES_MEMORY_MAX = 1 << 20
+};
+
+/* -- Policies and webhooks --------------------------------------------------------------------- */
+
+static bool names_pods(const struct doc *rules)
+{
+    const struct doc core = doc_text(""), any = doc_text("*");
+
+    FOR_EACH (rule, rules) {
+        const struct doc *groups = GET(rule, NamedRuleWithOperations.apiGroups);
+
+        if (!tree_has(groups, &core) && !tree_has(groups, &any)) {
+            continue;
+        }
+        FOR_EACH (resource, GET_LIST(rule, NamedRuleWithOperations.resources)) {
+            if (text_begins(doc_bytes(resource), "pods") || text_begins(doc_bytes(resource), "*")) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether a policy or webhook configuration may match a pod or its subresources, whatever its
+ * operations and selectors are. True also if it cannot be read. */
+static bool may_match_pods(const struct object *object, bool is_policy)
+{
+    static const struct pick webhook[] = {{"rules", NULL}, {NULL, NULL}};
+    static const struct pick constraints[] = {{"resourceRules", NULL}, {NULL, NULL}};
+    static const struct pick spec[] = {{"matchConstraints", constraints}, {NULL, NULL}};
+    static const struct pick wanted[] = {{"webhooks", webhook}, {"spec", spec}, {NULL, NULL}};
+    AUTO(arena_deinit) struct arena arena = {.size_max = RULES_MEMORY_MAX};
+    struct doc doc;
+
+    if (pick_read(object_body(object), wanted, &arena, &doc) != ERR_OK) {
+        return true;
+    }
+    if (is_policy) {
+        const struct doc *rules =
+            GET(&doc, ValidatingAdmissionPolicy.spec.matchConstraints.resourceRules);
+
+        return tree_count(rules) == 0 || names_pods(rules);
+    }
+    FOR_EACH (item, GET_LIST(&doc, MutatingWebhookConfiguration.webhooks)) {
+        if (names_pods(GET(item, MutatingWebhook.rules))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_pod_rules(const struct view *view, enum builtin kind, bool is_policy)
+{
+    struct view_list list;
+    const struct object *object;
+
+    admission_chain_list(view, builtin_kind(kind)->plural, &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        if (may_match_pods(object, is_policy)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether no policy or webhook needs to see the pods. The rules are read once per command. */
+static bool may_copy(struct identical_pods *pods, const struct view *view)
+{
+    if (!pods->has_read_rules) {
+        pods->has_read_rules = true;
+        pods->has_pod_rules = has_pod_rules(view, KIND_MUTATING_ADMISSION_POLICY, true) ||
+                              has_pod_rules(view, KIND_VALIDATING_ADMISSION_POLICY, true) ||
+                              has_pod_rules(view, KIND_MUTATING_WEBHOOK_CONFIGURATION, false) ||
+                              has_pod_rules(view, KIND_VALIDATING_WEBHOOK_CONFIGURATION, false);
+    }
+    return !pods->has_pod_rules;
+}
 
 /* -- Token volumes ----------------------------------------------------------------------------- */
 
@@ -150,7 +230,7 @@ enum err identical_pods_create(
     uint32_t first = writing->count;
     enum err err;
 
-    if (is_sibling && pods->can_copy) {
+    if (is_sibling && pods->can_copy && may_copy(pods, writing->source.view)) {
         return copy_creation(pods, writing, GET_TEXT(pod, Pod.metadata.name));
     }
     pods->given = NULL;
@@ -159,7 +239,7 @@ enum err identical_pods_create(
         return err;
     }
     err = writing_create(writing, kind, &pods->admitted);
-    if (err != ERR_OK || admission_chain_has_rules(writing->source.view)) {
+    if (err != ERR_OK) {
         return err;
     }
     pods->can_copy = is_sibling && writing->count == first + 1 &&
@@ -257,7 +337,8 @@ enum err identical_pods_bind(struct identical_pods *pods, struct writing *writin
     enum err err = ERR_OK;
 
     if (pods->bound != NULL && syntax_is_right(SCHEMA_FORMAT_dns_subdomain, node) &&
-        differ_in_suffixes(object_body(pods->bound), object_body(pod))) {
+        differ_in_suffixes(object_body(pods->bound), object_body(pod)) &&
+        may_copy(pods, writing->source.view)) {
         err = copy_binding(pods, writing, pod, node, &is_copied);
     }
     if (err != ERR_OK || is_copied) {
@@ -266,8 +347,7 @@ enum err identical_pods_bind(struct identical_pods *pods, struct writing *writin
     }
     pods->bound = NULL;
     err = write_binding(writing, pod, node);
-    if (err == ERR_OK && writing->count == first + 1 &&
-        !admission_chain_has_rules(writing->source.view)) {
+    if (err == ERR_OK && writing->count == first + 1) {
         pods->status_edit = status_edit_of(&writing->operations[first]);
         pods->bound = pods->status_edit.size > 0 ? pod : NULL;
     }

@@ -7,8 +7,8 @@
  * depends on nothing else, the following pods get a copy of it with their own values. The
  * operations and the use of random bytes are the same either way.
  *
- * Pod Security, LimitRanges and ResourceQuotas check each new pod. If the cluster has any admission
- * policy or webhook, every pod takes the whole write path.
+ * Pod Security, LimitRanges and ResourceQuotas check each new pod. If an admission policy or
+ * webhook may match pods, every pod takes the whole write path.
  *
  * Owner    the caller's storage, zeroed at first and used with one writing, whose arena holds what
  *          it points to.
@@ -29,6 +29,7 @@ struct identical_pods {
     /* The same for a binding: */
     const struct object *bound; /* NULL: there is none that can be copied. */
     struct bytes status_edit;   /* The end of its delta. */
+    bool has_read_rules, has_pod_rules;
 };
 
 /* Decode and create `pod`, which is not modified and must live as long as the writing. Fails like

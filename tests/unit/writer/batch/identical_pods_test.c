@@ -200,6 +200,36 @@ static void a_policy_sees_every_pod(void **cmocka_state)
     check(true, ERR_FORBIDDEN, 0);
 }
 
+static void put_webhook(const char *kind, const char *group, const char *resource)
+{
+    struct bytes yaml = text_format(&rig.arena,
+        "{apiVersion: admissionregistration.k8s.io/v1, kind: %sWebhookConfiguration, metadata: "
+        "{name: w}, webhooks: [{name: w.example.com, clientConfig: {url: 'https://example.com'}, "
+        "sideEffects: None, admissionReviewVersions: [v1], rules: [{apiGroups: ['%s'], "
+        "apiVersions: ['*'], operations: ['*'], resources: ['%s']}]}]}%c",
+        kind, group, resource, 0);
+
+    crew_rig_put(&rig, (const char *)yaml.base);
+}
+
+/* Without a webhook cache, a webhook that matches is skipped. */
+static void only_a_webhook_for_pods_prevents_copies(void **cmocka_state)
+{
+    static const char *const kinds[] = {"Mutating", "Validating"};
+
+    (void)cmocka_state;
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        put_webhook(kinds[i], "*", "*");
+        check_spec(CONTAINERS, 0, 0);
+        put_webhook(kinds[i], "", "pods/binding");
+        check_spec(CONTAINERS, 0, 0);
+        put_webhook(kinds[i], "example.com", "*/*");
+        check_spec(CONTAINERS, PODS - 2, PODS - 1);
+        put_webhook(kinds[i], "", "secrets");
+        check_spec(CONTAINERS, PODS - 2, PODS - 1);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -209,6 +239,7 @@ int main(void)
         TEST(a_different_pod_takes_the_write_path),
         TEST(a_quota_refuses_a_copy_by_its_own_name),
         TEST(a_policy_sees_every_pod),
+        TEST(only_a_webhook_for_pods_prevents_copies),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
