@@ -85,7 +85,8 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
             target_link_libraries(${target} PRIVATE test_support cli server history api log state security
                 schema base ${CMOCKA_LIBRARY})
         endif()
-        if(name MATCHES "^schema/")
+        if(name MATCHES "^schema/" OR
+                name MATCHES "/(claims|service_pods|namespace_content|rollback|incidents)$")
             # tests/support/work.h counts comparisons.
             target_link_options(${target} PRIVATE -Wl,--wrap=memcmp -Wl,--undefined=__wrap_memcmp)
         endif()

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/claims.h"
 
+#include <stdlib.h>
+
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/ownership.h"
@@ -9,6 +11,7 @@
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/selector_index.h"
 
 enum { CAPACITY_MIN = 16 };
 
@@ -47,30 +50,9 @@ void claims_touch_owner(
     }
 }
 
-/* The objects of `kind` in a namespace. */
-static enum err list_namespace(const struct view *view, const struct schema_kind *kind,
-    struct bytes namespace, struct view_list *out_list)
+static void enqueue_adopter(void *touch, const struct object *owner)
 {
-    struct object_key_range range;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), namespace, &range);
-
-    return err == ERR_OK ? view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) : err;
-}
-
-/* Any owner in the namespace may adopt an orphan, so enqueue them all. */
-static void enqueue_namespace(const struct object *object, const struct schema_kind *kind,
-    const struct view *view, struct reactor_touch *touch)
-{
-    struct view_list list;
-    struct object *owner;
-
-    if (list_namespace(view, kind, lookup_key(object).namespace, &list) != ERR_OK) {
-        return;
-    }
-    while ((owner = view_list_next(&list)) != NULL) {
-        reactor_touch(touch, object_key_encoded(owner));
-    }
+    reactor_touch(touch, object_key_encoded(owner));
 }
 
 void claims_touch(const struct change *change, const struct schema_kind *kind,
@@ -90,7 +72,7 @@ void claims_touch(const struct change *change, const struct schema_kind *kind,
         (change->before == NULL || had_owner ||
             !bytes_are_equal(object_peek_value(change->before, "metadata", "labels"),
                 object_peek_value(change->after, "metadata", "labels")))) {
-        enqueue_namespace(change->after, kind, view, touch);
+        selector_index_find(view, kind, change->after, enqueue_adopter, touch);
     }
 }
 
@@ -98,7 +80,6 @@ void claims_touch(const struct change *change, const struct schema_kind *kind,
 
 struct search {
     const struct claims_query *query;
-    struct claims *claims;
     struct tree *tree;
     struct reaction *reaction;
 };
@@ -142,10 +123,8 @@ static enum err change_owner(struct search *search, const struct object *member,
                : reaction_decide(search->reaction, DECISION_UPDATE, query->member_kind, doc);
 }
 
-static enum err add(struct search *search, const struct object *member)
+static enum err add(const struct search *search, struct claims *claims, const struct object *member)
 {
-    struct claims *claims = search->claims;
-
     if (claims->count == claims->capacity) {
         uint32_t capacity = claims->capacity == 0 ? CAPACITY_MIN : 2 * claims->capacity;
         const struct object **items =
@@ -170,40 +149,87 @@ static bool is_selected(const struct search *search, const struct object *member
         search->query->selector, object_peek_value(member, "metadata", "labels"));
 }
 
-static enum err adopt(struct search *search, const struct object *member)
+static bool is_of_kind(const struct object *object, const struct schema_kind *kind)
 {
-    const struct claims_query *query = search->query;
+    struct object_key key = lookup_key(object);
 
-    return is_selected(search, member) &&
-                   !object_peek_has(member, "metadata", "deletionTimestamp") &&
-                   (query->is_adoptable == NULL || query->is_adoptable(query->data, member))
-               ? change_owner(search, member, true)
-               : ERR_OK;
+    return text_is(key.resource, kind->plural) && text_is(key.group, kind->group);
 }
 
-/* Orphaned pods are indexed. Other kinds have few objects, so the namespace is scanned. */
-static enum err adopt_all(struct search *search)
+static enum err add_adoptable(
+    const struct search *search, struct index_walk *walk, struct claims *orphans)
 {
     const struct claims_query *query = search->query;
     struct bytes namespace = lookup_key(query->object).namespace;
+    const struct object *object;
     struct object_owner owner;
-    struct index_walk walk;
-    struct view_list list;
-    struct object *object;
     enum err err = ERR_OK;
 
-    if (query->member_kind->builtin == KIND_POD) {
-        view_find(&walk, query->input->view, INDEX_BY_NOBODY, namespace);
-        while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-            err = adopt(search, object);
+    while (err == ERR_OK && (object = index_walk_next(walk)) != NULL) {
+        if (is_selected(search, object) && !object_peek_controller(object, &owner) &&
+            is_of_kind(object, query->member_kind) &&
+            bytes_are_equal(lookup_key(object).namespace, namespace) &&
+            !object_peek_has(object, "metadata", "deletionTimestamp") &&
+            (query->is_adoptable == NULL || query->is_adoptable(query->data, object))) {
+            err = add(search, orphans, object);
         }
+    }
+    return err;
+}
+
+/* Search the orphans of the namespace, or the objects with the selector's rarest label. */
+static enum err find_orphans(const struct search *search, struct claims *orphans)
+{
+    const struct claims_query *query = search->query;
+    const struct view *view = query->input->view;
+    struct bytes namespace = lookup_key(query->object).namespace;
+    struct index_walk walk;
+    bool is_by_label = false;
+    enum err err;
+
+    selector_index_walk_orphans(&walk, view, query->member_kind, namespace);
+    for (uint32_t i = 0; i < query->selector->count; i++) {
+        const struct label_requirement *label = &query->selector->items[i];
+
+        if (label->op == LABEL_IN && label->value_count == 1) {
+            is_by_label |= selector_index_narrow(
+                &walk, view, query->member_kind, namespace, label->key, label->values[0]);
+        }
+    }
+    err = add_adoptable(search, &walk, orphans);
+    if (err != ERR_OK || !is_by_label) {
         return err;
     }
-    err = list_namespace(query->input->view, query->member_kind, namespace, &list);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        if (is_selected(search, object) && !object_peek_controller(object, &owner)) {
-            err = adopt(search, object);
-        }
+    selector_index_walk_unindexed(&walk, view, query->member_kind, namespace);
+    return add_adoptable(search, &walk, orphans);
+}
+
+static int compare_ages(const void *a, const void *b)
+{
+    uint64_t left = object_created_revision(*(const struct object *const *)a);
+    uint64_t right = object_created_revision(*(const struct object *const *)b);
+
+    return (left > right) - (left < right);
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return bytes_compare(object_key_encoded(*(const struct object *const *)a),
+        object_key_encoded(*(const struct object *const *)b));
+}
+
+/* The order is part of the recorded decision, so it must not depend on the index that was used. */
+static enum err adopt_all(struct search *search)
+{
+    struct claims orphans = {0};
+    enum err err = find_orphans(search, &orphans);
+
+    if (orphans.count > 1) {
+        qsort(orphans.items, orphans.count, sizeof(const struct object *),
+            search->query->member_kind->builtin == KIND_POD ? compare_ages : compare_keys);
+    }
+    for (uint32_t i = 0; err == ERR_OK && i < orphans.count; i++) {
+        err = change_owner(search, orphans.items[i], true);
     }
     return err;
 }
@@ -211,8 +237,7 @@ static enum err adopt_all(struct search *search)
 enum err claims_find(struct claims *out_claims, const struct claims_query *query, struct tree *tree,
     struct reaction *reaction)
 {
-    struct search search = {
-        .query = query, .claims = out_claims, .tree = tree, .reaction = reaction};
+    struct search search = {.query = query, .tree = tree, .reaction = reaction};
     bool is_ending = HAS(query->owner, Object.metadata.deletionTimestamp);
     struct index_walk walk;
     const struct object *object;
@@ -221,17 +246,14 @@ enum err claims_find(struct claims *out_claims, const struct claims_query *query
     *out_claims = (struct claims){0};
     view_find(&walk, query->input->view, INDEX_BY_OWNER, lookup_uid(query->object));
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        struct object_key key = lookup_key(object);
         struct object_owner owner;
 
-        if (!text_is(key.resource, query->member_kind->plural) ||
-            !text_is(key.group, query->member_kind->group) ||
-            !object_peek_controller(object, &owner) ||
+        if (!is_of_kind(object, query->member_kind) || !object_peek_controller(object, &owner) ||
             memcmp(owner.uid, object_uid(query->object), OBJECT_UID_SIZE) != 0) {
             continue;
         }
         if (is_selected(&search, object)) {
-            err = add(&search, object);
+            err = add(&search, out_claims, object);
         } else if (!is_ending) {
             err = change_owner(&search, object, false);
         }

@@ -13,6 +13,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_deletion.h"
 
 #define FINALIZER "kubernetes"
 
@@ -96,17 +97,20 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
 /* -- Its content ------------------------------------------------------------------------------- */
 
+static bool may_delete_more(const struct emptying *emptying)
+{
+    return emptying->input->refusal.size == 0 &&
+           emptying->reaction->decisions_count < DELETED_MAX &&
+           emptying->size <= REACTION_BATCH_SIZE_MAX;
+}
+
 static enum err delete_object(
     struct emptying *emptying, const struct schema_kind *kind, const struct object *object)
 {
     struct doc doc;
     enum err err;
 
-    emptying->left++;
-    emptying->held += object_peek_has(object, "metadata", "finalizers");
-    if (emptying->input->refusal.size > 0 || emptying->reaction->decisions_count == DELETED_MAX ||
-        emptying->size > REACTION_BATCH_SIZE_MAX ||
-        object_peek_has(object, "metadata", "deletionTimestamp")) {
+    if (object_peek_has(object, "metadata", "deletionTimestamp")) {
         return ERR_OK;
     }
     emptying->size += object_body(object).size;
@@ -123,24 +127,35 @@ static enum err delete_object(
 
 static enum err delete_kind(struct emptying *emptying, const struct schema_kind *kind)
 {
+    const struct view *view = emptying->input->view;
+    const struct object_key key = {.group = bytes_of_string(kind->group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = emptying->name};
     struct object_key_range range;
     struct view_list list;
     const struct object *object;
-    uint32_t before = emptying->left;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), emptying->name, &range);
+    uint32_t count;
+    bool has_undeleted;
+    enum err err = object_key_range_of(key.group, key.resource, key.namespace, &range);
 
     if (err == ERR_OK) {
-        err = view_list_init(&list, emptying->input->view, &range, bytes_of(NULL, 0), 0);
+        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     }
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    if (err != ERR_OK || list.left == 0) {
+        return err;
+    }
+    count = (uint32_t)list.left;
+    emptying->left += count;
+    emptying->held += (uint32_t)view_deletion_count(view, &key, VIEW_DELETION_FINALIZERS);
+    has_undeleted = view_deletion_count(view, &key, VIEW_DELETION_TIMESTAMP) < count;
+    while (err == ERR_OK && has_undeleted && may_delete_more(emptying) &&
+           (object = view_list_next(&list)) != NULL) {
         err = delete_object(emptying, kind, object);
     }
-    if (emptying->left > before && emptying->kinds_left++ < KINDS_NAMED_MAX) {
-        emptying->kinds =
-            text_format(emptying->input->arena, "%.*s%s%s.%s has %u resource instances",
-                TEXT_OF(emptying->kinds), emptying->kinds.size > 0 ? ", " : "", kind->plural,
-                kind->group, emptying->left - before);
+    if (emptying->kinds_left++ < KINDS_NAMED_MAX) {
+        emptying->kinds = text_format(emptying->input->arena,
+            "%.*s%s%s.%s has %u resource instances", TEXT_OF(emptying->kinds),
+            emptying->kinds.size > 0 ? ", " : "", kind->plural, kind->group, count);
     }
     return err;
 }

@@ -8,12 +8,14 @@
 #include "state/object_key.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
+#include "state/selector_index.h"
+#include "state/view_deletion.h"
 
 enum {
     REVISION_SIZE = 8,
     PREFIX_MAX = OBJECT_KEY_NAME_MAX + 2,
     PRIORITY_SIZE = 8,
-    PLACES_MAX = OBJECT_PEEK_OWNERS_MAX + INDEX_LABELS_MAX + 3
+    PLACES_MAX = OBJECT_PEEK_OWNERS_MAX + INDEX_LABELS_MAX + 5
 };
 
 _Static_assert(PREFIX_MAX + REVISION_SIZE <= OBJECT_KEY_SIZE_MAX, "an entry has room for its key");
@@ -50,6 +52,17 @@ static bool make_place(enum index_by by, struct bytes value, struct place *out_p
     return true;
 }
 
+static bool has_place(const struct places *places, const struct place *place)
+{
+    for (uint32_t i = 0; i < places->count; i++) {
+        if (bytes_are_equal(bytes_of(places->items[i].base, places->items[i].size),
+                bytes_of(place->base, place->size))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void add_place(struct places *places, enum index_by by, struct bytes value)
 {
     struct place *place = &places->items[places->count];
@@ -57,13 +70,7 @@ static void add_place(struct places *places, enum index_by by, struct bytes valu
     if (!make_place(by, value, place)) {
         return;
     }
-    for (uint32_t i = 0; i < places->count; i++) {
-        if (places->items[i].size == place->size &&
-            memcmp(places->items[i].base, place->base, place->size) == 0) {
-            return; /* Owned twice by the same. */
-        }
-    }
-    places->count++;
+    places->count += !has_place(places, place); /* An object may be owned twice by the same. */
 }
 
 /* Whether the object's resource is this one, and its key's parts then. `begin` is how such keys
@@ -78,12 +85,6 @@ static bool read_key(
 }
 
 /* -- Labels ------------------------------------------------------------------------------------ */
-
-/* Every pod has another one, or nearly so: no Service looks for it alone. */
-static bool is_of_revision(struct bytes key)
-{
-    return text_is(key, "pod-template-hash") || text_is(key, "controller-revision-hash");
-}
 
 struct bytes index_label(struct bytes namespace, struct bytes key, struct bytes value,
     uint8_t out_text[INDEX_LABEL_SIZE])
@@ -107,7 +108,7 @@ struct bytes index_labels_all(struct bytes namespace, uint8_t out_text[INDEX_LAB
 struct bytes index_selector(
     const struct object *service, uint8_t out_text[INDEX_LABEL_SIZE], bool *out_finds_pods)
 {
-    struct bytes selector = object_peek_value(service, "spec", "selector");
+    struct bytes selector = selector_index_labels(service);
     struct bytes longest = bytes_of(NULL, 0), chosen = bytes_of(NULL, 0);
     struct object_key key;
     struct pack_reader reader;
@@ -122,7 +123,7 @@ struct bytes index_selector(
     for (uint32_t i = 0; i < count && reader.err == ERR_OK; i++) {
         struct bytes name = pack_read_str(&reader, SIZE_MAX);
         struct bytes value = pack_read_str(&reader, SIZE_MAX);
-        bool finds_pods = !is_of_revision(name);
+        bool finds_pods = selector_index_has_label(name);
 
         if (chosen.size == 0 || finds_pods > *out_finds_pods ||
             (finds_pods == *out_finds_pods && value.size > longest.size)) {
@@ -153,7 +154,7 @@ static void add_labels(struct places *places, struct bytes labels, struct bytes 
         struct bytes key = pack_read_str(&reader, SIZE_MAX);
         struct bytes value = pack_read_str(&reader, SIZE_MAX);
 
-        if (!is_of_revision(key)) {
+        if (selector_index_has_label(key)) {
             add_place(places, INDEX_BY_LABEL, index_label(namespace, key, value, text));
         }
     }
@@ -184,6 +185,49 @@ static bool add_owners(struct places *places, struct bytes packed)
     return is_managed;
 }
 
+static void add_mark(
+    struct places *places, const struct object *object, enum view_deletion_mark mark)
+{
+    uint8_t hash[INDEX_LABEL_SIZE];
+    struct object_key key;
+
+    if (object_key_decode(object_key_encoded(object), &key) == ERR_OK && key.namespace.size > 0) {
+        add_place(places, (enum index_by)mark, view_deletion_scope(&key, hash));
+    }
+}
+
+static bool has_finalizers(const struct object *pod)
+{
+    return object_peek_has(pod, "metadata", "finalizers");
+}
+
+/* This runs for every write, so it reads the metadata in one pass. In MessagePack, null and empty
+ * values take one byte. */
+static void add_metadata(struct places *places, const struct object *object)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_body(object));
+    if (!pack_enter(&reader, "metadata")) {
+        return;
+    }
+    for (uint32_t left = pack_read_map(&reader, UINT32_MAX); left > 0 && reader.err == ERR_OK;
+         left--) {
+        struct bytes name = pack_read_str(&reader, SIZE_MAX), value = pack_read_value(&reader);
+
+        if (value.size <= 1) {
+            continue;
+        }
+        if (bytes_are_equal(name, bytes_of_string("ownerReferences"))) {
+            add_owners(places, value);
+        } else if (bytes_are_equal(name, bytes_of_string("finalizers"))) {
+            add_mark(places, object, VIEW_DELETION_FINALIZERS);
+        } else if (bytes_are_equal(name, bytes_of_string("deletionTimestamp"))) {
+            add_mark(places, object, VIEW_DELETION_TIMESTAMP);
+        }
+    }
+}
+
 /* A pod without a node waits for one, from any scheduler, unless it has ended or is held back. */
 static void find_places_of_pod(
     const struct pod_glance *pod, struct bytes namespace, struct places *out_places)
@@ -202,6 +246,12 @@ static void find_places_of_pod(
     }
     if (!is_managed) {
         add_place(out_places, INDEX_BY_NOBODY, namespace);
+    }
+    if (has_finalizers(pod->pod)) {
+        add_mark(out_places, pod->pod, VIEW_DELETION_FINALIZERS);
+    }
+    if (pod->is_ending) {
+        add_mark(out_places, pod->pod, VIEW_DELETION_TIMESTAMP);
     }
 }
 
@@ -225,32 +275,10 @@ static void find_places(const struct object *object, struct places *out_places)
     if (object == NULL) {
         return;
     }
-    add_owners(out_places, object_peek_value(object, "metadata", "ownerReferences"));
-    if (read_key(object, "\0services", 10, &key)) {
-        uint8_t text[INDEX_LABEL_SIZE];
-        bool finds_pods;
-        struct bytes label = index_selector(object, text, &finds_pods);
-
-        if (label.size > 0) {
-            add_place(out_places, INDEX_BY_SELECTOR, label);
-        }
-    } else if (read_key(object, attachments, sizeof attachments, &key)) {
+    add_metadata(out_places, object);
+    if (read_key(object, attachments, sizeof attachments, &key)) {
         add_attachment(out_places, object);
     }
-}
-
-static bool are_same(const struct places *a, const struct places *b)
-{
-    if (a->count != b->count) {
-        return false;
-    }
-    for (uint32_t i = 0; i < a->count; i++) {
-        if (a->items[i].size != b->items[i].size ||
-            memcmp(a->items[i].base, b->items[i].base, a->items[i].size) != 0) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* The entry's key, to `out`; returns its size. */
@@ -262,18 +290,6 @@ static size_t make_key(
     return place->size + REVISION_SIZE;
 }
 
-static void take_out(struct index *index, const struct object *object, const struct places *places)
-{
-    uint8_t key[OBJECT_KEY_SIZE_MAX];
-
-    for (uint32_t i = 0; i < places->count; i++) {
-        size_t size = make_key(&places->items[i], object, key);
-        struct object *entry = object_map_delete(&index->map, bytes_of(key, size));
-        CHECK(entry != NULL);
-        object_unref(entry);
-    }
-}
-
 void index_put_entry(struct object_map *entries, struct bytes key, struct bytes body)
 {
     static const uint8_t no_uid[OBJECT_UID_SIZE];
@@ -283,30 +299,30 @@ void index_put_entry(struct object_map *entries, struct bytes key, struct bytes 
             .key = key, .uid = no_uid, .created_revision = 1, .revision = 1, .body = body})));
 }
 
-static void put_in(struct index *index, const struct object *object, const struct places *places)
-{
-    uint8_t key[OBJECT_KEY_SIZE_MAX];
-
-    for (uint32_t i = 0; i < places->count; i++) {
-        size_t size = make_key(&places->items[i], object, key);
-        index_put_entry(&index->map, bytes_of(key, size), object_key_encoded(object));
-    }
-}
-
+/* Entries that both versions have stay. An absent version has no places. */
 static void move(struct index *index, const struct object *before, const struct places *from,
     struct object *after, const struct places *to)
 {
+    uint8_t key[OBJECT_KEY_SIZE_MAX];
+
     if (to->count > 0) {
         object_note_indexed(after);
     }
-    if (before != NULL && after != NULL && are_same(from, to)) {
-        return;
+    for (uint32_t i = 0; i < from->count; i++) {
+        if (!has_place(to, &from->items[i])) {
+            size_t size = make_key(&from->items[i], before, key);
+            struct object *entry = object_map_delete(&index->map, bytes_of(key, size));
+
+            CHECK(entry != NULL);
+            object_unref(entry);
+        }
     }
-    if (before != NULL) {
-        take_out(index, before, from);
-    }
-    if (after != NULL) {
-        put_in(index, after, to);
+    for (uint32_t i = 0; i < to->count; i++) {
+        if (!has_place(from, &to->items[i])) {
+            size_t size = make_key(&to->items[i], after, key);
+
+            index_put_entry(&index->map, bytes_of(key, size), object_key_encoded(after));
+        }
     }
 }
 
@@ -325,7 +341,8 @@ static void change_pod(
         object_peek_prepare(after); /* Controllers and watches ask for its fields too. */
         pod_glance_read(after, new);
     }
-    if (old != NULL && new != NULL && pod_glance_is_same(old, new)) {
+    if (old != NULL && new != NULL && pod_glance_is_same(old, new) &&
+        has_finalizers(before) == has_finalizers(after)) {
         object_note_indexed(after); /* As every pod is. */
         return;
     }
@@ -345,6 +362,7 @@ void index_change(struct index *index, const struct object *before, struct objec
         change_pod(index, key.namespace, before, after);
         return;
     }
+    selector_index_change(&index->map, before, after);
     find_places(before != NULL && object_is_indexed(before) ? before : NULL, &from);
     find_places(after, &to);
     move(index, before, &from, after, &to);

@@ -3,7 +3,9 @@
 
 #include "base/pack.h"
 #include "controllers/lookup.h"
+#include "schema/builtin.h"
 #include "state/object_peek.h"
+#include "state/selector_index.h"
 
 /* Whether the encoded selector is not empty and matches the pod. */
 static bool is_selected(const struct object *pod, struct bytes selector)
@@ -28,6 +30,23 @@ static bool is_selected(const struct object *pod, struct bytes selector)
     return count > 0 && reader.err == ERR_OK;
 }
 
+/* Walk the pods with the selector's rarest label. */
+static void narrow(struct service_pods *pods)
+{
+    struct pack_reader reader;
+    uint32_t count;
+
+    pack_reader_init(&reader, pods->selector);
+    count = pack_read_map(&reader, UINT32_MAX);
+    for (uint32_t i = 0; count > 1 && i < count && reader.err == ERR_OK; i++) {
+        struct bytes key = pack_read_str(&reader, SIZE_MAX);
+        struct bytes value = pack_read_str(&reader, SIZE_MAX);
+
+        (void)selector_index_narrow(
+            &pods->found, pods->view, builtin_kind(KIND_POD), pods->service.namespace, key, value);
+    }
+}
+
 enum err service_pods_init(
     struct service_pods *pods, const struct view *view, const struct object *service)
 {
@@ -43,6 +62,9 @@ enum err service_pods_init(
         .has_rest = finds_pods,
         .is_all = !finds_pods};
     view_find(&pods->found, view, INDEX_BY_LABEL, label);
+    if (finds_pods) {
+        narrow(pods);
+    }
     err = object_key_range_of(
         bytes_of(NULL, 0), bytes_of_string("pods"), pods->service.namespace, &range);
     return err == ERR_OK ? view_list_init(&pods->all, view, &range, bytes_of(NULL, 0), 0) : err;
@@ -76,40 +98,23 @@ const struct object *service_pods_next(struct service_pods *pods)
 
 /* -- From a pod to its Services ---------------------------------------------------------------- */
 
-static void enqueue_found(const struct view *view, const struct object *pod, struct bytes label,
-    struct reactor_touch *touch)
-{
-    struct object_key key = lookup_key(pod);
-    const struct object *service;
-    struct index_walk walk;
+struct enqueuing {
+    const struct object *pod;
+    struct reactor_touch *touch;
+};
 
-    view_find(&walk, view, INDEX_BY_SELECTOR, label);
-    while ((service = index_walk_next(&walk)) != NULL) {
-        if (bytes_are_equal(lookup_key(service).namespace, key.namespace) &&
-            is_selected(pod, object_peek_value(service, "spec", "selector"))) {
-            reactor_touch(touch, object_key_encoded(service));
-        }
+static void enqueue_found(void *data, const struct object *service)
+{
+    const struct enqueuing *enqueuing = data;
+
+    if (is_selected(enqueuing->pod, object_peek_value(service, "spec", "selector"))) {
+        reactor_touch(enqueuing->touch, object_key_encoded(service));
     }
 }
 
 void service_pods_enqueue(
     const struct view *view, const struct object *pod, struct reactor_touch *touch)
 {
-    struct bytes labels = object_peek_value(pod, "metadata", "labels");
-    struct object_key key = lookup_key(pod);
-    struct pack_reader reader;
-    uint32_t count;
-
-    if (labels.size == 0) {
-        return;
-    }
-    pack_reader_init(&reader, labels);
-    count = pack_read_map(&reader, UINT32_MAX);
-    for (uint32_t i = 0; i < count && reader.err == ERR_OK; i++) {
-        struct bytes name = pack_read_str(&reader, SIZE_MAX);
-        struct bytes value = pack_read_str(&reader, SIZE_MAX);
-        uint8_t text[INDEX_LABEL_SIZE];
-
-        enqueue_found(view, pod, index_label(key.namespace, name, value, text), touch);
-    }
+    selector_index_find(view, builtin_kind(KIND_SERVICE), pod, enqueue_found,
+        &(struct enqueuing){.pod = pod, .touch = touch});
 }

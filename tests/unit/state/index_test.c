@@ -194,10 +194,6 @@ static void pods_and_services_are_found_by_labels(void **cmocka_state)
     assert_true(finds_pods);
     assert_true(bytes_are_equal(found, index_label(bytes_of_string("default"),
                                            bytes_of_string("app"), bytes_of_string("web"), other)));
-    assert_int_equal(count(&pair, INDEX_BY_SELECTOR, found), 1);
-    found = index_label(bytes_of_string("default"), bytes_of_string("pod-template-hash"),
-        bytes_of_string("1"), text);
-    assert_int_equal(count(&pair, INDEX_BY_SELECTOR, found), 1);
     put(&pair, "pods", 1, "{'metadata': {'labels': {'tier': 'a'}}}");
     assert_int_equal(count_labelled(&pair, "app", "web"), 1);
     deinit(&pair);
