@@ -2,9 +2,11 @@
 #include "history/rollback/rollback_managers.h"
 
 #include "base/text.h"
+#include "controllers/lookup.h"
 #include "history/rollback/doc_path.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/selector_index.h"
 
 static bool begins_with_one(struct bytes name, const char *const *prefixes)
 {
@@ -39,12 +41,27 @@ bool rollback_managers_is_target(
            bytes_are_equal(GET_TEXT(target, CrossVersionObjectReference.name), name);
 }
 
-struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
+static bool scales(const struct object *autoscaler, const struct schema_kind *kind,
     const struct object_key *key, struct arena *arena)
 {
+    const struct object_key own = lookup_key(autoscaler);
+    struct arena_mark mark = arena_mark(arena);
+    struct doc doc;
+    bool is_target = bytes_are_equal(own.namespace, key->namespace) &&
+                     object_doc_of(autoscaler, object_doc_kind(&own), 0, arena, &doc) == ERR_OK &&
+                     rollback_managers_is_target(&doc, kind, key->name);
+
+    arena_release(arena, mark);
+    return is_target;
+}
+
+/* For a view that was read from the log, which has a few objects and no index. */
+static struct bytes scan_autoscalers(const struct view *view, const struct schema_kind *kind,
+    const struct object_key *key, struct arena *arena)
+{
+    const struct object *object;
     struct object_key_range range;
     struct view_list list;
-    struct object *object;
     enum err err = object_key_range_of(bytes_of_string("autoscaling"),
         bytes_of_string("horizontalpodautoscalers"), key->namespace, &range);
 
@@ -52,24 +69,34 @@ struct bytes rollback_managers_autoscaler(const struct view *view, const struct 
         err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        struct arena_mark mark = arena_mark(arena);
-        struct object_key found;
-        struct doc doc = doc_object();
-        const struct schema_kind *scaler = NULL;
-
-        err = object_key_decode(object_key_encoded(object), &found);
-        if (err == ERR_OK) {
-            scaler = object_doc_kind(&found);
+        if (scales(object, kind, key, arena)) {
+            return lookup_key(object).name;
         }
-        if (scaler != NULL) {
-            err = object_doc_of(object, scaler, 0, arena, &doc);
-        }
-        if (err == ERR_OK && rollback_managers_is_target(&doc, kind, key->name)) {
-            return found.name;
-        }
-        arena_release(arena, mark);
     }
     return bytes_of(NULL, 0);
+}
+
+struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
+    const struct object_key *key, struct arena *arena)
+{
+    struct bytes first = bytes_of(NULL, 0);
+    const struct object *object;
+    struct index_walk walk;
+
+    if (view_index(view)->map.count == 0) {
+        return scan_autoscalers(view, kind, key, arena);
+    }
+    selector_index_walk_autoscalers(
+        &walk, view, key->namespace, bytes_of_string(kind->kind), key->name);
+    while ((object = index_walk_next(&walk)) != NULL) {
+        struct bytes name = lookup_key(object).name;
+
+        if ((first.size == 0 || bytes_compare(name, first) < 0) &&
+            scales(object, kind, key, arena)) {
+            first = name;
+        }
+    }
+    return first;
 }
 
 struct bytes rollback_managers_applier(const struct doc *object)

@@ -20,10 +20,10 @@ static bool covers(const struct rollback_scope *scope, const struct object_key *
         return bytes_are_equal(key->namespace, scope->name) ||
                (text_is(key->resource, "namespaces") && bytes_are_equal(key->name, scope->name));
     }
-    return bytes_are_equal(key->group, bytes_of_string(scope->kind->stored_group)) &&
-           bytes_are_equal(key->resource, bytes_of_string(scope->kind->plural)) &&
+    return bytes_are_equal(key->name, scope->name) &&
            bytes_are_equal(key->namespace, scope->namespace) &&
-           bytes_are_equal(key->name, scope->name);
+           text_is(key->resource, scope->kind->plural) &&
+           text_is(key->group, scope->kind->stored_group);
 }
 
 bool rollback_scope_covers(const struct rollback_scope *scope, const struct object_key *key)

@@ -196,8 +196,24 @@ static bool is_custom(const struct schema_kind *kind)
            (kind->custom != NULL || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION);
 }
 
+/* One search of a namespace finds the dependents of all its recreated owners. This returns whether
+ * the search for this kind of owner is still to be done, and records it in `searched`. */
+static bool begin_search(struct rollback_planner *planner, struct doc searched[2],
+    const struct schema_kind *kind, struct bytes namespace)
+{
+    struct doc *namespaces = &searched[kind->custom != NULL];
+    const struct doc name = doc_string(namespace);
+
+    if (tree_has(namespaces, &name)) {
+        return false;
+    }
+    tree_append(planner->tree, namespaces, name);
+    return true;
+}
+
 /* Plan a named object and its contents or dependents. */
-static enum err plan_named(struct rollback_planner *planner, const struct rollback_scope *scope)
+static enum err plan_named(
+    struct rollback_planner *planner, const struct rollback_scope *scope, struct doc searched[2])
 {
     struct object_key key = rollback_scope_key(scope);
     const struct rollback *rollback = planner->rollback;
@@ -216,6 +232,9 @@ static enum err plan_named(struct rollback_planner *planner, const struct rollba
                    ? plan_namespace(planner, scope->name)
                    : ERR_OK;
     }
+    if (rollback_rank(kind) > 0 && !begin_search(planner, searched, kind, scope->namespace)) {
+        return ERR_OK;
+    }
     /* Controllers deleted its dependents later than `after`; they come back too. */
     whole.after = NULL;
     rest.source = &whole;
@@ -230,6 +249,7 @@ static enum err plan_named(struct rollback_planner *planner, const struct rollba
 
 static enum err plan_scope(struct rollback_planner *planner)
 {
+    struct doc searched[] = {doc_array(), doc_array()};
     enum err err = ERR_OK;
 
     if (planner->scope->kind == NULL) {
@@ -239,7 +259,7 @@ static enum err plan_scope(struct rollback_planner *planner)
         for (const struct rollback_scope *scope = planner->scope; err == ERR_OK && scope != NULL;
              scope = scope->also) {
             if (rollback_rank(scope->kind) == rank) {
-                err = plan_named(planner, scope);
+                err = plan_named(planner, scope, searched);
             }
         }
     }

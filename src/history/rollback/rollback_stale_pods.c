@@ -2,6 +2,7 @@
 /* Pods that keep the old values of a restored ConfigMap or Secret until they restart. */
 #include "history/rollback/rollback_impl.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_owner.h"
@@ -19,9 +20,17 @@ struct search {
     const struct rollback_source *source;
     struct span maps, secrets;
     struct object_key pod;
+    struct object_map planned;   /* The current versions of the objects that have a step. */
+    struct object_map restarted; /* The workloads of pods that read a restored object. */
     bool restarts;
     bool is_reader; /* The pod reads a restored object. */
 };
+
+static void search_deinit(struct search *search)
+{
+    object_map_deinit(&search->planned);
+    object_map_deinit(&search->restarted);
+}
 
 static struct span span_of(const struct rollback *rollback, enum builtin kind)
 {
@@ -116,6 +125,40 @@ static void scan_subpath_mounts(
 
 /* -- Restarts ---------------------------------------------------------------------------------- */
 
+static bool has(const struct object_map *set, const struct object *object)
+{
+    return object != NULL && object_map_get(set, object_key_encoded(object)) != NULL;
+}
+
+static void add(struct object_map *set, const struct view *view, const struct object *object)
+{
+    object_unref(object_map_put(set, object_ref(view_logged(view, object))));
+}
+
+static void list_planned(struct search *search)
+{
+    for (uint32_t i = 0; i < search->rollback->count; i++) {
+        if (search->rollback->steps[i].now != NULL) {
+            add(&search->planned, search->source->now, search->rollback->steps[i].now);
+        }
+    }
+}
+
+/* A workload that is restored anyway gets no second step. */
+static void restart_restored(const struct search *search)
+{
+    struct rollback *rollback = search->rollback;
+    const struct doc now = doc_string(search->source->now_text);
+
+    for (uint32_t i = 0; i < rollback->count; i++) {
+        struct rollback_step *step = &rollback->steps[i];
+
+        if (step->verb == ROLLBACK_RESTORE && has(&search->restarted, step->now)) {
+            doc_path_set(&rollback->tree, &step->wanted, ROLLBACK_RESTARTED, &now);
+        }
+    }
+}
+
 static enum err restart(struct search *search, const struct object *object)
 {
     struct rollback *rollback = search->rollback;
@@ -123,14 +166,12 @@ static enum err restart(struct search *search, const struct object *object)
     struct doc now = doc_string(search->source->now_text);
     enum err err = object_key_decode(object_key_encoded(object), &step.key);
 
-    for (uint32_t i = 0; i < rollback->count; i++) {
-        struct rollback_step *other = &rollback->steps[i];
-        if (other->now == object) {
-            if (other->verb == ROLLBACK_RESTORE) {
-                doc_path_set(&rollback->tree, &other->wanted, ROLLBACK_RESTARTED, &now);
-            }
-            return rollback->tree.err;
-        }
+    if (has(&search->restarted, object)) {
+        return err;
+    }
+    add(&search->restarted, search->source->now, object);
+    if (has(&search->planned, object)) {
+        return err;
     }
     step.kind = object_doc_kind(&step.key);
     if (step.kind == NULL) {
@@ -206,6 +247,7 @@ static struct bytes common_namespace(const struct rollback *rollback, struct spa
 enum err rollback_find_stale_pods(
     struct rollback *rollback, const struct rollback_source *source, bool restarts)
 {
+    AUTO(search_deinit)
     struct search search = {.rollback = rollback,
         .source = source,
         .maps = span_of(rollback, KIND_CONFIG_MAP),
@@ -225,6 +267,9 @@ enum err rollback_find_stale_pods(
     if (err != ERR_OK) {
         return err;
     }
+    if (restarts) {
+        list_planned(&search);
+    }
     err = view_list_init(&pods, source->now, &range, bytes_of(NULL, 0), 0);
     while (err == ERR_OK && (pod = view_list_next(&pods)) != NULL) {
         struct arena_mark mark = arena_mark(rollback->tree.arena);
@@ -236,5 +281,6 @@ enum err rollback_find_stale_pods(
     if (err != ERR_OK) {
         return err;
     }
+    restart_restored(&search);
     return rollback->tree.err;
 }
