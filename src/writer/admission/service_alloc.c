@@ -92,8 +92,8 @@ void service_alloc_delete(struct allocation *allocation, const struct object_key
 bool service_alloc_is_given(const struct service_alloc *grant, const struct object_key *key)
 {
     for (uint32_t i = 0; i < grant->made_count; i++) {
-        if (bytes_are_equal(grant->made[i].key.resource, key->resource) &&
-            bytes_are_equal(grant->made[i].key.name, key->name)) {
+        if (bytes_are_equal(grant->made[i].key.name, key->name) &&
+            bytes_are_equal(grant->made[i].key.resource, key->resource)) {
             return true;
         }
     }

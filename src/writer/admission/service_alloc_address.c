@@ -65,6 +65,22 @@ static void add_networks(struct ranges *ranges, const struct doc *cidrs, bool is
     }
 }
 
+static bool writes_range(const struct operation *made)
+{
+    return bytes_are_equal(made->key.resource, bytes_of_string("servicecidrs")) &&
+           made->kind == OPERATION_PUT && tree_is_word(made->key.group, GROUP);
+}
+
+static uint32_t count_pending(const struct service_alloc *grant)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < grant->made_count; i++) {
+        count += writes_range(&grant->made[i]);
+    }
+    return count;
+}
+
 /* Add the ranges of the ServiceCIDRs that the same command writes. */
 static enum err add_pending(const struct allocation *allocation, struct ranges *ranges)
 {
@@ -75,8 +91,7 @@ static enum err add_pending(const struct allocation *allocation, struct ranges *
         const struct operation *made = &grant->made[i];
         struct doc doc;
 
-        if (made->kind != OPERATION_PUT || !tree_is_word(made->key.group, GROUP) ||
-            !tree_is_word(made->key.resource, "servicecidrs")) {
+        if (!writes_range(made)) {
             continue;
         }
         err = doc_msgpack_decode(made->payload, allocation->tree->arena, &doc, NULL);
@@ -92,6 +107,7 @@ static enum err add_pending(const struct allocation *allocation, struct ranges *
 static enum err read_ranges(const struct allocation *allocation, struct ranges *out_ranges)
 {
     struct arena *arena = allocation->tree->arena;
+    uint32_t pending = count_pending(allocation->grant);
     struct object_key_range range;
     struct view_list list;
     const struct object *object;
@@ -104,9 +120,8 @@ static enum err read_ranges(const struct allocation *allocation, struct ranges *
     if (err != ERR_OK) {
         return err;
     }
-    *out_ranges = (struct ranges){
-        .items = arena_alloc_array(
-            arena, 2 * (list.left + allocation->grant->made_count) + 1, sizeof(struct ip_network))};
+    *out_ranges = (struct ranges){.items = arena_alloc_array(arena, 2 * (list.left + pending) + 1,
+                                      sizeof(struct ip_network))};
     err = out_ranges->items == NULL ? ERR_NO_MEMORY : ERR_OK;
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc doc;
@@ -118,7 +133,7 @@ static enum err read_ranges(const struct allocation *allocation, struct ranges *
                 TEXT_IS(&doc, ServiceCIDR.metadata.name, "kubernetes"));
         }
     }
-    return err == ERR_OK ? add_pending(allocation, out_ranges) : err;
+    return err == ERR_OK && pending > 0 ? add_pending(allocation, out_ranges) : err;
 }
 
 /* -- One address ------------------------------------------------------------------------------- */
