@@ -153,6 +153,38 @@ static const struct registry_entry *find_kind(struct registry_walk *walk, struct
     return entry;
 }
 
+/* A CRD's name nearly always begins with its kind in lower case, but for a final "y". This searches
+ * the CRDs with such names, and only then all the others. */
+static const struct registry_entry *find_definition(
+    struct registry_walk *walk, const struct view *view, struct bytes group, struct bytes kind)
+{
+    struct object_key key = object_key_of(CRD_GROUP, CRD_RESOURCE, "", "");
+    uint8_t stem[OBJECT_KEY_RESOURCE_MAX];
+    const struct registry_entry *entry = NULL;
+    struct object_key_range range;
+
+    key.name = bytes_of(stem, kind.size <= sizeof stem ? kind.size : 0);
+    for (size_t i = 0; i < key.name.size; i++) {
+        uint8_t letter = kind.base[i];
+
+        stem[i] = letter >= 'A' && letter <= 'Z' ? (uint8_t)(letter - 'A' + 'a') : letter;
+    }
+    key.name.size -= key.name.size > 0 && stem[key.name.size - 1] == 'y';
+    if (view != NULL && key.name.size > 0 && object_key_encode(&key, &range.begin) == ERR_OK) {
+        range.end = range.begin;
+        range.end.base[range.end.size - 1] += range.end.base[range.end.size - 1] < UINT8_MAX;
+        walk->group = group;
+        if (view_list_init(&walk->list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+            entry = find_kind(walk, kind);
+        }
+    }
+    if (entry != NULL) {
+        return entry;
+    }
+    registry_walk_init(walk, view, group);
+    return find_kind(walk, kind);
+}
+
 const struct schema_kind *registry_kind_typed(
     const struct view *view, struct bytes api_version, struct bytes kind)
 {
@@ -163,8 +195,9 @@ const struct schema_kind *registry_kind_typed(
     if (builtin != NULL || !text_next(&api_version, '/', &group) || group.size == 0) {
         return builtin;
     }
-    registry_walk_init(&walk, view, group);
-    return find_kind(&walk, kind) == NULL ? NULL : served_kind(walk.object, api_version);
+    return find_definition(&walk, view, group, kind) == NULL
+               ? NULL
+               : served_kind(walk.object, api_version);
 }
 
 const struct schema_kind *registry_kind_referenced(
@@ -178,8 +211,7 @@ const struct schema_kind *registry_kind_referenced(
     if (builtin != NULL || !text_next(&api_version, '/', &group) || group.size == 0) {
         return builtin;
     }
-    registry_walk_init(&walk, view, group);
-    entry = find_kind(&walk, kind);
+    entry = find_definition(&walk, view, group, kind);
     if (entry == NULL) {
         registry_walk_tombstones(&walk, view, group);
         entry = find_kind(&walk, kind);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/custom/crd_status.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -71,23 +72,56 @@ static void set_approval(struct writing *writing, const struct doc *object, stru
 
 /* -- Names ------------------------------------------------------------------------------------- */
 
-/* Whether another CRD of the group uses `name` as a kind name (`is_kind`) or as a resource name. */
-static bool is_taken(const struct admission *admission, struct bytes name, bool is_kind)
+static bool uses_kind_name(const struct schema_kind *other, struct bytes name)
+{
+    return text_is(name, other->kind) || text_is(name, other->custom->list_kind);
+}
+
+static bool uses_resource_name(const struct schema_kind *other, struct bytes name)
+{
+    return text_is(name, other->plural) || text_is(name, other->singular) ||
+           schema_list_has(other->short_names, name);
+}
+
+/* Collect the other CRDs of the group that use one of the requested names, as an array of pointers
+ * to their kinds. One pass serves all names, because a group can have hundreds of CRDs. */
+static enum err find_rivals(const struct admission *admission, struct buffer *out_rivals)
 {
     const struct doc *spec = GET(admission->object, CustomResourceDefinition.spec);
-    struct bytes plural = GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural);
+    const struct doc *names = GET(spec, CustomResourceDefinitionSpec.names);
+    const struct doc *short_names = GET_LIST(names, CustomResourceDefinitionNames.shortNames);
+    struct bytes plural = GET_TEXT(names, CustomResourceDefinitionNames.plural);
+    struct bytes singular = GET_TEXT(names, CustomResourceDefinitionNames.singular);
+    struct bytes kind = GET_TEXT(names, CustomResourceDefinitionNames.kind);
+    struct bytes list_kind = GET_TEXT(names, CustomResourceDefinitionNames.listKind);
     const struct registry_entry *entry;
     struct registry_walk walk;
+    enum err err = ERR_OK;
 
     registry_walk_init(
         &walk, admission->writing->source.view, GET_TEXT(spec, CustomResourceDefinitionSpec.group));
-    while ((entry = registry_walk_next(&walk)) != NULL) {
+    while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
         const struct schema_kind *other = entry->storage;
+        bool is_rival = uses_resource_name(other, plural) || uses_resource_name(other, singular) ||
+                        uses_kind_name(other, kind) || uses_kind_name(other, list_kind);
 
-        if (!text_is(plural, other->plural) &&
-            (is_kind ? text_is(name, other->kind) || text_is(name, other->custom->list_kind)
-                     : text_is(name, other->plural) || text_is(name, other->singular) ||
-                           schema_list_has(other->short_names, name))) {
+        FOR_EACH (name, short_names) {
+            is_rival = is_rival || uses_resource_name(other, doc_bytes(name));
+        }
+        if (is_rival && !text_is(plural, other->plural)) {
+            err = buffer_append(out_rivals, &other, sizeof(const struct schema_kind *));
+        }
+    }
+    return err;
+}
+
+/* Whether a rival uses `name` as a kind name (`is_kind`) or as a resource name. */
+static bool is_taken(const struct buffer *rivals, struct bytes name, bool is_kind)
+{
+    const struct schema_kind *const *others = (const void *)rivals->base;
+
+    for (size_t i = 0; i < rivals->size / sizeof(const struct schema_kind *); i++) {
+        if (is_kind ? uses_kind_name(others[i], name) : uses_resource_name(others[i], name)) {
             return true;
         }
     }
@@ -96,7 +130,7 @@ static bool is_taken(const struct admission *admission, struct bytes name, bool 
 
 /* Return the first newly requested name that is taken, or empty. `requested` is a string or a
  * list. */
-static struct bytes find_conflict(const struct admission *admission, const struct doc *requested,
+static struct bytes find_conflict(const struct buffer *rivals, const struct doc *requested,
     const struct doc *accepted, bool is_kind)
 {
     bool is_list = requested != NULL && requested->type == DOC_ARRAY;
@@ -105,7 +139,7 @@ static struct bytes find_conflict(const struct admission *admission, const struc
         const struct doc *name = is_list ? &requested->elements[i] : requested;
 
         if (!(is_list ? tree_has(accepted, name) : doc_is_equal(accepted, name)) &&
-            is_taken(admission, doc_bytes(name), is_kind)) {
+            is_taken(rivals, doc_bytes(name), is_kind)) {
             return doc_bytes(name);
         }
     }
@@ -129,13 +163,17 @@ static bool accept_names(const struct admission *admission, struct doc *status)
         .message = bytes_of_string("no conflicts found"),
         .is_true = true};
     struct doc accepted = doc_object();
+    AUTO(buffer_deinit) struct buffer rivals = {.size_max = OBJECT_BODY_MAX};
 
+    if (writing->tree.err == ERR_OK && !doc_is_equal(requested, before)) {
+        writing->tree.err = find_rivals(admission, &rivals);
+    }
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         const struct doc *name = tree_at(requested, names[i].field),
                          *old = tree_at(before, names[i].field);
         struct bytes conflict = names[i].conflict == NULL
                                     ? bytes_of(NULL, 0)
-                                    : find_conflict(admission, name, old, names[i].is_kind);
+                                    : find_conflict(&rivals, name, old, names[i].is_kind);
 
         if (conflict.size > 0) {
             condition.is_true = false;

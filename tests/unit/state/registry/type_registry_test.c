@@ -45,3 +45,24 @@ TEST_WITH(a_deleted_crd_is_only_found_by_references, custom_rig_setup, custom_ri
         registry_kind_referenced(view, TEXT("example.com/v0"), TEXT("Widget"))->plural, "widgets");
     assert_string_equal(registry_kind_of(view, &key)->kind, "Widget");
 }
+
+/* A CRD that was read has its names cached. */
+TEST_WITH(a_kind_is_found_without_reading_other_crds, custom_rig_setup, custom_rig_teardown)
+{
+    struct crew_rig *rig = *cmocka_state;
+    const struct object_key other = object_key_of(CRD_GROUP, CRD_RESOURCE, "", "mice.example.com");
+    AUTO(view_release) struct view *view = NULL;
+
+    assert_int_equal(
+        custom_rig_write(rig, CUSTOM_RIG_CRD("policies", "Policy", "", CUSTOM_RIG_V1)), ERR_OK);
+    assert_int_equal(
+        custom_rig_write(rig, CUSTOM_RIG_CRD("mice", "Mouse", "", CUSTOM_RIG_V1)), ERR_OK);
+    view = state_view(rig->state);
+    assert_string_equal(
+        registry_kind_typed(view, TEXT("example.com/v1"), TEXT("Policy"))->plural, "policies");
+    assert_null(object_derived(view_get(view, &other)));
+    assert_string_equal(
+        registry_kind_typed(view, TEXT("example.com/v1"), TEXT("Mouse"))->plural, "mice");
+    assert_null(registry_kind_typed(view, TEXT("example.org/v1"), TEXT("Policy")));
+    assert_null(registry_kind_typed(view, TEXT("example.com/v1"), TEXT("y")));
+}
