@@ -146,22 +146,15 @@ static void read_state(struct incident_analysis *analysis)
 }
 
 /* The next pod of the workload in the state. */
-static struct object *next_pod(struct incident_analysis *analysis, struct view_list *list)
+static struct object *next_pod(struct incident_analysis *analysis, struct incident_pods *list)
 {
     struct object *pod;
 
     do {
         arena_reset(&analysis->search->scratch);
-        pod = view_list_next(list);
+        pod = incidents_pods_next(list);
     } while (pod != NULL && !belongs(analysis, pod));
     return pod;
-}
-
-static bool list_pods(struct incident_analysis *analysis, struct view_list *out_list)
-{
-    const struct object_key_range range = incidents_range(KIND_POD, analysis->namespace);
-
-    return view_list_init(out_list, analysis->state, &range, bytes_of(NULL, 0), 0) == ERR_OK;
 }
 
 /* -- The failing pod --------------------------------------------------------------------------- */
@@ -171,14 +164,16 @@ static struct object *choose_pod(struct incident_analysis *analysis)
 {
     struct object *pod, *best = NULL;
     uint64_t best_rank = 0;
-    struct view_list list;
+    struct incident_pods list;
 
     if (analysis->incident->template.size > 0) {
         return object_map_get(view_map(analysis->state), analysis->incident->key);
     }
-    if (analysis->report.symptom == SYMPTOM_CREATE_FAILED || !list_pods(analysis, &list)) {
+    if (analysis->report.symptom == SYMPTOM_CREATE_FAILED) {
         return NULL;
     }
+    incidents_pods_init(
+        &list, analysis->search, analysis->state, analysis->namespace, analysis->holder);
     while ((pod = next_pod(analysis, &list)) != NULL) {
         struct pod_facts info;
         uint64_t rank;
@@ -460,16 +455,15 @@ static void find_baseline(struct evidence *evidence)
     const struct object_key_range pods = incidents_range(KIND_POD, analysis->namespace);
     struct past_walk walk = {
         .to = analysis->seen.revision, .is_newest_first = true, .data = evidence};
-    struct view_list list;
+    struct incident_pods list;
     struct object *pod;
 
-    if (list_pods(analysis, &list)) {
-        while ((pod = next_pod(analysis, &list)) != NULL) {
-            analysis->has_ready_pod |=
-                consider(evidence, pod, analysis->seen.time_ms) &&
-                text_is(object_peek_text(pod, "status", "phase"), "Running") &&
-                !object_peek_has(pod, "metadata", "deletionTimestamp");
-        }
+    incidents_pods_init(
+        &list, analysis->search, analysis->state, analysis->namespace, analysis->holder);
+    while ((pod = next_pod(analysis, &list)) != NULL) {
+        analysis->has_ready_pod |= consider(evidence, pod, analysis->seen.time_ms) &&
+                                   text_is(object_peek_text(pod, "status", "phase"), "Running") &&
+                                   !object_peek_has(pod, "metadata", "deletionTimestamp");
     }
     if (analysis->pod != NULL) {
         walk.scope.key = object_key_encoded(analysis->pod);

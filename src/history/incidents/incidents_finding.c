@@ -8,6 +8,11 @@
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 
+static void walk_cached(void *search, const struct past_walk *walk)
+{
+    incidents_walk(search, *walk);
+}
+
 /* Run the `why` query for a version of an object and return its steps; NULL if there are none. */
 static const struct doc *trace(
     struct incident_analysis *analysis, struct bytes key, uint64_t revision, struct arena *arena)
@@ -18,7 +23,8 @@ static const struct doc *trace(
 
     query.flags &= ~(unsigned)QUERY_ALL;
     if (err == ERR_OK) {
-        err = query_why_run(&query, key, revision, arena, answer);
+        err = query_why_run_cached(&query, &(struct query_why_cache){walk_cached, analysis->search},
+            key, revision, arena, answer);
     }
     if (err != ERR_NOT_FOUND && err != ERR_GONE) {
         incidents_fail(analysis->search, err);

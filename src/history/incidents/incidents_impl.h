@@ -115,7 +115,12 @@ struct bytes incidents_template(const struct object *pod, struct arena *arena);
 /* One object at `revision`, with a reference; NULL if there is none. */
 struct object *incidents_get(struct incident_search *search, struct bytes key, uint64_t revision);
 
-/* Add the objects of a kind at `revision`, or at the oldest retained one, to `map`. */
+/* A view with at least the objects of a kind at `revision`, or at the oldest retained one; NULL
+ * after an error. It lives until the caller releases `out_read`, which begins as NULL. */
+const struct view *incidents_view(struct incident_search *search, enum builtin kind,
+    struct bytes namespace, uint64_t revision, struct view **out_read);
+
+/* Add the objects of that view that are of the kind and namespace to `map`. */
 void incidents_load(struct incident_search *search, enum builtin kind, struct bytes namespace,
     uint64_t revision, struct object_map *map);
 
@@ -156,7 +161,8 @@ void incidents_tail_deinit(struct incident_search *search);
 MUST_USE enum err incidents_point(
     struct incident_search *search, struct when when, struct past_point *out_point);
 
-/* The objects of `scope` at `revision`, with a reference. NULL: not retained, or an error. */
+/* The objects of `scope` at `revision`, with a reference. NULL: not retained, or an error. If the
+ * scope has a range, the view may contain other objects too. */
 struct view *incidents_state(
     struct incident_search *search, const struct past_scope *scope, uint64_t revision);
 
@@ -168,6 +174,21 @@ uint64_t incidents_before_entry(struct incident_search *search, uint64_t revisio
  * `after`. The callback may end it with ERR_CANCELED.
  */
 void incidents_walk(struct incident_search *search, struct past_walk walk);
+
+#define INCIDENT_PODS_HASH_SIZE 8
+
+/* Iterates in key order over pods of a namespace, among them all that belong to one workload. */
+struct incident_pods {
+    const struct view *state;
+    struct incident_cursor cursor;
+    bool is_indexed;
+    uint8_t hash[INCIDENT_PODS_HASH_SIZE];
+};
+
+/* `workload` is a key from incidents_workload(), that of a CronJob, or empty for all. */
+void incidents_pods_init(struct incident_pods *pods, const struct incident_search *search,
+    const struct view *state, struct bytes namespace, struct bytes workload);
+struct object *incidents_pods_next(struct incident_pods *pods);
 
 /* -- incidents_scan.c, incidents_merge.c ------------------------------------------------------- */
 

@@ -244,20 +244,27 @@ struct object *incidents_get(struct incident_search *search, struct bytes key, u
     return object == NULL ? NULL : object_ref(object);
 }
 
+const struct view *incidents_view(struct incident_search *search, enum builtin kind,
+    struct bytes namespace, uint64_t revision, struct view **out_read)
+{
+    const struct object_key_range range = incidents_range(kind, namespace);
+
+    if (search->request->state != NULL && revision == search->request->to.revision) {
+        return search->request->state;
+    }
+    *out_read = incidents_state(search, &(struct past_scope){.range = &range},
+        revision > search->oldest.revision ? revision : search->oldest.revision);
+    return *out_read;
+}
+
 void incidents_load(struct incident_search *search, enum builtin kind, struct bytes namespace,
     uint64_t revision, struct object_map *map)
 {
-    const struct object_key_range range = incidents_range(kind, namespace);
-    const struct view *state = search->request->state;
     AUTO(view_release) struct view *read = NULL;
+    const struct view *state = incidents_view(search, kind, namespace, revision, &read);
     struct incident_cursor cursor;
     struct object *object;
 
-    if (state == NULL || revision != search->request->to.revision) {
-        read = incidents_state(search, &(struct past_scope){.range = &range},
-            revision > search->oldest.revision ? revision : search->oldest.revision);
-        state = read;
-    }
     if (state == NULL) {
         return;
     }

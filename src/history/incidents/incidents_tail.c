@@ -1,31 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads of the log, with a cache of its tail. The newest entries have no log index yet, so each
- * read would scan them all, and the analysis of an ongoing incident makes hundreds of reads. The
- * tail is therefore replayed once for each namespace, or cluster-wide resource, that is read often.
+ * Reads of the log, with caches. The newest entries have no log index yet, so each read would scan
+ * them all, and the analysis of an ongoing incident makes hundreds of reads. The tail is therefore
+ * replayed once for each namespace, or cluster-wide resource, that is read often. If many workloads
+ * of a namespace are analysed, the whole period is replayed once, and all its states are kept.
  */
 #include "history/incidents/incidents_impl.h"
 
 #include "base/auto.h"
+#include "history/incidents/change_cache.h"
 #include "history/replay/log_index.h"
 
-enum { READS_MIN = 3, CACHED_SIZE_MAX = 128 << 20 };
+enum {
+    TAIL_READS = 3,         /* After this many reads of a bucket, its tail is cached. */
+    PERIOD_READS_MIN = 64,  /* The same for the period, plus one read for ... */
+    ENTRIES_PER_READ = 512, /* ... this many of its entries, which take as long to replay. */
+    PERIOD_ENTRIES_MAX = 1 << 20,
+    CACHED_SIZE_MAX = 128 << 20
+};
 
+/* The caches of a namespace or resource; either may be NULL. */
 struct bucket {
-    uint32_t reads;
-    bool is_complete;
-    struct buffer changes; /* Array of struct past_change; holds references to their objects. */
+    uint64_t reads, tail_reads;
+    struct change_cache *tail, *period;
+    /* With `period`: an entry for each pod and each workload that it has belonged to. The key is
+     * the hash of the workload and the pod's name, and the body is the pod's key. */
+    struct object_map pods;
 };
 
 struct incident_tail {
-    struct past_point start; /* The cache covers the entries after this point. */
-    struct buffer points;    /* Array of struct past_point, one per entry with operations. */
+    struct past_point start, period_start; /* The caches cover the entries after these points. */
+    struct past_point points_start;        /* One of the two. */
+    struct buffer points; /* Array of struct past_point, one per entry with operations. */
     bool has_points;
     bool has_clock_step; /* The clock went back, so `points` is not sorted by time. */
     struct map buckets;  /* Keyed by namespace or resource. */
-    struct bucket *filling;
-    struct arena arena;
-    size_t size; /* Total bytes of the cached objects. */
+    size_t size;         /* Total bytes of the cached objects. */
 };
 
 /* -- Points in time ---------------------------------------------------------------------------- */
@@ -55,11 +65,18 @@ void incidents_tail_init(struct incident_search *search)
         return;
     }
     search->tail = tail;
-    tail->points.size_max = tail->arena.size_max = CACHED_SIZE_MAX;
+    tail->points.size_max = CACHED_SIZE_MAX;
     map_init(&tail->buckets, seed, MAP_COUNT_MAX);
     tail->start = index <= search->oldest.index
                       ? search->oldest
                       : (struct past_point){index, revision_before(search, index + 1)};
+    tail->points_start = tail->start;
+    tail->period_start = search->request->from.index <= search->oldest.index
+                             ? search->oldest
+                             : search->request->from;
+    if (tail->period_start.index > tail->start.index) {
+        tail->period_start = tail->start;
+    }
 }
 
 static enum err on_entry(void *data, const struct archive_entry *entry)
@@ -88,12 +105,12 @@ static const struct past_point *find_cached(struct incident_search *search, stru
     const struct past_point *points;
     size_t count, low = 0;
 
-    if (when.revision != 0 && when.revision <= tail->start.revision) {
+    if (when.revision != 0 && when.revision <= tail->points_start.revision) {
         return NULL;
     }
-    if (!tail->has_points && tail->start.index < search->request->to.index) {
+    if (!tail->has_points && tail->points_start.index < search->request->to.index) {
         tail->has_points = true;
-        incidents_fail(search, past_log_read_to(search->query->log, tail->start.index + 1,
+        incidents_fail(search, past_log_read_to(search->query->log, tail->points_start.index + 1,
                                    search->request->to.index, on_entry, tail));
     }
     points = (const void *)tail->points.base;
@@ -134,8 +151,9 @@ uint64_t incidents_before_entry(struct incident_search *search, uint64_t revisio
     }
     cached = find_cached(search, (struct when){.revision = revision});
     if (cached != NULL) {
-        return cached == (const void *)search->tail->points.base ? search->tail->start.revision
-                                                                 : cached[-1].revision;
+        return cached == (const void *)search->tail->points.base
+                   ? search->tail->points_start.revision
+                   : cached[-1].revision;
     }
     incidents_fail(
         search, past_find(search->query->log, &(struct when){.revision = revision}, &point));
@@ -144,67 +162,17 @@ uint64_t incidents_before_entry(struct incident_search *search, uint64_t revisio
 
 /* -- Buckets ----------------------------------------------------------------------------------- */
 
-static struct past_change *changes_of(const struct bucket *bucket, size_t *out_count)
+/* The namespace that all `keys` of the scope are in; empty if there is none. */
+static struct bytes namespace_of_keys(const struct past_scope *scope)
 {
-    *out_count = bucket->changes.size / sizeof(struct past_change);
-    return (void *)bucket->changes.base;
-}
+    struct bytes namespace = incidents_parts(scope->keys[0]).namespace;
 
-/* Copies the parts of the header and origin that queries show. */
-static enum err keep_author(struct arena *arena, struct past_change *change)
-{
-    struct entry_header header = *change->header;
-    struct origin origin = {0};
-    struct bytes *texts[] = {&header.actor.user, &header.actor.method, &header.actor.credential,
-        &header.actor.source, &header.actor.agent, &header.actor.command, &header.causes.reactor,
-        &origin.request.verb, &origin.request.subresource, &origin.request.session,
-        &origin.request.reason, &origin.user, &origin.annotations};
-    struct entry_header *kept_header = arena_alloc(arena, sizeof header);
-    struct origin *kept_origin = arena_alloc(arena, sizeof origin);
-
-    if (kept_header == NULL || kept_origin == NULL) {
-        return ERR_TOO_BIG;
-    }
-    header.actor.groups_count = 0;
-    if (change->origin != NULL) {
-        origin = (struct origin){.has_request = change->origin->has_request,
-            .request = change->origin->request,
-            .back = change->origin->back,
-            .user = change->origin->user,
-            .annotations = change->origin->annotations};
-    }
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        texts[i]->base = texts[i]->size == 0 ? NULL : arena_copy(arena, *texts[i]);
-        if (texts[i]->size > 0 && texts[i]->base == NULL) {
-            return ERR_TOO_BIG;
+    for (uint32_t i = 1; i < scope->keys_count; i++) {
+        if (!bytes_are_equal(incidents_parts(scope->keys[i]).namespace, namespace)) {
+            return bytes_of(NULL, 0);
         }
     }
-    *kept_header = header;
-    *kept_origin = origin;
-    change->header = kept_header;
-    change->origin = kept_origin;
-    return ERR_OK;
-}
-
-static enum err on_change(void *data, const struct past_change *change)
-{
-    struct incident_tail *tail = data;
-    const struct object *object = change->after != NULL ? change->after : change->before;
-    struct past_change kept = *change;
-
-    kept.key = object_key_encoded(object);
-    tail->size += object_body(object).size;
-    if (tail->size > CACHED_SIZE_MAX || keep_author(&tail->arena, &kept) != ERR_OK ||
-        buffer_append(&tail->filling->changes, &kept, sizeof kept) != ERR_OK) {
-        return ERR_CANCELED;
-    }
-    if (kept.before != NULL) {
-        (void)object_ref(kept.before);
-    }
-    if (kept.after != NULL) {
-        (void)object_ref(kept.after);
-    }
-    return ERR_OK;
+    return namespace;
 }
 
 /* The namespace or resource that contains the scope; empty if there is none. */
@@ -215,6 +183,9 @@ static struct bytes bucket_name(const struct past_scope *scope, struct object_ke
 
     past_scope_common(scope, out_parts, &resource);
     out_parts->namespace = past_scope_namespace(out_parts);
+    if (out_parts->namespace.size == 0 && scope->keys_count > 0 && scope->range == NULL) {
+        out_parts->namespace = namespace_of_keys(scope);
+    }
     if (out_parts->namespace.size == 0) {
         return scope->also == NULL && scope->keys == NULL ? resource : bytes_of(NULL, 0);
     }
@@ -227,41 +198,111 @@ static struct bytes bucket_name(const struct past_scope *scope, struct object_ke
     return out_parts->namespace;
 }
 
-/* Return cached changes that cover `scope`, or NULL if the caller must read the log. */
+static void hash_workload(struct bytes workload, uint8_t out_hash[INCIDENT_PODS_HASH_SIZE])
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
+
+    bytes_put_key_u64(out_hash, siphash(seed, workload));
+}
+
+struct filling {
+    struct bucket *bucket;
+    struct arena scratch;
+};
+
+static void on_version(void *data, const struct object *object)
+{
+    struct filling *filling = data;
+    struct bytes key = object_key_encoded(object), name = incidents_parts(key).name;
+    uint8_t entry[INCIDENT_PODS_HASH_SIZE + OBJECT_KEY_NAME_MAX];
+
+    if (incidents_kind(key) == KIND_POD) {
+        arena_reset(&filling->scratch);
+        hash_workload(incidents_workload(object, &filling->scratch), entry);
+        memcpy(entry + INCIDENT_PODS_HASH_SIZE, name.base, name.size);
+        index_put_entry(
+            &filling->bucket->pods, bytes_of(entry, INCIDENT_PODS_HASH_SIZE + name.size), key);
+    }
+}
+
+/* A cache that cannot be filled stays NULL. Reads then go to the log, and report its errors. */
+static void fill(struct incident_search *search, struct bucket *bucket,
+    const struct object_key *parts, bool is_period)
+{
+    struct incident_tail *tail = search->tail;
+    struct change_cache **cache = is_period ? &bucket->period : &bucket->tail;
+    struct filling filling = {.bucket = bucket, .scratch.size_max = INCIDENTS_SCRATCH_MAX};
+    struct change_cache_options options = {.log = search->query->log,
+        .scope.namespace = parts->namespace,
+        .start = is_period ? tail->period_start : tail->start,
+        .to = search->request->to.revision,
+        .has_states = is_period,
+        .size_max = CACHED_SIZE_MAX - tail->size,
+        .on_version = is_period ? on_version : NULL,
+        .data = &filling};
+    struct object_key_range range;
+
+    if (parts->namespace.size == 0 &&
+        object_key_range_of(parts->group, parts->resource, parts->namespace, &range) == ERR_OK) {
+        options.scope.range = &range;
+    }
+    if (options.start.revision < options.to && change_cache_create(&options, cache) == ERR_OK) {
+        tail->size += change_cache_size(*cache);
+    }
+    arena_deinit(&filling.scratch);
+    if (*cache != NULL && options.start.index < tail->points_start.index) {
+        tail->points_start = options.start;
+        tail->has_points = false;
+        buffer_clear(&tail->points);
+    }
+}
+
+/* Count a read of `scope`, and fill the caches that it makes worthwhile. NULL: it has none. */
 static const struct bucket *find_bucket(
     struct incident_search *search, const struct past_scope *scope, uint64_t revision)
 {
     struct incident_tail *tail = search->tail;
+    uint64_t entries = search->request->to.index - tail->period_start.index;
     struct object_key parts;
     struct bytes name = bucket_name(scope, &parts);
-    struct object_key_range range;
-    struct past_walk walk = {.scope.namespace = parts.namespace,
-        .after = tail->start.revision,
-        .to = search->request->to.revision,
-        .on_change = on_change,
-        .data = tail};
     struct bucket *bucket;
 
-    if (name.size == 0 || revision <= walk.after || revision > walk.to) {
+    if (name.size == 0 || revision > search->request->to.revision) {
         return NULL;
     }
     bucket = map_get(&tail->buckets, name);
     if (bucket == NULL && (bucket = incidents_alloc(search, sizeof *bucket)) != NULL) {
-        bucket->changes.size_max = CACHED_SIZE_MAX;
         incidents_fail(search, map_set(&tail->buckets, incidents_copy_text(search, name), bucket));
     }
-    if (search->tree.err != ERR_OK) {
+    if (bucket == NULL || search->tree.err != ERR_OK) {
         return NULL;
     }
-    if (++bucket->reads == READS_MIN) {
-        if (parts.namespace.size == 0 &&
-            object_key_range_of(parts.group, parts.resource, parts.namespace, &range) == ERR_OK) {
-            walk.scope.range = &range;
-        }
-        tail->filling = bucket;
-        bucket->is_complete = past_changes(search->query->log, &walk) == ERR_OK;
+    if (++bucket->reads == PERIOD_READS_MIN + entries / ENTRIES_PER_READ &&
+        entries <= PERIOD_ENTRIES_MAX) {
+        fill(search, bucket, &parts, true);
     }
-    return bucket->is_complete ? bucket : NULL;
+    if (bucket->period == NULL && revision > tail->start.revision &&
+        ++bucket->tail_reads == TAIL_READS) {
+        fill(search, bucket, &parts, false);
+    }
+    return bucket;
+}
+
+/* The cache that covers `scope` at `revision`; NULL if the caller must read the log. */
+static const struct change_cache *find_cache(struct incident_search *search,
+    const struct past_scope *scope, uint64_t revision, uint64_t *out_start)
+{
+    const struct bucket *bucket = find_bucket(search, scope, revision);
+
+    if (bucket == NULL) {
+        return NULL;
+    }
+    *out_start =
+        (bucket->period != NULL ? search->tail->period_start : search->tail->start).revision;
+    if (revision <= *out_start) {
+        return NULL;
+    }
+    return bucket->period != NULL ? bucket->period : bucket->tail;
 }
 
 void incidents_tail_deinit(struct incident_search *search)
@@ -275,18 +316,13 @@ void incidents_tail_deinit(struct incident_search *search)
     }
     for (uint32_t at = 0; map_next(&tail->buckets, &at, &name, &value);) {
         struct bucket *bucket = value;
-        size_t count;
-        struct past_change *changes = changes_of(bucket, &count);
 
-        for (size_t i = 0; i < count; i++) {
-            object_release(&changes[i].before);
-            object_release(&changes[i].after);
-        }
-        buffer_deinit(&bucket->changes);
+        change_cache_destroy(&bucket->tail);
+        change_cache_destroy(&bucket->period);
+        object_map_deinit(&bucket->pods);
     }
     map_deinit(&tail->buckets);
     buffer_deinit(&tail->points);
-    arena_deinit(&tail->arena);
 }
 
 /* -- Reads ------------------------------------------------------------------------------------- */
@@ -294,82 +330,93 @@ void incidents_tail_deinit(struct incident_search *search)
 struct view *incidents_state(
     struct incident_search *search, const struct past_scope *scope, uint64_t revision)
 {
-    AUTO(object_map_deinit) struct object_map map = {0};
-    const struct past_change *changes;
-    const struct bucket *bucket;
+    const struct change_cache *cache;
     struct view *view = NULL;
     struct past_point point;
-    size_t count;
+    uint64_t start;
 
     if (search->tree.err != ERR_OK || revision == 0 || revision < search->oldest.revision) {
         return NULL;
     }
-    bucket = find_bucket(search, scope, revision);
+    cache = find_cache(search, scope, revision, &start);
     incidents_fail(search, incidents_point(search, (struct when){.revision = revision}, &point));
     if (search->tree.err == ERR_OK) {
-        incidents_fail(search, past_state(search->query->log,
-                                   bucket != NULL ? &search->tail->start : &point, scope, &view));
+        incidents_fail(search, cache != NULL
+                                   ? change_cache_state(cache, &point, scope, &view)
+                                   : past_state(search->query->log, &point, scope, &view));
     }
-    if (bucket == NULL || view == NULL) {
-        return view;
-    }
-    object_map_ref(view_map(view), &map);
-    view_release(&view);
-    changes = changes_of(bucket, &count);
-    for (size_t i = 0; i < count && changes[i].index <= point.index; i++) {
-        if (past_scope_has(scope, changes[i].key)) {
-            incidents_put(&map, changes[i].key, changes[i].after);
-        }
-    }
-    return view_create(&map, NULL, NULL,
-        &(struct view_stat){.index = point.index, .revision = point.revision, .count = map.count});
+    return view;
 }
 
 static enum err walk_cached(
-    struct incident_search *search, const struct bucket *bucket, const struct past_walk *walk)
+    struct incident_search *search, const struct change_cache *cache, const struct past_walk *walk)
 {
     const struct past_point *first = find_cached(search, (struct when){.revision = walk->after});
-    const struct author_filter author = {
-        .actor = walk->who.actor, .is_asking = walk->who.is_asking};
-    size_t count;
-    const struct past_change *changes = changes_of(bucket, &count);
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < count && err == ERR_OK; i++) {
-        const struct past_change *change = &changes[walk->is_newest_first ? count - 1 - i : i];
-
-        if ((first == NULL || change->index > first->index) && change->revision <= walk->to &&
-            past_scope_has(&walk->scope, change->key) &&
-            author_filter_matches(&author, change->header, bytes_of(NULL, 0)) &&
-            (walk->who.session.size == 0 ||
-                bytes_are_equal(walk->who.session, change->origin->request.session))) {
-            err = walk->on_change(walk->data, change);
-        }
-    }
-    return err;
+    return change_cache_walk(cache, walk, first != NULL ? first->index : 0);
 }
 
 void incidents_walk(struct incident_search *search, struct past_walk walk)
 {
-    const struct bucket *bucket;
+    const struct change_cache *cache;
     struct past_walk older;
+    uint64_t start = 0;
     enum err err = ERR_OK;
 
     walk.after = walk.after > search->oldest.revision ? walk.after : search->oldest.revision;
     if (search->tree.err != ERR_OK || walk.to <= walk.after) {
         return;
     }
-    bucket = find_bucket(search, &walk.scope, walk.to);
+    cache = find_cache(search, &walk.scope, walk.to, &start);
     older = walk;
-    older.to = bucket != NULL ? search->tail->start.revision : walk.to;
-    if (bucket != NULL && walk.is_newest_first) {
-        err = walk_cached(search, bucket, &walk);
+    older.to = cache != NULL ? start : walk.to;
+    if (cache != NULL && walk.is_newest_first) {
+        err = walk_cached(search, cache, &walk);
     }
     if (err == ERR_OK && older.after < older.to) {
         err = past_changes(search->query->log, &older);
     }
-    if (err == ERR_OK && bucket != NULL && !walk.is_newest_first) {
-        err = walk_cached(search, bucket, &walk);
+    if (err == ERR_OK && cache != NULL && !walk.is_newest_first) {
+        err = walk_cached(search, cache, &walk);
     }
     incidents_fail(search, err == ERR_CANCELED ? ERR_OK : err);
+}
+
+/* -- The pods of a workload -------------------------------------------------------------------- */
+
+void incidents_pods_init(struct incident_pods *pods, const struct incident_search *search,
+    const struct view *state, struct bytes namespace, struct bytes workload)
+{
+    const struct bucket *bucket = map_get(&search->tail->buckets, namespace);
+
+    pods->state = state;
+    pods->is_indexed = bucket != NULL && bucket->period != NULL && workload.size > 0 &&
+                       view_stat(state)->revision > search->tail->period_start.revision &&
+                       view_stat(state)->revision <= search->request->to.revision &&
+                       incidents_kind(workload) != KIND_CRON_JOB;
+    if (pods->is_indexed) {
+        hash_workload(workload, pods->hash);
+        object_map_seek(
+            &pods->cursor.cursor, &bucket->pods, bytes_of(pods->hash, sizeof pods->hash));
+    } else {
+        incidents_seek(&pods->cursor, view_map(state), KIND_POD, namespace);
+    }
+}
+
+struct object *incidents_pods_next(struct incident_pods *pods)
+{
+    const struct object *entry;
+
+    if (!pods->is_indexed) {
+        return incidents_next(&pods->cursor);
+    }
+    while ((entry = object_map_next(&pods->cursor.cursor)) != NULL &&
+           memcmp(object_key_encoded(entry).base, pods->hash, sizeof pods->hash) == 0) {
+        struct object *pod = object_map_get(view_map(pods->state), object_body(entry));
+
+        if (pod != NULL) {
+            return pod;
+        }
+    }
+    return NULL;
 }

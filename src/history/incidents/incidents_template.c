@@ -183,6 +183,11 @@ static bool works_elsewhere(const struct incident_analysis *analysis, const stru
     }
     incidents_seek(&cursor, view_map(analysis->state), KIND_POD, analysis->namespace);
     while ((pod = incidents_next(&cursor)) != NULL) {
+        struct bytes body = object_body(pod);
+
+        if (memmem(body.base, body.size, image->text, image->count) == NULL) {
+            continue; /* This is much cheaper than finding the fields. */
+        }
         pod_facts_read(pod, &info);
         if (info.is_ready && info.restarts == 0 &&
             change_risk_has_word(object_peek_value(pod, "spec", "containers"), doc_bytes(image))) {

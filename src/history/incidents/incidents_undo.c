@@ -280,6 +280,24 @@ static bool needs_deletion(const struct undo *undo, const struct incident *origi
            (symptom == SYMPTOM_IMAGE_PULL || symptom >= SYMPTOM_CRASH_LOOP || info.restarts > 1);
 }
 
+/* The key in `failing` that is not a Service; empty unless there is exactly one. */
+static struct bytes only_workload(const struct doc *failing)
+{
+    struct bytes found = bytes_of(NULL, 0);
+
+    for (uint32_t i = 0; i < failing->count; i++) {
+        struct bytes key = doc_key(&failing->members[i]);
+
+        if (incidents_kind(key) != KIND_SERVICE) {
+            if (found.size > 0) {
+                return bytes_of(NULL, 0);
+            }
+            found = key;
+        }
+    }
+    return found;
+}
+
 static struct doc plan_restart(
     const struct undo *undo, const struct incident *origin, const struct doc *failing)
 {
@@ -288,8 +306,9 @@ static struct doc plan_restart(
     struct bytes namespace = incidents_parts(origin->workload).namespace;
     uint64_t now = search->request->to.revision;
     enum builtin kind = reader.size == 0 ? KIND_NONE : incidents_kind(reader);
-    AUTO(object_map_deinit) struct object_map pods = {0};
-    struct incident_cursor cursor;
+    AUTO(view_release) struct view *read = NULL;
+    const struct view *state;
+    struct incident_pods pods;
     const struct object *pod;
 
     /* A callee is still serving, so use a rolling restart instead of deleting its pods. */
@@ -299,9 +318,12 @@ static struct doc plan_restart(
             builtin_kind(kind)->singular, TEXT_OF(incidents_parts(reader).name),
             TEXT_OF(incidents_parts(reader).namespace));
     }
-    incidents_load(search, KIND_POD, namespace, now, &pods);
-    incidents_seek(&cursor, &pods, KIND_POD, namespace);
-    for (uint32_t count = 0; count < PODS_MAX && (pod = incidents_next(&cursor)) != NULL;) {
+    state = incidents_view(search, KIND_POD, namespace, now, &read);
+    if (state == NULL) {
+        return doc_null();
+    }
+    incidents_pods_init(&pods, search, state, namespace, only_workload(failing));
+    for (uint32_t count = 0; count < PODS_MAX && (pod = incidents_pods_next(&pods)) != NULL;) {
         struct bytes key = object_key_encoded(pod), workload;
 
         arena_reset(&search->scratch);

@@ -27,6 +27,7 @@ struct target {
 
 struct causal_chain {
     const struct history_query *history_query;
+    const struct query_why_cache *cache; /* May be NULL. */
     struct tree *tree;
     struct arena scratch;
     struct target *targets; /* A queue; the targets before `next` are done. */
@@ -260,6 +261,9 @@ static enum err on_change(void *data, const struct past_change *change)
     struct doc step;
     enum err err;
 
+    if (change->index < chain->index) {
+        return ERR_CANCELED;
+    }
     if ((chain->index != 0 && change->index != chain->index) ||
         (chain->is_inferred && !changes_generation(change))) {
         return ERR_OK;
@@ -304,6 +308,12 @@ static enum err visit_target(struct causal_chain *chain)
     chain->index = target->index;
     chain->is_inferred = target->is_inferred;
     chain->is_found = chain->is_hidden = false;
+    if (chain->cache != NULL) {
+        chain->cache->walk(chain->cache->data, &walk);
+    }
+    if (chain->is_found) {
+        return ERR_OK;
+    }
     if (target->index == 0) {
         err = past_changes(chain->history_query->log, &walk);
     } else if (look_up(chain->history_query, &lookup)) {
@@ -338,9 +348,16 @@ static int compare_steps(const void *a, const void *b)
 enum err query_why_run(const struct history_query *history_query, struct bytes key, uint64_t to,
     struct arena *arena, struct doc *out_result)
 {
+    return query_why_run_cached(history_query, NULL, key, to, arena, out_result);
+}
+
+enum err query_why_run_cached(const struct history_query *history_query,
+    const struct query_why_cache *cache, struct bytes key, uint64_t to, struct arena *arena,
+    struct doc *out_result)
+{
     struct tree tree;
     struct causal_chain chain = {
-        .history_query = history_query, .tree = &tree, .steps = doc_array()};
+        .history_query = history_query, .cache = cache, .tree = &tree, .steps = doc_array()};
     struct target first = {.key.size = (uint16_t)key.size, .to = to, .from = NO_STEP};
     struct doc answer = doc_object();
     enum err err = ERR_OK;
