@@ -601,10 +601,13 @@ static enum err decode_text(struct bytes text, bool is_stream, struct arena *are
         if (duplicates != NULL) {
             *duplicates = doc_array();
         }
-        err = rewind_parser(yaml);
-        if (err == ERR_OK) {
-            err = (is_stream ? read_stream : read_only)(yaml, arena, &doc, error);
+        if (error != NULL) {
+            *error = (struct error){0}; /* It describes what was just repaired. */
         }
+        if (rewind_parser(yaml) != ERR_OK) {
+            return error_set(error, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+        }
+        err = (is_stream ? read_stream : read_only)(yaml, arena, &doc, error);
     }
     if (err == ERR_OK) {
         *out_doc = doc;

@@ -35,6 +35,7 @@ static void assert_decodes_to(const char *text, const char *expected)
     if (doc_yaml_decode(bytes_of_string(text), &arena, &doc, &error) != ERR_OK) {
         fail_msg("%s: %s", text, error.text);
     }
+    assert_int_equal(error.code, ERR_OK);
     assert_is_json(&doc, expected);
 }
 

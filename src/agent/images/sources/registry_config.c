@@ -10,7 +10,7 @@
 #include "schema/config/config_shape.h"
 #include "schema/tree.h"
 
-enum { GROUPS_MAX = 10, PATTERN_MAX = 256 };
+enum { GROUPS_MAX = 10, PATTERN_MAX = 256, NESTED_REPETITIONS_MAX = 4 };
 
 /* -- Endpoints --------------------------------------------------------------------------------- */
 
@@ -69,15 +69,19 @@ static struct registry_tls tls_of(const struct doc *config, struct arena *arena)
 /* -- Rewrites ---------------------------------------------------------------------------------- */
 
 /* k3s uses Go's regular expressions. Syntax that POSIX reads differently is refused, and so are
- * counted repetitions, whose automata can be huge. */
+ * counted repetitions, whose automata can be huge. Each repetition of a group or of another
+ * repetition can double the automaton, so their number is limited. */
 static bool compile(struct bytes pattern, regex_t *out_regex)
 {
     char text[PATTERN_MAX];
+    unsigned nested = 0;
 
     for (size_t i = 0; i + 1 < pattern.size; i++) {
         uint8_t next = pattern.base[i + 1];
 
-        if (next == '{' || (pattern.base[i] == '\\' && strchr("./-+*", next) == NULL) ||
+        nested += strchr(")+*?", pattern.base[i]) != NULL && (next == '+' || next == '*');
+        if (nested > NESTED_REPETITIONS_MAX || next == '{' ||
+            (pattern.base[i] == '\\' && strchr("./-+*", next) == NULL) ||
             (next == '?' && strchr("(*+", pattern.base[i]) != NULL)) {
             return false;
         }

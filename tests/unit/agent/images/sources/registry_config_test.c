@@ -55,6 +55,8 @@ TEST(unsupported_settings_are_refused)
         {"mirrors: {a: {endpoints: []}}", "mirrors: a: the key \"endpoints\""},
         {"mirrors: {a: {endpoint: ['ftp://b']}}", "endpoint 1 is not a URL"},
         {"mirrors: {a: {rewrite: {'\\d': x}}}", "rewrite 1 is not"},
+        {"mirrors: {a: {rewrite: {'a++++++': x}}}", "rewrite 1 is not"},
+        {"mirrors: {a: {rewrite: {'(((((a+)+)+)+)+)+': x}}}", "rewrite 1 is not"},
         {"configs: {a: {auth: {identity_token: x}}}", "\"identity_token\" is not supported"},
         {"configs: {a: {tls: {cert_file: x}}}", "needed together"},
         {"configs: {'*': {auth: {username: u}}}", "every registry"},
