@@ -495,14 +495,42 @@ static enum err load(struct device_manager *self)
     return err;
 }
 
+static enum err start(struct device_manager *self)
+{
+    struct env *env = self->options.env;
+    struct device_plugins_options plugins = {.env = env,
+        .directory = self->options.plugins_dir,
+        .on_changed = on_plugins_changed,
+        .data = self};
+    enum err err = grpc_stop_init(&self->stop);
+
+    self->state_owner = create_task(self, TASK_SAVE, bytes_of_string(""), NULL, NULL);
+    if (self->state_owner == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = load(self);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = env_worker_create(env, "devices", &self->worker);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = env_timer_create(env, on_tick, self, &self->timer);
+    if (err != ERR_OK) {
+        return err;
+    }
+    plugins.known = tree_at(&self->state, "resources");
+    return device_plugins_create(&plugins, &self->plugins);
+}
+
 enum err device_manager_create(
     const struct device_manager_options *options, struct device_manager **out_manager)
 {
     struct device_manager *self = calloc(1, sizeof *self);
-    struct device_plugins_options plugins = {.env = options->env,
-        .directory = options->plugins_dir,
-        .on_changed = on_plugins_changed,
-        .data = self};
     enum err err;
 
     if (self == NULL) {
@@ -512,14 +540,7 @@ enum err device_manager_create(
     self->state = doc_object();
     list_init(&self->fetching);
     list_init(&self->waiting);
-    err = grpc_stop_init(&self->stop);
-    self->state_owner = create_task(self, TASK_SAVE, bytes_of_string(""), NULL, NULL);
-    err = self->state_owner == NULL ? ERR_NO_MEMORY : err;
-    err = err == ERR_OK ? load(self) : err;
-    err = err == ERR_OK ? env_worker_create(options->env, "devices", &self->worker) : err;
-    err = err == ERR_OK ? env_timer_create(options->env, on_tick, self, &self->timer) : err;
-    plugins.known = tree_at(&self->state, "resources");
-    err = err == ERR_OK ? device_plugins_create(&plugins, &self->plugins) : err;
+    err = start(self);
     if (err != ERR_OK) {
         device_manager_destroy(&self);
         return err;

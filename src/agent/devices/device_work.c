@@ -275,18 +275,36 @@ enum err device_work_prepare(
         return ERR_OK;
     }
     err = list_parts(work, claims, &parts, error);
-    err = err == ERR_OK ? check_parts(work, &parts, error) : err;
-    err = err == ERR_OK ? unprepare(work, before, &parts, error) : err;
-    err = err == ERR_OK ? device_work_assign(work, pod, &assignments, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = check_parts(work, &parts, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = unprepare(work, before, &parts, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = device_work_assign(work, pod, &assignments, error);
+    if (err != ERR_OK) {
+        return err;
+    }
     tree_set(&work->tree, &record, "bootID", doc_text(work->boot_id));
     tree_set(&work->tree, &record, "assignments", assignments);
     tree_set(&work->tree, &record, "claims", parts);
-    if (err == ERR_OK && parts.count > 0) {
+    if (parts.count > 0) {
         err = device_work_save(work, &record, error);
-        err = err == ERR_OK ? prepare_parts(work, &parts, error) : err;
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = prepare_parts(work, &parts, error);
+        if (err != ERR_OK) {
+            return err;
+        }
     }
     tree_set(&work->tree, &record, "isPrepared", doc_bool(true));
-    return err == ERR_OK ? device_work_save(work, &record, error) : err;
+    return device_work_save(work, &record, error);
 }
 
 enum err device_work_release(struct device_work *work, struct error *error)

@@ -257,19 +257,22 @@ enum err rule_table_claim(
     uint8_t *texts;
     enum err err = rules->err;
 
-    if (err == ERR_OK && rules->count == 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (rules->count == 0) {
         owner = map_remove(&table->owners, key);
         if (owner != NULL) {
             withdraw(table, owner);
         }
         return ERR_OK;
     }
-    if (err == ERR_OK && !has_room(table, key, rules)) {
+    if (!has_room(table, key, rules)) {
         return ERR_TOO_MANY;
     }
-    owner = err == ERR_OK ? make_owner(key, rank, rules, &texts) : NULL;
+    owner = make_owner(key, rank, rules, &texts);
     if (owner == NULL) {
-        return err == ERR_OK ? ERR_NO_MEMORY : err;
+        return ERR_NO_MEMORY;
     }
     for (uint32_t i = 0; i < rules->count && err == ERR_OK; i++) {
         err = add_claim(table, owner, &rules->items[i], &texts);

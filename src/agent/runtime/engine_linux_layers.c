@@ -60,33 +60,42 @@ static enum err write_layers(struct engine *engine, const char *id,
     char path[FOLDER_PATH_MAX];
     enum err err = buffer_append(out, "lowerdir=", 9);
 
-    if (image->layers_count == 0 && err == ERR_OK) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (image->layers_count == 0) {
         err = folder_path(path, error, "%s/none", engine->dir);
         return err == ERR_OK ? buffer_append(out, path, strlen(path)) : err;
     }
-    for (size_t i = image->layers_count; i > 0 && err == ERR_OK; i--) {
+    for (size_t i = image->layers_count; i > 0; i--) {
         if (is_hidden(image, i - 1)) {
             continue;
         }
         err = image_store_layer_path(engine->store, image->diff_ids[i - 1], path, error);
-        if (err == ERR_OK) {
-            err = map_layer(id, image->diff_ids[i - 1], path, error);
+        if (err != ERR_OK) {
+            return err;
         }
-        if (err == ERR_OK && by_fd) {
+        err = map_layer(id, image->diff_ids[i - 1], path, error);
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (by_fd) {
             out_fds[i - 1] = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
             if (out_fds[i - 1] < 0) {
                 return folder_fail(error, "open", path);
             }
             (void)snprintf(path, sizeof path, "%d", out_fds[i - 1]);
         }
-        if (err == ERR_OK && i < image->layers_count) {
-            err = buffer_append(out, ":", 1);
+        err = i < image->layers_count ? buffer_append(out, ":", 1) : ERR_OK;
+        if (err != ERR_OK) {
+            return err;
         }
-        if (err == ERR_OK) {
-            err = buffer_append(out, path, strlen(path));
+        err = buffer_append(out, path, strlen(path));
+        if (err != ERR_OK) {
+            return err;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Mount layers that are named relative to /proc/self/fd. The working directory is unshared first,
@@ -163,6 +172,26 @@ static enum err find_directory(struct engine *engine, const char *id, const char
     return engine_container_path(engine, id, name, out_path, error);
 }
 
+/* Create the directory `name` of an overlay mount. The container owns the upper one. */
+static enum err create_directory(
+    const char *id, const char *dir, const char *name, struct error *error)
+{
+    char path[FOLDER_PATH_MAX];
+    enum err err = folder_path(path, error, "%s/%s", dir, name);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = folder_make(path, error);
+    if (err != ERR_OK || strcmp(name, "upper") != 0) {
+        return err;
+    }
+    if (chmod(path, UPPER_MODE) != 0) {
+        return folder_fail(error, "set the mode of", path);
+    }
+    return engine_give_to_container(id, path, error);
+}
+
 enum err engine_mount_image(struct engine *engine, const char *id, const char *image_id,
     const struct image_config *image, struct error *error)
 {
@@ -174,20 +203,12 @@ enum err engine_mount_image(struct engine *engine, const char *id, const char *i
     enum err err = find_directory(engine, id, image_id, dir, error);
 
     for (size_t i = 0; i < sizeof names / sizeof *names && err == ERR_OK; i++) {
-        err = folder_path(path, error, "%s/%s", dir, names[i]);
-        if (err == ERR_OK) {
-            err = folder_make(path, error);
-        }
-        if (err == ERR_OK && i == 1 && chmod(path, UPPER_MODE) != 0) {
-            err = folder_fail(error, "set the mode of", path);
-        }
-        if (err == ERR_OK && i == 1) {
-            err = engine_give_to_container(id, path, error);
-        }
+        err = create_directory(id, dir, names[i], error);
     }
-    if (err == ERR_OK) {
-        err = folder_path(path, error, "%s/rootfs", dir);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = folder_path(path, error, "%s/rootfs", dir);
     if (err != ERR_OK || is_overlay_mounted(path, dir)) {
         return err;
     }

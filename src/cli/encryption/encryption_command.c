@@ -95,19 +95,25 @@ static enum err pause_polling(struct console *console, struct error *error)
 static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_SIZE],
     struct seal_query *query, struct error *error)
 {
-    struct progress progress = {0};
+    AUTO(progress_deinit) struct progress progress = {0};
     uint64_t changed_ms = env_now_ms(console->env);
     uint64_t done = 0;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK) {
+    for (;;) {
         const struct seal_query_key *newest;
-        err = seal_query_keys(console, NULL, query, error);
-        err = err == ERR_OK ? seal_query_secrets(console, query, error) : err;
-        newest = err == ERR_OK ? seal_query_newest(query) : NULL;
+        enum err err = seal_query_keys(console, NULL, query, error);
+
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = seal_query_secrets(console, query, error);
+        if (err != ERR_OK) {
+            return err;
+        }
+        newest = seal_query_newest(query);
         if (newest != NULL && memcmp(newest->id, id, SEAL_ID_SIZE) == 0) {
             if (newest->secrets == query->secrets) {
-                break;
+                return ERR_OK;
             }
             if (progress.total == 0) {
                 progress_init(&progress, "encrypting", query->secrets);
@@ -116,16 +122,17 @@ static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_S
             done = newest->secrets;
             progress_step(&progress, done);
         }
-        if (err == ERR_OK && env_now_ms(console->env) - changed_ms > console->timeout_ms) {
-            err = error_set(error, ERR_TIMEOUT,
+        if (env_now_ms(console->env) - changed_ms > console->timeout_ms) {
+            return error_set(error, ERR_TIMEOUT,
                 "the leader continues in the background; %" PRIu64 " of %" PRIu64
                 " Secrets are re-encrypted so far, see reckon seal list",
                 done, query->secrets);
         }
-        err = err == ERR_OK ? pause_polling(console, error) : err;
+        err = pause_polling(console, error);
+        if (err != ERR_OK) {
+            return err;
+        }
     }
-    progress_deinit(&progress);
-    return err;
 }
 
 enum exit_code run_seal_rotate(const struct arguments *arguments)
@@ -184,21 +191,16 @@ enum exit_code run_seal_key(const struct arguments *arguments)
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
     struct seal_query query;
     struct error error = {0};
-    enum err err;
 
     if (arguments->data == NULL) {
         fprintf(stderr, "reckon seal key: --data is required\n");
         return EXIT_CODE_USAGE;
     }
-    err = console_open(&console, arguments, &error);
-    if (err == ERR_OK) {
-        err = seal_file_load(console.env, arguments->data, &keys, &error);
+    if (console_open(&console, arguments, &error) != ERR_OK ||
+        seal_file_load(console.env, arguments->data, &keys, &error) != ERR_OK ||
+        seal_query_keys(&console, &keys, &query, &error) != ERR_OK ||
+        print_keys(&query, &keys, &error) != ERR_OK) {
+        return console_fail(&console, "encryption key", &error);
     }
-    if (err == ERR_OK) {
-        err = seal_query_keys(&console, &keys, &query, &error);
-    }
-    if (err == ERR_OK) {
-        err = print_keys(&query, &keys, &error);
-    }
-    return err == ERR_OK ? EXIT_CODE_OK : console_fail(&console, "encryption key", &error);
+    return EXIT_CODE_OK;
 }

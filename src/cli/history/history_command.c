@@ -143,18 +143,38 @@ static enum err write_path(struct query_question *question, struct buffer *out)
     const char *separator = "?";
     enum err err = append(out, "/record/");
 
-    err = err == ERR_OK ? append(out, query_verb_name(question->verb)) : err;
-    for (; err == ERR_OK && field->name != NULL; field++) {
-        struct bytes text = *query_question_text(question, field);
-        if (text.size > 0) {
-            err = append(out, separator);
-            err = err == ERR_OK ? append(out, field->name) : err;
-            err = err == ERR_OK ? append(out, "=") : err;
-            err = err == ERR_OK ? url_escape(text, out) : err;
-            separator = "&";
-        }
+    if (err != ERR_OK) {
+        return err;
     }
-    return err == ERR_OK ? buffer_append(out, "", 1) : err;
+    err = append(out, query_verb_name(question->verb));
+    if (err != ERR_OK) {
+        return err;
+    }
+    for (; field->name != NULL; field++) {
+        struct bytes text = *query_question_text(question, field);
+
+        if (text.size == 0) {
+            continue;
+        }
+        err = append(out, separator);
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = append(out, field->name);
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = append(out, "=");
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = url_escape(text, out);
+        if (err != ERR_OK) {
+            return err;
+        }
+        separator = "&";
+    }
+    return buffer_append(out, "", 1);
 }
 
 static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)

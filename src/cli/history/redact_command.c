@@ -392,13 +392,9 @@ enum exit_code run_redact(const struct arguments *arguments)
         fprintf(stderr, "reckon redact: %s\n", redacting->error.text);
         return EXIT_CODE_USAGE;
     }
-    err = is_custom ? ERR_OK : open_log(redacting, arguments, false);
-    if (err == ERR_OK) {
-        err = plan(redacting, arguments, to);
+    if ((!is_custom && open_log(redacting, arguments, false) != ERR_OK) ||
+        plan(redacting, arguments, to) != ERR_OK || execute_plan(redacting, arguments) != ERR_OK) {
+        return console_fail(&redacting->console, "redact", &redacting->error);
     }
-    if (err == ERR_OK) {
-        err = execute_plan(redacting, arguments);
-    }
-    return err == ERR_OK ? EXIT_CODE_OK
-                         : console_fail(&redacting->console, "redact", &redacting->error);
+    return EXIT_CODE_OK;
 }

@@ -500,15 +500,39 @@ static enum err check(struct rollback *rollback, bool only_gone)
     return ERR_OK;
 }
 
-enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)
+static enum err send_request(struct rollback *rollback, bool only_gone)
 {
     AUTO(buffer_deinit) struct buffer request = {.size_max = REQUEST_MAX};
+    const struct arguments *arguments = rollback->arguments;
+    struct doc answer;
+    bool is_mirror;
+    enum err err = make_request(rollback, only_gone, &request);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = kubectl_call_raw(&rollback->call, "/record/rollback", buffer_bytes(&request),
+        &rollback->arena, &answer, &rollback->error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    is_mirror = tree_is_true(&answer, "mirror");
+    if (arguments->apply_to != NULL) {
+        err = apply_to_source(rollback, &answer);
+    } else {
+        print_response(rollback, &answer);
+        err = arguments->dry_run || is_mirror ? ERR_OK : replace(rollback, &answer);
+    }
+    return err == ERR_OK && !is_mirror && tree_int(&answer, "refused") > 0 ? ERR_REFUSED : err;
+}
+
+enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)
+{
     struct rollback rollback = {.arguments = arguments,
         .name = only_gone ? "undelete" : "rollback",
         .call = {.kubeconfig = arguments->login,
             .context = arguments->context,
             .data = arguments->data}};
-    struct doc answer;
     bool is_usage;
     enum err err;
 
@@ -519,22 +543,8 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
         err = check(&rollback, only_gone);
     }
     is_usage = err != ERR_OK;
-    if (err == ERR_OK) {
-        err = make_request(&rollback, only_gone, &request);
-    }
-    if (err == ERR_OK) {
-        err = kubectl_call_raw(&rollback.call, "/record/rollback", buffer_bytes(&request),
-            &rollback.arena, &answer, &rollback.error);
-    }
-    if (err == ERR_OK && arguments->apply_to != NULL) {
-        err = apply_to_source(&rollback, &answer);
-    } else if (err == ERR_OK) {
-        print_response(&rollback, &answer);
-        err = arguments->dry_run || tree_is_true(&answer, "mirror") ? ERR_OK
-                                                                    : replace(&rollback, &answer);
-    }
-    if (err == ERR_OK && !tree_is_true(&answer, "mirror") && tree_int(&answer, "refused") > 0) {
-        err = ERR_REFUSED;
+    if (!is_usage) {
+        err = send_request(&rollback, only_gone);
     }
     if (err != ERR_OK && err != ERR_REFUSED) { /* ERR_REFUSED is already printed. */
         fprintf(stderr, "reckon %s: %s\n", rollback.name, rollback.error.text);

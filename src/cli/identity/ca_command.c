@@ -454,21 +454,17 @@ enum exit_code run_authority_status(const struct arguments *arguments)
     struct pki_identity identity;
     struct error error = {0};
     char end[TIMESTAMP_SIZE + 1];
-    enum err err = open_rotation(&rotation, arguments, &error);
 
-    if (err == ERR_OK) {
-        err = pki_identity_read(authority_signing(&rotation.authority), &identity, &error);
+    if (open_rotation(&rotation, arguments, &error) != ERR_OK ||
+        pki_identity_read(authority_signing(&rotation.authority), &identity, &error) != ERR_OK ||
+        (!is_idle(&rotation) && probe_all(&rotation, &error) != ERR_OK)) {
+        return console_fail(&rotation.console, "ca status", &error);
     }
-    if (err == ERR_OK && !is_idle(&rotation)) {
-        err = probe_all(&rotation, &error);
-    }
-    if (err == ERR_OK) {
-        timestamp_write(identity.not_after_ms, end);
-    }
-    if (err == ERR_OK && arguments->json) {
-        err = print_json(&rotation, end, &error);
-    } else if (err == ERR_OK) {
+    timestamp_write(identity.not_after_ms, end);
+    if (!arguments->json) {
         print_text(&rotation, end);
+    } else if (print_json(&rotation, end, &error) != ERR_OK) {
+        return console_fail(&rotation.console, "ca status", &error);
     }
-    return err == ERR_OK ? EXIT_CODE_OK : console_fail(&rotation.console, "ca status", &error);
+    return EXIT_CODE_OK;
 }

@@ -206,34 +206,35 @@ static enum err revoke(struct console *console, const char *id, struct console_o
     return console_write(console, &operation, 1, out_outcome, error);
 }
 
+static enum err renew_and_reconnect(
+    struct console *console, const struct arguments *arguments, struct error *error)
+{
+    enum err err = renew_admin(console, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    console_close(console);
+    return console_open(console, arguments, error);
+}
+
 enum exit_code run_revoke(const struct arguments *arguments)
 {
     AUTO(console_close) struct console console = {0};
     struct console_outcome outcome = {0};
     char id[CREDENTIAL_ID_MAX + 1] = "";
     struct error error = {0};
-    bool is_renewed = false;
     bool is_ended = false;
-    enum err err = console_open(&console, arguments, &error);
+    bool is_renewed;
 
-    if (err == ERR_OK) {
-        err = read_operand(&console, arguments->operands[0], id, &error);
+    if (console_open(&console, arguments, &error) != ERR_OK ||
+        read_operand(&console, arguments->operands[0], id, &error) != ERR_OK) {
+        return console_fail(&console, "revoke", &error);
     }
-    if (err == ERR_OK && is_own(&console, id)) {
-        is_renewed = true;
-        err = renew_admin(&console, &error);
-        if (err == ERR_OK) {
-            console_close(&console);
-            err = console_open(&console, arguments, &error);
-        }
-    }
-    if (err == ERR_OK) {
-        err = join_token_delete(&console, id, &is_ended, &error);
-    }
-    if (err == ERR_OK && !is_ended) {
-        err = revoke(&console, id, &outcome, &error);
-    }
-    if (err != ERR_OK) {
+    is_renewed = is_own(&console, id);
+    if ((is_renewed && renew_and_reconnect(&console, arguments, &error) != ERR_OK) ||
+        join_token_delete(&console, id, &is_ended, &error) != ERR_OK ||
+        (!is_ended && revoke(&console, id, &outcome, &error) != ERR_OK)) {
         return console_fail(&console, "revoke", &error);
     }
     printf("%s is revoked\n", id);

@@ -24,24 +24,39 @@ static enum exit_code finish(const char *words, enum err err, const struct error
                                 : EXIT_CODE_FAILED;
 }
 
-enum exit_code run_backup_key(const struct arguments *arguments)
+static enum err print_key(const char *data, struct error *error)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(pki_secret_deinit) struct buffer authority = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(seal_key_destroy) struct seal_key *key = NULL;
+    enum err err = env_posix_create(&env);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = data_dir_read(env, data, DATA_FILE_AUTHORITY_KEY, &authority, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = backup_key_derive(buffer_bytes(&authority), &key, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = backup_key_encode(key, &text);
+    if (err != ERR_OK) {
+        return err;
+    }
+    printf("%.*s", (int)text.size, (const char *)text.base);
+    return ERR_OK;
+}
+
+enum exit_code run_backup_key(const struct arguments *arguments)
+{
     struct error error = {0};
     enum err err = arguments->data == NULL ? error_set(&error, ERR_INVALID, "--data is required")
-                                           : env_posix_create(&env);
+                                           : print_key(arguments->data, &error);
 
-    if (err == ERR_OK) {
-        err = data_dir_read(env, arguments->data, DATA_FILE_AUTHORITY_KEY, &authority, &error);
-    }
-    err = err == ERR_OK ? backup_key_derive(buffer_bytes(&authority), &key, &error) : err;
-    err = err == ERR_OK ? backup_key_encode(key, &text) : err;
-    if (err == ERR_OK) {
-        printf("%.*s", (int)text.size, (const char *)text.base);
-    }
     return finish("backup key", err, &error);
 }
 

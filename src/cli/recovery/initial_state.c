@@ -99,26 +99,39 @@ static enum err commit_raft_snapshot(struct initial_state *installing,
     return write_historical_snapshot(installing->archive, view, options->time_ms);
 }
 
+static enum err fill_archive(struct initial_state *installing,
+    const struct initial_state_options *options, struct error *error)
+{
+    struct archive_identity identity = {.server_id = SERVER_ID};
+    enum err err =
+        archive_lmdb_ops.open(options->env, options->dir, false, &installing->archive, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    memcpy(identity.cluster_id, options->cluster_id, sizeof identity.cluster_id);
+    err = archive_lmdb_ops.set_identity(installing->archive, &identity);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = begin_raft_snapshot(installing->archive);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = options->on_feed(options->data, installing, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return commit_raft_snapshot(installing, options, error);
+}
+
 enum err initial_state_install(
     const struct initial_state_options *options, struct view_stat *out_stat, struct error *error)
 {
-    struct archive_identity identity = {.server_id = SERVER_ID};
     struct initial_state installing = {.reader = image_reader_create()};
-    enum err err =
-        archive_lmdb_ops.open(options->env, options->dir, false, &installing.archive, error);
+    enum err err = fill_archive(&installing, options, error);
 
-    memcpy(identity.cluster_id, options->cluster_id, sizeof identity.cluster_id);
     if (err == ERR_OK) {
-        err = archive_lmdb_ops.set_identity(installing.archive, &identity);
-    }
-    if (err == ERR_OK) {
-        err = begin_raft_snapshot(installing.archive);
-    }
-    if (err == ERR_OK) {
-        err = options->on_feed(options->data, &installing, error);
-    }
-    if (err == ERR_OK) {
-        err = commit_raft_snapshot(&installing, options, error);
         *out_stat = installing.stat;
     }
     image_reader_destroy(&installing.reader);

@@ -83,30 +83,38 @@ static enum err make_certificates(const struct new_cluster_options *cluster, con
     return certificates_make_server(&options, error);
 }
 
+static enum err write_identity(const struct new_cluster_options *cluster, const char *dir,
+    struct store *store, struct store_start *start, struct error *error)
+{
+    char line[ENV_ADDRESS_MAX + 1];
+    enum err err;
+
+    if (!start->has_identity) {
+        return error_set(error, ERR_INVALID, "the backup has no cluster identity");
+    }
+    err = make_certificates(cluster, dir, &start->identity, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    snprintf(line, sizeof line, "%s\n", cluster->address);
+    err = data_dir_write(cluster->env, dir, DATA_FILE_ADDRESSES, bytes_of_string(line), error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return new_cluster_write_members(store, start, cluster->address, NULL, error);
+}
+
 static enum err set_up(const struct new_cluster_options *cluster, const char *dir,
     struct new_cluster *out_cluster, struct error *error)
 {
-    struct env *env = cluster->env;
-    const char *address = cluster->address;
     struct store_options options = {
         .dir = dir, .archive_ops = &archive_lmdb_ops, .journal_size = STORE_JOURNAL_SIZE_DEFAULT};
     struct store *store = NULL;
     struct store_start start = {0};
-    char line[ENV_ADDRESS_MAX + 1];
-    enum err err = store_open(env, &options, &store, &start, error);
+    enum err err = store_open(cluster->env, &options, &store, &start, error);
 
-    if (err == ERR_OK && !start.has_identity) {
-        err = error_set(error, ERR_INVALID, "the backup has no cluster identity");
-    }
     if (err == ERR_OK) {
-        err = make_certificates(cluster, dir, &start.identity, error);
-    }
-    if (err == ERR_OK) {
-        snprintf(line, sizeof line, "%s\n", address);
-        err = data_dir_write(env, dir, DATA_FILE_ADDRESSES, bytes_of_string(line), error);
-    }
-    if (err == ERR_OK) {
-        err = new_cluster_write_members(store, &start, address, NULL, error);
+        err = write_identity(cluster, dir, store, &start, error);
     }
     out_cluster->server_id = start.identity.server_id;
     out_cluster->entries = start.mark.index;

@@ -213,6 +213,13 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
     return text_table_write(&table, out);
 }
 
+static enum err write_json(const struct doc *status, struct buffer *out)
+{
+    enum err err = doc_json_encode(status, DOC_JSON_COMPACT, out);
+
+    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+}
+
 enum exit_code run_mirror_status(const struct arguments *arguments)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
@@ -224,17 +231,16 @@ enum exit_code run_mirror_status(const struct arguments *arguments)
     enum err err =
         kubectl_call_raw(&call, "/record/mirror", bytes_of(NULL, 0), &arena, &status, &error);
 
-    if (err == ERR_OK && arguments->json) {
-        err = doc_json_encode(&status, DOC_JSON_COMPACT, &text);
-        err = err == ERR_OK ? buffer_append(&text, "\n", 1) : err;
-    } else if (err == ERR_OK) {
-        err = write_status(&status, &arena, &text);
+    if (err == ERR_OK) {
+        err = arguments->json ? write_json(&status, &text) : write_status(&status, &arena, &text);
     }
     if (err == ERR_OK) {
         shown_text_print(stdout, buffer_bytes(&text), true);
-    } else if (err != ERR_REFUSED) { /* ERR_REFUSED is already printed. */
+        return EXIT_CODE_OK;
+    }
+    if (err != ERR_REFUSED) { /* ERR_REFUSED is already printed. */
         fprintf(stderr, "reckon mirror status: %s\n",
             error.code != ERR_OK ? error.text : err_text(err));
     }
-    return err == ERR_OK ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    return EXIT_CODE_FAILED;
 }

@@ -265,25 +265,29 @@ static enum err run_export(struct migration *migration, struct etcd_export *expo
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
     enum err err = read_encryption(migration, export);
 
-    if (err == ERR_OK) {
-        err = migration_read_json(migration, "openapi.json", &export->openapi);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = seal_file_load(
-            migration->env, migration_get(migration, "dataDir"), &keys, &migration->error);
+    err = migration_read_json(migration, "openapi.json", &export->openapi);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = seal_file_load(
+        migration->env, migration_get(migration, "dataDir"), &keys, &migration->error);
+    if (err != ERR_OK) {
+        return err;
     }
     export->env = migration->env;
     export->findings = &migration->findings;
     export->keys = &keys;
-    if (err == ERR_OK) {
-        err = etcd_export_run(export);
-    }
+    err = etcd_export_run(export);
     export->keys = NULL;
-    if (err == ERR_OK) {
-        printf("  %" PRIu64 " objects at revision %" PRIu64 "\n", export->count,
-            view_stat(export->view)->revision);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err;
+    printf("  %" PRIu64 " objects at revision %" PRIu64 "\n", export->count,
+        view_stat(export->view)->revision);
+    return ERR_OK;
 }
 
 enum err handback_check(struct migration *migration)

@@ -323,17 +323,23 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
             ? authority_save(env, dir, &migration->authority, error)
             : ERR_MALFORMED;
 
-    if (err == ERR_OK) {
-        err = seal_file_load(env, dir, &roots, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = read_settings(migration, &config);
+    err = seal_file_load(env, dir, &roots, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = cluster_copy_state(&migration->copy, buffer_bytes(&config), roots.keys[0], &view);
+    err = read_settings(migration, &config);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = cluster_copy_state(&migration->copy, buffer_bytes(&config), roots.keys[0], &view);
+    if (err != ERR_OK) {
+        return err;
     }
     options.data = view;
-    return err == ERR_OK ? initial_state_install(&options, &stat, error) : err;
+    return initial_state_install(&options, &stat, error);
 }
 
 enum err takeover_copy(struct migration *migration)

@@ -242,16 +242,21 @@ enum err replay_begin(const struct past_log *log, uint64_t index, struct replay 
     enum err found = snapshot_store_last(log, index, &head);
     enum err err = found == ERR_OK || found == ERR_NOT_FOUND ? replay_find_base(log, &base) : found;
 
-    if (err == ERR_OK) {
-        err = index < base ? ERR_GONE : replay_create(false, &replay);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = try_image(log, index, head.index, replay);
+    err = index < base ? ERR_GONE : replay_create(false, &replay);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = try_image(log, index, head.index, replay);
     if (err == ERR_OK && replay_index(replay) > index) {
         replay_destroy(&replay); /* A newer Raft snapshot was stored meanwhile. */
         err = replay_create(false, &replay);
-        err = err == ERR_OK ? ERR_NOT_FOUND : err;
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = ERR_NOT_FOUND;
     }
     if (err == ERR_NOT_FOUND) {
         err = found == ERR_OK ? replay_load_snapshot(replay, log, &head)

@@ -80,9 +80,8 @@ static enum err put(
                : err;
 }
 
-static void upload(struct env_job *job)
+static enum err upload_entries(struct backup_shipper *shipper)
 {
-    struct backup_shipper *shipper = shipper_of(job);
     struct backup_log *log = &shipper->log;
     struct bytes entries = buffer_rest(&log->entries, log->is_closing ? 0 : log->sent, SIZE_MAX);
     enum err err;
@@ -94,17 +93,31 @@ static void upload(struct env_job *job)
     if (log->name.time_ms == 0) {
         log->name.time_ms = env_wall_ms(shipper->options.env);
     }
-    if (err == ERR_OK && log->erased > log->covered) {
-        err = ERR_PENDING;
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = backup_fence_check(log->task.store, log->name.timeline, &log->task.error);
+    if (log->erased > log->covered) {
+        return ERR_PENDING;
     }
-    if (err == ERR_OK && !log->has_timeline) {
+    err = backup_fence_check(log->task.store, log->name.timeline, &log->task.error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!log->has_timeline) {
         err = put(shipper, &shipper->timeline, bytes_of_string(""));
-        log->has_timeline = err == ERR_OK;
+        if (err != ERR_OK) {
+            return err;
+        }
+        log->has_timeline = true;
     }
-    log->task.result = err == ERR_OK ? put(shipper, &log->name, entries) : err;
+    return put(shipper, &log->name, entries);
+}
+
+static void upload(struct env_job *job)
+{
+    struct backup_shipper *shipper = shipper_of(job);
+
+    shipper->log.task.result = upload_entries(shipper);
 }
 
 static void read_entries(struct backup_shipper *shipper);

@@ -143,14 +143,24 @@ static enum err propose(struct draft *draft, struct mirror_change **change)
     struct mirror_proposal *pending;
     enum err err = writing_encode(&draft->writing, &body);
 
-    if (err == ERR_OK && !is_heartbeat) {
-        err = origin_encode(&draft->author.origin, bytes_of(NULL, 0), &body);
+    if (err != ERR_OK) {
+        return err;
     }
-    err = err == ERR_OK ? actor_encode(&draft->author.actor, &actor) : err;
-    err = err == ERR_OK ? causes_encode(&draft->author.causes, &causes) : err;
-    pending = err == ERR_OK ? calloc(1, sizeof *pending) : NULL;
+    err = is_heartbeat ? ERR_OK : origin_encode(&draft->author.origin, bytes_of(NULL, 0), &body);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = actor_encode(&draft->author.actor, &actor);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = causes_encode(&draft->author.causes, &causes);
+    if (err != ERR_OK) {
+        return err;
+    }
+    pending = calloc(1, sizeof *pending);
     if (pending == NULL) {
-        return err != ERR_OK ? err : ERR_NO_MEMORY;
+        return ERR_NO_MEMORY;
     }
     pending->host = host;
     pending->proposal = (struct proposal){.kind = is_heartbeat ? COMMAND_HEARTBEAT : COMMAND_ORIGIN,
@@ -217,30 +227,49 @@ static enum err add_put(struct draft *draft, const uint8_t *uid, const struct do
                                           : writing_add(&draft->writing, &operation);
 }
 
-static enum err record_status(struct draft *draft)
+static enum err propose_status(struct draft *draft, struct doc status)
 {
     static const uint8_t uid[OBJECT_UID_SIZE] = {[OBJECT_UID_SIZE - 1] = 1};
-    const struct object_key key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME);
     struct mirror_change *none = NULL;
     const struct seal_key *seal = NULL;
-    struct doc body = doc_object(), status;
+    struct doc body = doc_object();
+    enum err err = doc_object_set(&body, &draft->arena, bytes_of_string("status"), status);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = add_put(draft, uid, &body);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = seal_keys_current(&draft->host->seal_keys, draft->view, &seal);
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* A mirror skips the bootstrap that creates the first key. */
+    if (seal == NULL) {
+        err = seal_keys_make(&draft->writing, NULL, NULL, draft->host->options.roots->keys[0]);
+    }
+    return err == ERR_OK ? propose(draft, &none) : err;
+}
+
+static enum err record_status(struct draft *draft)
+{
+    const struct object_key key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME);
+    struct doc status;
     enum err err = begin_draft(draft, &key);
 
-    err = err == ERR_OK ? mirror_status_doc(&draft->host->status, &status) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = mirror_status_doc(&draft->host->status, &status);
     if (err != ERR_OK ||
         (draft->before != NULL && doc_is_equal(tree_at(&draft->old, "status"), &status))) {
         return err;
     }
     draft->author = (struct mirror_author){
         .actor = {.user = bytes_of_string(MARKER_SERVER), .method = bytes_of_string("server")}};
-    err = doc_object_set(&body, &draft->arena, bytes_of_string("status"), status);
-    err = err == ERR_OK ? add_put(draft, uid, &body) : err;
-    err = err == ERR_OK ? seal_keys_current(&draft->host->seal_keys, draft->view, &seal) : err;
-    /* A mirror skips the bootstrap that creates the first key. */
-    if (err == ERR_OK && seal == NULL) {
-        err = seal_keys_make(&draft->writing, NULL, NULL, draft->host->options.roots->keys[0]);
-    }
-    err = err == ERR_OK ? propose(draft, &none) : err;
+    err = propose_status(draft, status);
     draft->host->status.is_changed = err != ERR_OK;
     return err;
 }

@@ -87,16 +87,34 @@ static void on_name(void *data, const char *name)
     }
 }
 
+static enum err run_pass(struct pass *pass, struct error *error)
+{
+    char images[FOLDER_PATH_MAX];
+    enum err err = folder_path(images, error, "%s/images", pass->options->data_dir);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = folder_path(pass->records, error, "%s/archives", images);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = folder_make(pass->records, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = image_store_create(images, &pass->store, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return folder_list(pass->options->dir, on_name, pass, error);
+}
+
 enum err image_archives_import(const struct image_archives_options *options, struct error *error)
 {
     struct pass pass = {.options = options};
-    char images[FOLDER_PATH_MAX];
-    enum err err = folder_path(images, error, "%s/images", options->data_dir);
+    enum err err = run_pass(&pass, error);
 
-    err = err == ERR_OK ? folder_path(pass.records, error, "%s/archives", images) : err;
-    err = err == ERR_OK ? folder_make(pass.records, error) : err;
-    err = err == ERR_OK ? image_store_create(images, &pass.store, error) : err;
-    err = err == ERR_OK ? folder_list(options->dir, on_name, &pass, error) : err;
     image_store_destroy(&pass.store);
     error_prefix(error, "--image-archives");
     return err;
