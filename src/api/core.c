@@ -7,6 +7,7 @@
 #include "api/webhook/webhook_client_metrics.h"
 #include "base/beacon.h"
 #include "base/check.h"
+#include "base/env_lazy_post.h"
 
 enum { DELIVERIES_MAX = 16 }; /* Batches on their way to one front. */
 
@@ -29,6 +30,7 @@ struct delivery {
     struct env_job job;
     struct subscriber *subscriber;
     struct feed_batch *batch;
+    bool is_urgent; /* The core may hold back further batches until it has the receipt. */
 };
 
 struct core {
@@ -72,7 +74,7 @@ static void on_delivered(struct env_job *job)
 
     subscriber->on_batch(subscriber->data, delivery->batch);
     job->on_done = on_delivery_returned;
-    env_post(subscriber->core->env, job);
+    (delivery->is_urgent ? env_post : env_lazy_post)(subscriber->core->env, job);
 }
 
 static bool is_congested(const struct core *core)
@@ -93,8 +95,13 @@ static void deliver(struct subscriber *subscriber, struct feed_batch *batch)
     CHECK(delivery != NULL);
     *delivery = (struct delivery){.subscriber = subscriber, .batch = feed_batch_ref(batch)};
     delivery->job.on_done = on_delivered;
-    subscriber->deliveries++;
-    env_post(subscriber->home, &delivery->job);
+    delivery->is_urgent = ++subscriber->deliveries >= DELIVERIES_MAX;
+    /* A subscriber that may lag needs its batches only before the next job that it is given. */
+    if (subscriber->may_lag && !delivery->is_urgent && !feed_batch_is_erasing(batch)) {
+        env_lazy_post(subscriber->home, &delivery->job);
+    } else {
+        env_post(subscriber->home, &delivery->job);
+    }
 }
 
 /* Others can acknowledge something only turns after they have become able to. */
@@ -306,6 +313,20 @@ static void on_write_done(struct env_job *job)
     write->on_done(write);
 }
 
+/* Whether this turn of the loop will end with a batch that wakes the thread `home`. */
+static bool is_wake_up_due(const struct core *core, const struct env *home)
+{
+    if (core == NULL || !core->is_due || core->is_closed || is_congested(core)) {
+        return false;
+    }
+    for (unsigned i = 0; i < core->subscribers_count; i++) {
+        if (core->subscribers[i].home == home) {
+            return !core->subscribers[i].may_lag;
+        }
+    }
+    return false;
+}
+
 void core_written(
     struct core_write *write, enum err result, bool is_committed, uint64_t index, uint64_t revision)
 {
@@ -314,7 +335,7 @@ void core_written(
     write->index = index;
     write->revision = revision;
     write->job.on_done = on_write_done;
-    env_post(write->home, &write->job);
+    (is_wake_up_due(write->core, write->home) ? env_lazy_post : env_post)(write->home, &write->job);
 }
 
 static void on_write_due(struct env_job *job)

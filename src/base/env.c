@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/env_lazy_post.h"
 #include "base/env_ops.h"
 
 static const struct env_ops *ops_of(const void *handle)
@@ -102,6 +103,11 @@ void env_post(struct env *env, struct env_job *job)
 {
     CHECK(job->on_done != NULL);
     env->ops->post(env, job);
+}
+
+void env_lazy_post(struct env *env, struct env_job *job)
+{
+    (env->ops->lazy_post != NULL ? env->ops->lazy_post : env->ops->post)(env, job);
 }
 
 enum err env_listen(struct env *env, const char *address, env_accepted_fn on_accepted, void *data,

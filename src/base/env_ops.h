@@ -29,6 +29,7 @@ struct env_ops {
     void (*worker_destroy)(struct env_worker *);
     uint32_t (*cpu_count)(struct env *); /* For env_pool.h. NULL: there are no threads. */
     void (*post)(struct env *, struct env_job *);
+    void (*lazy_post)(struct env *, struct env_job *); /* NULL: the same as `post`. */
     enum err (*listen)(struct env *, const char *address, env_accepted_fn, void *,
         struct env_listener **, struct error *);
     /* NULL: there is but one world. */

@@ -495,6 +495,7 @@ const struct env_ops env_posix_ops = {
     .worker_destroy = env_posix_worker_destroy,
     .cpu_count = cpu_count,
     .post = env_posix_post,
+    .lazy_post = env_posix_lazy_post,
     .listen = env_posix_listen,
     .listen_along = env_posix_listen_along,
     .listener_address = env_posix_listener_address,

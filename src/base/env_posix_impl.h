@@ -102,6 +102,7 @@ enum err env_posix_worker_create(struct env *env, const char *name, struct env_w
 void env_posix_worker_submit(struct env_worker *worker, struct env_job *job);
 void env_posix_worker_destroy(struct env_worker *worker);
 void env_posix_post(struct env *env, struct env_job *job);
+void env_posix_lazy_post(struct env *env, struct env_job *job);
 
 enum err env_posix_listen(struct env *env, const char *address, env_accepted_fn on_accepted,
     void *data, struct env_listener **out_listener, struct error *error);

@@ -206,16 +206,29 @@ void env_posix_worker_destroy(struct env_worker *worker)
     free(worker);
 }
 
+/* Returns whether the loop sleeps. */
+static bool enqueue(struct env_posix *world, struct env_job *job)
+{
+    bool is_asleep;
+
+    CHECK(pthread_mutex_lock(&world->mutex) == 0);
+    list_push_back(&world->posted, &job->link);
+    world->has_news = true;
+    is_asleep = world->is_asleep;
+    CHECK(pthread_mutex_unlock(&world->mutex) == 0);
+    return is_asleep;
+}
+
 void env_posix_post(struct env *env, struct env_job *job)
 {
     struct env_posix *world = env_posix_of(env);
-    bool is_first;
 
-    CHECK(pthread_mutex_lock(&world->mutex) == 0);
-    is_first = list_is_empty(&world->posted);
-    list_push_back(&world->posted, &job->link);
-    CHECK(pthread_mutex_unlock(&world->mutex) == 0);
-    if (is_first) {
+    if (enqueue(world, job)) {
         env_posix_wake(world);
     }
+}
+
+void env_posix_lazy_post(struct env *env, struct env_job *job)
+{
+    (void)enqueue(env_posix_of(env), job);
 }

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/env_lazy_post.h"
 #include "base/env_posix_thread.h"
 #include "support/posix_world.h"
 
@@ -49,6 +50,30 @@ static void a_job_goes_to_another_thread_and_comes_back(void **cmocka_state)
     posix_world_deinit(&world);
 }
 
+/* The lazy job leaves the loop asleep, and must not keep the next job from waking it. */
+static void a_lazy_job_runs_before_the_next_job_that_wakes_the_loop(void **cmocka_state)
+{
+    struct posix_world world;
+    struct env *there;
+    struct env_posix_thread *thread;
+    (void)cmocka_state;
+
+    posix_world_init(&world);
+    assert_int_equal(env_posix_create(&there), ERR_OK);
+    assert_int_equal(env_posix_thread_start(there, "there", &thread), ERR_OK);
+    for (int i = 0; i < 50; i++) {
+        struct errand lazy = {.job = {.on_done = on_there}, .home = world.env}, eager = lazy;
+
+        env_lazy_post(there, &lazy.job);
+        env_post(there, &eager.job);
+        posix_world_run_until(&world, &eager.is_back, 1);
+        assert_true(lazy.is_back);
+    }
+    env_posix_thread_stop(&thread);
+    env_posix_destroy(&there);
+    posix_world_deinit(&world);
+}
+
 static void on_expired(void *data)
 {
     *(bool *)data = true;
@@ -86,6 +111,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_job_goes_to_another_thread_and_comes_back),
+        cmocka_unit_test(a_lazy_job_runs_before_the_next_job_that_wakes_the_loop),
         cmocka_unit_test(a_suspended_thread_runs_only_if_resumed),
     };
 
