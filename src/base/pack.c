@@ -402,6 +402,21 @@ static inline uint64_t skip_short(struct pack_reader *reader, size_t *at)
     return inner;
 }
 
+/* Step over up to `count` short strings, of which most documents consist. Returns how many. */
+static inline uint64_t skip_short_strings(struct bytes input, size_t *at, uint64_t count)
+{
+    uint64_t skipped = 0;
+    size_t next = *at;
+
+    while (skipped < count && input.size - next > 32 &&
+           (input.base[next] & NEGATIVE_FIXINT) == FIXSTR) {
+        next += 1 + (size_t)(input.base[next] & 0x1f);
+        skipped++;
+    }
+    *at = next;
+    return skipped;
+}
+
 void pack_read_skip(struct pack_reader *reader)
 {
     /* The values still to come, and their number at which each open container ends. */
@@ -410,8 +425,13 @@ void pack_read_skip(struct pack_reader *reader)
     int depth = 0;
 
     while (left > 0 && reader->err == ERR_OK) {
-        uint64_t inner = skip_short(reader, &at);
+        uint64_t inner;
 
+        left -= skip_short_strings(bytes_of(reader->base, reader->size), &at, left);
+        if (left == 0) {
+            break;
+        }
+        inner = skip_short(reader, &at);
         left--;
         if (inner == 0) {
             continue;

@@ -145,6 +145,10 @@ static void put_varint(struct protobuf_writer *writer, uint64_t value)
 {
     uint8_t bytes[PROTOBUF_VARINT_MAX];
 
+    if (value < 0x80 && writer->err == ERR_OK && writer->size < writer->capacity) {
+        writer->base[writer->capacity - ++writer->size] = (uint8_t)value;
+        return;
+    }
     protobuf_put_raw(writer, bytes_of(bytes, protobuf_write_varint(value, bytes)));
 }
 

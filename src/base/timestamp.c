@@ -35,6 +35,12 @@ static struct civil civil_of(uint64_t wall_ms)
     };
 }
 
+static void put_pair(char *at, unsigned value)
+{
+    at[0] = (char)('0' + value / 10 % 10);
+    at[1] = (char)('0' + value % 10);
+}
+
 void timestamp_write(uint64_t wall_ms, char out_text[TIMESTAMP_SIZE + 1])
 {
     static const uint8_t places[] = {0, 2, 5, 8, 11, 14, 17};
@@ -44,8 +50,7 @@ void timestamp_write(uint64_t wall_ms, char out_text[TIMESTAMP_SIZE + 1])
 
     memcpy(out_text, "0000-00-00T00:00:00Z", TIMESTAMP_SIZE + 1);
     for (size_t i = 0; i < sizeof places; i++) {
-        out_text[places[i]] = (char)('0' + pairs[i] / 10 % 10);
-        out_text[places[i] + 1] = (char)('0' + pairs[i] % 10);
+        put_pair(out_text + places[i], pairs[i]);
     }
 }
 
@@ -61,8 +66,14 @@ void timestamp_write_http(uint64_t wall_ms, char out_text[TIMESTAMP_HTTP_SIZE + 
     static const char months[][4] = {
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
     struct civil civil = civil_of(wall_ms);
+    const uint8_t places[] = {5, 12, 14, 17, 20, 23};
+    const unsigned pairs[] = {
+        civil.day, civil.year / 100, civil.year, civil.hour, civil.minute, civil.second};
 
-    snprintf(out_text, TIMESTAMP_HTTP_SIZE + 1, "%s, %02u %s %04u %02u:%02u:%02u GMT",
-        days[civil.weekday], civil.day % 100, months[civil.month - 1], civil.year % 10000,
-        civil.hour % 100, civil.minute % 100, civil.second % 100);
+    memcpy(out_text, "Www, 00 Mmm 0000 00:00:00 GMT", TIMESTAMP_HTTP_SIZE + 1);
+    memcpy(out_text, days[civil.weekday], 3);
+    memcpy(out_text + 8, months[civil.month - 1], 3);
+    for (size_t i = 0; i < sizeof places; i++) {
+        put_pair(out_text + places[i], pairs[i]);
+    }
 }

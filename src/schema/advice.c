@@ -281,6 +281,9 @@ static void look_at_resources(
         const struct doc *resources = tree_at(container, "resources");
         char path[64];
 
+        if (tree_at(resources, parts[i]) == NULL) {
+            continue;
+        }
         (void)snprintf(path, sizeof path, "spec.%s[%u].resources.%s", list, place, parts[i]);
         look_at_amounts(advice, tree_at(resources, parts[i]), path);
     }

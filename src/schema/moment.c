@@ -141,11 +141,21 @@ enum err moment_parse(struct bytes text, struct moment *out_moment)
     return ERR_OK;
 }
 
+/* Write the last `count` decimal digits of `value`, then `suffix`. Returns the end. */
+static char *put_digits(char *at, int64_t value, int count, char suffix)
+{
+    for (int i = count - 1; i >= 0; i--, value /= 10) {
+        at[i] = (char)('0' + value % 10);
+    }
+    at[count] = suffix;
+    return at + count + 1;
+}
+
 size_t moment_write(const struct moment *moment, bool is_micro, char out_text[MOMENT_TEXT_MAX])
 {
     int64_t days = moment->seconds / DAY, rest = moment->seconds % DAY, year;
-    char fraction[16] = "";
-    int month, day, size;
+    char *at = out_text;
+    int month, day;
 
     if (rest < 0) {
         rest += DAY;
@@ -153,12 +163,17 @@ size_t moment_write(const struct moment *moment, bool is_micro, char out_text[MO
     }
     date_from_days(days, &year, &month, &day);
     year = year < 0 ? 0 : year > 9999 ? 9999 : year;
+    at = put_digits(at, year, 4, '-');
+    at = put_digits(at, month, 2, '-');
+    at = put_digits(at, day, 2, 'T');
+    at = put_digits(at, rest / 3600, 2, ':');
+    at = put_digits(at, rest / 60 % 60, 2, ':');
+    at = put_digits(at, rest % 60, 2, is_micro ? '.' : 'Z');
     if (is_micro) {
-        (void)snprintf(fraction, sizeof fraction, ".%06d", moment->nanos / 1000);
+        at = put_digits(at, moment->nanos / 1000, 6, 'Z');
     }
-    size = snprintf(out_text, MOMENT_TEXT_MAX, "%04d-%02d-%02dT%02d:%02d:%02d%sZ", (int)year, month,
-        day, (int)(rest / 3600), (int)(rest / 60 % 60), (int)(rest % 60), fraction);
-    return (size_t)size;
+    *at = '\0';
+    return (size_t)(at - out_text);
 }
 
 /* "2y327d", or "2y" where there is nothing of the smaller unit. */

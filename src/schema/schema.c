@@ -145,12 +145,14 @@ const struct schema_struct *schema_struct_find(const char *name)
 static const struct schema_field *find_by_tag(const struct schema_struct *object, struct bytes name)
 {
     uint8_t tag = (uint8_t)(name.size * 37 + (size_t)name.base[0] * 5 + name.base[name.size - 1]);
+    const uint8_t *end = object->tags + object->field_count;
 
-    for (uint16_t i = 0; i < object->field_count; i++) {
-        const char *other = object->tags[i] == tag ? object->fields[i].name : NULL;
+    for (const uint8_t *at = object->tags; (at = memchr(at, tag, (size_t)(end - at))) != NULL;
+         at++) {
+        const struct schema_field *field = &object->fields[at - object->tags];
 
-        if (other != NULL && bytes_are_equal(name, bytes_of_string(other))) {
-            return &object->fields[i];
+        if (bytes_are_equal(name, bytes_of_string(field->name))) {
+            return field;
         }
     }
     return NULL;

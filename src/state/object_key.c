@@ -19,12 +19,41 @@ struct object_key object_key_of(
     };
 }
 
+/* Whether all eight bytes are printable ASCII. */
+static bool is_printable(uint64_t word)
+{
+    const uint64_t ones = 0x0101010101010101u;
+
+    return ((word | (word - ones * ' ') | (word + ones)) & ones * 0x80) == 0;
+}
+
+/* The common case of is_part(), a word at a time. False does not mean that the part is invalid. */
+static bool is_plain(struct bytes part)
+{
+    if (part.size < 4) {
+        return part.size == 0;
+    }
+    if (part.size < 8) {
+        return is_printable(
+            bytes_get_u32(part.base) | (uint64_t)bytes_get_u32(part.base + part.size - 4) << 32);
+    }
+    for (size_t at = 0; at < part.size - 8; at += 8) {
+        if (!is_printable(bytes_get_u64(part.base + at))) {
+            return false;
+        }
+    }
+    return is_printable(bytes_get_u64(part.base + part.size - 8));
+}
+
 static bool is_part(struct bytes part, size_t size_min, size_t size_max)
 {
     uint8_t bits = 0;
 
     if (part.size < size_min || part.size > size_max) {
         return false;
+    }
+    if (is_plain(part)) {
+        return true;
     }
     for (size_t i = 0; i < part.size; i++) {
         if (part.base[i] < ' ' || part.base[i] == DELETE_CHARACTER) {

@@ -57,6 +57,9 @@ struct pod_security pod_security_of(const struct doc *namespace, enum pod_securi
     char key[64];
     const struct doc *value;
 
+    if (labels == NULL) {
+        return security;
+    }
     (void)snprintf(key, sizeof key, PREFIX "%s", modes[mode]);
     value = doc_get(labels, bytes_of_string(key));
     if (value != NULL && value->type == DOC_STRING) {

@@ -342,6 +342,14 @@ static void fill_affinity(struct tree *tree, const struct doc *pod, struct doc *
 
 /* -- Pod Security ------------------------------------------------------------------------------ */
 
+static bool has_security_labels(const struct object *namespace)
+{
+    static const char prefix[] = "pod-security.kubernetes.io/";
+    struct bytes labels = object_peek_value(namespace, "metadata", "labels");
+
+    return labels.size > 0 && memmem(labels.base, labels.size, prefix, sizeof prefix - 1) != NULL;
+}
+
 enum err admission_pod_namespace(
     const struct view *view, struct bytes name, struct tree *tree, struct doc *out_namespace)
 {
@@ -349,7 +357,7 @@ enum err admission_pod_namespace(
     struct object *object = view_get(view, &key);
 
     *out_namespace = doc_object();
-    return object == NULL
+    return object == NULL || !has_security_labels(object)
                ? ERR_OK
                : object_doc_of(object, builtin_kind(KIND_NAMESPACE), 0, tree->arena, out_namespace);
 }

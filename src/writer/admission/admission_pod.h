@@ -50,7 +50,8 @@ MUST_USE enum err admission_pod_check(struct tree *tree, const struct admission_
 MUST_USE enum err admission_pod_check_security(struct tree *tree,
     const struct admission_pod *admission, const struct doc *pod, struct failure *out_failure);
 
-/* Decode the named Namespace; an empty object if it does not exist. ERR_NO_MEMORY, ERR_CORRUPT. */
+/* Decode the named Namespace; an empty object if it does not exist or has no Pod Security labels.
+ * ERR_NO_MEMORY, ERR_CORRUPT. */
 MUST_USE enum err admission_pod_namespace(
     const struct view *view, struct bytes name, struct tree *tree, struct doc *out_namespace);
 

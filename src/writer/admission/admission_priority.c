@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/groups/scheduling/priority_class.h"
+#include "state/object_peek.h"
 
 static const char *const group = "scheduling.k8s.io", *const resource = "priorityclasses";
 
@@ -65,6 +66,9 @@ static enum err find_default(
         struct resolved resolved;
         bool is_default = false;
 
+        if (object_peek_value(object, "globalDefault", NULL).size == 0) {
+            continue;
+        }
         err = read_class(tree, object, &is_default, &resolved);
         if (is_default && (!is_found || resolved.priority < out_resolved->priority)) {
             *out_resolved = resolved;

@@ -141,12 +141,32 @@ static void a_range_holds_its_resource_or_namespace_and_no_other(void **cmocka_s
         ERR_INVALID);
 }
 
+static void every_byte_of_a_name_is_checked(void **cmocka_state)
+{
+    struct object_key key = object_key_of("", "pods", "", "");
+    uint8_t name[20];
+    (void)cmocka_state;
+
+    for (size_t size = 1; size <= sizeof name; size++) {
+        key.name = bytes_of(name, size);
+        for (size_t i = 0; i < size * 256; i++) {
+            uint8_t byte = (uint8_t)(i % 256);
+
+            memset(name, i % 2 == 0 ? ' ' : '~', size);
+            name[i / 256] = byte;
+            assert_int_equal(
+                object_key_validate(&key), byte >= ' ' && byte <= '~' ? ERR_OK : ERR_INVALID);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_is_its_parts_with_zeros_between),
         cmocka_unit_test(decoding_gives_the_parts_back),
         cmocka_unit_test(parts_that_cannot_be_are_refused),
+        cmocka_unit_test(every_byte_of_a_name_is_checked),
         cmocka_unit_test(bytes_that_are_no_key_are_refused),
         cmocka_unit_test(bytes_sort_as_the_parts_do),
         cmocka_unit_test(a_range_holds_its_resource_or_namespace_and_no_other),
