@@ -163,6 +163,15 @@ foreach(part tidy lint raft sim power nemesis e2e history docs twin programs kub
     endif()
 endforeach()
 
+# Instruction counts do not depend on the machine's load, so a regression can fail a test.
+if(RECKON_CHECK)
+    add_test(NAME bench/instructions COMMAND ${Python3_EXECUTABLE} -B
+        ${PROJECT_SOURCE_DIR}/bench/instructions/instructions.py
+        --reckon ${PROJECT_SOURCE_DIR}/build/release/reckon)
+    set_tests_properties(bench/instructions PROPERTIES LABELS bench ${cluster_load}
+        SKIP_RETURN_CODE 77)
+endif()
+
 # Check that docs/reference/api-resources.md matches the schema tables.
 file(GLOB schema_tables CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/schema/groups/*/*.def)
 add_test(NAME schema/kinds-page COMMAND ${Python3_EXECUTABLE}

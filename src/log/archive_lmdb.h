@@ -14,7 +14,7 @@
 extern const struct archive_ops archive_lmdb_ops;
 
 /* Bytes of address space that the map takes at first; a larger file gets a larger map. */
-#define ARCHIVE_LMDB_MAP_SIZE (64ull << 30)
+#define ARCHIVE_LMDB_MAP_SIZE (32ull << 30)
 
 /* As archive_lmdb_ops.open, with a map of at least `map_size` bytes: tests make it small. */
 MUST_USE enum err archive_lmdb_open(struct env *env, const char *dir, bool is_read_only,
