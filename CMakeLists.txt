@@ -136,6 +136,7 @@ list(FILTER cli_sources EXCLUDE REGEX "/cli/main\\.c$")
 set_target_properties(cli PROPERTIES SOURCES "${cli_sources}")
 add_executable(reckon src/cli/main.c)
 target_link_libraries(reckon PRIVATE cli)
+include(profile)
 
 add_subdirectory(packaging)
 
