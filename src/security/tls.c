@@ -245,7 +245,6 @@ static enum err set_rules(
     SSL_CTX_set_session_cache_mode(ssl_ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(ssl_ctx, CHAIN_SIZE_MAX);
     SSL_CTX_set_cert_verify_callback(ssl_ctx, tls_session_verify_peer, context->rules);
-    SSL_CTX_set_keylog_callback(ssl_ctx, tls_session_note_secret);
     if (SSL_CTX_set_num_tickets(ssl_ctx, 0) != 1 ||
         SSL_CTX_set_min_proto_version(
             ssl_ctx, options->allows_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION) != 1 ||

@@ -39,7 +39,4 @@ struct tls_context {
  * the handshake with an alert. */
 int tls_session_verify_peer(X509_STORE_CTX *store, void *data);
 
-/* OpenSSL's key log callback, which is its only way to export the traffic secrets. */
-void tls_session_note_secret(const SSL *ssl, const char *line);
-
 #endif

@@ -3,8 +3,6 @@
  * OpenSSL reads and writes through a BIO of our own that borrows the fed chunk and appends to the
  * caller's buffer. Without read-ahead OpenSSL takes record after record out of the chunk and keeps
  * an unfinished one itself, so nothing of the chunk has to be copied aside.
- *
- * A TLS 1.3 server frees OpenSSL's connection after the handshake, and continues with tls_record.h.
  */
 #include "security/tls_impl.h"
 
@@ -15,7 +13,6 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "security/tls/tls_record.h"
 
 enum {
     /* Header, explicit nonce (TLS 1.2), inner type, tag: what a record adds at most. */
@@ -28,10 +25,7 @@ enum {
 
 /* `error` is set once and stays; `is_ready` never goes back. */
 struct tls_session {
-    SSL *ssl; /* NULL once `record` has taken over. */
-    struct tls_record *record;
-    struct tls_record_secrets secrets; /* Erased when the handshake ends. */
-    unsigned secrets_count;
+    SSL *ssl;
     struct buffer *output;
     struct bytes input;    /* What is left of the fed chunk. */
     size_t handshake_size; /* Bytes taken in before the session was ready. */
@@ -128,25 +122,6 @@ int tls_session_verify_peer(X509_STORE_CTX *store, void *data)
                : 0;
 }
 
-/* Whether `line` has the label and ends in a secret, which is then decoded to `out_secret`. */
-static bool read_secret(const char *line, const char *label, uint8_t *out_secret)
-{
-    return strncmp(line, label, strlen(label)) == 0 &&
-           OPENSSL_hexstr2buf_ex(
-               out_secret, SHA384_DIGEST_LENGTH, NULL, strrchr(line, ' ') + 1, '\0') == 1;
-}
-
-void tls_session_note_secret(const SSL *ssl, const char *line)
-{
-    struct tls_session *session = SSL_get_app_data(ssl);
-
-    if (SSL_is_server(ssl) == 1 && !session->is_ready &&
-        (read_secret(line, "CLIENT_TRAFFIC_SECRET_0 ", session->secrets.client) ||
-            read_secret(line, "SERVER_TRAFFIC_SECRET_0 ", session->secrets.server))) {
-        session->secrets_count++;
-    }
-}
-
 /* -- Sessions -- */
 
 /* Keep the reason why OpenSSL failed, and say it in our words. */
@@ -178,17 +153,6 @@ static enum err fail(struct tls_session *session)
     return error->code;
 }
 
-/* OpenSSL stays in charge of TLS 1.2 and of clients that asked for short records (RFC 6066, 4).
- * It has used no application key yet, because it sends no tickets and does not read ahead. */
-static bool can_take_over(const struct tls_session *session)
-{
-    uint8_t limit = SSL_SESSION_get_max_fragment_length(SSL_get_session(session->ssl));
-
-    return session->secrets_count == 2 && SSL_version(session->ssl) == TLS1_3_VERSION &&
-           SSL_has_pending(session->ssl) == 0 &&
-           (limit < TLSEXT_max_fragment_length_512 || limit > TLSEXT_max_fragment_length_4096);
-}
-
 static void become_ready(struct tls_session *session)
 {
     const unsigned char *protocol = NULL;
@@ -200,15 +164,6 @@ static void become_ready(struct tls_session *session)
         memcpy(session->protocol, protocol, size);
     }
     session->is_ready = true;
-    if (can_take_over(session)) {
-        session->record = tls_record_create(
-            SSL_get_current_cipher(session->ssl), &session->secrets, session->output);
-    }
-    OPENSSL_cleanse(&session->secrets, sizeof session->secrets);
-    if (session->record != NULL) {
-        SSL_free(session->ssl);
-        session->ssl = NULL;
-    }
 }
 
 /* Move the handshake on as far as the input allows. */
@@ -293,8 +248,6 @@ void tls_session_destroy(struct tls_session **session)
 {
     if (*session != NULL) {
         SSL_free((*session)->ssl);
-        tls_record_destroy(&(*session)->record);
-        OPENSSL_cleanse(&(*session)->secrets, sizeof(*session)->secrets);
         free((*session)->peer);
         free((*session)->packed_peer);
         free(*session);
@@ -310,8 +263,7 @@ void tls_session_feed(struct tls_session *session, struct bytes chunk)
     }
 }
 
-/* The counterpart of tls_record_read(). */
-static enum err read_with_openssl(SSL *ssl, uint8_t *base, size_t size, size_t *out_size)
+static enum err read_once(SSL *ssl, uint8_t *base, size_t size, size_t *out_size)
 {
     int result;
 
@@ -337,10 +289,7 @@ static enum err read_records(
 
     while (err == ERR_OK && got > 0 && done < size) {
         got = 0;
-        err =
-            session->record != NULL
-                ? tls_record_read(session->record, &session->input, base + done, size - done, &got)
-                : read_with_openssl(session->ssl, base + done, size - done, &got);
+        err = read_once(session->ssl, base + done, size - done, &got);
         done += got;
     }
     if (err == ERR_CLOSED) {
@@ -475,10 +424,7 @@ enum err tls_session_write(struct tls_session *session, const struct bytes *part
     if (buffer_reserve(output, tls_sealed_size(size)) == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (session->record == NULL) {
-        return write_parts(session, parts, count);
-    }
-    return tls_record_write(session->record, parts, size) == ERR_OK ? ERR_OK : fail(session);
+    return write_parts(session, parts, count);
 }
 
 void tls_session_close(struct tls_session *session)
@@ -489,11 +435,7 @@ void tls_session_close(struct tls_session *session)
     session->is_closed = true;
     ERR_clear_error();
     /* Where the output has no room, the peer will see a cut instead of an end. */
-    if (session->record != NULL) {
-        tls_record_close(session->record);
-    } else {
-        (void)SSL_shutdown(session->ssl);
-    }
+    (void)SSL_shutdown(session->ssl);
     ERR_clear_error();
 }
 

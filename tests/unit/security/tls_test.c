@@ -587,7 +587,7 @@ static void keys_can_be_updated_while_talking(void **cmocka_state)
     }
 }
 
-/* The last round asks for records of 512 bytes, which only OpenSSL's record layer can do. */
+/* The last round asks for records of 512 bytes. */
 static void each_suite_and_a_limit_of_the_record_size_work(void **cmocka_state)
 {
     static const char *const suites[] = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384",
