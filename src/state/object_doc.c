@@ -216,15 +216,16 @@ enum err object_doc_pack_change(const struct object *before, const struct doc *d
     buffer_init(&body, OBJECT_BODY_MAX);
     buffer_init(&delta, OBJECT_BODY_MAX);
     err = object_doc_pack(doc, arena, &body);
-    if (err == ERR_OK) {
-        err = delta_make(object_body(before), buffer_bytes(&body), arena, &delta);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = delta_make(object_body(before), buffer_bytes(&body), arena, &delta);
     *out_is_delta = err == ERR_OK && delta.size < body.size / 2 &&
                     is_right(object_body(before), buffer_bytes(&body), buffer_bytes(&delta), arena);
     if (*out_is_delta) {
         chosen = &delta;
     } else if (err == ERR_TOO_BIG || err == ERR_TOO_DEEP || err == ERR_MALFORMED) {
-        err = body.size > 0 ? ERR_OK : err; /* A put needs no delta. */
+        err = ERR_OK; /* A put needs no delta. */
     }
     return err == ERR_OK ? buffer_append(out_payload, chosen->base, chosen->size) : err;
 }

@@ -72,6 +72,7 @@ static void a_small_change_is_packed_as_a_delta(void **cmocka_state)
     struct object_key_bytes encoded;
     struct object *object;
     struct doc doc, data = doc_object();
+    static char large[OBJECT_BODY_MAX];
     struct tree tree;
     bool is_delta;
 
@@ -100,6 +101,11 @@ static void a_small_change_is_packed_as_a_delta(void **cmocka_state)
     tree_set(&tree, &doc, "data", data);
     assert_int_equal(object_doc_pack_change(object, &doc, &arena, &payload, &is_delta), ERR_OK);
     assert_false(is_delta);
+    memset(large, 'a', sizeof large);
+    tree_set(&tree, &data, "y", doc_string(bytes_of(large, sizeof large)));
+    tree_set(&tree, &doc, "data", data);
+    assert_int_equal(
+        object_doc_pack_change(object, &doc, &arena, &payload, &is_delta), ERR_TOO_BIG);
     object_unref(object);
 }
 
