@@ -20,6 +20,7 @@
 #include "state/registry/type_registry.h"
 
 enum { OWNERS_MAX = 256, PERCENT = 100, DISRUPTED_S = 120, MS_PER_S = 1000 };
+_Static_assert(OWNERS_MAX == 256, "a message names it");
 
 /* The state of one reconcile of a PodDisruptionBudget. */
 struct tally {
@@ -33,9 +34,10 @@ struct tally {
     int64_t pods, healthy;
     int64_t owner_replicas; /* The sum of the owners' desired replicas. */
     bool has_unknown_scale; /* The scale of some pod's controller is unknown. */
-    bool has_unmanaged;     /* A pod has no controller. */
-    struct doc disrupted;   /* The unexpired entries of status.disruptedPods. */
-    uint64_t expires_ms;    /* When the first entry of `disrupted` expires; 0: never. */
+    bool has_too_many_owners;
+    bool has_unmanaged;   /* A pod has no controller. */
+    struct doc disrupted; /* The unexpired entries of status.disruptedPods. */
+    uint64_t expires_ms;  /* When the first entry of `disrupted` expires; 0: never. */
 };
 
 /* -- Change handlers --------------------------------------------------------------------------- */
@@ -103,7 +105,7 @@ static enum err count_owner(struct tally *tally, const struct object *pod)
         tally->has_unmanaged = true;
         return ERR_OK;
     }
-    if (scaled == NULL || tally->owners_count == OWNERS_MAX) {
+    if (scaled == NULL) {
         tally->has_unknown_scale = true;
         return ERR_OK;
     }
@@ -111,6 +113,10 @@ static enum err count_owner(struct tally *tally, const struct object *pod)
         if (memcmp(tally->owners[i], object_uid(scaled), OBJECT_UID_SIZE) == 0) {
             return ERR_OK;
         }
+    }
+    if (tally->owners_count == OWNERS_MAX) {
+        tally->has_too_many_owners = true;
+        return ERR_OK;
     }
     memcpy(tally->owners[tally->owners_count++], object_uid(scaled), OBJECT_UID_SIZE);
     key = lookup_key(scaled);
@@ -232,13 +238,15 @@ static struct doc make_condition(struct tally *tally, bool is_allowed, bool is_f
     struct tree *tree = &tally->tree;
     struct doc generation = doc_int(GET_INT(&tally->doc, Object.metadata.generation));
     const char *reason = is_allowed ? "SufficientPods" : "InsufficientPods";
+    const char *failure = tally->has_too_many_owners
+                              ? "the budget covers more than the limit of 256 workloads"
+                              : "found no controllers with a scale for some of the pods";
     const struct condition_fields fields = {.type = "DisruptionAllowed",
         .is_true = is_allowed,
         .observed_generation = &generation,
         .now = lookup_now(tally->input, tree),
         .reason = doc_text(is_failure ? "SyncFailed" : reason),
-        .message =
-            doc_text(is_failure ? "found no controllers with a scale for some of the pods" : "")};
+        .message = doc_text(is_failure ? failure : "")};
 
     return condition_build(tree, condition_find(&tally->doc, fields.type), &fields);
 }
@@ -266,7 +274,7 @@ static enum err write_status(struct tally *tally, struct reaction *reaction)
     const struct doc *available = GET(&tally->doc, PodDisruptionBudget.spec.minAvailable);
     bool needs_owners = HAS(&tally->doc, PodDisruptionBudget.spec.maxUnavailable) ||
                         (available != NULL && available->type == DOC_STRING);
-    bool is_failure = needs_owners && tally->has_unknown_scale;
+    bool is_failure = needs_owners && (tally->has_unknown_scale || tally->has_too_many_owners);
     int64_t expected, desired, allowed;
     struct doc status = doc_object(), conditions = doc_array(), after;
 
@@ -325,4 +333,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor disruption_reactor = {
-    .name = "disruption-controller", .version = 3, .on_change = on_change, .react = react};
+    .name = "disruption-controller", .version = 4, .on_change = on_change, .react = react};

@@ -101,6 +101,45 @@ TEST_WITH(missing_pods_count_against_the_desired_replicas, setup, teardown)
     assert_status("1", "4", "3", "4");
 }
 
+static void put_workload_with_two_pods(int number)
+{
+    char yaml[640];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: ReplicationController, metadata: {name: w%d, uid: "
+        "22222222-2222-4222-8222-%012d}, spec: {replicas: 2, selector: {app: db}, template: "
+        "{metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: i}]}}}}",
+        number, number);
+    crew_rig_put(&rig, yaml);
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(yaml, sizeof yaml,
+            "{apiVersion: v1, kind: Pod, metadata: {name: w%d-%d, labels: {app: db}, "
+            "ownerReferences: [{apiVersion: v1, kind: ReplicationController, name: w%d, "
+            "controller: "
+            "true, uid: 22222222-2222-4222-8222-%012d}]}, spec: {containers: [{name: c, image: "
+            "i}]}, "
+            "status: {phase: Running, conditions: [{type: Ready, status: \"True\"}]}}",
+            number, i, number, number);
+        crew_rig_put(&rig, yaml);
+    }
+}
+
+TEST_WITH(a_budget_covers_256_workloads_and_names_the_limit_beyond, setup, teardown)
+{
+    struct doc budget;
+
+    for (int i = 0; i < 256; i++) {
+        put_workload_with_two_pods(i);
+    }
+    put_budget("maxUnavailable: 1");
+    assert_status("1", "512", "511", "512");
+    put_workload_with_two_pods(256);
+    crew_rig_settle(&rig);
+    budget = crew_rig_get(&rig, "poddisruptionbudgets", "b");
+    assert_string_equal(crew_rig_text(&rig, &budget, "status.disruptionsAllowed"), "0");
+    assert_non_null(strstr(crew_rig_text(&rig, &budget, "status.conditions.0.message"), "256"));
+}
+
 TEST_WITH(a_pod_that_a_client_lists_as_disrupted_is_unhealthy_for_two_minutes, setup, teardown)
 {
     const struct moment now = {.seconds = (int64_t)(rig.now_ms / 1000)};
