@@ -125,7 +125,7 @@ static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_S
         if (env_now_ms(console->env) - changed_ms > console->timeout_ms) {
             return error_set(error, ERR_TIMEOUT,
                 "the leader continues in the background; %" PRIu64 " of %" PRIu64
-                " Secrets are re-encrypted so far, see reckon seal list",
+                " Secrets are re-encrypted so far, see reckon encryption list",
                 done, query->secrets);
         }
         err = pause_polling(console, error);
@@ -154,8 +154,9 @@ enum exit_code run_seal_rotate(const struct arguments *arguments)
         return console_fail(&console, "encryption rotate", &error);
     }
     seal_keys_name(id, name);
-    printf("%" PRIu64
-           " Secrets are encrypted with key %s: save it to restore backups (reckon seal key)\n",
+    printf(
+        "%" PRIu64
+        " Secrets are encrypted with key %s: save it to restore backups (reckon encryption key)\n",
         query.secrets, name);
     return EXIT_CODE_OK;
 }
@@ -193,7 +194,7 @@ enum exit_code run_seal_key(const struct arguments *arguments)
     struct error error = {0};
 
     if (arguments->data == NULL) {
-        fprintf(stderr, "reckon seal key: --data is required\n");
+        fprintf(stderr, "reckon encryption key: --data is required\n");
         return EXIT_CODE_USAGE;
     }
     if (console_open(&console, arguments, &error) != ERR_OK ||
