@@ -150,14 +150,14 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="200 nodes for 15 s")
     parser.add_argument("--nodes", type=int, help="the number of kubelets (default 5000)")
     parser.add_argument("--pods-per-node", type=int, default=30, help="(default 30)")
-    parser.add_argument("--seconds", type=int, help="duration of the steady state (default 90)")
+    parser.add_argument("--seconds", type=int, help="duration of the steady state (default 60)")
     parser.add_argument("--pods-per-second", type=int, default=10,
                         help="pods created, and as many deleted, in the steady state (default 10)")
     parser.add_argument("--reckon", default=ROOT / "build/release/reckon", help="the binary")
     parser.add_argument("--out", default=os.devnull, help="file for the figures, as JSON lines")
     options = parser.parse_args()
     options.nodes = options.nodes or (200 if options.quick else 5000)
-    options.seconds = options.seconds or (15 if options.quick else 90)
+    options.seconds = options.seconds or (15 if options.quick else 60)
     if min(options.nodes, options.seconds, options.pods_per_node, options.pods_per_second) < 1:
         parser.error("sizes and rates must be positive")
     return options

@@ -22,6 +22,7 @@ import (
 	"math/big"
 	"math/rand"
 	"os"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,6 +125,9 @@ func placeOf(number int) (string, int) {
 func fillCluster(writer user) {
 	forEach(job.Nodes*job.PodsPerNode, 64, func(n int) {
 		namespace, node := placeOf(n)
+		if n > 0 && n%25000 == 0 {
+			log.Printf("%d pods", n)
+		}
 		starting <- struct{}{}
 		writer.any().call("mutating/POST pods", "POST", "/api/v1/namespaces/"+namespace+"/pods",
 			fill(job.BoundPod, n, node))
@@ -133,15 +137,23 @@ func fillCluster(writer user) {
 	}
 }
 
-func startReaders(reader user, kubelets []*kubelet) {
+// Returns a function that stops the reads and waits for those in flight, which may be the slowest.
+func startReaders(reader user, kubelets []*kubelet) (stop func()) {
+	var running sync.RWMutex
+	read := func(name, path string) {
+		go func() {
+			running.RLock()
+			defer running.RUnlock()
+			reader.any().call(name, "GET", path, nil)
+		}()
+	}
 	list := func(path, selector string) {
-		go reader.any().call(listName(path, selector), "GET", path+"?fieldSelector="+selector, nil)
+		read(listName(path, selector), path+"?fieldSelector="+selector)
 	}
 	every(100*time.Millisecond, func() {
 		number := rand.Intn(job.Nodes * job.PodsPerNode)
 		namespace, _ := placeOf(number)
-		go reader.any().call("resource/GET pods", "GET",
-			pod{namespace: namespace, name: fmt.Sprintf("p%08d", number)}.path(), nil)
+		read("resource/GET pods", pod{namespace: namespace, name: fmt.Sprintf("p%08d", number)}.path())
 	})
 	every(time.Second, func() {
 		list("/api/v1/namespaces/"+job.Namespaces[rand.Intn(len(job.Namespaces))]+"/pods", "")
@@ -149,6 +161,7 @@ func startReaders(reader user, kubelets []*kubelet) {
 	every(time.Second, func() { list("/api/v1/pods", kubelets[rand.Intn(job.Nodes)].podSelector()) })
 	every(5*time.Second, func() { list("/api/v1/nodes", "") })
 	every(15*time.Second, func() { list("/api/v1/pods", "") })
+	return running.Lock
 }
 
 // Creates pods for the scheduler at a fixed rate, and deletes each a second after it runs. Returns
@@ -196,6 +209,7 @@ func churn(writer, observer user) {
 
 func main() {
 	log.SetPrefix("simulator: ")
+	debug.SetGCPercent(200) // Each collection scans two goroutines per watch.
 	must(json.NewDecoder(os.Stdin).Decode(&job))
 	ca = loadKeyPair("ca")
 	roots.AddCert(ca.Leaf)
@@ -206,8 +220,9 @@ func main() {
 	endPhase()
 	fillCluster(writer)
 	endPhase()
-	startReaders(reader, kubelets)
+	stopReaders := startReaders(reader, kubelets)
 	churn(writer, observer)
+	stopReaders()
 	endPhase()
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
