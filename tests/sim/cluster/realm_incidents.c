@@ -113,7 +113,7 @@ static uint64_t revision_of(struct realm_incidents *run)
 static void make_changes(struct realm_incidents *run, uint64_t count, bool may_roll)
 {
     for (uint64_t i = 0; i < count; i++) {
-        realm_run(run->realm, 1 + realm_chance(run->realm, PAUSE_MS), true);
+        realm_run(run->realm, 1 + dice_below(&run->dice, PAUSE_MS), true);
         realm_incidents_change(run, may_roll);
     }
 }
@@ -122,7 +122,7 @@ static void set_up(struct realm_incidents *run, const struct realm_scenario *sce
 {
     struct realm *realm = run->realm;
 
-    run->web = (struct realm_workload){.replicas = 1 + (int)realm_chance(realm, 3),
+    run->web = (struct realm_workload){.replicas = 1 + (int)dice_below(&run->dice, 3),
         .image = "web",
         .argument = "serve",
         .level = "info",
@@ -133,7 +133,7 @@ static void set_up(struct realm_incidents *run, const struct realm_scenario *sce
         .placement = "",
         .volume = ""};
     do {
-        uint64_t choice = realm_chance(realm, REALM_CRON_JOB + 3);
+        uint64_t choice = dice_below(&run->dice, REALM_CRON_JOB + 3);
 
         run->web.kind = choice > REALM_CRON_JOB ? REALM_DEPLOYMENT : (enum realm_kind)choice;
     } while ((scenario->kinds >> run->web.kind & 1) == 0);
@@ -155,8 +155,8 @@ static void set_up(struct realm_incidents *run, const struct realm_scenario *sce
  */
 static void make_history(struct realm_incidents *run, const struct realm_scenario *scenario)
 {
-    uint64_t early = 10 + realm_chance(run->realm, 40), late = realm_chance(run->realm, 20);
-    uint64_t between = realm_chance(run->realm, CHANGES - early - late);
+    uint64_t early = 10 + dice_below(&run->dice, 40), late = dice_below(&run->dice, 20);
+    uint64_t between = dice_below(&run->dice, CHANGES - early - late);
     uint64_t stable_ms = run->web.kind == REALM_CRON_JOB ? SCHEDULE_MS : 2 * STABLE_MS;
 
     make_changes(run, early, true);
@@ -292,6 +292,7 @@ struct realm_incidents_result realm_incidents_run(
     run->realm = run->client.realm = realm;
     realm->rollback = &run->client;
     realm->incidents = run;
+    run->dice.state = options->seed;
     set_up(run, scenario);
     make_history(run, scenario);
     result = judge(run, undoes);

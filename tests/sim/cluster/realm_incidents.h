@@ -14,6 +14,7 @@
 #define SIM_CLUSTER_REALM_INCIDENTS_H
 
 #include "sim/cluster/realm_rollback.h"
+#include "support/dice.h"
 
 #define REALM_INCIDENTS_SHOP "/namespaces/shop/"
 #define REALM_INCIDENTS_OTHERS 6
@@ -33,6 +34,9 @@ struct realm_workload {
 struct realm_incidents {
     struct realm_rollback client;
     struct realm *realm;
+    /* Chooses the history. It is not the simulation's generator, so that a seed keeps its history
+     * when the servers draw more or fewer random numbers. */
+    struct dice dice;
     struct realm_workload web;
     /* The breaking change. */
     const char *name;

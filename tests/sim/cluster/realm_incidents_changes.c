@@ -34,7 +34,7 @@ void realm_incidents_ask(
 
 static int below(struct realm_incidents *run, int bound)
 {
-    return (int)realm_chance(run->realm, (uint64_t)bound);
+    return (int)dice_below(&run->dice, (uint64_t)bound);
 }
 
 /* -- shop/web ---------------------------------------------------------------------------------- */

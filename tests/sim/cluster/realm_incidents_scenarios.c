@@ -55,7 +55,7 @@ static void delete_pods(struct realm_incidents *run)
     char target[TARGET_MAX] = "/api/v1" SHOP "pods?labelSelector=app%3Dweb";
     struct object_key key;
 
-    if (realm_chance(run->realm, 2) == 0) {
+    if (dice_below(&run->dice, 2) == 0) {
         CHECK(object_key_decode(object_key_encoded(find_pod(view)), &key) == ERR_OK);
         (void)snprintf(target, sizeof target, "/api/v1" SHOP "pods/%.*s", TEXT_OF(key.name));
     }
@@ -64,7 +64,7 @@ static void delete_pods(struct realm_incidents *run)
 
 static void replace_pods(struct realm_incidents *run)
 {
-    if (realm_chance(run->realm, 3) == 0) {
+    if (dice_below(&run->dice, 3) == 0) {
         run->web.restarts++;
         realm_incidents_apply(run);
     } else {
@@ -77,7 +77,7 @@ static void restart_container(struct realm_incidents *run)
     if (run->web.kind == REALM_CRON_JOB) {
         return;
     }
-    if (realm_chance(run->realm, 4) == 0) {
+    if (dice_below(&run->dice, 4) == 0) {
         run->kills_one = true;
     } else {
         replace_pods(run);
