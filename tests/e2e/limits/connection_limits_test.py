@@ -188,6 +188,13 @@ def bursts(group):
         for _ in streams:  # The server gives the watches their turns between the pings.
             client.ping()
         expect(group.ask(1, "GET", path + "/large")[0] == 200, "other clients are served")
+        last = max(one for one in streams if client.succeeds(one))
+        client.send(WINDOW_UPDATE, 0, last, struct.pack("!I", 1 << 30))
+        for stream in streams:
+            if stream != last:
+                client.send(RST_STREAM, 0, stream, struct.pack("!I", CANCEL))
+        client.until(lambda: client.bodies[last].endswith(b"\n"))
+        expect(b'"ADDED"' in client.bodies[last], "a paused watch continues when there is room")
     for method, query, refusal in (("GET", "/large", '"code":429'),
                                    ("PATCH", "/large?dryRun=All", "ended with status 200")):
         with Client(group) as client:
