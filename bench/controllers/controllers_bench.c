@@ -10,7 +10,7 @@
  * For a simulated figure, the controller manager forms its batches for that many threads, but one
  * thread runs them. Each job's CPU time is then assigned to the simulated thread that is free
  * first, and the CPU time outside the batches is added. This ignores contention for caches and
- * memory. The simulated figure for 2 threads shows how close the simulation is.
+ * memory. The simulated figures for 1 and 2 threads show how close the simulation is.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ enum {
     SALT_SIZE = 16,
     NODES = 100,
     ARENA_MAX = 16 << 20,
-    RUNS = 5,
+    RUNS = 3,
     NAME_SIZE = 32,
     YAML_SIZE = 1024
 };
@@ -319,7 +319,8 @@ static void run_workload(
 {
     static const struct {
         const char *measured, *simulated;
-    } metrics[] = {{"1 thread, measured", NULL}, {"2 threads, measured", "2 threads, simulated"},
+    } metrics[] = {{"1 thread, measured", "1 thread, simulated"},
+        {"2 threads, measured", "2 threads, simulated"},
         {"4 threads, measured", "4 threads, simulated"},
         {"8 threads, measured", "8 threads, simulated"},
         {"16 threads, measured", "16 threads, simulated"}};
@@ -333,10 +334,8 @@ static void run_workload(
             report_add(report, workload->name, metrics[i].measured, "pods/s",
                 roll_out(env, workload, threads, pool));
         }
-        if (metrics[i].simulated != NULL) {
-            report_add(report, workload->name, metrics[i].simulated, "pods/s",
-                roll_out(env, workload, threads, NULL));
-        }
+        report_add(report, workload->name, metrics[i].simulated, "pods/s",
+            roll_out(env, workload, threads, NULL));
     }
 }
 
