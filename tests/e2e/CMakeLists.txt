@@ -59,6 +59,17 @@ if(RECKON_CHECK)
             ${PROJECT_SOURCE_DIR}/build/release/reckon)
         set_tests_properties(e2e/${name} PROPERTIES LABELS e2e ${cluster_load} SKIP_RETURN_CODE 77)
     endforeach()
+    set(length "")
+    if(RECKON_LONG)
+        set(length --long)
+    endif()
+    foreach(name agent controller history outbound server)
+        add_test(NAME e2e/${name}_limits COMMAND ${Python3_EXECUTABLE}
+            ${CMAKE_CURRENT_SOURCE_DIR}/limits/${name}_limits_test.py
+            ${PROJECT_SOURCE_DIR}/build/release/reckon ${length})
+        set_tests_properties(e2e/${name}_limits PROPERTIES LABELS e2e ${cluster_load}
+            SKIP_RETURN_CODE 77)
+    endforeach()
 endif()
 e2e_test(redaction_recipients redaction/recipients)
 e2e_test(custom_resources custom/custom_resources)

@@ -12,5 +12,5 @@ def capped(*command):
     return ["prlimit", "--data=%d" % MEMORY_MAX, *command]
 
 
-def cap(pid):
-    resource.prlimit(pid, resource.RLIMIT_DATA, (MEMORY_MAX, MEMORY_MAX))
+def cap(pid, size=MEMORY_MAX):
+    resource.prlimit(pid, resource.RLIMIT_DATA, (size, size))

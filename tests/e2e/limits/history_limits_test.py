@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The limits of docs/reference/limits.md for redaction, rollback, apply, audit reports and
+incidents, at the limit and past it. limit_cases.py has the usage.
+"""
+
+import base64
+import subprocess
+
+from limit_cases import CORE, PATIENCE_S, case, expect, long_case, main, resource, wait_for
+from memory_cap import MIB, capped
+
+RBAC = "rbac.authorization.k8s.io/v1"
+VALUE = "leaked-value-0123456789"
+
+
+def config_maps(prefix, count, **fields):
+    return [resource("v1", "ConfigMap", "%s%d" % (prefix, i), **fields) for i in range(count)]
+
+
+def command(server, *words, text=""):
+    """The exit code and all output."""
+    done = subprocess.run(capped(server.reckon, *words, "--data", server.data(1)), input=text,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=PATIENCE_S, check=False)
+    print(done.stdout[-400:], flush=True)
+    return done.returncode, done.stdout
+
+
+@case
+def redaction_layers(server):
+    """A live object that has the value stops the redaction, and is named."""
+    server.launch()
+    text = VALUE
+    for layers in range(1, 41):
+        text = base64.b64encode(text.encode()).decode()[:MIB // 2]
+        if layers in (4, 40):
+            server.apply(config_maps("layers%d-" % layers, 1, data={"a": text}))
+    code, output = command(server, "redact", "--value-stdin", text=VALUE)
+    expect(code != 0 and "layers4-0" in output and "layers40-0" not in output, "4 layers")
+
+
+@long_case
+def redaction_entries(server):
+    """Exceeds the limit by one entry: each entry is a request."""
+    def leak(count):
+        server.must("POST", CORE + "configmaps", config_maps("m", 1, data={"a": VALUE})[0])
+        for i in range(count - 1):
+            server.must("PATCH", CORE + "configmaps/m0", {"data": {"a": VALUE + str(i)}})
+        server.must("DELETE", CORE + "configmaps/m0")
+        return command(server, "redact", "--value-stdin", "--yes", text=VALUE)
+
+    server.launch()
+    expect(leak(8000)[0] == 0, "the redaction succeeds")
+    wait_for("the value is erased", lambda: "has no copy" in command(
+        server, "redact", "--value-stdin", text=VALUE)[1])
+    code, output = leak(8001)
+    expect(code == 1 and "more than 8000 entries" in output, "the error names the limit")
+
+
+@long_case
+def rollback_objects(server):
+    """Tested at three times the limit: ten times takes minutes."""
+    server.launch()
+    request = {"to": server.revision(), "dryRun": True,
+               "objects": [{"resource": "namespaces", "name": "default"}]}
+    server.apply(config_maps("a", 60000))
+    expect(len(server.must("POST", "/record/rollback", request)["changes"]) == 60000, "all")
+    server.apply(config_maps("b", 120000))
+    server.refused(413, "60,000", "POST", "/record/rollback", request)
+
+
+@case
+def errors_of_an_apply(server):
+    server.launch()
+    for count in (256, 2560):
+        code, status = server.send("POST", "/record/apply", {"items": config_maps("BAD", count)})
+        expect(code == 400 and len(status["details"]["causes"]) == 256, "256 errors are listed")
+        expect(str(count) in status["message"][:200], "all are counted: %.200s" % status["message"])
+
+
+@case
+def json_of_an_apply(server):
+    """The command reads at most 32 MiB, but a control character takes six bytes in JSON."""
+    def apply(count, value):
+        return command(server, "apply", "--dry-run", "-f", "-", text="\n---\n".join(
+            'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m%d}\ndata: {a: "%s"}' % (i, value)
+            for i in range(count)))
+
+    server.launch()
+    expect(apply(16, "a" * (MIB - 200))[0] == 0, "16 MiB are accepted")
+    code, output = apply(32, "\\a" * 450000)
+    expect(code == 1 and "16 MiB" in output, "the error names the limit")
+
+
+@long_case
+def ended_deadlines_of_a_namespace(server):
+    def request(number):
+        return {"items": config_maps("m", 1, data={"a": str(number)}), "confirmWithinSeconds": 3600}
+
+    server.launch()
+    for number in range(1000):
+        deadline = server.must("POST", "/record/apply", request(number))["deadline"]
+        server.must("POST", "/record/confirm", {"name": deadline["metadata"]["name"]})
+    server.refused(403, "1000", "POST", "/record/apply", request(1000))
+    server.must("POST", "/record/apply", {**request(1000), "namespace": "kube-public"})
+
+
+@long_case
+def grants_of_a_report(server):
+    def grant(numbers):
+        server.apply((resource(
+            RBAC, "RoleBinding", "b%d" % number, roleRef={"kind": "ClusterRole", "name": "view"},
+            subjects=[{"kind": "User", "name": "u%d" % i} for i in range(100)])
+            for number in numbers), batch=500)
+
+    path = "/record/who-can?verb=get&type=configmaps&namespace=default"
+    server.launch()
+    grant(range(499))
+    expect(len(server.get(path)["items"]) > 49900, "all grants are listed")
+    grant(range(499, 5000))
+    server.refused(413, "50000 rows", "GET", path)
+
+
+@long_case
+def containers_of_a_report(server):
+    def run(numbers):
+        names = ["c%d" % i for i in range(250)]
+        for number in numbers:
+            server.must("POST", CORE + "pods", resource("v1", "Pod", "p%d" % number, spec={
+                "schedulerName": "none", "automountServiceAccountToken": False,
+                "containers": [{"name": name, "image": "i"} for name in names]}))
+            server.must("PATCH", CORE + "pods/p%d/status" % number, {"status": {
+                "containerStatuses": [{"name": name, "image": "i", "imageID": "i", "state": {
+                    "running": {"startedAt": "2026-01-01T00:00:00Z"}}} for name in names]}})
+
+    server.launch()
+    run(range(200))
+    expect(len(server.get("/record/images")["items"]) == 50000, "all containers are listed")
+    run(range(200, 2000))
+    server.refused(413, "50000 rows", "GET", "/record/images")
+
+
+@long_case
+def changes_of_a_report(server):
+    server.launch()
+    path = "/record/changes?type=configmaps&namespace=default&from=" + server.revision()
+    server.apply(config_maps("a", 10000))
+    expect(len(server.get(path)["items"]) == 10000, "all changes are listed")
+    server.apply(config_maps("b", 90000))
+    server.refused(413, "10000", "GET", path)
+
+
+@long_case
+def analysed_incidents(server):
+    """Tested at twice the limit."""
+    def fail(numbers):
+        for number in numbers:
+            server.must("POST", CORE + "pods", resource("v1", "Pod", "p%d" % number, spec={
+                "schedulerName": "none", "containers": [{"name": "c", "image": "i%d" % number}]}))
+            server.must("PATCH", CORE + "pods/p%d/status" % number, {"status": {
+                "containerStatuses": [{"name": "c", "image": "i", "imageID": "", "state": {
+                    "waiting": {"reason": "ImagePullBackOff"}}}]}})
+        items = server.get("/record/incidents?namespace=default")["items"]
+        expect(len(items) == numbers.stop, "%d incidents, not %d" % (numbers.stop, len(items)))
+        return sum("more than 1000 newer incidents" in one["explanation"] for one in items)
+
+    server.launch()
+    expect(fail(range(1000)) == 0, "1,000 incidents are analysed")
+    expect(fail(range(1000, 2000)) == 1000, "the older ones say why they are not")
+
+
+if __name__ == "__main__":
+    main()
