@@ -6,6 +6,7 @@
 #include "writer/admission/service_alloc_impl.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -232,25 +233,25 @@ static void assign_health_port(struct allocation *allocation, struct claims *cla
 
 void service_alloc_ports(struct allocation *allocation)
 {
-    struct claims claims = {
-        .asked = arena_alloc_array(allocation->tree->arena, NUMBER_COUNT, sizeof(uint16_t)),
-        .given = arena_alloc_array(allocation->tree->arena, NUMBER_COUNT, sizeof(uint16_t))};
+    struct claims claims = {0};
 
     if (!allocation->needs.has_node_ports) {
         return;
     }
-    if (claims.asked == NULL || claims.given == NULL) {
+    /* Not from the arena, which would keep these 256 KiB for every Service of a command. */
+    claims.asked = calloc(NUMBER_COUNT, 2 * sizeof(uint16_t));
+    if (claims.asked == NULL) {
         allocation->err = ERR_NO_MEMORY;
         return;
     }
-    memset(claims.asked, 0, NUMBER_COUNT * sizeof(uint16_t));
-    memset(claims.given, 0, NUMBER_COUNT * sizeof(uint16_t));
+    claims.given = claims.asked + NUMBER_COUNT;
     claims.range = view_config(allocation->grant->view).node_ports;
     read_old_ports(allocation, &claims);
     assign_ports(allocation, &claims);
     if (allocation->needs.has_health_port && allocation->err == ERR_OK) {
         assign_health_port(allocation, &claims);
     }
+    free(claims.asked);
 }
 
 void service_alloc_release_ports(struct allocation *allocation)

@@ -295,10 +295,10 @@ TEST(an_exhausted_range_is_reported)
 }
 
 /* An import or undelete writes thousands of Services in one command, from one arena. */
-TEST(an_allocation_needs_no_memory_for_the_other_writes_of_its_command)
+TEST(an_allocation_takes_little_memory_however_large_its_command_is)
 {
     static struct operation made[COMMAND_OPERATIONS_MAX];
-    AUTO(arena_deinit) struct arena arena = {.size_max = 256 << 10};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 128 << 10};
     AUTO(view_release) struct view *view = NULL;
     struct service_alloc grant = {.made = made, .made_count = COMMAND_OPERATIONS_MAX};
     struct crew_rig rig;
@@ -308,13 +308,13 @@ TEST(an_allocation_needs_no_memory_for_the_other_writes_of_its_command)
 
     init(&rig, "10.96.0.0/16");
     grant.view = view = state_view(rig.state);
-    first = ask(&rig, view, "a", "{\"ports\":[{\"port\":80}]}", NULL);
+    first = ask(&rig, view, "a", "{\"type\":\"NodePort\",\"ports\":[{\"port\":80}]}", NULL);
     grant.namespace = first.grant.namespace;
     grant.name = first.grant.name;
     grant.now = first.grant.now;
     tree_init(&tree, &arena);
     assert_int_equal(
         service_alloc_make(&grant, &tree, &first.service, &first.issues, &second), ERR_OK);
-    assert_int_equal(grant.count, 1);
+    assert_int_equal(grant.count, 2);
     crew_rig_deinit(&rig);
 }
