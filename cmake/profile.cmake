@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Profile-guided and link-time optimization with GCC. tools/release/optimize runs both steps.
-set(RECKON_PROFILE "" CACHE STRING "The step of profile-guided optimization: generate, use or empty")
+set(RECKON_PROFILE "" CACHE STRING
+    "The step of profile-guided optimization: generate, use or empty")
 if(NOT RECKON_PROFILE)
     return()
 endif()
