@@ -14,7 +14,8 @@ elseif(RECKON_PROFILE STREQUAL "use")
     # Code that the training did not reach is optimized as usual, and not for size.
     set(profile_flags -fprofile-use -fprofile-correction -fprofile-partial-training
         -Wno-missing-profile -flto)
-    target_link_options(base INTERFACE -flto=auto)
+    # Inlining a callback into a list walk makes GCC suspect that the list's head is freed.
+    target_link_options(base INTERFACE -flto=auto -Wno-free-nonheap-object)
 else()
     message(FATAL_ERROR "RECKON_PROFILE is \"${RECKON_PROFILE}\", not generate or use")
 endif()
