@@ -73,7 +73,7 @@ def samples(client: Client) -> Iterator[tuple[str, Any]]:
 def exercise(client: Client, collection: str, sample: Any, name: str) -> bool:
     """Take one object through its life. Return whether it could be created."""
     path = "%s/%s" % (collection, name)
-    value = {**sample, "metadata": {"name": name, "labels": {"app": "training", "copy": name}}}
+    value: Any = {**sample, "metadata": {"name": name, "labels": {"app": "training", "copy": name}}}
     created = client.send("POST", collection, value, accept=PROTOBUF + "," + JSON)
     client.send("GET", path)
     client.send("PATCH", path, {"metadata": {"annotations": {"step": "1"}}}, MERGE)
