@@ -106,6 +106,28 @@ def containers_with_metrics(here):
 
 
 @long_case
+def refreshed_config_maps(here):
+    """Only 4,096 of the 5,120 ConfigMaps are checked every 5 s, but all are refreshed."""
+    def config_maps(value):
+        return [resource("v1", "ConfigMap", "m%d" % i, data={"k%d" % i: value})
+                for i in range(5120)]
+
+    def reader(number):
+        volumes = [{"name": "v%d" % first, "projected": {"sources": [
+            {"configMap": {"name": "m%d" % i}} for i in range(first, first + 64)]}}
+            for first in range(256 * number, 256 * (number + 1), 64)]
+        return pod("reader%d" % number, volumes=volumes, container={"volumeMounts": [
+            {"name": one["name"], "mountPath": "/v/" + one["name"]} for one in volumes]})
+
+    apply(here, config_maps("0"))
+    with running(here, *map(reader, range(20))):
+        apply(here, config_maps("1"))
+        for number in range(20):
+            here.await_output("exec", "reader%d" % number, "--", "sh", "-c", "cat /v/*/k*",
+                              expect="^1{256}$")
+
+
+@long_case
 def container_logs(here):
     """The container writes 100 MiB, which is twice the limit."""
     def files():
