@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """The limits of docs/reference/limits.md for the services that reckon calls or follows: audit
-webhooks, OpenID Connect providers, S3, credential plugins and the source of a mirror.
-limit_cases.py has the usage.
+webhooks, OpenID Connect providers, metrics adapters, S3, credential plugins and the source of a
+mirror. limit_cases.py has the usage.
 """
 
 import contextlib
@@ -29,11 +29,11 @@ from webhook_server import make_certificate
 
 
 @contextlib.contextmanager
-def serving(server, respond, silent_handshakes=0):
+def serving(server, respond, silent_handshakes=0, host="127.0.0.1"):
     """Yields the URL of an HTTPS server. respond(path, body) returns the body of the response, or
     None to leave the request unanswered. The first TLS handshakes can be left unanswered too.
     """
-    make_certificate(server.folder, "IP:127.0.0.1")
+    make_certificate(server.folder, "IP:" + host)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(server.folder + "/tls.crt", server.folder + "/tls.key")
     silences = iter(range(silent_handshakes))
@@ -45,6 +45,7 @@ def serving(server, respond, silent_handshakes=0):
             body = respond(self.path, self.rfile.read(int(self.headers["Content-Length"] or 0)))
             if body is not None:
                 self.send_response(200)
+                self.send_header("Content-Type", "application/json")
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)
@@ -63,9 +64,9 @@ def serving(server, respond, silent_handshakes=0):
                 with tls.wrap_socket(request, server_side=True) as secured:
                     super().finish_request(secured, client_address)
 
-    with Listener(("127.0.0.1", 0), Handler) as listener:
+    with Listener((host, 0), Handler) as listener:
         threading.Thread(target=listener.serve_forever, args=(0.01,), daemon=True).start()
-        yield "https://127.0.0.1:%d" % listener.server_port
+        yield "https://%s:%d" % listener.server_address
         listener.shutdown()
 
 
@@ -241,6 +242,48 @@ def id_token_size(server):
         token = sign(padding="a" * 24300)
         expect(32500 < len(token) <= 32768 and provider.accepts(token), "32 KiB are accepted")
         expect(not provider.accepts(sign(padding="a" * 243000)), "320 KiB are refused")
+
+
+# -- Metrics adapters ------------------------------------------------------------------------------
+
+@long_case
+def metrics_of_an_autoscaler(server):
+    """Metric N asks for N replicas, so the replica count shows the last metric that was read."""
+    group, host = "external.metrics.k8s.io", "198.18.0.1"  # Endpoints cannot be on loopback.
+
+    def respond(path, _):
+        name = path.partition("?")[0].rpartition("/")[2]
+        return json.dumps({"kind": "ExternalMetricValueList", "items": [{
+            "metricName": name, "timestamp": "2026-01-01T00:00:00Z", "value": name[1:]}]}).encode()
+
+    def replicas(name, count):
+        server.apply([
+            resource("v1", "ReplicationController", name, spec={"replicas": 40, "template": {
+                "metadata": {"labels": {"app": name}},
+                "spec": {"schedulerName": "none", "containers": [{"name": "c", "image": "i"}]}}}),
+            resource("autoscaling/v2", "HorizontalPodAutoscaler", name, spec={
+                "scaleTargetRef": {"apiVersion": "v1", "kind": "ReplicationController",
+                                   "name": name},
+                "maxReplicas": 1000, "metrics": [{"type": "External", "external": {
+                    "metric": {"name": "m%d" % number},
+                    "target": {"type": "AverageValue", "averageValue": "1"}}}
+                    for number in range(1, count + 1)]})])
+        return wait_for(name + " is scaled", lambda: {
+            server.get(CORE + "replicationcontrollers/" + name)["spec"]["replicas"]} - {40})
+
+    subprocess.run(["ip", "address", "replace", host, "dev", "lo"], check=True)
+    server.launch()
+    with serving(server, respond, host=host) as url:
+        server.apply([
+            resource("v1", "Service", "adapter", spec={"ports": [{"port": 443}]}),
+            resource("v1", "Endpoints", "adapter", subsets=[{
+                "addresses": [{"ip": host}], "ports": [{"port": int(url.rpartition(":")[2])}]}]),
+            resource("apiregistration.k8s.io/v1", "APIService", "v1beta1." + group, spec={
+                "group": group, "version": "v1beta1", "groupPriorityMinimum": 100,
+                "versionPriority": 100, "insecureSkipTLSVerify": True,
+                "service": {"namespace": "default", "name": "adapter"}})])
+        expect(replicas("at", 64) == {64}, "all 64 metrics count")
+        expect(replicas("past", 640) == {64}, "only the first 64 count")
 
 
 # -- S3 and credential plugins ---------------------------------------------------------------------
