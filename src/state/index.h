@@ -3,7 +3,7 @@
  * Secondary indexes of a map of objects: what an object owns, the pods of a node, the pods that
  * nobody manages, those that wait for a node, the pods with a label, the Services that select it,
  * the attachments of a node and of a volume.
- * Beside them stands what pods take of the nodes (occupancy.h).
+ * The same map holds the entries of occupancy.h, selector_index.h and view_deletion.h.
  *
  * One more map, whose entries are small objects: the key is what they are found by and the revision
  * at which the object was created, the body is the object's own key. So it is copied in O(1) with
@@ -32,7 +32,7 @@ enum index_by {
     INDEX_BY_NOBODY,    /* Pods without a controller, by their namespace. */
     INDEX_BY_LABEL,     /* Pods by their labels, as index_label() writes one; index_labels_all()
                            finds those that have too many. Some others may be found as well. */
-    INDEX_BY_SELECTOR,  /* Services by one of the labels that they select: index_selector(). */
+    INDEX_BY_SELECTOR,  /* Services and workloads; only selector_index_find() finds them. */
     INDEX_WAITING,      /* Pods that want a node, the more important first; no value. */
     INDEX_ATTACHED_TO,  /* VolumeAttachments by spec.nodeName ... */
     INDEX_ATTACHMENT_OF /* ... and by the name of their PersistentVolume. */
@@ -49,7 +49,7 @@ struct bytes index_label(struct bytes namespace, struct bytes key, struct bytes 
 /* What pods in `namespace` with more than INDEX_LABELS_MAX labels are found by. */
 struct bytes index_labels_all(struct bytes namespace, uint8_t out_text[INDEX_LABEL_SIZE]);
 
-/* What a Service is found by; empty: it selects nothing. `out_finds_pods`: so are its pods. */
+/* The label that a selector is filed under, or empty. `out_finds_pods`: it also finds its pods. */
 struct bytes index_selector(
     const struct object *service, uint8_t out_text[INDEX_LABEL_SIZE], bool *out_finds_pods);
 
