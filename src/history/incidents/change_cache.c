@@ -10,6 +10,23 @@
 
 enum { STATE_INTERVAL = 64 /* Changes between two kept states. */ };
 
+enum {
+    BEFORE_GROUPS = offsetof(struct entry_header, actor.groups),
+    AFTER_GROUPS = offsetof(struct entry_header, actor.groups_count)
+};
+
+/* What the changes of one entry share. The header lacks its groups, which are most of its size. */
+struct author {
+    uint8_t header_start[BEFORE_GROUPS];
+    uint8_t header_end[sizeof(struct entry_header) - AFTER_GROUPS];
+    struct origin origin;
+};
+
+struct kept_change {
+    struct past_change change; /* Without a header. */
+    const struct author *author;
+};
+
 struct change_cache {
     struct change_cache_options options;
     struct buffer all; /* Pointers to the changes, which hold references to their objects. */
@@ -17,8 +34,9 @@ struct change_cache {
     struct map lists;
     struct buffer states; /* Array of struct object_map: before every STATE_INTERVAL-th change. */
     struct object_map latest;
+    const struct kept_change *last;
     struct arena arena;
-    size_t size;
+    size_t size; /* Of the objects. */
 };
 
 static struct past_change **changes_of(const struct buffer *list, size_t *out_count)
@@ -36,7 +54,7 @@ static void apply(struct object_map *map, const struct past_change *change)
 /* -- Filling ----------------------------------------------------------------------------------- */
 
 /* Copies the parts of the header and origin that queries use. */
-static enum err keep_author(struct arena *arena, struct past_change *change)
+static const struct author *keep_author(struct arena *arena, const struct past_change *change)
 {
     struct entry_header header = *change->header;
     struct origin origin = {0};
@@ -44,11 +62,10 @@ static enum err keep_author(struct arena *arena, struct past_change *change)
         &header.actor.source, &header.actor.agent, &header.actor.command, &header.causes.reactor,
         &origin.request.verb, &origin.request.subresource, &origin.request.session,
         &origin.request.reason, &origin.user, &origin.annotations, &origin.look.about};
-    struct entry_header *kept_header = arena_alloc(arena, sizeof header);
-    struct origin *kept_origin = arena_alloc(arena, sizeof origin);
+    struct author *author = arena_alloc(arena, sizeof *author);
 
-    if (kept_header == NULL || kept_origin == NULL) {
-        return ERR_TOO_BIG;
+    if (author == NULL) {
+        return NULL;
     }
     header.actor.groups_count = 0;
     if (change->origin != NULL) {
@@ -65,14 +82,13 @@ static enum err keep_author(struct arena *arena, struct past_change *change)
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         texts[i]->base = texts[i]->size == 0 ? NULL : arena_copy(arena, *texts[i]);
         if (texts[i]->size > 0 && texts[i]->base == NULL) {
-            return ERR_TOO_BIG;
+            return NULL;
         }
     }
-    *kept_header = header;
-    *kept_origin = origin;
-    change->header = kept_header;
-    change->origin = kept_origin;
-    return ERR_OK;
+    memcpy(author->header_start, &header, sizeof author->header_start);
+    memcpy(author->header_end, (const uint8_t *)&header + AFTER_GROUPS, sizeof author->header_end);
+    author->origin = origin;
+    return author;
 }
 
 static enum err add_to_list(struct change_cache *cache, struct bytes name, struct past_change *kept)
@@ -108,7 +124,7 @@ static enum err count_version(struct change_cache *cache, const struct object *o
         cache->options.on_version(cache->options.data, object);
     }
     cache->size += object_body(object).size;
-    return cache->size > cache->options.size_max ? ERR_TOO_BIG : ERR_OK;
+    return change_cache_size(cache) > cache->options.size_max ? ERR_TOO_BIG : ERR_OK;
 }
 
 static enum err add_to_indexes(struct change_cache *cache, struct past_change *kept)
@@ -133,14 +149,25 @@ static enum err on_change(void *data, const struct past_change *change)
 {
     struct change_cache *cache = data;
     const struct object *object = change->after != NULL ? change->after : change->before;
-    struct past_change *kept = arena_alloc(&cache->arena, sizeof *kept);
+    struct kept_change *whole = arena_alloc(&cache->arena, sizeof *whole);
+    struct past_change *kept;
 
-    if (kept == NULL) {
+    if (whole == NULL) {
         return ERR_TOO_BIG;
     }
+    whole->author = cache->last != NULL && cache->last->change.index == change->index
+                        ? cache->last->author
+                        : keep_author(&cache->arena, change);
+    if (whole->author == NULL) {
+        return ERR_TOO_BIG;
+    }
+    cache->last = whole;
+    kept = &whole->change;
     *kept = *change;
     kept->key = object_key_encoded(object);
-    if (count_version(cache, object) != ERR_OK || keep_author(&cache->arena, kept) != ERR_OK ||
+    kept->header = NULL;
+    kept->origin = &whole->author->origin;
+    if (count_version(cache, object) != ERR_OK ||
         buffer_append(&cache->all, &kept, sizeof(struct past_change *)) != ERR_OK) {
         return ERR_TOO_BIG;
     }
@@ -234,7 +261,7 @@ void change_cache_destroy(struct change_cache **pointer)
 
 size_t change_cache_size(const struct change_cache *cache)
 {
-    return cache->size;
+    return cache->size + cache->arena.size;
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */
@@ -358,6 +385,18 @@ enum err change_cache_state(const struct change_cache *cache, const struct past_
     return ERR_OK;
 }
 
+/* The change as past_changes() gives it, with its header in `header`. */
+static struct past_change with_header(const struct past_change *kept, struct entry_header *header)
+{
+    const struct author *author = ((const struct kept_change *)(const void *)kept)->author;
+    struct past_change change = *kept;
+
+    memcpy(header, author->header_start, sizeof author->header_start);
+    memcpy((uint8_t *)header + AFTER_GROUPS, author->header_end, sizeof author->header_end);
+    change.header = header;
+    return change;
+}
+
 enum err change_cache_walk(
     const struct change_cache *cache, const struct past_walk *walk, uint64_t after_index)
 {
@@ -370,14 +409,18 @@ enum err change_cache_walk(
     enum err err = ERR_OK;
 
     for (size_t i = begin; i < end && err == ERR_OK; i++) {
-        const struct past_change *change =
-            changes[walk->is_newest_first ? end - 1 - (i - begin) : i];
+        const struct past_change *kept = changes[walk->is_newest_first ? end - 1 - (i - begin) : i];
+        struct entry_header header;
+        struct past_change change;
 
-        if (past_scope_has(&walk->scope, change->key) &&
-            author_filter_matches(&author, change->header, bytes_of(NULL, 0)) &&
+        if (!past_scope_has(&walk->scope, kept->key)) {
+            continue;
+        }
+        change = with_header(kept, &header);
+        if (author_filter_matches(&author, &header, bytes_of(NULL, 0)) &&
             (walk->who.session.size == 0 ||
-                bytes_are_equal(walk->who.session, change->origin->request.session))) {
-            err = walk->on_change(walk->data, change);
+                bytes_are_equal(walk->who.session, change.origin->request.session))) {
+            err = walk->on_change(walk->data, &change);
         }
     }
     return err;

@@ -4,7 +4,7 @@
  *
  * Owner    create/destroy. The log must outlive the cache.
  * Thread   one. A walk's callback may read from the same cache.
- * Limit    `size_max` bytes of objects.
+ * Limit    `size_max` bytes for the objects and their authors.
  */
 #ifndef HISTORY_INCIDENTS_CHANGE_CACHE_H
 #define HISTORY_INCIDENTS_CHANGE_CACHE_H
@@ -30,7 +30,7 @@ MUST_USE enum err change_cache_create(
     const struct change_cache_options *options, struct change_cache **out_cache);
 void change_cache_destroy(struct change_cache **cache);
 
-/* The bytes of objects that it holds. */
+/* The bytes that count towards `size_max`. */
 size_t change_cache_size(const struct change_cache *cache);
 
 /* As past_state(), for a scope and a point that the cache covers. If `scope` has a range, the view

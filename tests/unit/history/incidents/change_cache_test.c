@@ -78,6 +78,8 @@ static enum err on_change(void *data, const struct past_change *change)
     uint64_t *hash = data;
 
     *hash = *hash * 1000003 + change->revision;
+    *hash = *hash * 1000003 + change->header->time_ms + change->header->operations +
+            change->header->actor.user.size;
     return ERR_OK;
 }
 
@@ -136,4 +138,11 @@ TEST_WITH(a_period_that_exceeds_the_limit_is_refused, setup, teardown)
 
     assert_int_equal(create(true, 64 << 10, &cache), ERR_TOO_BIG);
     assert_null(cache);
+}
+
+TEST_WITH(a_change_takes_less_than_half_of_an_entry_header, setup, teardown)
+{
+    AUTO(change_cache_destroy) struct change_cache *cache = NULL;
+
+    assert_int_equal(create(true, CHANGES * sizeof(struct entry_header) / 2, &cache), ERR_OK);
 }
