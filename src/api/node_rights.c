@@ -2,6 +2,8 @@
 #include "api/node_rights.h"
 
 #include "api/answer.h"
+#include "base/doc_msgpack.h"
+#include "base/pack.h"
 #include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
@@ -275,6 +277,32 @@ static bool is_of_volume(const struct view *view, struct bytes node,
     return is_found;
 }
 
+/* Whether a volume of the pod refers to the Secret or ConfigMap. A node requests each of a pod's
+ * thousands of sources, so only the volumes that contain the name are decoded. */
+static bool has_source(
+    const struct object *object, const struct rbac_action *action, struct arena *arena)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, object_body(object));
+    if (!pack_enter(&reader, "spec") || !pack_enter(&reader, "volumes")) {
+        return false;
+    }
+    for (uint32_t count = pack_read_array(&reader, UINT32_MAX); count > 0; count--) {
+        struct bytes packed = pack_read_value(&reader);
+        struct doc pod = doc_object(), volume;
+
+        if (packed.size > 0 &&
+            memmem(packed.base, packed.size, action->name.base, action->name.size) != NULL &&
+            doc_msgpack_decode(packed, arena, &volume, NULL) == ERR_OK &&
+            doc_object_set(&pod, arena, bytes_of_string("spec"), volume) == ERR_OK &&
+            refers_to(&pod, action->resource, action->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool needs(const struct object *object, const struct rbac_action *action)
 {
     struct arena scratch;
@@ -282,8 +310,13 @@ static bool needs(const struct object *object, const struct rbac_action *action)
     bool is_found = false;
 
     arena_init(&scratch, SCRATCH_MAX);
+    if ((text_is(action->resource, "secrets") || text_is(action->resource, "configmaps")) &&
+        !has_text(object, bytes_of_string("kubernetes.io/config.mirror"))) {
+        is_found = has_source(object, action, &scratch);
+        arena_reset(&scratch);
+    }
     /* A node writes its mirror pods itself, so they give it access to nothing. */
-    if (object_doc_of(object, builtin_kind(KIND_POD), 0, &scratch, &pod) == ERR_OK &&
+    if (!is_found && object_doc_of(object, builtin_kind(KIND_POD), 0, &scratch, &pod) == ERR_OK &&
         !mirror_pod_is(&pod)) {
         is_found =
             text_is(action->resource, "serviceaccounts")

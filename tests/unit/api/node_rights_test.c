@@ -84,7 +84,21 @@ static void a_node_reads_what_its_own_pods_refer_to(void **cmocka_state)
     crew_rig_put(&rig,
         "{apiVersion: v1, kind: Pod, metadata: {name: b}, spec: {nodeName: other, containers: "
         "[{name: c, image: i}], volumes: [{name: v, configMap: {name: theirs}}]}}");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Pod, metadata: {name: c}, spec: {nodeName: 'n', containers: "
+        "[{name: c, image: i}], volumes: [{name: last, emptyDir: {}}, {name: v, projected: "
+        "{sources: [{secret: {name: first}}, {configMap: {name: last}}]}}]}}");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Pod, metadata: {name: d, annotations: "
+        "{kubernetes.io/config.mirror: "
+        "x}}, spec: {nodeName: 'n', containers: [{name: c, image: i}], volumes: [{name: v, secret: "
+        "{secretName: mirrored}}]}}");
     view = state_view(rig.state);
+    assert_true(allows(view, "get", "", "secrets", "", "default", "first"));
+    assert_true(allows(view, "get", "", "configmaps", "", "default", "last"));
+    assert_false(allows(view, "get", "", "secrets", "", "default", "last"));
+    assert_false(allows(view, "get", "", "configmaps", "", "default", "las"));
+    assert_false(allows(view, "get", "", "secrets", "", "default", "mirrored"));
     assert_true(allows(view, "get", "", "configmaps", "", "default", "m"));
     assert_true(allows(view, "get", "", "secrets", "", "default", "s"));
     assert_true(allows(view, "create", "", "serviceaccounts", "token", "default", "acc"));
