@@ -11,6 +11,10 @@
 
 #define REFRESH_MAX_MS (24u * 3600 * 1000)
 
+/* A pod may have thousands of sources, which must not fill the queue of the node's API client. Each
+ * CSI volume may wait for its attachment, so there is room for more than those. */
+enum { OPEN_FETCHES_MAX = CSI_VOLUMES_MAX + 16 };
+
 /* -- Tokens ------------------------------------------------------------------------------------ */
 
 static void destroy_token(struct volumes_token *token)
@@ -114,9 +118,12 @@ static void fail_volume(struct volumes_call *call, const char *name, const struc
     }
 }
 
+static void start_fetches(struct volumes_call *call);
+
 static void close_fetch(struct volumes_call *call)
 {
     CHECK(call->fetches_open > 0);
+    start_fetches(call);
     if (--call->fetches_open == 0) {
         if (call->host == NULL) {
             volumes_host_drop(call);
@@ -287,6 +294,26 @@ static bool take_kept_token(struct volumes_call *call, struct volumes_fetch *fet
     return true;
 }
 
+/* The caller holds one count of fetches_open. An answer may come at once, and call this again. */
+static void start_fetches(struct volumes_call *call)
+{
+    if (call->is_starting_fetches) {
+        return;
+    }
+    call->is_starting_fetches = true;
+    while (call->host != NULL && call->fetches_started < call->fetches_count &&
+           call->fetches_open <= OPEN_FETCHES_MAX) {
+        const struct volumes_source *source = &call->host->volumes.source;
+        struct volumes_fetch *fetch = &call->fetches[call->fetches_started++];
+
+        if (!take_kept_token(call, fetch)) {
+            call->fetches_open++;
+            source->fetch(source->data, &fetch->part->ask, on_answered, fetch);
+        }
+    }
+    call->is_starting_fetches = false;
+}
+
 static void plan_volumes(struct volumes_call *call)
 {
     const struct doc *volumes = doc_lookup(&call->pod, "spec.volumes");
@@ -358,22 +385,12 @@ static bool list_fetches(struct volumes_call *call)
 
 void volumes_host_fetch(struct volumes_call *call)
 {
-    const struct volumes_source *source = &call->host->volumes.source;
-
     if (call->error.code == ERR_OK) {
         plan_volumes(call);
     }
     call->fetches_open = 1;
     if (call->error.code != ERR_OK || !list_fetches(call)) {
         call->fetches_count = 0;
-    }
-    for (size_t i = 0; i < call->fetches_count; i++) {
-        struct volumes_fetch *fetch = &call->fetches[i];
-
-        if (!take_kept_token(call, fetch)) {
-            call->fetches_open++;
-            source->fetch(source->data, &fetch->part->ask, on_answered, fetch);
-        }
     }
     close_fetch(call);
 }

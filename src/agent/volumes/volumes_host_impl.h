@@ -110,6 +110,8 @@ struct volumes_call {
     struct volumes_fetch *fetches;
     size_t fetches_count;
     size_t fetches_open; /* And one while they are being started. */
+    size_t fetches_started;
+    bool is_starting_fetches;
     uint64_t refresh_at_ms;
     /* mounts() */
     struct doc container;

@@ -160,6 +160,18 @@ def policy_rules_of_a_namespace(here):
             here.until(warned, "a warning names the limit")
 
 
+@case
+def sources_of_one_pod(here):
+    """They are more than the agent's API client can queue."""
+    names = ["source-%d" % i for i in range(66 * 64)]
+    apply(here, [resource("v1", "ConfigMap", name) for name in names])
+    volumes = [{"name": "v%d" % i, "projected": {
+        "sources": [{"configMap": {"name": name}} for name in names[i::66]]}} for i in range(66)]
+    with running(here, pod("many-sources", volumes=volumes, container={"volumeMounts": [
+            {"name": one["name"], "mountPath": "/" + one["name"]} for one in volumes]})):
+        pass
+
+
 def main():
     machine.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-limits-") as work, machine.Machine(
