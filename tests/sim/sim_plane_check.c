@@ -282,6 +282,9 @@ bool sim_plane_is_settled(struct sim_plane *plane)
     if (view == NULL) {
         return false;
     }
+    for (uint32_t i = 0; i < plane->servers_count; i++) {
+        is_settled = is_settled && plane->servers[i]->is_up;
+    }
     arena_init(&look.arena, ARENA_MAX);
     list_deployments(view, &list);
     while ((object = view_list_next(&list)) != NULL) {
