@@ -73,7 +73,8 @@ def link(build: pathlib.Path, parts: list[Component], output: pathlib.Path) -> N
     done = subprocess.run([
         "gcc", "-std=gnu17", "-O2", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE",
         "-I%s/src" % TOP, "-I%s/generated" % build, str(source), "-o", str(output),
-        "-flto=auto", "-static-pie", "-s", "-Wl,-z,relro,-z,now,-z,noexecstack",
+        "-flto=auto", "-Wno-free-nonheap-object",  # As in cmake/profile.cmake.
+        "-static-pie", "-s", "-Wl,-z,relro,-z,now,-z,noexecstack",
         *("-Wl,--wrap=" + name for name in wrapped),
         "%s/CMakeFiles/reckon.dir/src/cli/main.c.o" % build, "-Wl,--start-group",
         *sorted(map(str, build.glob("lib*.a"))), *(word for one in parts for word in one.link),
