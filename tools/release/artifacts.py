@@ -70,10 +70,12 @@ class Archive:
 def link(build: pathlib.Path, parts: list[Component], output: pathlib.Path) -> None:
     source = TOP / "packaging/static/static_build.c"
     wrapped = sorted(set(re.findall(r"__wrap_(\w+)", source.read_text("utf-8"))))
+    # Compiled on its own, so that its warning options do not apply to link-time optimization.
+    compiled = output.with_name("static_build.o")
+    run("gcc", "-std=gnu17", "-O2", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE",
+        "-I%s/src" % TOP, "-I%s/generated" % build, "-c", source, "-o", compiled)
     done = subprocess.run([
-        "gcc", "-std=gnu17", "-O2", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE",
-        "-I%s/src" % TOP, "-I%s/generated" % build, str(source), "-o", str(output),
-        "-flto=auto", "-Wno-free-nonheap-object",  # As in cmake/profile.cmake.
+        "gcc", "-O2", "-flto=auto", str(compiled), "-o", str(output),
         "-static-pie", "-s", "-Wl,-z,relro,-z,now,-z,noexecstack",
         *("-Wl,--wrap=" + name for name in wrapped),
         "%s/CMakeFiles/reckon.dir/src/cli/main.c.o" % build, "-Wl,--start-group",
