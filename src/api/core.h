@@ -5,7 +5,7 @@
  *
  *   front thread                          core thread
  *   core_write() ───── env_post() ─────▶ ops->propose() ──▶ the log
- *   on_done      ◀──── env_post() ────── core_written()
+ *   on_done      ◀──── env_post() ────── core_written(); a batch that is due wakes the thread
  *   core_read()  ───── env_post() ─────▶ ops->read()
  *   on_done      ◀──── env_post() ────── core_answered(), with a view
  *   core_read_past() ──── env_post() ─────▶ ops->past_read()
