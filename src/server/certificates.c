@@ -77,6 +77,21 @@ static bool is_usable(const struct certificates_options *options, const struct p
                buffer_bytes(&pair->certificate), now_ms, NULL) == ERR_OK;
 }
 
+static enum err read_matching_key(
+    const struct certificates_options *options, struct pair *pair, struct error *error)
+{
+    enum err err = data_dir_read(options->env, options->dir, pair->key_file, &pair->key, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return pki_key_match(buffer_bytes(&pair->certificate), buffer_bytes(&pair->key), error);
+}
+
 /* Read the pair in the directory. ERR_GONE: it must be replaced; ERR_NOT_FOUND: there is no
  * certificate. */
 static enum err read_pair(const struct certificates_options *options, struct pair *pair)
@@ -89,13 +104,7 @@ static enum err read_pair(const struct certificates_options *options, struct pai
         return err;
     }
     if (err == ERR_OK) {
-        err = data_dir_read(options->env, options->dir, pair->key_file, &pair->key, &error);
-    }
-    if (err == ERR_OK) {
-        err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, &error);
-    }
-    if (err == ERR_OK) {
-        err = pki_key_match(buffer_bytes(&pair->certificate), buffer_bytes(&pair->key), &error);
+        err = read_matching_key(options, pair, &error);
     }
     if (err != ERR_OK) {
         trace(TRACE_WARNING, "server", "replacing the %s certificate and key in %s/pki: %s",

@@ -159,6 +159,21 @@ static enum err check_level(const struct level_keeper *keeper)
     return ERR_VERSION;
 }
 
+static enum err start(struct level_keeper *keeper, struct env *env, struct replica *replica,
+    const struct state_machine *machine)
+{
+    enum err err = record_writer_init(&keeper->writer, env, replica, machine);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = check_level(keeper);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return env_timer_create(env, on_timer_expired, keeper, &keeper->timer);
+}
+
 enum err level_keeper_create(struct env *env, struct replica *replica,
     const struct state_machine *machine, uint64_t server_id, struct level_keeper **out_keeper)
 {
@@ -169,13 +184,7 @@ enum err level_keeper_create(struct env *env, struct replica *replica,
         return ERR_NO_MEMORY;
     }
     join_record_name_server(server_id, keeper->name);
-    err = record_writer_init(&keeper->writer, env, replica, machine);
-    if (err == ERR_OK) {
-        err = check_level(keeper);
-    }
-    if (err == ERR_OK) {
-        err = env_timer_create(env, on_timer_expired, keeper, &keeper->timer);
-    }
+    err = start(keeper, env, replica, machine);
     if (err != ERR_OK) {
         level_keeper_destroy(&keeper);
         return err;

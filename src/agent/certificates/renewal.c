@@ -259,9 +259,28 @@ static void on_timer_expired(void *data)
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-enum err renewal_create(const struct renewal_options *options, struct renewal **out_renewal)
+static enum err start(struct renewal *renewal, const struct renewal_options *options)
 {
     static const struct reflector_hooks hooks = {.on_changed = on_ca_changed};
+    const struct reflector_options authorities = {.env = options->env,
+        .client = options->client,
+        .path = AUTHORITIES,
+        .hooks = &hooks,
+        .data = renewal};
+    enum err err = env_timer_create(options->env, on_timer_expired, renewal, &renewal->timer);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = buffer_append(&renewal->trusted, options->trusted.base, options->trusted.size);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return reflector_create(&authorities, &renewal->authorities);
+}
+
+enum err renewal_create(const struct renewal_options *options, struct renewal **out_renewal)
+{
     struct renewal *renewal = calloc(1, sizeof *renewal);
     enum err err;
 
@@ -273,18 +292,7 @@ enum err renewal_create(const struct renewal_options *options, struct renewal **
     snprintf(renewal->user, sizeof renewal->user, "system:node:%s", options->node);
     clear_request(renewal);
     renewal->trusted = (struct buffer){.size_max = CERTIFICATE_MAX};
-    err = env_timer_create(options->env, on_timer_expired, renewal, &renewal->timer);
-    if (err == ERR_OK) {
-        err = buffer_append(&renewal->trusted, options->trusted.base, options->trusted.size);
-    }
-    if (err == ERR_OK) {
-        const struct reflector_options authorities = {.env = options->env,
-            .client = options->client,
-            .path = AUTHORITIES,
-            .hooks = &hooks,
-            .data = renewal};
-        err = reflector_create(&authorities, &renewal->authorities);
-    }
+    err = start(renewal, options);
     if (err != ERR_OK) {
         renewal_destroy(&renewal);
         return err;

@@ -109,7 +109,10 @@ static enum err read_stubs(struct reader *reader, struct bytes text)
         struct dns_stub *stub = &reader->config.stubs[reader->config.stubs_count++];
 
         err = read_name(reader, doc_key(&map.members[i]), &stub->domain);
-        err = err == ERR_OK ? read_resolvers(reader, &map.members[i].value, &stub->resolvers) : err;
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = read_resolvers(reader, &map.members[i].value, &stub->resolvers);
         if (err == ERR_OK && stub->resolvers.count == 0) {
             err = refuse(reader, doc_key(&map.members[i]), "has no resolvers");
         }

@@ -77,9 +77,10 @@ enum err dns_link_linux_remove(struct error *error)
     uint32_t link;
     enum err err = rtnetlink_open(&rtnetlink, error);
 
-    if (err == ERR_OK) {
-        err = rtnetlink_find(&rtnetlink, DNS_LINK, &link, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = rtnetlink_find(&rtnetlink, DNS_LINK, &link, error);
     if (err == ERR_OK) {
         err = rtnetlink_remove(&rtnetlink, link, error);
     }

@@ -315,6 +315,20 @@ enum err dns_store_load(struct env *env, const char *path, struct dns_table *tab
     return restore(&store);
 }
 
+static enum err start(struct dns_store *store, struct env *env)
+{
+    enum err err = env_timer_create(env, on_due, store, &store->timer);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = env_worker_create(env, "names", &store->worker);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return restore(store);
+}
+
 enum err dns_store_create(
     struct env *env, const char *path, struct dns_table *table, struct dns_store **out_store)
 {
@@ -332,13 +346,7 @@ enum err dns_store_create(
     buffer_init(&store->writing, DNS_STORE_SIZE_MAX);
     snprintf(store->path, sizeof store->path, "%s", path);
     snprintf(store->new_path, sizeof store->new_path, "%s.new", store->path);
-    err = env_timer_create(env, on_due, store, &store->timer);
-    if (err == ERR_OK) {
-        err = env_worker_create(env, "names", &store->worker);
-    }
-    if (err == ERR_OK) {
-        err = restore(store);
-    }
+    err = start(store, env);
     if (err != ERR_OK) {
         dns_store_destroy(&store);
         return err;

@@ -58,8 +58,14 @@ enum err bridge_snapshot_take(
         .addresses.size_max = SNAPSHOT_MAX,
         .routes.size_max = SNAPSHOT_MAX};
     err = rtnetlink_list_links(rtnetlink, on_link, snapshot, error);
-    err = err == ERR_OK ? rtnetlink_list_addresses(rtnetlink, on_address, snapshot, error) : err;
-    err = err == ERR_OK ? rtnetlink_list_routes(rtnetlink, on_route, snapshot, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = rtnetlink_list_addresses(rtnetlink, on_address, snapshot, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = rtnetlink_list_routes(rtnetlink, on_route, snapshot, error);
     return err != ERR_OK || snapshot->err == ERR_OK
                ? err
                : error_set(

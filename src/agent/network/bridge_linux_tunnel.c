@@ -64,12 +64,14 @@ static enum err set_addresses(const struct bridge *bridge, struct rtnetlink *rtn
     if (bridge_snapshot_holder(snapshot, &own) != index) {
         err = rtnetlink_add_address(rtnetlink, index, &own, IP_V4_SIZE * 8, error);
     }
-    if (err == ERR_OK && own6.size > 0 && bridge_snapshot_holder(snapshot, &own6) != index) {
-        err = bridge_sysctl("ipv6/conf/" NETWORK_TUNNEL "/disable_ipv6", "0", error);
-        err = err == ERR_OK ? rtnetlink_add_address(rtnetlink, index, &own6, IP_V6_SIZE * 8, error)
-                            : err;
+    if (err != ERR_OK || own6.size == 0 || bridge_snapshot_holder(snapshot, &own6) == index) {
+        return err;
     }
-    return err;
+    err = bridge_sysctl("ipv6/conf/" NETWORK_TUNNEL "/disable_ipv6", "0", error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return rtnetlink_add_address(rtnetlink, index, &own6, IP_V6_SIZE * 8, error);
 }
 
 static enum err set_link(const struct bridge *bridge, struct rtnetlink *rtnetlink,
@@ -80,21 +82,34 @@ static enum err set_link(const struct bridge *bridge, struct rtnetlink *rtnetlin
     uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
     enum err err = ERR_OK;
 
+    *out_index = 0;
     hardware_of(&bridge->address, hardware);
     if (ip_compare(&link.local, &bridge->address) != 0) {
         err = create(bridge, rtnetlink, &link, error);
     }
-    if (err == ERR_OK && memcmp(link.hardware, hardware, sizeof hardware) != 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (memcmp(link.hardware, hardware, sizeof hardware) != 0) {
         err = rtnetlink_set_hardware(rtnetlink, link.index, hardware, error);
     }
-    if (err == ERR_OK && link.mtu != bridge->mtu - OVERHEAD) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (link.mtu != bridge->mtu - OVERHEAD) {
         err = rtnetlink_set_mtu(rtnetlink, link.index, bridge->mtu - OVERHEAD, error);
     }
-    if (err == ERR_OK && !link.is_up) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!link.is_up) {
         err = rtnetlink_set_up(rtnetlink, link.index, error);
     }
-    *out_index = err == ERR_OK ? link.index : 0;
-    return err == ERR_OK ? set_addresses(bridge, rtnetlink, snapshot, link.index, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_index = link.index;
+    return set_addresses(bridge, rtnetlink, snapshot, link.index, error);
 }
 
 /* -- Tunnel peers ------------------------------------------------------------------------------ */

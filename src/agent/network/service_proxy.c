@@ -434,6 +434,20 @@ void service_proxy_begin(struct service_proxy *proxy)
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
+static enum err start(struct service_proxy *proxy, struct env *env)
+{
+    enum err err = health_ports_create(env, &proxy->health);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = env_timer_create(env, on_timer_expired, proxy, &proxy->timer);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return env_timer_create(env, on_retry_due, proxy, &proxy->retry);
+}
+
 enum err service_proxy_create(struct env *env,
     struct table_sync *const keepers[SERVICE_RULES_FAMILIES], const char *node,
     struct service_proxy **out_balancer)
@@ -452,13 +466,7 @@ enum err service_proxy_create(struct env *env,
     env_random(env, seed, sizeof seed);
     map_init(&proxy->members, seed, MAP_COUNT_MAX);
     map_init(&proxy->locals, seed, MAP_COUNT_MAX);
-    err = health_ports_create(env, &proxy->health);
-    if (err == ERR_OK) {
-        err = env_timer_create(env, on_timer_expired, proxy, &proxy->timer);
-    }
-    if (err == ERR_OK) {
-        err = env_timer_create(env, on_retry_due, proxy, &proxy->retry);
-    }
+    err = start(proxy, env);
     if (err != ERR_OK) {
         service_proxy_destroy(&proxy);
         return err;

@@ -112,26 +112,36 @@ static void on_written(void *data, const struct error *error, struct bytes listi
     step(keeper);
 }
 
+static enum err build_transaction(struct table_sync *keeper, struct buffer *text)
+{
+    enum err err;
+
+    if (keeper->is_foreign) {
+        keeper->is_incomplete = true;
+        err = service_rules_write_table(&keeper->options.table, text);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    err = rule_table_write(&keeper->table, keeper->options.table.family->table, text);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (keeper->is_incomplete && keeper->table.due_count == 0) {
+        keeper->is_incomplete = false;
+        err = service_rules_write_completion(&keeper->options.table, text);
+        if (err != ERR_OK) {
+            return err;
+        }
+    }
+    return buffer_append(text, "", 1);
+}
+
 static void write_difference(struct table_sync *keeper)
 {
-    AUTO(buffer_deinit) struct buffer text;
-    enum err err = ERR_OK;
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TRANSACTION_MAX};
+    enum err err = build_transaction(keeper, &text);
 
-    buffer_init(&text, TRANSACTION_MAX);
-    if (keeper->is_foreign) {
-        err = service_rules_write_table(&keeper->options.table, &text);
-        keeper->is_incomplete = true;
-    }
-    if (err == ERR_OK) {
-        err = rule_table_write(&keeper->table, keeper->options.table.family->table, &text);
-    }
-    if (err == ERR_OK && keeper->is_incomplete && keeper->table.due_count == 0) {
-        err = service_rules_write_completion(&keeper->options.table, &text);
-        keeper->is_incomplete = false;
-    }
-    if (err == ERR_OK) {
-        err = buffer_append(&text, "", 1);
-    }
     if (err != ERR_OK) {
         fail(keeper, err_text(err));
         return;

@@ -84,15 +84,17 @@ static enum err move_processes(const char *root, struct error *error)
     struct bytes pid;
     enum err err = folder_path(path, error, "%s/init", root);
 
-    if (err == ERR_OK && mkdir(path, 0755) != 0 && errno != EEXIST) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (mkdir(path, 0755) != 0 && errno != EEXIST) {
         return folder_fail(error, "mkdir", path);
     }
-    if (err == ERR_OK) {
-        err = folder_path(path, error, "%s/init/cgroup.procs", root);
+    err = folder_path(path, error, "%s/init/cgroup.procs", root);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = read_file(root, "cgroup.procs", &pids, error);
-    }
+    err = read_file(root, "cgroup.procs", &pids, error);
     rest = buffer_bytes(&pids);
     while (err == ERR_OK && text_next(&rest, '\n', &pid)) {
         /* A process of another PID namespace is listed as 0, which would move the writer. */

@@ -126,15 +126,16 @@ static enum err mount_overlay(struct engine *engine, const char *id, const char 
     char own[2 * FOLDER_PATH_MAX + 32];
     enum err err = folder_path(rootfs, error, "%s/rootfs", dir);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     buffer_init(&options, 1 << 20);
     for (size_t i = 0; i < MANIFEST_LAYERS_MAX; i++) {
         fds[i] = -1;
     }
+    (void)snprintf(own, sizeof own, ",upperdir=%s/upper,workdir=%s/work", dir, dir);
+    err = write_layers(engine, id, image, by_fd, fds, &options, error);
     if (err == ERR_OK) {
-        err = write_layers(engine, id, image, by_fd, fds, &options, error);
-    }
-    if (err == ERR_OK) {
-        (void)snprintf(own, sizeof own, ",upperdir=%s/upper,workdir=%s/work", dir, dir);
         err = buffer_append(&options, own, strlen(own) + 1);
     }
     if (err == ERR_OK && options.size > MOUNT_OPTIONS_MAX && !by_fd) {

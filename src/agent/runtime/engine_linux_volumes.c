@@ -93,9 +93,10 @@ static enum err make_volume(struct engine *engine, const char *id, size_t i, str
     }
     (void)snprintf(name, sizeof name, "volumes/%zu", i);
     err = engine_container_path(engine, id, name, path, error);
-    if (err == ERR_OK) {
-        err = fill(path, inside, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = fill(path, inside, error);
     if (err == ERR_OK && inside < 0) {
         err = engine_give_to_container(id, path, error);
     }

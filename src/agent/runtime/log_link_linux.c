@@ -52,12 +52,14 @@ enum err log_link_begin(const char *dir, const char *logs, struct error *error)
     char target[FOLDER_PATH_MAX];
     enum err err = folder_path(path, error, "%s/containers", dir);
 
-    if (err == ERR_OK) {
-        err = folder_make(path, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = folder_path(path, error, "%s/pods", dir);
+    err = folder_make(path, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = folder_path(path, error, "%s/pods", dir);
     if (err != ERR_OK || (read_link(path, target) && strcmp(target, logs) == 0)) {
         return err;
     }

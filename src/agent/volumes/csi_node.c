@@ -315,6 +315,20 @@ void csi_node_tell_growth(void *csi_node, const struct doc *claim, const struct 
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
+static enum err start(struct csi_node *self, const struct csi_node_options *options)
+{
+    enum err err = csi_registry_create(options->folder, &self->stop, &self->registry);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = env_worker_create(options->env, "drivers", &self->worker);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return env_timer_create(options->env, on_time, self, &self->timer);
+}
+
 enum err csi_node_create(const struct csi_node_options *options, struct csi_node **out_csi_node)
 {
     struct csi_node *self = calloc(1, sizeof *self);
@@ -327,13 +341,7 @@ enum err csi_node_create(const struct csi_node_options *options, struct csi_node
     self->options = *options;
     self->node = doc_null();
     arena_init(&self->node_arena, WORK_MAX);
-    err = csi_registry_create(options->folder, &self->stop, &self->registry);
-    if (err == ERR_OK) {
-        err = env_worker_create(options->env, "drivers", &self->worker);
-    }
-    if (err == ERR_OK) {
-        err = env_timer_create(options->env, on_time, self, &self->timer);
-    }
+    err = start(self, options);
     if (err != ERR_OK) {
         csi_node_destroy(&self);
         return err;

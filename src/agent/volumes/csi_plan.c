@@ -291,15 +291,18 @@ enum err csi_plan_take(
 {
     enum err err = take(plan, answer, arena, error);
 
-    if (err == ERR_OK && plan->step == CSI_STEP_TOKEN) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (plan->step == CSI_STEP_TOKEN) {
         plan->token++;
-    } else if (err == ERR_OK) {
+    } else {
         plan->step++;
     }
-    while (err == ERR_OK && !is_step_needed(plan)) {
+    while (!is_step_needed(plan)) {
         plan->step++;
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Results ----------------------------------------------------------------------------------- */

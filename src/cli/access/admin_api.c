@@ -212,19 +212,20 @@ static enum err find_path(struct connection *connection, const char *namespace, 
     (void)text_next(&name, '/', &group);
     (void)text_next(&group, '.', &resource);
     err = url_escape(name, &escaped);
-    if (err == ERR_OK && group.size > 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (group.size > 0) {
         struct doc found;
         prefix = text_format(arena, "/apis/%.*s", TEXT_OF(group));
         err = prefix.base == NULL
                   ? ERR_NO_MEMORY
                   : get(connection, (const char *)prefix.base, arena, &found, error);
-        if (err == ERR_OK) {
-            prefix = text_format(arena, "/apis/%.*s",
-                TEXT_OF(GET_TEXT(&found, APIGroup.preferredVersion.groupVersion)));
+        if (err != ERR_OK) {
+            return err;
         }
-    }
-    if (err != ERR_OK) {
-        return err;
+        prefix = text_format(
+            arena, "/apis/%.*s", TEXT_OF(GET_TEXT(&found, APIGroup.preferredVersion.groupVersion)));
     }
     *out_path = (const char *)text_format(arena, "%.*s%s%s/%.*s/%.*s", TEXT_OF(prefix),
         namespace != NULL ? "/namespaces/" : "", namespace != NULL ? namespace : "",

@@ -102,12 +102,14 @@ static enum exit_code export_live(const struct arguments *arguments, struct audi
     struct error error = {0};
     enum err err = console_open(&console, arguments, &error);
 
-    if (err == ERR_OK) {
-        err = console_log_open(&console, &log, &error);
+    if (err != ERR_OK) {
+        return console_fail(&console, "log export", &error);
     }
-    if (err == ERR_OK) {
-        err = print_range(arguments, reader, log.log, &error);
+    err = console_log_open(&console, &log, &error);
+    if (err != ERR_OK) {
+        return console_fail(&console, "log export", &error);
     }
+    err = print_range(arguments, reader, log.log, &error);
     return err == ERR_OK ? EXIT_CODE_OK : console_fail(&console, "log export", &error);
 }
 

@@ -200,14 +200,18 @@ static enum err find_source(struct checks *checks, struct error *error)
         get(checks, "/apis/networking.k8s.io/v1/networkpolicies", &checks->policies, error);
 
     snprintf(path, sizeof path, "%s,spec.nodeName%%3D%s", RUNNING_PODS, checks->node);
-    if (err == ERR_OK) {
-        err = get(checks, path, &checks->local_pods, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = get(
-            checks, "/apis/discovery.k8s.io/v1/endpointslices?limit=500", &checks->slices, error);
+    err = get(checks, path, &checks->local_pods, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    items = err == ERR_OK ? GET(&checks->local_pods, ObjectList.items) : NULL;
+    err = get(checks, "/apis/discovery.k8s.io/v1/endpointslices?limit=500", &checks->slices, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    items = GET(&checks->local_pods, ObjectList.items);
     for (uint32_t i = 0; i < tree_count(items) && checks->source == NULL; i++) {
         const struct doc *pod = &items->elements[i];
 
@@ -218,7 +222,7 @@ static enum err find_source(struct checks *checks, struct error *error)
             checks->source = pod;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err try_connect(

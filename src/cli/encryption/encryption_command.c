@@ -24,12 +24,14 @@ enum exit_code run_seal_list(const struct arguments *arguments)
     struct error error = {0};
     enum err err = console_open(&console, arguments, &error);
 
-    if (err == ERR_OK) {
-        err = seal_query_keys(&console, NULL, &query, &error);
+    if (err != ERR_OK) {
+        return console_fail(&console, "encryption list", &error);
     }
-    if (err == ERR_OK) {
-        err = seal_query_secrets(&console, &query, &error);
+    err = seal_query_keys(&console, NULL, &query, &error);
+    if (err != ERR_OK) {
+        return console_fail(&console, "encryption list", &error);
     }
+    err = seal_query_secrets(&console, &query, &error);
     if (err != ERR_OK) {
         return console_fail(&console, "encryption list", &error);
     }
@@ -144,12 +146,14 @@ enum exit_code run_seal_rotate(const struct arguments *arguments)
     struct error error = {0};
     enum err err = console_open(&console, arguments, &error);
 
-    if (err == ERR_OK) {
-        err = request_key(&console, id, &error);
+    if (err != ERR_OK) {
+        return console_fail(&console, "encryption rotate", &error);
     }
-    if (err == ERR_OK) {
-        err = wait_for_key(&console, id, &query, &error);
+    err = request_key(&console, id, &error);
+    if (err != ERR_OK) {
+        return console_fail(&console, "encryption rotate", &error);
     }
+    err = wait_for_key(&console, id, &query, &error);
     if (err != ERR_OK) {
         return console_fail(&console, "encryption rotate", &error);
     }

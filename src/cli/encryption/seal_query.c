@@ -133,13 +133,15 @@ enum err seal_query_view(const struct view *view, struct seal_query *out_query, 
 
         err = add_key(&listing, &record, error);
     }
-    if (err == ERR_OK) {
-        err = object_key_range_of(
-            bytes_of_string(""), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    err = object_key_range_of(
+        bytes_of_string(""), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     out_query->secrets = err == ERR_OK ? list.left : 0;
     return err;
 }

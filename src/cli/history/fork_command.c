@@ -247,9 +247,10 @@ static enum err write_fork_files(struct env *env, const char *dir, const char *s
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
     enum err err = fork_encode(&forking->origin, &forking->text);
 
-    if (err == ERR_OK) {
-        err = data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&forking->text), error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&forking->text), error);
     if (err != ERR_OK || !forking->arguments->with_secrets) {
         return err;
     }
@@ -285,11 +286,11 @@ static enum err fork_stopped_server(
     }
     forking->origin = choice.origin;
     err = write_fork_files(env, dir, arguments->source, created, forking, error);
-    if (err == ERR_OK) {
-        fork_world_start_clock(env, choice.origin.time_ms);
-        err = install(env, dir, forking, initial_state_feed_view, created, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    return err;
+    fork_world_start_clock(env, choice.origin.time_ms);
+    return install(env, dir, forking, initial_state_feed_view, created, error);
 }
 
 /* -- The command ------------------------------------------------------------------------------- */

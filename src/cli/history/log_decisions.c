@@ -124,14 +124,16 @@ static enum err run(const struct arguments *arguments, struct past_log log, uint
     progress_init(&tracker.progress, "replaying", log.last_index + 1 - first);
     err = decision_check_run(&task, &decision_check);
     progress_deinit(&tracker.progress);
-    if (err == ERR_OK) {
-        err = log_decisions_format(&decision_check, &text);
-    }
-    if (err == ERR_OK) {
-        printf("%.*s", (int)text.size, (const char *)text.base);
-    }
     *out_is_same = decision_check.difference.size == 0;
-    return err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = log_decisions_format(&decision_check, &text);
+    if (err != ERR_OK) {
+        return err;
+    }
+    printf("%.*s", (int)text.size, (const char *)text.base);
+    return ERR_OK;
 }
 
 static enum exit_code verify_offline(const struct arguments *arguments)

@@ -269,22 +269,19 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
             arguments->since);
     }
     err = print_entry(&inclusion_proof, out);
+    if (err != ERR_OK) {
+        return err;
+    }
     size = snprintf(text, sizeof text, " is in the log of %" PRIu64 " entries of %s", log.size,
         note_key_name(checking->verifier));
-    if (err == ERR_OK) {
-        err = buffer_append(out, text, (size_t)size);
-    }
+    err = buffer_append(out, text, (size_t)size);
     if (err != ERR_OK || before.size == 0) {
         return err;
     }
-    size =
-        snprintf(text, sizeof text, ", which begins with the %" PRIu64 " entries of ", before.size);
-    err = buffer_append(out, text, (size_t)size);
-    if (err == ERR_OK) {
-        const char *name = arguments->since != NULL ? arguments->since : "an earlier checkpoint";
-        err = buffer_append(out, name, strlen(name));
-    }
-    return err;
+    snprintf(text, sizeof text, ", which begins with the %" PRIu64 " entries of ", before.size);
+    return buffer_append_texts(
+        out, (const char *const[]){text,
+                 arguments->since != NULL ? arguments->since : "an earlier checkpoint", NULL});
 }
 
 static enum err check_checkpoint(const struct arguments *arguments, struct checking *checking,

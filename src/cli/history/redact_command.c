@@ -130,12 +130,15 @@ static enum err open_log(
     struct status_record status;
     enum err err = console_open(&redacting->console, arguments, error);
 
-    if (err == ERR_OK) { /* A server that lags behind would miss copies. */
-        err = console_query_status(&redacting->console, &status, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = console_log_open(&redacting->console, &redacting->log, error);
+    /* A server that lags behind would miss copies. */
+    err = console_query_status(&redacting->console, &status, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = console_log_open(&redacting->console, &redacting->log, error);
     if (err != ERR_OK || !reads_types) {
         return err;
     }

@@ -279,34 +279,33 @@ static enum err on_nodes(void *data, struct bytes payload, struct error *error)
     struct pack_reader reader;
     struct state_answer answer;
     struct tree tree;
-    enum err err = ERR_OK;
+    struct doc after;
+    enum err err;
 
     tree_init(&tree, page->arena);
     pack_reader_init(&reader, payload);
     state_query_read_answer(&reader, &answer);
-    for (uint32_t i = 0; err == ERR_OK && i < answer.records_count && page->count < PAGE; i++) {
+    for (uint32_t i = 0; i < answer.records_count && page->count < PAGE; i++) {
         struct state_record record;
         struct object_key key;
         struct doc body, name;
         state_query_read_record(&reader, &record);
         err = object_key_decode(record.key, &key);
-        if (err == ERR_OK) {
-            /* The payload is freed after this callback. */
-            body = tree_copy_text(&tree, record.body);
-            err =
-                doc_msgpack_decode(doc_bytes(&body), page->arena, &page->nodes[page->count], error);
+        if (err != ERR_OK) {
+            return err;
         }
-        if (err == ERR_OK) {
-            name = tree_copy_text(&tree, key.name);
-            page->names[page->count++] = doc_bytes(&name);
+        /* The payload is freed after this callback. */
+        body = tree_copy_text(&tree, record.body);
+        err = doc_msgpack_decode(doc_bytes(&body), page->arena, &page->nodes[page->count], error);
+        if (err != ERR_OK) {
+            return err;
         }
+        name = tree_copy_text(&tree, key.name);
+        page->names[page->count++] = doc_bytes(&name);
     }
-    if (err == ERR_OK) {
-        struct doc after = tree_copy_text(&tree, answer.after);
-        page->rotation->after = doc_bytes(&after);
-        err = tree.err;
-    }
-    return err;
+    after = tree_copy_text(&tree, answer.after);
+    page->rotation->after = doc_bytes(&after);
+    return tree.err;
 }
 
 static enum err probe_nodes(struct rotation *rotation, struct error *error)

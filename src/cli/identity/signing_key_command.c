@@ -43,12 +43,14 @@ static enum err derive(struct key_ring *ring, const char *dir, struct error *err
     }
     authority_init(&authority, ring->console.cluster_id);
     err = authority_load(ring->console.env, dir, &authority, error);
-    if (err == ERR_OK) {
-        err = jwt_key_derive(buffer_bytes(&authority.key), &ring->derived, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = seal_key_derive(buffer_bytes(&authority.key), &ring->root, error);
+    err = jwt_key_derive(buffer_bytes(&authority.key), &ring->derived, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = seal_key_derive(buffer_bytes(&authority.key), &ring->root, error);
     ring->keys.derived = ring->derived;
     ring->keys.root = ring->root;
     return err;
@@ -220,25 +222,33 @@ static enum err find_key(
                      "this key signs new tokens: replace it first, with reckon signing-key rotate");
 }
 
+static enum err remove_key(
+    struct key_ring *ring, const struct arguments *arguments, struct error *error)
+{
+    unsigned index = 0;
+    enum err err = find_key(ring, arguments->operands[0], &index, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!arguments->yes) {
+        return error_set(error, ERR_INVALID,
+            "this invalidates all tokens that the key %s signed, including those in Secrets and "
+            "those that pods have not read again since the rotation; confirm with --yes",
+            jwt_key_id(ring->keys.items[index].key));
+    }
+    account_keys_remove(&ring->keys, index);
+    return save(ring, error);
+}
+
 enum exit_code run_signing_key_remove(const struct arguments *arguments)
 {
     AUTO(key_ring_deinit) struct key_ring ring = {0};
     struct error error = {0};
-    unsigned index = 0;
     enum err err = open_ring(&ring, arguments, &error);
 
     if (err == ERR_OK) {
-        err = find_key(&ring, arguments->operands[0], &index, &error);
-    }
-    if (err == ERR_OK && !arguments->yes) {
-        err = error_set(&error, ERR_INVALID,
-            "this invalidates all tokens that the key %s signed, including those in Secrets and "
-            "those that pods have not read again since the rotation; confirm with --yes",
-            jwt_key_id(ring.keys.items[index].key));
-    }
-    if (err == ERR_OK) {
-        account_keys_remove(&ring.keys, index);
-        err = save(&ring, &error);
+        err = remove_key(&ring, arguments, &error);
     }
     if (err != ERR_OK) {
         return console_fail(&ring.console, "signing-key remove", &error);

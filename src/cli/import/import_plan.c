@@ -92,8 +92,14 @@ static enum err add_item(
         .name = GET_TEXT(metadata, ObjectMeta.name),
         .size = json.size,
         .group = item};
-    err = err == ERR_OK ? map_set(&plan->uids, item->uid, item) : err;
-    if (err == ERR_OK && item->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = map_set(&plan->uids, item->uid, item);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (item->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         err = map_set(&plan->names,
             type_key(plan, GET_TEXT(spec, CustomResourceDefinitionSpec.names.kind),
                 GET_TEXT(spec, CustomResourceDefinitionSpec.group)),

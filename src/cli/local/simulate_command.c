@@ -106,12 +106,14 @@ static enum err connect_all(struct simulation *simulation, struct error *error)
 
     snprintf(server, sizeof server, "%s/server1", simulation->dir);
     err = data_dir_read(simulation->env, server, DATA_FILE_API_ADDRESS, &address, error);
-    if (err == ERR_OK) {
-        err = admin_tls_create(simulation->env, server, &simulation->tls, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = buffer_append(&address, "", 1);
+    err = admin_tls_create(simulation->env, server, &simulation->tls, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = buffer_append(&address, "", 1);
     text = (const char *)address.base;
     options.addresses = &text;
     options.tls = simulation->tls;

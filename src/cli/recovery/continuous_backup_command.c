@@ -169,8 +169,14 @@ enum exit_code run_backup_list(const struct arguments *arguments)
     struct error error = {0};
     enum err err = env_posix_create(&env);
 
-    err = err == ERR_OK ? backup_source_open(&source, env, arguments, &error) : err;
-    err = err == ERR_OK ? list(&source, arguments->json, &error) : err;
+    if (err != ERR_OK) {
+        return finish("backup list", err, &error);
+    }
+    err = backup_source_open(&source, env, arguments, &error);
+    if (err != ERR_OK) {
+        return finish("backup list", err, &error);
+    }
+    err = list(&source, arguments->json, &error);
     return finish("backup list", err, &error);
 }
 
@@ -301,7 +307,10 @@ enum exit_code run_backup_verify(const struct arguments *arguments)
     if (err == ERR_OK && arguments->period != NULL) {
         err = backup_flags_when("--since", arguments->period, env_wall_ms(env), &since, &error);
     }
-    err = err == ERR_OK ? backup_source_open(&source, env, arguments, &error) : err;
+    if (err != ERR_OK) {
+        return finish("backup verify", err, &error);
+    }
+    err = backup_source_open(&source, env, arguments, &error);
     err = err == ERR_OK ? verify(&source, arguments->period != NULL ? &since : NULL, &error) : err;
     if (err == ERR_CORRUPT && source.timeline != 0 &&
         backup_source_select(&source,

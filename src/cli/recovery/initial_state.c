@@ -79,12 +79,14 @@ static enum err commit_raft_snapshot(struct initial_state *installing,
     struct archive_image image = {.term = 1};
     enum err err = image_reader_finish(installing->reader, &map, &installing->stat, error);
 
-    if (err == ERR_OK) {
-        err = members_add(&members, SERVER_ID, options->address, true);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = members_encode(&members, &configuration);
+    err = members_add(&members, SERVER_ID, options->address, true);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = members_encode(&members, &configuration);
     image.index = image.configuration_index = installing->stat.index;
     image.revision_next = installing->stat.revision + 1;
     if (err != ERR_OK) {

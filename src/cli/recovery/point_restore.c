@@ -152,14 +152,19 @@ static enum err store_snapshot(
     const struct archive_image *image = &snapshot.image;
     enum err err = backup_source_snapshot(&restoring->source, name, &storage, &snapshot, error);
 
-    err = err == ERR_OK ? ops->image_begin(restoring->archive) : err;
-    if (err == ERR_OK) {
-        err = backup_source_parts(
-            &restoring->source, name, image->size, append_part, restoring->archive, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = ops->image_commit(restoring->archive, image, snapshot.configuration, is_base, &none);
+    err = ops->image_begin(restoring->archive);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = backup_source_parts(
+        &restoring->source, name, image->size, append_part, restoring->archive, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = ops->image_commit(restoring->archive, image, snapshot.configuration, is_base, &none);
     if (err != ERR_OK || !is_base) {
         return err;
     }
@@ -530,6 +535,21 @@ static void report(const struct restoring *restoring, const struct new_cluster *
     }
 }
 
+static enum err restore(struct restoring *restoring, const struct arguments *arguments,
+    const struct new_cluster_options *options, struct new_cluster *out_cluster, struct error *error)
+{
+    enum err err = backup_source_open(&restoring->source, options->env, arguments, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = plan(restoring, arguments, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return new_cluster_make(options, out_cluster, error);
+}
+
 enum err point_restore_run(
     struct env *env, const struct arguments *arguments, const char *address, struct error *error)
 {
@@ -551,9 +571,10 @@ enum err point_restore_run(
         err =
             backup_flags_when("--to", arguments->moment, env_wall_ms(env), &restoring.when, error);
     }
-    err = err == ERR_OK ? backup_source_open(&restoring.source, env, arguments, error) : err;
-    err = err == ERR_OK ? plan(&restoring, arguments, error) : err;
-    err = err == ERR_OK ? new_cluster_make(&options, &cluster, error) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = restore(&restoring, arguments, &options, &cluster, error);
     if (err == ERR_OK) {
         report(&restoring, &cluster);
     } else if (restoring.source.timeline != 0 &&

@@ -50,7 +50,10 @@ enum err config_edit_set(struct buffer *text, const char *name, const char *valu
             err = err == ERR_OK ? buffer_append(&next, "\n", 1) : err;
         }
     }
-    err = err == ERR_OK ? append_setting(&next, name, value) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = append_setting(&next, name, value);
     if (err == ERR_OK) {
         struct buffer former = *text;
 

@@ -406,16 +406,18 @@ static enum err read_all(struct reading *reading)
     const struct api_resource *resource;
     enum err err = api_resources_create(reading->copy->client, on_discovered, reading, &resources);
 
-    if (err == ERR_OK) {
-        env_posix_run(reading->copy->env);
-        err = reading->error.code;
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = read_kind(reading, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION));
+    env_posix_run(reading->copy->env);
+    if (reading->error.code != ERR_OK) {
+        return reading->error.code;
     }
-    if (err == ERR_OK) {
-        err = read_kind(reading, builtin_kind(KIND_API_SERVICE));
+    err = read_kind(reading, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION));
+    if (err != ERR_OK) {
+        return err;
     }
+    err = read_kind(reading, builtin_kind(KIND_API_SERVICE));
     view_release(&reading->view);
     reading->view = cluster_copy_view(reading->copy);
     for (size_t i = 0; err == ERR_OK && (resource = api_resources_at(resources, i)) != NULL; i++) {

@@ -46,9 +46,10 @@ static enum err lock(struct migration *migration)
 {
     enum err err = folder_make(migration->dir, &migration->error);
 
-    if (err == ERR_OK) {
-        err = env_dir_sync(migration->env, migration_path(migration, ".."));
+    if (err != ERR_OK) {
+        return err;
     }
+    err = env_dir_sync(migration->env, migration_path(migration, ".."));
     if (err == ERR_OK) {
         err = env_file_open(migration->env, migration_path(migration, "lock"),
             ENV_FILE_CREATE | ENV_FILE_LOCK, &migration->lock, &migration->error);
@@ -75,6 +76,20 @@ static enum err read_progress(struct migration *migration)
     return err;
 }
 
+static enum err open_plan(struct migration *migration)
+{
+    enum err err = migration->arguments->check ? ERR_OK : lock(migration);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = read_progress(migration);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return migration->plan->open(migration);
+}
+
 static enum err begin(struct migration *migration)
 {
     const char *root = migration->arguments->kubernetes_dir;
@@ -89,14 +104,8 @@ static enum err begin(struct migration *migration)
             "%s is missing: run this as root on a control-plane machine of a kubeadm cluster",
             migration->manifests);
     }
-    if (err == ERR_OK && !migration->arguments->check) {
-        err = lock(migration);
-    }
     if (err == ERR_OK) {
-        err = read_progress(migration);
-    }
-    if (err == ERR_OK) {
-        err = migration->plan->open(migration);
+        err = open_plan(migration);
     }
     next = migration_get(migration, migration->plan->name);
     migration->step = next[0] == '\0' ? 0 : find_step(migration->plan, next);

@@ -159,13 +159,14 @@ static enum err check_snapshot(struct migration *migration)
     bool is_found = false;
     enum err err = check_etcd(migration);
 
-    if (err == ERR_OK) {
-        err = etcd_put(&migration->etcd, "/reckon/seeded", "true");
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = env_dir_list(
-            migration->env, member_path(migration, "/snap"), on_file_listed, &is_found);
+    err = etcd_put(&migration->etcd, "/reckon/seeded", "true");
+    if (err != ERR_OK) {
+        return err;
     }
+    err = env_dir_list(migration->env, member_path(migration, "/snap"), on_file_listed, &is_found);
     return err != ERR_OK || is_found
                ? err
                : error_set(&migration->error, ERR_UNAVAILABLE, "etcd has not written a snapshot");

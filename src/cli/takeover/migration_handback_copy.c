@@ -295,12 +295,14 @@ enum err handback_check(struct migration *migration)
     AUTO(view_release) struct view *view = NULL;
     enum err err = check_certificates(migration);
 
-    if (err == ERR_OK) {
-        err = migration_report(migration, FINDING_BLOCKER);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = read_stopped(migration, &view);
+    err = migration_report(migration, FINDING_BLOCKER);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = read_stopped(migration, &view);
     if (err == ERR_BUSY) {
         err = read_running(migration, &view);
     }

@@ -90,14 +90,14 @@ static enum err check_frozen(struct migration *migration)
         return ERR_OK;
     }
     err = etcd_get(&migration->etcd, FIRST_KEY, &value);
-    if (err == ERR_OK &&
-        !text_begins(bytes_of_string(value), migration_get(migration, "clusterID"))) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!text_begins(bytes_of_string(value), migration_get(migration, "clusterID"))) {
         return error_set(&migration->error, ERR_CANCELED, "the takeover was aborted on %s",
             migration_get(migration, "first"));
     }
-    if (err == ERR_OK) {
-        err = etcd_is_frozen(&migration->etcd, &is_frozen);
-    }
+    err = etcd_is_frozen(&migration->etcd, &is_frozen);
     return err != ERR_OK || is_frozen ? err : ERR_PENDING;
 }
 

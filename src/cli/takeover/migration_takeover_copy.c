@@ -193,12 +193,14 @@ static enum err check_etcd(struct migration *migration)
         findings_add(&migration->findings, FINDING_BLOCKER,
             "a handback needs etcd's --data-dir on a hostPath volume, and no --wal-dir");
     }
-    if (err == ERR_OK) {
-        err = read_machines(migration);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = etcd_count(&migration->etcd, ETCD_LAYOUT_ROOT "masterleases/", &servers);
+    err = read_machines(migration);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = etcd_count(&migration->etcd, ETCD_LAYOUT_ROOT "masterleases/", &servers);
     if (servers > tree_count(tree_at(&migration->progress, "machines"))) {
         findings_add(
             &migration->findings, FINDING_BLOCKER, "there are more API servers than etcd members");

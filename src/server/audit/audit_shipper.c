@@ -491,6 +491,22 @@ static enum err find_start(struct audit_shipper *shipper, struct error *error)
     return ERR_OK;
 }
 
+static enum err start(
+    struct audit_shipper *shipper, const struct audit_shipper_options *options, struct error *error)
+{
+    enum err err =
+        record_writer_init(&shipper->writer, options->env, options->replica, options->machine);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = env_worker_create(options->env, "audit", &shipper->worker);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return find_start(shipper, error);
+}
+
 enum err audit_shipper_create(const struct audit_shipper_options *options,
     struct audit_shipper **out_shipper, struct error *error)
 {
@@ -503,13 +519,7 @@ enum err audit_shipper_create(const struct audit_shipper_options *options,
     shipper->options = *options;
     shipper->reader.policy = options->policy;
     reset_reader(shipper);
-    err = record_writer_init(&shipper->writer, options->env, options->replica, options->machine);
-    if (err == ERR_OK) {
-        err = env_worker_create(options->env, "audit", &shipper->worker);
-    }
-    if (err == ERR_OK) {
-        err = find_start(shipper, error);
-    }
+    err = start(shipper, options, error);
     if (err != ERR_OK) {
         audit_shipper_destroy(&shipper);
         return err;

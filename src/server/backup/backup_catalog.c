@@ -128,7 +128,10 @@ enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_stor
     if (err == ERR_OK && catalog->owners_count == 0) {
         write_owner(owner, name);
         err = store->ops->put(store, name, bytes_of_string(OWNER_TEXT), error);
-        err = err == ERR_OK ? backup_catalog_load(catalog, store, error) : err;
+        if (err != ERR_OK) {
+            return err;
+        }
+        err = backup_catalog_load(catalog, store, error);
     }
     for (size_t i = 0; err == ERR_OK && i < catalog->owners_count; i++) {
         const struct backup_owner *other = &catalog->owners[i];

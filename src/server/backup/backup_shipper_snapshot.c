@@ -54,12 +54,18 @@ static enum err add_parts(struct backup_shipper *shipper, const struct archive_o
     for (uint64_t offset = 0; err == ERR_OK && offset < image->size;) {
         size_t before = piece.size;
 
-        err = backup_shipper_is_closed(shipper)
-                  ? ERR_SHUTDOWN
-                  : ops->image_read(archive, image->index, offset, &piece);
-        err = err == ERR_OK && piece.size == before ? ERR_CORRUPT : err;
+        if (backup_shipper_is_closed(shipper)) {
+            return ERR_SHUTDOWN;
+        }
+        err = ops->image_read(archive, image->index, offset, &piece);
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (piece.size == before) {
+            return ERR_CORRUPT;
+        }
         offset += piece.size - before;
-        if (err == ERR_OK && (piece.size >= BACKUP_PIECE_SIZE || offset >= image->size)) {
+        if (piece.size >= BACKUP_PIECE_SIZE || offset >= image->size) {
             struct backup_name part = backup_name_part(name, name->number++);
 
             err = add_object(shipper, &part, buffer_bytes(&piece));

@@ -324,15 +324,27 @@ static void on_timer_expired(void *data)
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-static enum err start(
-    struct manifest_dir *dir, struct api_client_options client, struct error *error)
+static enum err create_loop(struct manifest_dir *dir, struct api_client_options client)
 {
     enum err err = env_posix_create(&dir->env);
 
     client.env = dir->env;
     client.agent = "reckon-manifests/" RECKON_VERSION;
-    err = err == ERR_OK ? api_client_create(&client, &dir->client) : err;
-    err = err == ERR_OK ? env_timer_create(dir->env, on_timer_expired, dir, &dir->timer) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = api_client_create(&client, &dir->client);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return env_timer_create(dir->env, on_timer_expired, dir, &dir->timer);
+}
+
+static enum err start(
+    struct manifest_dir *dir, struct api_client_options client, struct error *error)
+{
+    enum err err = create_loop(dir, client);
+
     if (err == ERR_OK && refresh(dir, error) != ERR_OK) {
         return ERR_INVALID;
     }

@@ -284,10 +284,11 @@ static enum err record_put(struct draft *draft, struct mirror_change **pointer)
 
     if (err == ERR_OK && change->kind != NULL && secret_has(change->kind)) {
         err = seal_keys_current(&draft->host->seal_keys, draft->view, &key);
-        if (err == ERR_OK) {
-            err = key != NULL ? secret_close(key, change->uid, &doc, &draft->arena, &doc)
-                              : ERR_UNAVAILABLE;
+        if (err != ERR_OK) {
+            return err;
         }
+        err = key != NULL ? secret_close(key, change->uid, &doc, &draft->arena, &doc)
+                          : ERR_UNAVAILABLE;
     }
     if (err != ERR_OK || doc_is_equal(old, &doc)) {
         return err;

@@ -320,7 +320,7 @@ static enum err check_audiences(const struct doc *list, struct bytes policy, str
                : error_set(error, ERR_INVALID, "audienceMatchPolicy: it must be MatchAny");
 }
 
-static enum err read_issuer(
+static enum err read_issuer_fields(
     struct arena *arena, const struct doc *map, struct oidc_issuer *issuer, struct error *error)
 {
     static const struct config_key keys[] = {{"url", DOC_STRING}, {"discoveryURL", DOC_STRING},
@@ -330,15 +330,28 @@ static enum err read_issuer(
 
     issuer->audiences = tree_at(map, "audiences");
     issuer->authority = tree_text(map, "certificateAuthority");
-    if (err == ERR_OK) {
-        err = read_urls(arena, map, issuer, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = check_audiences(issuer->audiences, tree_text(map, "audienceMatchPolicy"), error);
+    err = read_urls(arena, map, issuer, error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK && issuer->authority.size > 0 && !pki_has_certificate(issuer->authority)) {
+    err = check_audiences(issuer->audiences, tree_text(map, "audienceMatchPolicy"), error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (issuer->authority.size > 0 && !pki_has_certificate(issuer->authority)) {
         err = error_set(error, ERR_INVALID, "certificateAuthority: expected certificates in PEM");
     }
+    return err;
+}
+
+static enum err read_issuer(
+    struct arena *arena, const struct doc *map, struct oidc_issuer *issuer, struct error *error)
+{
+    enum err err = read_issuer_fields(arena, map, issuer, error);
+
     error_prefix(error, "issuer");
     return err;
 }

@@ -88,10 +88,30 @@ static enum err read_discovery(const struct oidc_fetch *fetch, struct bytes json
     return ERR_OK;
 }
 
+/* Follow the discovery document at `*url` to the keys. `*url` ends as the last URL tried. */
+static enum err discover_keys(struct oidc_fetch *fetch, CURL *curl, struct arena *arena,
+    struct bytes *url, struct jws_keys **out_keys, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
+    enum err err = get(fetch->lib, curl, *url, &body, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = read_discovery(fetch, buffer_bytes(&body), arena, url, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = get(fetch->lib, curl, *url, &body, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return jws_keys_parse(buffer_bytes(&body), out_keys, error);
+}
+
 static enum err download(
     struct oidc_fetch *fetch, CURL *curl, struct jws_keys **out_keys, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
     AUTO(arena_deinit) struct arena arena = {0};
     struct bytes url;
     enum err err;
@@ -101,16 +121,7 @@ static enum err download(
     if (!prepare(fetch, curl, &arena)) {
         return error_set(error, ERR_UNSUPPORTED, "libcurl lacks the TLS options that are needed");
     }
-    err = get(fetch->lib, curl, url, &body, error);
-    if (err == ERR_OK) {
-        err = read_discovery(fetch, buffer_bytes(&body), &arena, &url, error);
-    }
-    if (err == ERR_OK) {
-        err = get(fetch->lib, curl, url, &body, error);
-    }
-    if (err == ERR_OK) {
-        err = jws_keys_parse(buffer_bytes(&body), out_keys, error);
-    }
+    err = discover_keys(fetch, curl, &arena, &url, out_keys, error);
     error_prefix(error, "%.*s", TEXT_OF(url));
     return err;
 }

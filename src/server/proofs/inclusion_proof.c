@@ -83,6 +83,28 @@ static enum err get_proof(
     return ERR_OK;
 }
 
+static enum err read_fields(
+    const struct doc *object, struct arena *arena, struct inclusion_proof *proof)
+{
+    enum err err = get_binary(object, "content", arena, &proof->content);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = get_proof(object, "inclusion", arena, &proof->inclusion);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = get_proof(object, "consistency", arena, &proof->prefix);
+    if (err != ERR_OK) {
+        return err;
+    }
+    proof->entry = (uint64_t)tree_int(object, "entry");
+    proof->checkpoint = tree_text(object, "checkpoint");
+    proof->since = tree_text(object, "since");
+    return proof->checkpoint.size == 0 || proof->content.size == 0 ? ERR_MALFORMED : ERR_OK;
+}
+
 enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
     struct inclusion_proof *out_inclusion_proof, struct error *error)
 {
@@ -95,20 +117,7 @@ enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
     if (err != ERR_OK) {
         return err;
     }
-    inclusion_proof.entry = (uint64_t)tree_int(&object, "entry");
-    inclusion_proof.checkpoint = tree_text(&object, "checkpoint");
-    inclusion_proof.since = tree_text(&object, "since");
-    err = get_binary(&object, "content", arena, &inclusion_proof.content);
-    if (err == ERR_OK) {
-        err = get_proof(&object, "inclusion", arena, &inclusion_proof.inclusion);
-    }
-    if (err == ERR_OK) {
-        err = get_proof(&object, "consistency", arena, &inclusion_proof.prefix);
-    }
-    if (err == ERR_OK &&
-        (inclusion_proof.checkpoint.size == 0 || inclusion_proof.content.size == 0)) {
-        err = ERR_MALFORMED;
-    }
+    err = read_fields(&object, arena, &inclusion_proof);
     if (err != ERR_OK) {
         return error_set(error, err, "not a valid proof");
     }

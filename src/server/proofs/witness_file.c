@@ -98,6 +98,24 @@ static void add_checkpoint(
     }
 }
 
+static enum err open_witness(
+    struct witness *witness, struct env *env, const char *path, struct witness_response *answer)
+{
+    enum err err =
+        env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &witness->file, &answer->error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = read_tail(witness);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = read_last(witness, &answer->error);
+    answer->verdict = err == ERR_CORRUPT ? WITNESS_CONTRADICTS : WITNESS_UNREACHABLE;
+    return err;
+}
+
 void witness_file_submit(struct env *env, const char *path, const struct note_key *key,
     struct bytes request, struct witness_response *out_answer)
 {
@@ -106,14 +124,7 @@ void witness_file_submit(struct env *env, const char *path, const struct note_ke
     enum err err;
 
     *out_answer = (struct witness_response){.verdict = WITNESS_UNREACHABLE};
-    err = env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &witness.file, error);
-    if (err == ERR_OK) {
-        err = read_tail(&witness);
-    }
-    if (err == ERR_OK) {
-        err = read_last(&witness, error);
-        out_answer->verdict = err == ERR_CORRUPT ? WITNESS_CONTRADICTS : WITNESS_UNREACHABLE;
-    }
+    err = open_witness(&witness, env, path, out_answer);
     if (err == ERR_OK) {
         add_checkpoint(&witness, request, out_answer);
     } else if (error->code == ERR_OK) {

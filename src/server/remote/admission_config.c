@@ -119,20 +119,23 @@ static enum err add_plugin(struct loader *loader, const char *path, const struct
     struct doc in_file = doc_null();
     enum err err = config_shape_check(plugin, keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
 
-    if (err == ERR_OK && !is_mutating && !text_is(name, "ValidatingAdmissionWebhook")) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!is_mutating && !text_is(name, "ValidatingAdmissionWebhook")) {
         return error_set(loader->error, ERR_INVALID,
             "the plugin \"%.*s\" cannot be configured; only MutatingAdmissionWebhook and "
             "ValidatingAdmissionWebhook can",
             TEXT_OF(name));
     }
-    if (err == ERR_OK && configuration == NULL) {
+    if (configuration == NULL) {
         err = read_yaml(loader, &path, tree_text(plugin, "path"), &in_file);
         configuration = &in_file;
     }
-    if (err == ERR_OK) {
-        err = config_shape_check(
-            configuration, inner_keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = config_shape_check(configuration, inner_keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
     name = tree_text(configuration, "kubeConfigFile");
     return err == ERR_OK && name.size > 0
                ? add_users(loader, path, is_mutating ? WEBHOOK_MUTATING : WEBHOOK_VALIDATING, name)

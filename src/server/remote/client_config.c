@@ -135,10 +135,13 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
     enum err err = config_shape_check(user, is_api ? keys : keys + 1, ITEMS_MAX, error);
 
     /* Some tools write the key with an empty value. */
-    if (err == ERR_OK && tree_count(tree_at(user, "as-user-extra")) > 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (tree_count(tree_at(user, "as-user-extra")) > 0) {
         return error_set(error, ERR_INVALID, "the key \"as-user-extra\" is not supported");
     }
-    if (err == ERR_OK && tree_at(user, "exec") != NULL) {
+    if (tree_at(user, "exec") != NULL) {
         config->exec = *tree_at(user, "exec");
         err = check_exec(&config->exec, error);
         error_prefix(error, "exec");

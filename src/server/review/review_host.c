@@ -106,27 +106,34 @@ static void write_cache(struct webhook *webhook, struct review_request *request)
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-static void call(struct env_job *job)
+static enum err post_review(struct caller *caller)
 {
     AUTO(buffer_deinit) struct buffer response = {.size_max = REVIEW_SIZE_MAX};
-    struct caller *caller = LIST_ITEM(job, struct caller, job);
     struct review_request *request = caller->request;
     struct json_post post = {
         .body = request->body, .stop = &caller->webhook->host->stop, .response = &response};
     enum err err = json_poster_refresh(&caller->poster, &request->error);
 
-    if (err == ERR_OK) {
-        err = json_poster_post(&caller->poster, &post, &request->error);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK && (post.status < 200 || post.status > 299)) {
-        err = error_set(
+    err = json_poster_post(&caller->poster, &post, &request->error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (post.status < 200 || post.status > 299) {
+        return error_set(
             &request->error, ERR_UNAVAILABLE, "the response has the status %ld", post.status);
     }
-    if (err == ERR_OK) {
-        err = review_codec_decode(request->kind, buffer_bytes(&response), &request->arena,
-            &request->status, &request->error);
-    }
-    if (err != ERR_OK) {
+    return review_codec_decode(
+        request->kind, buffer_bytes(&response), &request->arena, &request->status, &request->error);
+}
+
+static void call(struct env_job *job)
+{
+    struct caller *caller = LIST_ITEM(job, struct caller, job);
+
+    if (post_review(caller) != ERR_OK) {
         json_poster_disconnect(&caller->poster);
     }
 }
