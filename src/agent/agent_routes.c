@@ -81,7 +81,7 @@ static bool add_route(struct arena *arena, const struct doc *node_route, field_i
 
 void agent_routes_update(struct agent *agent)
 {
-    struct arena arena;
+    struct arena arena = {.size_max = 4 << 20};
     const char *dns = cluster_dns_facts(agent->names)->server;
     struct network_route *routes;
     char address[IP_TEXT_MAX];
@@ -94,7 +94,6 @@ void agent_routes_update(struct agent *agent)
         agent->are_routes_due = true;
         return;
     }
-    arena_init(&arena, 4 << 20);
     routes = arena_alloc_array(&arena, NETWORK_ROUTES_MAX, sizeof *routes);
     while (routes != NULL && count + 3 + SERVICE_RANGES <= NETWORK_ROUTES_MAX &&
            reflector_next(agent->routes, &cursor, &key, &node_route)) {

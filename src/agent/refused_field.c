@@ -59,9 +59,8 @@ static bool is_unsupported(const struct doc *value, const char *harmless)
 
 static enum err refuse(const struct location *at, const char *reason, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer path = {0};
+    AUTO(buffer_deinit) struct buffer path = {.size_max = PATH_MAX_SIZE};
 
-    buffer_init(&path, PATH_MAX_SIZE);
     return location_write(at, &path) == ERR_OK
                ? error_set(error, ERR_UNSUPPORTED, "%.*s: %s", TEXT_OF(buffer_bytes(&path)), reason)
                : error_set(error, ERR_UNSUPPORTED, "%s", reason);

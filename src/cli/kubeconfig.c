@@ -191,15 +191,12 @@ static enum err read_config(
 enum err kubeconfig_merge(struct bytes existing, const struct kubeconfig *incoming,
     struct buffer *out, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct tree tree;
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct tree tree = {.arena = &arena};
     struct doc old;
     struct doc new;
-    enum err err;
+    enum err err = read_config(existing, &arena, &old, error);
 
-    arena_init(&arena, ARENA_MAX);
-    tree_init(&tree, &arena);
-    err = read_config(existing, &arena, &old, error);
     if (err == ERR_OK) {
         err = read_config(incoming->text, &arena, &new, error);
     }

@@ -34,9 +34,8 @@ static struct doc list_mutations(struct tree *tree, struct bytes record)
 enum err log_text_admission(const struct origin *origin, struct arena *arena, struct doc *entry)
 {
     struct doc mutations, annotations, user;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     mutations = list_mutations(&tree, origin->admitted);
     if (mutations.count > 0) {
         tree_set(&tree, entry, "mutations", mutations);

@@ -133,13 +133,12 @@ static struct bytes agent_version(const struct doc *node)
 static enum err on_node(void *data, const struct state_record *record, struct error *error)
 {
     struct report *report = data;
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct object_key key;
     struct bytes version;
     struct doc node;
     enum err err = object_key_decode(record->key, &key);
 
-    arena_init(&arena, ARENA_MAX);
     if (err == ERR_OK) {
         err = doc_msgpack_decode(record->body, &arena, &node, error);
     }

@@ -55,7 +55,7 @@ enum err ca_rotation_begin(struct env *env, const struct authority *present, str
     AUTO(seal_key_destroy) struct seal_key *seal = NULL;
     AUTO(buffer_deinit) struct buffer sealed = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * DATA_FILE_SIZE_MAX};
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     struct doc certificate, key;
     enum err err;
 
@@ -76,7 +76,6 @@ enum err ca_rotation_begin(struct env *env, const struct authority *present, str
     if (err != ERR_OK) {
         return err;
     }
-    tree_init(&tree, arena);
     certificate = tree_copy_text(&tree, buffer_bytes(&next.certificate));
     key = tree_copy_text(&tree, buffer_bytes(&encoded));
     *out_ca_rotation = (struct ca_rotation){.phase = CA_ROTATION_TRUSTED,
@@ -88,14 +87,12 @@ enum err ca_rotation_begin(struct env *env, const struct authority *present, str
 enum err ca_rotation_encode(
     uint64_t wall_ms, const struct ca_rotation *ca_rotation, struct buffer *out_body)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     char now[TIMESTAMP_SIZE + 1];
     struct doc metadata = doc_object();
     struct doc object = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    arena_init(&arena, SCRATCH_MAX);
-    tree_init(&tree, &arena);
     timestamp_write(wall_ms, now);
     SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(now));
     SET_FIELD(&tree, &object, Authority.metadata, metadata);

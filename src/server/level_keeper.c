@@ -42,9 +42,8 @@ static struct level_record look_up(const struct level_keeper *keeper, const char
 
 static void put(struct level_keeper *keeper, const char *name, struct level_record record)
 {
-    AUTO(buffer_deinit) struct buffer body = {0};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
 
-    buffer_init(&body, BODY_MAX);
     if (level_encode(&record, &body) == ERR_OK) {
         record_writer_put(&keeper->writer, LEVEL_RESOURCE, name, buffer_bytes(&body));
     }
@@ -272,14 +271,11 @@ static enum err encode_header(
 enum err level_keeper_bootstrap(struct env *env, struct store *store, struct store_start *start,
     uint64_t server_id, const char *address, struct bytes config)
 {
-    AUTO(buffer_deinit) struct buffer header = {0};
-    AUTO(buffer_deinit) struct buffer body = {0};
+    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
     struct entry command;
-    enum err err;
+    enum err err = encode_body(env, server_id, config, &body);
 
-    buffer_init(&header, ENTRY_HEADER_MAX);
-    buffer_init(&body, ENTRY_BODY_MAX);
-    err = encode_body(env, server_id, config, &body);
     if (err == ERR_OK) {
         err = encode_header(env, &body, count_operations(config), &header);
     }

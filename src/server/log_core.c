@@ -63,7 +63,7 @@ static enum err propose_entry(void *data, struct core_write *write)
         [CORE_WRITE_PACKED] = COMMAND_PACKED,
         [CORE_WRITE_ACCESS] = COMMAND_ACCESS,
         [CORE_WRITE_HEARTBEAT] = COMMAND_HEARTBEAT};
-    AUTO(buffer_deinit) struct buffer actor = {0};
+    AUTO(buffer_deinit) struct buffer actor = {.size_max = ENTRY_HEADER_MAX};
     struct log_core *log_core = data;
     struct writing *writing = malloc(sizeof *writing);
     enum err err;
@@ -71,7 +71,6 @@ static enum err propose_entry(void *data, struct core_write *write)
     if (writing == NULL) {
         return ERR_NO_MEMORY;
     }
-    buffer_init(&actor, ENTRY_HEADER_MAX);
     *writing = (struct writing){.write = write};
     err = encode_actor(&write->actor, &actor);
     if (err == ERR_OK) {

@@ -100,13 +100,12 @@ static bool has_address(const struct object *node, const char *host, struct aren
 /* The name of another node that has the address `host`; empty if there is none. */
 static struct bytes find_neighbour(const struct view *view, const char *name, const char *host)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     struct object_key_range range;
     struct object_key key;
     struct view_list list;
     struct object *node;
 
-    arena_init(&scratch, SCRATCH_MAX);
     if (object_key_range_of(
             bytes_of(NULL, 0), bytes_of_string("nodes"), bytes_of(NULL, 0), &range) != ERR_OK ||
         view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {

@@ -39,11 +39,10 @@ static enum err encode_event(
     struct doc event = doc_object(), metadata = doc_object();
     struct doc involved = doc_object(), source = doc_object();
     char first[TIMESTAMP_SIZE + 1], last[TIMESTAMP_SIZE + 1];
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     timestamp_write(alert->raised_ms, first);
     timestamp_write(env_wall_ms(alert->writer.env), last);
-    tree_init(&tree, &arena);
     SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(first));
     SET_FIELD(&tree, &involved, ObjectReference.kind, doc_text("Service"));
     SET_FIELD(&tree, &involved, ObjectReference.namespace, doc_text("default"));

@@ -329,7 +329,7 @@ static enum err reconcile(struct seal_keeper *keeper, const struct view *view, s
 
 static void on_timer_expired(void *data)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     AUTO(view_release) struct view *view = NULL;
     struct seal_keeper *keeper = data;
     struct replica_status status;
@@ -345,7 +345,6 @@ static void on_timer_expired(void *data)
         keeper->is_walking = false;
         return;
     }
-    arena_init(&arena, SCRATCH_MAX);
     err = reconcile(keeper, view, &arena);
     if (err != ERR_OK) {
         trace(TRACE_WARNING, "seal", "cannot encrypt Secrets, will retry: %s", err_text(err));

@@ -215,19 +215,17 @@ static enum err write_body(struct renewal *renewal, struct tree *tree, struct do
 
 static void send_request(struct renewal *renewal)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     char target[sizeof REQUESTS + 1 + NAME_SIZE];
     struct api_ask ask = {
         .method = "GET", .target = target, .on_answered = on_answered, .data = renewal};
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
     struct doc body;
     enum err err = ERR_OK;
 
     if (renewal->request != NULL) {
         return;
     }
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     snprintf(target, sizeof target, REQUESTS "/%s", renewal->name);
     if (renewal->name[0] == '\0') {
         ask.method = "POST";

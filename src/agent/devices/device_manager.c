@@ -73,11 +73,9 @@ static enum err call(void *data, const char *socket, const char *method, struct 
 static enum err save(void *data, const struct doc *state, struct error *error)
 {
     struct task *task = data;
-    AUTO(buffer_deinit) struct buffer text = {0};
-    enum err err;
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DEVICE_STATE_SIZE_MAX};
+    enum err err = doc_json_encode(state, DOC_JSON_COMPACT, &text);
 
-    buffer_init(&text, DEVICE_STATE_SIZE_MAX);
-    err = doc_json_encode(state, DOC_JSON_COMPACT, &text);
     if (err != ERR_OK) {
         return error_set(error, err, "cannot record the devices: %s", err_text(err));
     }
@@ -349,7 +347,7 @@ bool device_manager_has(const struct device_manager *self, const char *pod_uid)
 enum err device_manager_edits(const struct device_manager *self, const char *pod_uid,
     const struct doc *container, struct arena *arena, const char **out_json, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DEVICE_STATE_SIZE_MAX};
     struct tree tree = {.arena = arena};
     struct doc edits;
 
@@ -359,7 +357,6 @@ enum err device_manager_edits(const struct device_manager *self, const char *pod
     }
     edits = device_state_edits(
         &tree, device_state_pod(&self->state, bytes_of_string(pod_uid)), container);
-    buffer_init(&text, DEVICE_STATE_SIZE_MAX);
     if (tree.err == ERR_OK && doc_json_encode(&edits, DOC_JSON_COMPACT, &text) == ERR_OK &&
         buffer_append(&text, "", 1) == ERR_OK) {
         *out_json = (const char *)arena_copy(arena, buffer_bytes(&text));
@@ -474,11 +471,10 @@ static void on_plugins_changed(void *data)
 
 static enum err load(struct device_manager *self)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DEVICE_STATE_SIZE_MAX};
     struct error error = {0};
     enum err err = folder_path(self->path, &error, "%s/devices.json", self->options.data_dir);
 
-    buffer_init(&text, DEVICE_STATE_SIZE_MAX);
     err = err == ERR_OK ? folder_read(self->path, &text, &error) : err;
     if (err == ERR_NOT_FOUND) {
         return ERR_OK;

@@ -258,13 +258,12 @@ static void use_address(struct plugin *plugin, const struct sockaddr_un *address
 static enum err on_register(void *data, struct bytes message, struct error *error)
 {
     struct device_plugins *self = data;
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct sockaddr_un address;
     struct plugin *plugin;
     struct bytes resource;
     struct doc request;
 
-    arena_init(&arena, ARENA_MAX);
     if (device_message_decode(message, DEVICE_MESSAGE_REGISTER, &arena, &request) != ERR_OK ||
         !text_is(tree_text(&request, "version"), "v1beta1")) {
         return error_set(error, ERR_UNSUPPORTED, "the supported API version is v1beta1");

@@ -13,7 +13,7 @@ enum err device_work_call(struct device_work *work, const struct doc *peer, cons
     const struct protobuf_writer *request, enum device_message type, struct doc *out_response,
     struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer response = {0};
+    AUTO(buffer_deinit) struct buffer response = {.size_max = DEVICE_WORK_MESSAGE_MAX};
     struct bytes service = tree_text(peer, "service");
     char socket[128], path[128];
     enum err err = request->err != ERR_OK ? request->err : work->tree.err;
@@ -27,7 +27,6 @@ enum err device_work_call(struct device_work *work, const struct doc *peer, cons
     service = service.size > 0 ? service : bytes_of_string("v1beta1.DevicePlugin");
     (void)snprintf(socket, sizeof socket, "%.*s", TEXT_OF(tree_text(peer, "socket")));
     (void)snprintf(path, sizeof path, "/%.*s/%s", TEXT_OF(service), method);
-    buffer_init(&response, DEVICE_WORK_MESSAGE_MAX);
     err = work->call(work->data, socket, path,
         request->size > 0 ? protobuf_writer_bytes(request) : (struct bytes){0}, &response, error);
     if (err != ERR_OK) {

@@ -142,10 +142,9 @@ static enum err write_question(const struct lookup *lookup, struct buffer *messa
 static void on_connected(void *data, enum err result)
 {
     struct lookup *lookup = data;
-    struct buffer message;
+    struct buffer message = {.size_max = DNS_MESSAGE_MAX};
     bool is_sent;
 
-    buffer_init(&message, DNS_MESSAGE_MAX);
     is_sent = result == ERR_OK && write_question(lookup, &message) == ERR_OK &&
               env_stream_try_write(lookup->stream, buffer_bytes(&message)) == message.size;
     buffer_deinit(&message);
@@ -209,7 +208,7 @@ static void begin_try(struct lookup *lookup)
 {
     struct dns_forwarder *forwarder = lookup->forwarder;
     struct attempt *attempt = &lookup->attempts[lookup->tries];
-    struct buffer message;
+    struct buffer message = {.size_max = DNS_MESSAGE_MAX};
     bool is_sent;
 
     lookup->tries++;
@@ -217,7 +216,6 @@ static void begin_try(struct lookup *lookup)
     env_random(forwarder->env, &lookup->ask.id, sizeof lookup->ask.id);
     *attempt =
         (struct attempt){.lookup = lookup, .resolver = lookup->resolver, .id = lookup->ask.id};
-    buffer_init(&message, DNS_MESSAGE_MAX);
     is_sent = dns_message_write_query(&lookup->ask, &message) == ERR_OK &&
               env_udp_connect(forwarder->env, forwarder->resolvers[lookup->resolver], on_received,
                   attempt, &attempt->udp, NULL) == ERR_OK;

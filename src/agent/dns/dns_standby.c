@@ -48,10 +48,9 @@ enum err dns_standby_save(
     AUTO(env_file_close) struct env_file *file = NULL;
     const char *path = path_of(&arena, data_dir, DNS_STANDBY_FILE);
     struct doc saved, stubs = doc_array();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
     enum err err;
 
-    tree_init(&tree, &arena);
     saved = entry_of(&tree, domain, &config->upstreams);
     for (size_t i = 0; i < config->stubs_count; i++) {
         tree_append(

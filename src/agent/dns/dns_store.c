@@ -271,7 +271,7 @@ static void on_changed(void *data, const struct dns_record *record, bool is_ther
 static enum err restore(struct dns_store *store)
 {
     AUTO(env_file_close) struct env_file *file = NULL;
-    AUTO(buffer_deinit) struct buffer content = {0};
+    AUTO(buffer_deinit) struct buffer content = {.size_max = DNS_STORE_SIZE_MAX};
     AUTO(dns_zone_deinit) struct dns_zone zone = {0};
     uint8_t seed[SIPHASH_KEY_SIZE];
     uint32_t cursor = 0;
@@ -282,7 +282,6 @@ static enum err restore(struct dns_store *store)
     uint8_t *at;
     enum err err = ERR_OK;
 
-    buffer_init(&content, DNS_STORE_SIZE_MAX);
     env_random(store->env, seed, sizeof seed);
     dns_zone_init(&zone, seed);
     if (env_file_open(store->env, store->path, ENV_FILE_READ_ONLY, &file, NULL) != ERR_OK ||

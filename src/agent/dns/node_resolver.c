@@ -49,14 +49,13 @@ static bool names_only_stub(struct bytes text)
 static void read_files(struct env_job *job)
 {
     struct node_resolver *resolver = LIST_ITEM(job, struct node_resolver, job);
-    AUTO(buffer_deinit) struct buffer behind = {0};
+    AUTO(buffer_deinit) struct buffer behind = {.size_max = NODE_RESOLVER_SIZE_MAX};
 
     buffer_clear(&resolver->fresh);
     read_file(resolver->options.env, resolver->paths[0], &resolver->fresh);
     if (!names_only_stub(buffer_bytes(&resolver->fresh))) {
         return;
     }
-    buffer_init(&behind, NODE_RESOLVER_SIZE_MAX);
     read_file(resolver->options.env, resolver->paths[1], &behind);
     if (behind.size > 0) {
         const struct buffer stub = resolver->fresh;

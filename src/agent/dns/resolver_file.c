@@ -172,10 +172,9 @@ static bool write_line(
 static const char *write_text(const struct resolver_file *file, struct arena *arena)
 {
     const char *copy = NULL;
-    struct buffer text;
+    struct buffer text = {.size_max = FILE_MAX};
     bool is_done;
 
-    buffer_init(&text, FILE_MAX);
     is_done = write_line(&text, "search", file->searches.items, file->searches.count);
     for (size_t i = 0; i < file->servers.count && is_done; i++) {
         is_done = write_line(&text, "nameserver", &file->servers.items[i], 1);

@@ -18,10 +18,9 @@ enum { TEXT_SIZE_MAX = 4 << 20, LABEL_MAX = 255 };
 /* Accepts line breaks and missing padding, which common tools produce. */
 static enum err decode_base64(struct bytes text, struct buffer *out)
 {
-    AUTO(buffer_deinit) struct buffer plain = {0};
+    AUTO(buffer_deinit) struct buffer plain = {.size_max = TEXT_SIZE_MAX};
     enum err err = ERR_OK;
 
-    buffer_init(&plain, TEXT_SIZE_MAX);
     while (text.size > 0 && text.base[text.size - 1] == '=') {
         text.size--;
     }
@@ -202,7 +201,7 @@ enum err keyring_append(
 enum err keyring_add_secret(
     struct keyring *keyring, const struct doc *doc, const char *secret, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_SIZE_MAX};
     struct bytes type = GET_TEXT(doc, Secret.type);
     const struct doc *data = GET(doc, Secret.data);
     bool is_old = text_is(type, "kubernetes.io/dockercfg");
@@ -215,7 +214,6 @@ enum err keyring_add_secret(
     if (!is_old && !text_is(type, "kubernetes.io/dockerconfigjson")) {
         return error_set(error, ERR_INVALID, "its type is not kubernetes.io/dockerconfigjson");
     }
-    buffer_init(&text, TEXT_SIZE_MAX);
     err = decode_base64(tree_text(data, is_old ? ".dockercfg" : ".dockerconfigjson"), &text);
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));

@@ -79,12 +79,11 @@ static bool is_open(const char *bridge, struct bytes rules, const char *directio
 
 static enum err open_family(const char *bridge, const char *family, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = LISTING_MAX};
     char command[512];
     struct error none;
     int size = 0;
 
-    buffer_init(&text, LISTING_MAX);
     for (size_t i = 0; i < CHAINS; i++) {
         if (list_chain(family, chains[i].name, &text, &none) != ERR_OK ||
             !has_text(buffer_bytes(&text), chains[i].needed)) {
@@ -116,14 +115,13 @@ static enum err close_chain(
     const char *bridge, const char *family, const char *chain, struct error *error)
 {
     static const char mark[] = "# handle ";
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = LISTING_MAX};
     struct bytes rest = bytes_of(NULL, 0);
     struct bytes line;
     char command[256];
     struct error none;
     enum err err = ERR_OK;
 
-    buffer_init(&text, LISTING_MAX);
     if (list_chain(family, chain, &text, &none) == ERR_OK) {
         rest = buffer_bytes(&text);
     }

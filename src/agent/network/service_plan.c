@@ -454,13 +454,12 @@ static struct bytes add_source_filter(struct plan *plan)
 {
     const struct doc *ranges = GET(plan->spec, ServiceSpec.loadBalancerSourceRanges);
     struct arena *arena = plan->rules->arena;
-    AUTO(buffer_deinit) struct buffer body;
+    AUTO(buffer_deinit) struct buffer body = {.size_max = RULE_TEXT_MAX};
     uint8_t hash[SHA256_SIZE];
     char digits[FILTER_DIGITS + 1] = {0};
     struct bytes name;
     enum err err;
 
-    buffer_init(&body, RULE_TEXT_MAX);
     if (tree_count(ranges) == 0 || !charge(plan, tree_count(ranges))) {
         return bytes_of(NULL, 0);
     }

@@ -155,12 +155,10 @@ static enum err write_body(const struct service_rules_table *table, struct buffe
 
 static enum err find_version(const struct service_rules_table *table, char out_name[NAME_MAX_SIZE])
 {
-    AUTO(buffer_deinit) struct buffer body;
+    AUTO(buffer_deinit) struct buffer body = {.size_max = TABLE_SIZE_MAX};
     uint8_t hash[SHA256_SIZE];
-    enum err err;
+    enum err err = write_body(table, &body);
 
-    buffer_init(&body, TABLE_SIZE_MAX);
-    err = write_body(table, &body);
     if (err == ERR_OK) {
         sha256_of(buffer_bytes(&body), hash);
         memcpy(out_name, VERSION, sizeof VERSION);

@@ -120,7 +120,7 @@ static bool mount_by_fds(const char *rootfs, unsigned long flags, const char *op
 static enum err mount_overlay(struct engine *engine, const char *id, const char *dir,
     const struct image_config *image, unsigned long flags, bool by_fd, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer options = {0};
+    AUTO(buffer_deinit) struct buffer options = {.size_max = 1 << 20};
     int fds[MANIFEST_LAYERS_MAX];
     char rootfs[FOLDER_PATH_MAX];
     char own[2 * FOLDER_PATH_MAX + 32];
@@ -129,7 +129,6 @@ static enum err mount_overlay(struct engine *engine, const char *id, const char 
     if (err != ERR_OK) {
         return err;
     }
-    buffer_init(&options, 1 << 20);
     for (size_t i = 0; i < MANIFEST_LAYERS_MAX; i++) {
         fds[i] = -1;
     }
@@ -220,13 +219,11 @@ enum err engine_mount_image(struct engine *engine, const char *id, const char *i
 static enum err mount_by_id(struct engine *engine, const struct runtime_record *record,
     const char *image_id, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ENGINE_ARENA_MAX};
     struct image_config image;
-    enum err err;
+    enum err err = image_store_config(engine->store,
+        image_id != NULL ? image_id : record->status.image_id, &arena, &image, error);
 
-    arena_init(&arena, ENGINE_ARENA_MAX);
-    err = image_store_config(engine->store, image_id != NULL ? image_id : record->status.image_id,
-        &arena, &image, error);
     return err == ERR_OK ? engine_mount_image(engine, record->status.id, image_id, &image, error)
                          : err;
 }

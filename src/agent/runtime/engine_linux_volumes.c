@@ -145,14 +145,12 @@ enum err engine_have_volumes(struct engine *engine, const char *id,
 enum err engine_container_measure(struct engine *engine, const char *id, bool with_disk,
     struct runtime_use *out_use, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = (size_t)RUNTIME_RECORD_SIZE_MAX * 4};
     struct runtime_record record;
     char path[FOLDER_PATH_MAX];
     const char *name;
-    enum err err;
+    enum err err = engine_read_container(engine, id, &arena, &record, error);
 
-    arena_init(&arena, (size_t)RUNTIME_RECORD_SIZE_MAX * 4);
-    err = engine_read_container(engine, id, &arena, &record, error);
     if (err != ERR_OK) {
         return err;
     }

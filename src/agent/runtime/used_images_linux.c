@@ -41,8 +41,8 @@ static void add_id(struct listing *listing, const char *id)
 /* The images of the container `name`: its own, and those that it has mounted. */
 static void add_images_of(void *data, const char *name)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = RUNTIME_RECORD_SIZE_MAX * 4};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = RUNTIME_RECORD_SIZE_MAX};
     struct listing *listing = data;
     struct runtime_record record;
     char path[FOLDER_PATH_MAX];
@@ -52,8 +52,6 @@ static void add_images_of(void *data, const char *name)
     if (listing->error.code != ERR_OK || (err == ERR_OK && !folder_has(path))) {
         return; /* The container is partly created or removed. */
     }
-    arena_init(&arena, RUNTIME_RECORD_SIZE_MAX * 4);
-    buffer_init(&text, RUNTIME_RECORD_SIZE_MAX);
     if (err == ERR_OK) {
         err = folder_read(path, &text, &error);
     }
@@ -102,12 +100,11 @@ enum err used_images_list(
 enum err used_images_spare(const char *dir, struct image_store *store, uint64_t now_ms,
     uint64_t bytes_free, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = LISTING_MAX};
     AUTO(folder_close) int alone = -1;
     const char *const *used = NULL;
     enum err err = image_store_enter_alone(store, &alone, error);
 
-    arena_init(&arena, LISTING_MAX);
     if (err != ERR_OK) {
         return err;
     }

@@ -221,16 +221,14 @@ static void on_created(void *data, const struct api_outcome *outcome)
  * heartbeats. */
 static void create_measurement(struct stats_collector *stats_collector)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     AUTO(buffer_deinit) struct buffer metrics = {.size_max = MEASUREMENT_SIZE_MAX};
     const struct measurement_usage nothing = {0};
     struct doc metadata = doc_object(), owner = doc_object(), owners = doc_array();
     struct pack_writer writer;
     struct doc measurement;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     pack_writer_init(&writer, &metrics);
     measurement_write(&writer, 0, &nothing, 0);
     tree.err = pack_writer_result(&writer);
@@ -263,17 +261,15 @@ static void on_reported(void *data, const struct api_outcome *outcome)
 /* Skips this round if the previous report is still in flight. */
 static void report(struct stats_collector *stats_collector)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     AUTO(buffer_deinit) struct buffer metrics = {.size_max = MEASUREMENT_SIZE_MAX};
     char target[TARGET_MAX];
     struct doc measurement;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     if (stats_collector->uid[0] == '\0' || stats_collector->request != NULL) {
         return;
     }
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     tree.err = write_metrics(stats_collector, &metrics);
     measurement = measurement_of(&tree, buffer_bytes(&metrics));
     snprintf(target, sizeof target, MEASUREMENTS "/%s", stats_collector->options.node);

@@ -380,12 +380,11 @@ static void add_claim(void *data, const struct volume *volume)
 static void add_claims(const struct stats_export_source *source, struct metric_text *text)
 {
     for (size_t i = 0; i < sizeof volume_families / sizeof *volume_families; i++) {
-        AUTO(arena_deinit) struct arena arena = {0};
+        AUTO(arena_deinit) struct arena arena = {.size_max = STATS_EXPORT_SIZE_MAX};
         struct claims claims = {.family = &volume_families[i], .text = text};
         const struct pod_worker *worker;
         uint32_t cursor = 0;
 
-        arena_init(&arena, STATS_EXPORT_SIZE_MAX);
         tree_init(&claims.tree, &arena);
         claims.seen = places_make(&claims.tree, VOLUME_STATS_MAX);
         metric_text_family(text, claims.family->name, "gauge", claims.family->help);
@@ -576,7 +575,7 @@ static struct doc pod_of(const struct stats_export_source *source, const struct 
 
 static enum err write_summary(const struct stats_export_source *source, struct buffer *out)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = STATS_EXPORT_SIZE_MAX};
     struct doc whole = doc_object(), node = doc_object(), pods = doc_array();
     const struct runtime_gauge *machine;
     const struct volumes_gauge *disk =
@@ -586,7 +585,6 @@ static enum err write_summary(const struct stats_export_source *source, struct b
     struct summary summary = {0};
     uint32_t cursor = 0;
 
-    arena_init(&arena, STATS_EXPORT_SIZE_MAX);
     tree_init(&summary.tree, &arena);
     summary.time = time_of(&summary.tree, stats_collector_taken_ms(source->stats_collector));
     summary.volumes_time = time_of(&summary.tree, volume_stats_taken_ms(source->volumes));

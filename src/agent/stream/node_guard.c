@@ -154,9 +154,8 @@ static enum err review_access(struct node_plea *check)
     static const char *const fields[][2] = {
         {"username", "user"}, {"uid", "uid"}, {"groups", "groups"}, {"extra", "extra"}};
     struct doc spec = doc_object(), attributes = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &check->arena};
 
-    tree_init(&tree, &check->arena);
     SET_FIELD(&tree, &attributes, ResourceAttributes.verb, doc_text(check->verb));
     SET_FIELD(&tree, &attributes, ResourceAttributes.version, doc_text("v1"));
     SET_FIELD(&tree, &attributes, ResourceAttributes.resource, doc_text("nodes"));

@@ -132,12 +132,10 @@ bool attachments_tell(const struct attachments *self, struct tree *tree, struct 
 static void on_stale(void *data)
 {
     struct attachments *self = data;
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = KNOWN_SIZE_MAX};
     struct doc list;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    arena_init(&arena, KNOWN_SIZE_MAX);
-    tree_init(&tree, &arena);
     if (list_volumes(self, &tree, &list)) {
         self->options.on_changed(self->options.data);
         env_timer_start(self->stale_timer, STALE_MS, 0);

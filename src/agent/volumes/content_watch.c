@@ -188,18 +188,16 @@ static struct doc make_review(struct content_watch *watch, struct tree *tree)
 static void on_timer_expired(void *data)
 {
     struct content_watch *watch = data;
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     struct api_ask ask = {
         .method = "POST", .target = TARGET, .on_answered = on_answered, .data = watch};
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
     struct doc review;
 
     forget_old(watch);
     if (watch->contents.count == 0) {
         return; /* Tracking a new object restarts the timer. */
     }
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     review = make_review(watch, &tree);
     ask.body = &review;
     if (tree.err != ERR_OK || api_client_ask(watch->client, &ask, &watch->request) != ERR_OK) {

@@ -106,21 +106,19 @@ static void on_written(void *data, const struct api_outcome *outcome)
 static void on_fetched(void *data, const struct api_outcome *outcome)
 {
     struct csi_node *self = data;
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     const struct doc *before = outcome->result == ERR_OK ? outcome->doc : NULL;
     struct csi_driver *selected;
     struct csi_node_info info;
     char target[TARGET_MAX];
     struct doc desired;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     self->request = NULL;
     if (outcome->result != ERR_NOT_FOUND && before == NULL) {
         trace_failure(outcome);
         return;
     }
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     selected = arena_alloc_array(&arena, CSI_REGISTRY_MAX, sizeof *selected);
     if (selected == NULL) {
         return;
@@ -154,19 +152,17 @@ static void on_patched(void *data, const struct api_outcome *outcome)
 /* Send the next update that the API needs, if any. */
 static void publish_next(struct csi_node *self)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     struct csi_driver *selected;
     struct csi_node_info info;
     char target[TARGET_MAX];
     struct doc patch;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     if (!self->has_scanned || self->is_published || self->request != NULL ||
         self->node.type == DOC_NULL) {
         return;
     }
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     selected = arena_alloc_array(&arena, CSI_REGISTRY_MAX, sizeof *selected);
     if (selected == NULL) {
         return;

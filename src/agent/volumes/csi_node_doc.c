@@ -31,13 +31,12 @@ const struct csi_segment *csi_node_doc_conflict(
 /* The annotation's value: {"DRIVER":"NODE_ID"}. */
 static struct doc names_text(struct tree *tree, const struct csi_node_info *info)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = NAMES_SIZE_MAX};
     struct doc names = doc_object();
 
     for (size_t i = 0; i < info->count; i++) {
         tree_set(tree, &names, info->drivers[i].name, doc_text(info->drivers[i].node_id));
     }
-    buffer_init(&text, NAMES_SIZE_MAX);
     if (tree->err == ERR_OK) {
         tree->err = doc_json_encode(&names, DOC_JSON_COMPACT, &text);
     }

@@ -219,14 +219,12 @@ static enum err take_secret(
     const struct doc *answer, struct arena *arena, struct doc *out_map, struct error *error)
 {
     const struct doc *data = GET(answer, Secret.data);
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
     *out_map = doc_object();
-    tree_init(&tree, arena);
     for (uint32_t i = 0; tree.err == ERR_OK && i < tree_count(data); i++) {
-        AUTO(buffer_deinit) struct buffer text = {0};
+        AUTO(buffer_deinit) struct buffer text = {.size_max = SECRET_SIZE_MAX};
 
-        buffer_init(&text, SECRET_SIZE_MAX);
         if (data->members[i].value.type != DOC_STRING ||
             base64_decode(doc_bytes(&data->members[i].value), &text) != ERR_OK) {
             return error_set(error, ERR_INVALID, "a Secret of the volume is malformed");
@@ -240,9 +238,8 @@ static enum err take_secret(
 static enum err take_token(struct csi_plan *plan, const struct doc *answer, struct arena *arena)
 {
     struct doc token = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     tree_set(&tree, &token, "token",
         doc_string(GET_TEXT(answer, AuthenticationTokenRequest.status.token)));
     tree_set(&tree, &token, "expirationTimestamp",
@@ -324,9 +321,8 @@ static void add_pod(
 
 static void add_tokens(struct tree *tree, const struct csi_plan *plan, struct doc *map)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TOKENS_SIZE_MAX};
 
-    buffer_init(&text, TOKENS_SIZE_MAX);
     if (tree->err == ERR_OK) {
         tree->err = doc_json_encode(&plan->tokens, DOC_JSON_CANONICAL, &text);
     }
@@ -338,9 +334,8 @@ enum err csi_plan_finish(const struct csi_plan *plan, const struct doc *pod, str
 {
     const struct doc *own = GET(source_of(plan), CSIPersistentVolumeSource.volumeAttributes);
     const struct doc *about = GET(&plan->driver, CSIDriver.spec);
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     *out_attributes = own == NULL ? doc_object() : tree_shallow(&tree, own);
     *out_secrets = plan->publish_secrets.type == DOC_NULL
                        ? doc_object()
@@ -383,9 +378,8 @@ struct doc csi_plan_grown(const struct csi_plan *plan, const struct doc *claim, 
     const struct doc *size = tree_at(plan->volume, "spec.capacity.storage");
     struct doc patch = doc_object(), status = doc_object(), capacity = doc_object();
     struct doc conditions = doc_array(), steps = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     FOR_EACH (item, GET_LIST(claim, PersistentVolumeClaim.status.conditions)) {
         struct bytes type = GET_TEXT(item, PersistentVolumeClaimCondition.type);
 

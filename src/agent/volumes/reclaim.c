@@ -58,12 +58,10 @@ static bool send_request(struct reclaim *reclaim, const char *method, const char
 
 static void report_removed(struct reclaim *reclaim)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
     struct doc body = doc_object(), status = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    arena_init(&arena, WORK_MAX);
-    tree_init(&tree, &arena);
     SET_FIELD(&tree, &status, PersistentVolumeStatus.reason, doc_text("FolderRemoved"));
     SET_FIELD(&tree, &status, PersistentVolumeStatus.message,
         doc_text("the node has removed the folder"));

@@ -247,14 +247,13 @@ struct nodes {
 
 static enum err on_node(void *data, const struct state_record *record, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct nodes *nodes = data;
     struct object_key key;
     const struct doc *unavailable;
     struct doc node;
     enum err err = object_key_decode(record->key, &key);
 
-    arena_init(&arena, ARENA_MAX);
     if (err == ERR_OK) {
         err = doc_msgpack_decode(record->body, &arena, &node, error);
     }

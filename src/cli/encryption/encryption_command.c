@@ -53,7 +53,7 @@ enum exit_code run_seal_list(const struct arguments *arguments)
 /* Request a new key by creating an empty key object, which the leader fills in. */
 static enum err request_key(struct console *console, uint8_t id[SEAL_ID_SIZE], struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer body = {0};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
     char name[SEAL_KEYS_NAME_MAX];
     struct console_object known;
     struct console_outcome outcome;
@@ -63,7 +63,6 @@ static enum err request_key(struct console *console, uint8_t id[SEAL_ID_SIZE], s
     env_random(console->env, id, SEAL_ID_SIZE);
     seal_keys_name(id, name);
     operation.key = object_key_of(SEAL_KEYS_GROUP, SEAL_KEYS_RESOURCE, "", name);
-    buffer_init(&body, BODY_MAX);
     err = seal_keys_encode(&(struct seal_keys_record){0}, &body);
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));

@@ -89,13 +89,11 @@ void seal_query_open(struct console *console, struct seal_keys *out_keys)
 
 static enum err count_secret(void *data, const struct state_record *record, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct seal_query *query = data;
     struct doc body;
-    enum err err;
+    enum err err = doc_msgpack_decode(record->body, &arena, &body, error);
 
-    arena_init(&arena, SCRATCH_MAX);
-    err = doc_msgpack_decode(record->body, &arena, &body, error);
     if (err != ERR_OK) {
         return err;
     }

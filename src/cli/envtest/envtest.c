@@ -37,14 +37,13 @@ static enum err run_etcd(
     AUTO(metrics_http_destroy) struct metrics_http *http = NULL;
     const char *address = address_of(flags->listen_client_urls);
     struct doc health = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err;
 
     if (address == NULL || flags->data_dir == NULL) {
         return error_set(error, ERR_INVALID,
             "--data-dir and --listen-client-urls=http://HOST:PORT are required");
     }
-    tree_init(&tree, arena);
     tree_set(&tree, &health, "health", doc_text("true"));
     tree_set(&tree, &health, "path", doc_text(flags->data_dir));
     if (tree.err != ERR_OK || env_posix_on_signal(env, SIGTERM, on_signal, env) != ERR_OK) {

@@ -217,14 +217,13 @@ static void forward(struct connection *connection)
 static void serve(struct connection *connection)
 {
     struct browse_decision decision;
-    struct arena arena;
+    struct arena arena = {.size_max = ARENA_MAX};
     struct url url;
 
     env_timer_stop(connection->timer);
     if (connection->http->options.team != NULL) {
         env_timer_start(connection->timer, BROWSE_HTTP_TEAM_TIMEOUT_MS, 0);
     }
-    arena_init(&arena, ARENA_MAX);
     if (url_decode(connection->head.target, &arena, &url) != ERR_OK) {
         fail(connection, 400, "Invalid URL.");
         arena_deinit(&arena);

@@ -156,7 +156,7 @@ static enum err write_path(
 static enum err make_path(const struct arguments *arguments, const struct kubectl_call *call,
     struct buffer *out, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct bytes name = {0};
     struct when when;
     enum err err;
@@ -167,7 +167,6 @@ static enum err make_path(const struct arguments *arguments, const struct kubect
             "relative time such as -15m",
             arguments->at);
     }
-    arena_init(&arena, ARENA_MAX);
     err = kubectl_call_cluster(call, &arena, &name, error);
     if (err != ERR_OK) {
         return err;

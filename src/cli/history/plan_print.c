@@ -35,9 +35,8 @@ static struct bytes fields_of(const struct plan_print *print, const struct doc *
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
     static const char indent[] = "\n            ";
     struct diff diff = {0};
-    struct tree tree;
+    struct tree tree = {.arena = print->arena};
 
-    tree_init(&tree, print->arena);
     diff_read(&tree, tree_at(change, "fields"), &diff);
     for (uint32_t i = 0; tree.err == ERR_OK && i < diff.count; i++) {
         const struct diff one = {.fields = &diff.fields[i], .count = 1};

@@ -160,9 +160,8 @@ static enum err create_probe_context(struct rotation *rotation, struct error *er
 static void report_not_ready(struct rotation *rotation, const char *who, const char *why)
 {
     struct doc finding = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &rotation->arena};
 
-    tree_init(&tree, &rotation->arena);
     tree_set(&tree, &finding, "name", tree_copy_text(&tree, bytes_of_string(who)));
     tree_set(&tree, &finding, "text", tree_copy_text(&tree, bytes_of_string(why)));
     tree_append(&tree, &rotation->not_ready, finding);
@@ -278,11 +277,10 @@ static enum err on_nodes(void *data, struct bytes payload, struct error *error)
     struct page *page = data;
     struct pack_reader reader;
     struct state_answer answer;
-    struct tree tree;
+    struct tree tree = {.arena = page->arena};
     struct doc after;
     enum err err;
 
-    tree_init(&tree, page->arena);
     pack_reader_init(&reader, payload);
     state_query_read_answer(&reader, &answer);
     for (uint32_t i = 0; i < answer.records_count && page->count < PAGE; i++) {
@@ -310,12 +308,11 @@ static enum err on_nodes(void *data, struct bytes payload, struct error *error)
 
 static enum err probe_nodes(struct rotation *rotation, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
     struct state_query query = {
         .kind = STATE_QUERY_LIST, .key = {.resource = bytes_of_string("nodes")}, .limit = PAGE};
     enum err err;
 
-    arena_init(&arena, 64 << 20);
     do {
         struct page page = {.rotation = rotation, .arena = &arena};
         err = console_query_ask(&rotation->console, &query, on_nodes, &page, error);
@@ -420,10 +417,9 @@ static enum err print_json(struct rotation *rotation, const char *end, struct er
     enum ca_rotation_phase phase =
         is_idle(rotation) ? CA_ROTATION_ALONE : rotation->ca_rotation.phase;
     struct doc object = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &rotation->arena};
     enum err err;
 
-    tree_init(&tree, &rotation->arena);
     tree_set(&tree, &object, "end", doc_text(end));
     tree_set(&tree, &object, "phase", doc_text(ca_rotation_phase_name(phase)));
     tree_set(&tree, &object, "notReady", rotation->not_ready);

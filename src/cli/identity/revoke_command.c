@@ -109,13 +109,12 @@ static enum err read_config(const struct console *console, const struct doc *con
 static enum err read_text(const struct console *console, struct bytes text,
     char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc config;
 
     if (text_begins(text, "-----BEGIN")) {
         return read_certificate(console, text, out_id, error);
     }
-    arena_init(&arena, ARENA_MAX);
     return doc_yaml_decode(text, &arena, &config, NULL) == ERR_OK && config.type == DOC_OBJECT
                ? read_config(console, &config, out_id, error)
                : read_token(text, out_id, error);
@@ -125,12 +124,10 @@ static enum err read_text(const struct console *console, struct bytes text,
 static enum err read_operand(struct console *console, const char *operand,
     char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
-    AUTO(pki_secret_deinit) struct buffer file = {0};
+    AUTO(pki_secret_deinit) struct buffer file = {.size_max = DATA_FILE_SIZE_MAX};
     struct bytes text;
-    enum err err;
+    enum err err = data_dir_read_path(console->env, operand, &file, error);
 
-    buffer_init(&file, DATA_FILE_SIZE_MAX);
-    err = data_dir_read_path(console->env, operand, &file, error);
     if (err == ERR_NOT_FOUND) {
         *error = (struct error){0};
         if (credential_read(bytes_of_string(operand), out_id) != ERR_OK) {
@@ -183,7 +180,7 @@ static enum err revoke(struct console *console, const char *id, struct console_o
     struct error *error)
 {
     const char *reason = console->arguments->reason;
-    AUTO(buffer_deinit) struct buffer object = {0};
+    AUTO(buffer_deinit) struct buffer object = {.size_max = BODY_MAX};
     struct console_object known;
     struct operation operation = {
         .kind = OPERATION_PUT, .key = revocation_key(bytes_of_string(id))};
@@ -195,7 +192,6 @@ static enum err revoke(struct console *console, const char *id, struct console_o
     if (known.is_found) {
         return error_set(error, ERR_EXISTS, "%s is already revoked", id);
     }
-    buffer_init(&object, BODY_MAX);
     err = revocation_encode(env_wall_ms(console->env), reason != NULL ? reason : "", &object);
     if (err != ERR_OK) {
         return error_set(error, err, "--reason: %s", err_text(err));

@@ -60,7 +60,7 @@ __attribute__((format(printf, 6, 7))) static enum err send_json(struct hollow *h
     const char *method, const char *target, const char *type, api_answered_fn on_answered,
     const char *format, ...)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     char body[BODY_MAX];
     struct doc doc;
     const struct api_ask request = {.method = method,
@@ -76,7 +76,6 @@ __attribute__((format(printf, 6, 7))) static enum err send_json(struct hollow *h
     va_start(arguments, format);
     vsnprintf(body, sizeof body, format, arguments);
     va_end(arguments);
-    arena_init(&arena, ARENA_MAX);
     err = doc_json_decode(bytes_of_string(body), &arena, &doc, NULL);
     return err == ERR_OK ? send_to(hollow, &request) : err;
 }
@@ -127,7 +126,7 @@ static void send_pod_requests(struct hollow *hollow)
     while (hollow->pods_busy < HOLLOW_REQUESTS && !list_is_empty(&hollow->pods)) {
         struct pod_request *queued =
             LIST_ITEM(list_pop_front(&hollow->pods), struct pod_request, link);
-        AUTO(arena_deinit) struct arena arena = {0};
+        AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_MAX};
         struct doc doc;
         const struct api_ask request = {.method = queued->is_deleted ? "DELETE" : "PATCH",
             .target = queued->target,
@@ -137,7 +136,6 @@ static void send_pod_requests(struct hollow *hollow)
             .on_answered = on_pod_answered,
             .data = hollow};
 
-        arena_init(&arena, EVENT_MAX);
         if (doc_json_decode(buffer_bytes(&queued->body), &arena, &doc, NULL) == ERR_OK &&
             send_to(hollow, &request) == ERR_OK) {
             hollow->pods_busy++;
@@ -194,14 +192,12 @@ static void queue_pod_request(struct hollow *hollow, struct tree *tree, const st
 /* Handle one event of the pod watch. */
 static void on_pod_event(void *data, struct bytes line)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_MAX};
     struct hollow *hollow = data;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
     const struct doc *pod;
     struct doc event;
 
-    arena_init(&arena, EVENT_MAX);
-    tree_init(&tree, &arena);
     if (doc_json_decode(line, &arena, &event, NULL) != ERR_OK ||
         text_is(tree_text(&event, "type"), "DELETED")) {
         return;

@@ -17,11 +17,10 @@ enum err node_settings_forget(struct env *env, const char *dir, struct error *er
 
 void node_settings_load(struct node_settings *settings)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc doc;
     enum err err;
 
-    arena_init(&arena, ARENA_MAX);
     settings->cluster = cluster_config_default;
     err = saved_object_load(settings->env, settings->dir, DATA_FILE_CLUSTER_CONFIG, &arena, &doc);
     if (err == ERR_OK) {
@@ -81,7 +80,7 @@ static bool on_dns_changed(void *data, const struct doc *object)
 enum err node_settings_follow_dns(
     struct node_settings *settings, struct api_client *client, struct agent *agent)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     const struct saved_object_options options = {.env = settings->env,
         .client = client,
         .path = "/api/v1/namespaces/kube-system/configmaps",
@@ -93,7 +92,6 @@ enum err node_settings_follow_dns(
         .data = settings};
     struct doc doc;
 
-    arena_init(&arena, ARENA_MAX);
     settings->agent = agent;
     if (saved_object_load(settings->env, settings->dir, options.file, &arena, &doc) == ERR_OK) {
         (void)agent_configure_dns(agent, &doc);

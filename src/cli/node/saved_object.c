@@ -41,16 +41,14 @@ static void on_write_due(void *data)
 
 static void schedule_save(struct saved_object *saved, const struct doc *object)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     const struct doc *member = tree_at(object, saved->options.member);
     struct doc doc = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     if (!saved->options.on_changed(saved->options.data, object)) {
         return;
     }
-    arena_init(&arena, ARENA_MAX);
-    tree_init(&tree, &arena);
     if (member != NULL) {
         tree_set(&tree, &doc, saved->options.member, *member);
     }

@@ -7,9 +7,8 @@
 
 void shown_text_print(FILE *file, struct bytes text, bool has_lines)
 {
-    AUTO(buffer_deinit) struct buffer escaped = {0};
+    AUTO(buffer_deinit) struct buffer escaped = {.size_max = SHOWN_TEXT_GROWTH * text.size + 1};
 
-    buffer_init(&escaped, SHOWN_TEXT_GROWTH * text.size + 1);
     if (shown_text_append(text, has_lines, &escaped) == ERR_OK && escaped.size > 0) {
         fprintf(file, "%.*s", (int)escaped.size, (const char *)escaped.base);
     }

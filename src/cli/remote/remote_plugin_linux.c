@@ -170,11 +170,10 @@ enum err remote_plugin_start(struct remote_plugin *plugin, struct env *env, cons
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct env_process_options options = {.stdio = {-1, -1, STDERR_FILENO}};
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
     int ends[2];
     enum err err;
 
-    tree_init(&tree, &arena);
     buffer_init(&plugin->output, OUTPUT_MAX);
     options.args = make_args(&tree, path, &config->exec);
     options.env = make_environment(&tree, config);

@@ -23,12 +23,10 @@ static bool is_continuation(struct bytes line)
 
 static enum err append_setting(struct buffer *text, const char *name, const char *value)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc setting = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    arena_init(&arena, ARENA_MAX);
-    tree_init(&tree, &arena);
     tree_set(&tree, &setting, name, doc_text(value));
     return tree.err != ERR_OK ? tree.err : doc_yaml_encode(&setting, text);
 }

@@ -27,12 +27,10 @@ struct config_keeper {
 
 static enum err encode(const struct cluster_config *config, struct buffer *out_body)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct tree tree;
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct tree tree = {.arena = &arena};
     struct doc doc;
 
-    arena_init(&arena, ARENA_MAX);
-    tree_init(&tree, &arena);
     doc = cluster_config_doc(&tree, config);
     return tree.err != ERR_OK ? tree.err : object_doc_pack(&doc, &arena, out_body);
 }
@@ -40,14 +38,13 @@ static enum err encode(const struct cluster_config *config, struct buffer *out_b
 static enum err check_services(
     const struct view *view, const struct cluster_config *config, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct object_key key = object_key_of("networking.k8s.io", "servicecidrs", "", "kubernetes");
     const struct object *object = view_get(view, &key);
     const struct doc *ranges = NULL;
     enum err err = ERR_OK;
     struct doc doc;
 
-    arena_init(&arena, ARENA_MAX);
     if (object != NULL &&
         object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, &arena, &doc) == ERR_OK) {
         ranges = GET(&doc, ServiceCIDR.spec.cidrs);

@@ -137,11 +137,9 @@ enum err manifest_file_read_loose(struct bytes text, struct arena *arena, struct
     struct doc *duplicates, struct error *error)
 {
     struct doc objects = doc_array(), docs;
-    struct tree tree;
-    enum err err;
+    struct tree tree = {.arena = arena};
+    enum err err = read_json(text, &tree, &docs, error);
 
-    tree_init(&tree, arena);
-    err = read_json(text, &tree, &docs, error);
     if (err == ERR_NOT_FOUND) {
         err = doc_yaml_read_all(text, arena, &docs, duplicates, error);
     }

@@ -242,9 +242,8 @@ static void report(struct kubelet_scraper *scraper, struct target *target, const
     const struct object *node)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    tree_init(&tree, &arena);
     target->has_result = false;
     target->failures = target->failure.code == ERR_OK ? 0 : target->failures + 1;
     if (target->failures % FAILURES_PER_EVENT == FAILURES_REPORTED) {

@@ -143,9 +143,8 @@ enum err mirror_host_find_author(const struct mirror_host *host, const struct mi
         .manager = GET_TEXT(manager, ManagedFieldsEntry.manager),
         .is_generated = HAS(after, Object.metadata.generateName)};
     struct doc record, annotations = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     CHECK(object_key_decode(change->key, &query.key) == ERR_OK);
     if (text_is(query.key.group, MIRROR_GROUP)) { /* A batch of audit records. */
         *out_author = (struct mirror_author){

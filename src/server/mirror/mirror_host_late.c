@@ -88,7 +88,7 @@ enum err mirror_host_store_audit(
     uint64_t latest_ms = env_wall_ms(host->options.env) + OVERLAP_MS;
     char until[TIMESTAMP_MS_SIZE + 1];
     struct doc batches = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
     if (records == NULL || records->type != DOC_ARRAY) {
         return ERR_MALFORMED;
@@ -96,7 +96,6 @@ enum err mirror_host_store_audit(
     if (records->count > SOURCE_AUDIT_BATCH_MAX || host->queue.size > MIRROR_QUEUE_BUSY) {
         return records->count > SOURCE_AUDIT_BATCH_MAX ? ERR_TOO_BIG : ERR_TOO_MANY;
     }
-    tree_init(&tree, arena);
     for (uint32_t i = 0; i < records->count; i++) {
         const struct doc *record = &records->elements[i];
         uint64_t time_ms = (uint64_t)tree_int(record, "time");

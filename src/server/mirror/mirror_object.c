@@ -106,9 +106,8 @@ enum err mirror_object_convert(const struct mirror_object_type *type, const stru
     bool is_secret = type->kind != NULL && type->kind->builtin == KIND_SECRET;
     struct doc doc, metadata;
     struct issues unknown;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     issues_init(&unknown, arena);
     if (type->kind == NULL) {
         doc = tree_shallow(&tree, object);

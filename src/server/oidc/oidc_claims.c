@@ -263,12 +263,11 @@ enum err oidc_claims_map(const struct oidc_issuer *issuer, const struct doc *cla
 {
     static enum err (*const steps[])(struct mapper *) = {
         map_username, map_groups, map_uid, map_extra, check_rules};
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     AUTO(buffer_deinit) struct buffer packed = {.size_max = OIDC_USER_SIZE_MAX};
     struct mapper mapper = {.issuer = issuer, .user = doc_object(), .error = error};
     enum err err = ERR_OK;
 
-    arena_init(&scratch, SCRATCH_MAX);
     tree_init(&mapper.tree, &scratch);
     mapper.tree.err = doc_copy(claims, &scratch, &mapper.claims);
     make_doubles(&mapper.claims);

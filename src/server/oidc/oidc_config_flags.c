@@ -133,13 +133,11 @@ static struct doc rules(struct tree *tree, struct bytes rest)
 enum err oidc_config_write_flags(
     const struct oidc_flags *flags, struct bytes authority, struct buffer *out_text)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc file = doc_object(), list = doc_array(), jwt = doc_object(), issuer = doc_object();
     const char *const audiences[] = {flags->client_id, NULL};
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    arena_init(&arena, ARENA_MAX);
-    tree_init(&tree, &arena);
     tree_set(&tree, &issuer, "url", doc_text(flags->issuer_url));
     tree_set(&tree, &issuer, "audiences", tree_strings(&tree, audiences));
     tree_set_some(&tree, &issuer, "certificateAuthority", authority);

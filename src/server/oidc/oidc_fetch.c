@@ -112,11 +112,10 @@ static enum err discover_keys(struct oidc_fetch *fetch, CURL *curl, struct arena
 static enum err download(
     struct oidc_fetch *fetch, CURL *curl, struct jws_keys **out_keys, struct error *error)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct bytes url;
     enum err err;
 
-    arena_init(&arena, ARENA_MAX);
     url = text_format(&arena, "%.*s", TEXT_OF(fetch->discovery_url));
     if (!prepare(fetch, curl, &arena)) {
         return error_set(error, ERR_UNSUPPORTED, "libcurl lacks the TLS options that are needed");

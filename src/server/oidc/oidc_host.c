@@ -118,9 +118,8 @@ static enum err authenticate(
 
 static void attempt(struct oidc_host *host, struct authenticator_request *request)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
 
-    arena_init(&arena, ARENA_MAX);
     if (authenticate(host, request, &arena) != ERR_PENDING) {
         answer(host, request);
     }

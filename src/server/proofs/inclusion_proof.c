@@ -30,9 +30,8 @@ enum err inclusion_proof_encode(
     const struct inclusion_proof *inclusion_proof, struct arena *arena, struct buffer *out_text)
 {
     struct doc object = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     tree_set(&tree, &object, "entry", doc_uint(inclusion_proof->entry));
     set_binary(&tree, &object, "content", inclusion_proof->content);
     set_proof(&tree, &object, "inclusion", &inclusion_proof->inclusion);

@@ -15,10 +15,9 @@ enum err review_codec_encode(enum review_kind kind, bool is_v1beta1, const struc
     AUTO(buffer_deinit) struct buffer text = {.size_max = REVIEW_SIZE_MAX};
     const struct doc *groups = GET(spec, SubjectAccessReviewSpec.groups);
     struct doc review = doc_object(), sent;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err;
 
-    tree_init(&tree, arena);
     sent = tree_shallow(&tree, spec);
     if (is_v1beta1 && groups != NULL) {
         (void)doc_object_remove(&sent, bytes_of_string("groups"));

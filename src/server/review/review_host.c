@@ -89,9 +89,8 @@ static void write_cache(struct webhook *webhook, struct review_request *request)
     bool is_accepted =
         tree_is_true(&request->status, request->kind == REVIEW_TOKEN ? "authenticated" : "allowed");
     struct doc review = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &request->arena};
 
-    tree_init(&tree, &request->arena);
     SET_FIELD(&tree, &review, Object.status, request->status);
     buffer_deinit(&slot->response);
     *slot = (struct cached){.response.size_max = CACHED_SIZE_MAX};

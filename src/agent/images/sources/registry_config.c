@@ -216,9 +216,8 @@ static enum err check_all(const struct doc *map, const char *name,
 static enum err read_credentials(struct registry_config *config, struct error *error)
 {
     struct doc entries = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = config->keyring.arena};
 
-    tree_init(&tree, config->keyring.arena);
     for (uint32_t i = 0; i < tree_count(&config->configs); i++) {
         const struct doc_member *member = &config->configs.members[i];
         const struct doc *auth = tree_at(&member->value, "auth");
