@@ -76,8 +76,7 @@ static bool has_name_conflict(
         return false;
     }
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        const struct doc *list = tree_at(incoming, parts[i].list);
-        FOR_EACH (item, list) {
+        FOR_EACH (item, tree_at(incoming, parts[i].list)) {
             if (entry_named(tree_at(existing, parts[i].list), tree_text(item, "name")) != NULL) {
                 return true;
             }

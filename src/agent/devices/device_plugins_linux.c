@@ -18,6 +18,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "schema/field/field.h"
 #include "schema/quota/resource_name.h"
 
 enum { CONNECTIONS_MAX = 32, ARENA_MAX = 16 << 20, NAME_SIZE = 320, ACCEPT_PAUSE_MS = 100 };
@@ -409,9 +410,9 @@ enum err device_plugins_create(
         self->plugins[i].devices = doc_object();
         arena_init(&self->plugins[i].arena, ARENA_MAX);
     }
-    for (uint32_t i = 0; i < tree_count(options->known) && options->known->type == DOC_ARRAY; i++) {
-        if (options->known->elements[i].type == DOC_STRING) {
-            (void)take_slot(self, doc_bytes(&options->known->elements[i]));
+    FOR_EACH (known, options->known) {
+        if (known->type == DOC_STRING) {
+            (void)take_slot(self, doc_bytes(known));
         }
     }
     count(self);

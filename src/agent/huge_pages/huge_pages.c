@@ -90,8 +90,8 @@ enum err huge_pages_of_medium(
     }
     search_in(&search, spec);
     for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
-        for (uint32_t i = 0; i < tree_count(lists[k]); i++) {
-            search_in(&search, &lists[k]->elements[i]);
+        FOR_EACH (container, lists[k]) {
+            search_in(&search, container);
         }
     }
     if (search.found == 0 || search.has_several) {

@@ -602,8 +602,7 @@ uint32_t service_plan_count_local(const struct service_plan_input *input)
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < input->slices_count; i++) {
-        const struct doc *list = GET(input->slices[i], EndpointSlice.endpoints);
-        FOR_EACH (item, list) {
+        FOR_EACH (item, GET(input->slices[i], EndpointSlice.endpoints)) {
             struct endpoint endpoint;
             count +=
                 read_endpoint(input, item, 1, &endpoint) && endpoint.is_ready && endpoint.is_local;

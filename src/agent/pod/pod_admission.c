@@ -117,7 +117,6 @@ static void name_pressure(const bool *is_short, char out_message[POD_MESSAGE_MAX
 const char *pod_admission_check(const struct pod_admission *gate, const struct pod_spec *spec,
     char out_message[POD_MESSAGE_MAX])
 {
-    const struct doc *sysctls = GET(spec->pod, Pod.spec.securityContext.sysctls);
     struct bytes os = GET_TEXT(spec->pod, Pod.spec.os.name);
 
     if (spec->is_cut) {
@@ -130,7 +129,7 @@ const char *pod_admission_check(const struct pod_admission *gate, const struct p
             "Failed to admit pod as the OS field doesn't match node OS");
         return "PodOSNotSupported";
     }
-    FOR_EACH (sysctl, sysctls) {
+    FOR_EACH (sysctl, GET(spec->pod, Pod.spec.securityContext.sysctls)) {
         struct bytes name = GET_TEXT(sysctl, Sysctl.name);
         const char *fault = check_sysctl(gate, spec, name);
 

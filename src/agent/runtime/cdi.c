@@ -76,13 +76,12 @@ enum err cdi_decode(
 
 const struct doc *cdi_find(const struct doc *spec, struct bytes name)
 {
-    const struct doc *devices = tree_at(spec, "devices");
     struct bytes kind;
 
     if (!text_next(&name, '=', &kind) || !bytes_are_equal(kind, tree_text(spec, "kind"))) {
         return NULL;
     }
-    FOR_EACH (device, devices) {
+    FOR_EACH (device, tree_at(spec, "devices")) {
         if (bytes_are_equal(tree_text(device, "name"), name)) {
             return device;
         }
@@ -222,8 +221,8 @@ static enum err apply_one(
 
         add_node(tree, tree_object_in(tree, config, "linux"), node, user);
     }
-    for (uint32_t i = 0; i < tree_count(mounts); i++) {
-        add_mount(tree, config, &mounts->elements[i]);
+    FOR_EACH (mount, mounts) {
+        add_mount(tree, config, mount);
     }
     for (uint32_t i = 0; i < tree_count(hooks) && err == ERR_OK; i++) {
         err = add_hook(tree, config, &hooks->elements[i], error);

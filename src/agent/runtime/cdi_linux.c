@@ -208,10 +208,8 @@ enum err cdi_linux_resolve(struct bytes text, const char *const *directories, st
     enum err err = doc_json_decode(text, arena, &given, error);
 
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(&given); i++) {
-        const struct doc *more = tree_at(&given.elements[i], "cdiDevices");
-
         err = add_edits(&resolver, &given.elements[i], false, error);
-        FOR_EACH (item, more) {
+        FOR_EACH (item, tree_at(&given.elements[i], "cdiDevices")) {
             if (!tree_has(&names, item)) {
                 tree_append(&resolver.tree, &names, *item);
             }

@@ -137,10 +137,7 @@ static const char *find_webhook_problem(
 static void add_webhooks(struct status *status, const char *resource, const struct doc *rules)
 {
     for (uint32_t i = 0; i < rules->count; i++) {
-        const struct doc *webhooks =
-            GET(&rules->elements[i], ValidatingWebhookConfiguration.webhooks);
-
-        FOR_EACH (webhook, webhooks) {
+        FOR_EACH (webhook, GET(&rules->elements[i], ValidatingWebhookConfiguration.webhooks)) {
             add_row(status, resource, &rules->elements[i], webhook,
                 find_webhook_problem(&status->command, webhook));
         }

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "history/incidents/incidents.h"
+#include "schema/field/field.h"
 #include "schema/moment.h"
 
 enum { FIELDS_MAX = 3, CANDIDATES_MAX = 3, AFFECTED_MAX = 20 };
@@ -171,8 +172,8 @@ static void write_alternatives(struct history_printer *writing, const struct doc
         write_change(
             writing, item, tree_is_true(change, "equallyLikely") ? "or:" : "related:", change);
     }
-    for (uint32_t i = 0; i < tree_count(recent); i++) {
-        write_change(writing, item, i == 0 ? "before:" : "", &recent->elements[i]);
+    FOR_EACH (change, recent) {
+        write_change(writing, item, INDEX_OF(change) == 0 ? "before:" : "", change);
     }
     for (uint32_t i = 0; i < tree_count(gaps) && gaps->elements[i].type == DOC_STRING; i++) {
         add_line(writing, "note:",
@@ -231,11 +232,11 @@ static void write_incidents(struct history_printer *writing, const struct doc *a
 {
     const struct doc *items = tree_at(answer, "items");
 
-    for (uint32_t i = 0; i < tree_count(items); i++) {
-        if (i > 0) {
+    FOR_EACH (item, items) {
+        if (INDEX_OF(item) > 0) {
             text_table_end_line(&writing->table);
         }
-        write_incident(writing, &items->elements[i], answer);
+        write_incident(writing, item, answer);
     }
     if (tree_count(items) == 0) {
         text_table_format(&writing->table, "No incidents since %.*s.",

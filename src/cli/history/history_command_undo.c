@@ -120,15 +120,14 @@ static enum err roll_back(struct undoing *undoing, const struct doc *undo)
         return err != ERR_OK ? err : ERR_TOO_MANY;
     }
     rollback.operands_count = (int)tree_count(objects);
-    for (uint32_t i = 0; i < tree_count(objects); i++) {
-        const struct doc *object = &objects->elements[i];
+    FOR_EACH (object, objects) {
         const struct object_key key = {.group = tree_text(object, "group"),
             .resource = tree_text(object, "resource"),
             .name = tree_text(object, "name")};
         /* Only custom resources are named with their group. */
         const char *group = object_doc_kind(&key) != NULL ? NULL : string_of(undoing, key.group);
 
-        rollback.operands[i] = string_of(
+        rollback.operands[INDEX_OF(object)] = string_of(
             undoing, text_format(arena, "%.*s%s%s/%.*s", TEXT_OF(key.resource),
                          group != NULL ? "." : "", group != NULL ? group : "", TEXT_OF(key.name)));
         if (tree_text(object, "namespace").size > 0) {
@@ -201,9 +200,9 @@ static struct bytes problem_of(const struct doc *answer, const struct doc *workl
             }
         }
     }
-    for (uint32_t i = 0; i < tree_count(all); i++) {
-        if (is_same(&all->elements[i], workload)) {
-            return tree_text(&all->elements[i], "problem");
+    FOR_EACH (other, all) {
+        if (is_same(other, workload)) {
+            return tree_text(other, "problem");
         }
     }
     return bytes_of(NULL, 0);

@@ -54,7 +54,6 @@ static struct bytes describe_change(const struct plan_print *print, const struct
                                ? fields_of(print, change)
                                : tree_text(change, "words");
     struct bytes why = tree_text(change, "why");
-    const struct doc *readers = tree_at(change, "keptBy");
     struct bytes text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(summary),
         summary.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
 
@@ -64,10 +63,11 @@ static struct bytes describe_change(const struct plan_print *print, const struct
     if (text.size == 0 && text_is(tree_text(change, "action"), "change")) {
         text = bytes_of_string("only the field managers");
     }
-    for (uint32_t i = 0; i < tree_count(readers); i++) {
+    FOR_EACH (reader, tree_at(change, "keptBy")) {
         text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(text),
-            i == 0 ? "\n          old values stay in use until restart: pod/" : ", pod/",
-            TEXT_OF(doc_bytes(&readers->elements[i])));
+            INDEX_OF(reader) == 0 ? "\n          old values stay in use until restart: pod/"
+                                  : ", pod/",
+            TEXT_OF(doc_bytes(reader)));
     }
     return text;
 }
@@ -115,8 +115,8 @@ static void print_table(const struct plan_print *print, const struct doc *items,
         size_t size = name_of(print, element).size;
         width = size > width ? size : width;
     }
-    for (uint32_t i = 0; i < tree_count(items); i++) {
-        struct row row = row_of(print, &items->elements[i]);
+    FOR_EACH (item, items) {
+        struct row row = row_of(print, item);
 
         printf("%-8.*s  ", TEXT_OF(row.label));
         shown_text_print(stdout, row.name, false);

@@ -326,11 +326,10 @@ static void print_summary(const struct rollback *rollback, const struct doc *ans
 /* Only the manifests go to standard output, so that it can be piped to kubectl. */
 static void print_manifests(struct rollback *rollback, const struct doc *answer)
 {
-    const struct doc *consequences = tree_at(answer, "consequences");
     struct bytes manifests = tree_text(answer, "manifests");
 
     shown_text_print(stdout, manifests, true);
-    FOR_EACH (one, consequences) {
+    FOR_EACH (one, tree_at(answer, "consequences")) {
         shown_text_print(stderr,
             text_format(&rollback->arena, "Consequence: %.*s %.*s/%.*s %.*s",
                 TEXT_OF(tree_text(one, "effect")), TEXT_OF(tree_text(one, "kind")),

@@ -162,9 +162,10 @@ static struct bytes describe_gap(const struct doc *gap, struct arena *arena)
     struct bytes text = text_format(arena, "%.*s to %.*s: %.*s", TEXT_OF(tree_text(gap, "from")),
         TEXT_OF(to), TEXT_OF(tree_text(gap, "reason")));
 
-    for (uint32_t i = 0; i < tree_count(resources); i++) {
-        text = text_format(arena, "%.*s%s%.*s%s", TEXT_OF(text), i == 0 ? " (only " : ", ",
-            TEXT_OF(doc_bytes(&resources->elements[i])), i + 1 == resources->count ? ")" : "");
+    FOR_EACH (resource, resources) {
+        text = text_format(arena, "%.*s%s%.*s%s", TEXT_OF(text),
+            INDEX_OF(resource) == 0 ? " (only " : ", ", TEXT_OF(doc_bytes(resource)),
+            INDEX_OF(resource) + 1 == resources->count ? ")" : "");
     }
     return text;
 }
@@ -207,8 +208,8 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
     FOR_EACH (gap, gaps) {
         add_line(&table, "Gap:", describe_gap(gap, arena));
     }
-    for (uint32_t i = 0; i < tree_count(problems); i++) {
-        add_line(&table, "Problem:", describe_problem(&problems->elements[i], arena));
+    FOR_EACH (problem, problems) {
+        add_line(&table, "Problem:", describe_problem(problem, arena));
     }
     return text_table_write(&table, out);
 }

@@ -157,9 +157,9 @@ static const char *const *make_args(struct tree *tree, const char *path, const s
     }
     args[0] = c_text(tree, text_format(tree->arena, "%.*s%.*s",
                                is_relative ? (int)(slash - path) + 1 : 0, path, TEXT_OF(command)));
-    for (uint32_t i = 0; i < tree_count(given); i++) {
-        args[i + 1] =
-            c_text(tree, text_format(tree->arena, "%.*s", TEXT_OF(doc_bytes(&given->elements[i]))));
+    FOR_EACH (arg, given) {
+        args[INDEX_OF(arg) + 1] =
+            c_text(tree, text_format(tree->arena, "%.*s", TEXT_OF(doc_bytes(arg))));
     }
     args[tree_count(given) + 1] = NULL;
     return args;

@@ -53,10 +53,9 @@ static void print_line(FILE *file, const char *lead, const struct doc *change, s
 void source_rollback_warn(const struct doc *plan)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    const struct doc *changes = tree_at(plan, "changes");
 
     (void)fflush(stdout);
-    FOR_EACH (change, changes) {
+    FOR_EACH (change, tree_at(plan, "changes")) {
         struct bytes tool = tree_text(tree_at(change, "source"), "managedBy");
         struct bytes warning = tree_text(tree_at(change, "source"), "warning");
 

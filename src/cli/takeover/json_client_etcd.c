@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "schema/field/field.h"
 #include "schema/tree.h"
 
 /* The fake member ID ("reckon" in ASCII) that distinguishes our alarm from real ones. */
@@ -195,11 +196,10 @@ enum err etcd_is_frozen(struct json_client *client, bool *out_is_frozen)
 {
     const struct doc request = doc_object();
     enum err err = json_client_call(client, "/v3/maintenance/alarm", &request);
-    const struct doc *alarms = tree_at(&client->response, "alarms");
 
     *out_is_frozen = false;
-    for (uint32_t i = 0; i < tree_count(alarms) && alarms->type == DOC_ARRAY; i++) {
-        *out_is_frozen |= text_is(tree_text(&alarms->elements[i], "memberID"), ALARM_MEMBER);
+    FOR_EACH (alarm, tree_at(&client->response, "alarms")) {
+        *out_is_frozen |= text_is(tree_text(alarm, "memberID"), ALARM_MEMBER);
     }
     return err;
 }

@@ -15,6 +15,7 @@
 #include "cli/takeover/first_writes.h"
 #include "cli/takeover/flag_translation.h"
 #include "cli/takeover/migration.h"
+#include "schema/field/field.h"
 #include "server/config/config_keeper.h"
 #include "server/data_dir.h"
 #include "server/remote/admission_config.h"
@@ -156,11 +157,10 @@ static enum err read_machines(struct migration *migration)
     struct tree *tree = &migration->findings.tree;
     struct doc machines = doc_object();
     enum err err = json_client_call(&migration->etcd, "/v3/cluster/member/list", &machines);
-    const struct doc *members = tree_at(&migration->etcd.response, "members");
 
-    for (uint32_t i = 0; i < tree_count(members) && members->type == DOC_ARRAY; i++) {
-        const struct doc *url = tree_at(&members->elements[i], "peerURLs.0");
-        struct bytes name = tree_text(&members->elements[i], "name");
+    FOR_EACH (member, tree_at(&migration->etcd.response, "members")) {
+        const struct doc *url = tree_at(member, "peerURLs.0");
+        struct bytes name = tree_text(member, "name");
 
         if (name.size == 0 || url == NULL || url->type != DOC_STRING) {
             return error_set(&migration->error, ERR_REFUSED, "an etcd member has never started");

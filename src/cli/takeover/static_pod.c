@@ -96,12 +96,11 @@ static struct bytes volume_path(const struct static_pod *pod, const struct doc *
 
 const char *static_pod_path(const struct static_pod *pod, const char *name)
 {
-    const struct doc *mounts = tree_at(&pod->doc, "spec.containers.0.volumeMounts");
     const char *path = static_pod_flag(pod, name, "");
     struct bytes found = {0};
     size_t longest = 0;
 
-    FOR_EACH (mount, mounts) {
+    FOR_EACH (mount, tree_at(&pod->doc, "spec.containers.0.volumeMounts")) {
         struct bytes at = without_slash(GET_TEXT(mount, VolumeMount.mountPath));
         struct bytes host = volume_path(pod, mount);
 

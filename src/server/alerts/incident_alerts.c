@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
+#include "schema/field/field.h"
 #include "schema/tree.h"
 
 #define ALERT_NAME "ReckonIncident"
@@ -222,8 +223,8 @@ enum err incident_alerts_encode(
     char expiry[TIMESTAMP_SIZE + 1];
 
     timestamp_write(expiry_ms, expiry);
-    for (uint32_t i = 0; i < tree_count(&alerts->items); i++) {
-        struct doc alert = tree_shallow(&tree, &alerts->items.elements[i]);
+    FOR_EACH (item, &alerts->items) {
+        struct doc alert = tree_shallow(&tree, item);
 
         if (tree.err != ERR_OK) {
             return tree.err;

@@ -95,12 +95,10 @@ static void take_manager(const struct doc *entry, struct mirror_author *author)
 /* The author is unknown. If the object has a controller, the change counts as automatic. */
 static void set_unknown_author(const struct doc *object, struct mirror_author *author)
 {
-    const struct doc *owners = GET(object, Object.metadata.ownerReferences);
-
     author->actor.method = bytes_of_string(MIRROR_BY_NONE);
     author->actor.user = bytes_of_string(UNKNOWN);
-    for (uint32_t i = 0; i < tree_count(owners) && owners->type == DOC_ARRAY; i++) {
-        if (GET_BOOL(&owners->elements[i], OwnerReference.controller)) {
+    FOR_EACH (owner, GET(object, Object.metadata.ownerReferences)) {
+        if (GET_BOOL(owner, OwnerReference.controller)) {
             author->causes.reactor = author->actor.user;
         }
     }

@@ -98,12 +98,12 @@ static bool is_renewed(const struct doc *entry, const struct doc *former)
         FIELD(ManagedFieldsEntry.operation), FIELD(ManagedFieldsEntry.subresource),
         FIELD(ManagedFieldsEntry.time)};
 
-    for (uint32_t i = 0; i < tree_count(former) && former->type == DOC_ARRAY; i++) {
+    FOR_EACH (old, former) {
         size_t same = 0;
 
-        while (same < sizeof keys / sizeof keys[0] &&
-               bytes_are_equal(field_get_text(entry, keys[same]),
-                   field_get_text(&former->elements[i], keys[same]))) {
+        while (
+            same < sizeof keys / sizeof keys[0] &&
+            bytes_are_equal(field_get_text(entry, keys[same]), field_get_text(old, keys[same]))) {
             same++;
         }
         if (same == sizeof keys / sizeof keys[0]) {
@@ -126,12 +126,10 @@ static bool is_likelier(const struct doc *entry, const struct doc *best, bool is
 const struct doc *mirror_manager_find(
     const struct doc *before, const struct doc *after, struct arena *arena)
 {
-    const struct doc *entries = GET(after, Object.metadata.managedFields);
     const struct doc *former = GET(before, Object.metadata.managedFields), *best = NULL;
     unsigned best_score = 0;
 
-    for (uint32_t i = 0; i < tree_count(entries) && entries->type == DOC_ARRAY; i++) {
-        const struct doc *entry = &entries->elements[i];
+    FOR_EACH (entry, GET(after, Object.metadata.managedFields)) {
         const struct frame all = {
             .set = GET(entry, ManagedFieldsEntry.fieldsV1), .before = before, .after = after};
         struct search search = {.arena = arena};

@@ -6,6 +6,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/config/config_shape.h"
+#include "schema/field/field.h"
 #include "schema/tree.h"
 #include "server/data_dir.h"
 
@@ -18,10 +19,10 @@ static const struct doc *find_item(const struct doc *config, const char *key, st
 {
     const struct doc *list = doc_get(config, bytes_of_string(key));
 
-    for (uint32_t i = 0; i < tree_count(list) && list->type == DOC_ARRAY; i++) {
-        if (bytes_are_equal(tree_text(&list->elements[i], "name"), name) ||
+    FOR_EACH (item, list) {
+        if (bytes_are_equal(tree_text(item, "name"), name) ||
             (name.size == 0 && list->count == 1)) {
-            return &list->elements[i];
+            return item;
         }
     }
     return NULL;
@@ -99,7 +100,6 @@ static enum err check_exec(const struct doc *exec, struct error *error)
     static const struct config_key keys[] = {{"apiVersion", DOC_STRING}, {"command", DOC_STRING},
         {"args", DOC_ARRAY}, {"env", DOC_ARRAY}, {"installHint", DOC_STRING},
         {"provideClusterInfo", DOC_BOOL}, {"interactiveMode", DOC_STRING}, {0}};
-    const struct doc *args = tree_at(exec, "args");
     struct bytes version = tree_text(exec, "apiVersion");
     enum err err = config_shape_check(exec, keys, ITEMS_MAX, error);
 
@@ -114,9 +114,9 @@ static enum err check_exec(const struct doc *exec, struct error *error)
     if (tree_text(exec, "command").size == 0) {
         return error_set(error, ERR_INVALID, "command is required");
     }
-    for (uint32_t i = 0; i < tree_count(args); i++) {
-        if (args->elements[i].type != DOC_STRING) {
-            return error_set(error, ERR_INVALID, "args[%u]: expected a string", i);
+    FOR_EACH (arg, tree_at(exec, "args")) {
+        if (arg->type != DOC_STRING) {
+            return error_set(error, ERR_INVALID, "args[%u]: expected a string", INDEX_OF(arg));
         }
     }
     return text_is(tree_text(exec, "interactiveMode"), "Always")

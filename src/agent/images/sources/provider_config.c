@@ -6,6 +6,7 @@
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "schema/config/config_shape.h"
+#include "schema/field/field.h"
 #include "schema/tree.h"
 
 static const char *const NOTHING[] = {NULL};
@@ -30,15 +31,13 @@ static enum err read_env(
     if (env == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    for (uint32_t i = 0; i < tree_count(list); i++) {
-        const struct doc *one = &list->elements[i];
-
+    FOR_EACH (one, list) {
         if (config_shape_check(one, keys, 0, NULL) != ERR_OK || tree_text(one, "name").size == 0) {
             return error_set(error, ERR_INVALID, "env: expected a name and a value");
         }
-        env[i] = (const char *)text_format(
+        env[INDEX_OF(one)] = (const char *)text_format(
             arena, "%.*s=%.*s", TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "value")))
-                     .base;
+                                 .base;
     }
     env[tree_count(list)] = NULL;
     provider->env = env;

@@ -76,9 +76,7 @@ struct doc cni_config_capabilities(struct tree *tree, const struct pod_record *p
 
 bool cni_config_supports(const struct doc *network, const char *capability)
 {
-    const struct doc *plugins = tree_at(network, "plugins");
-
-    FOR_EACH (plugin, plugins) {
+    FOR_EACH (plugin, tree_at(network, "plugins")) {
         if (tree_is_true(tree_at(plugin, "capabilities"), capability)) {
             return true;
         }
