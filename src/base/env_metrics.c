@@ -79,14 +79,6 @@ static uint64_t count_files(void)
     return count > 3 ? count - 3 : 0; /* Exclude ".", ".." and our own descriptor. */
 }
 
-static void add(
-    struct metric_text *text, const char *name, const char *type, const char *help, uint64_t value)
-{
-    metric_text_family(text, name, type, help);
-    metric_text_begin(text, name, "");
-    metric_text_uint(text, value);
-}
-
 static void add_version(struct metric_text *text, const char *version)
 {
     static const char name[] = "kubernetes_build_info";
@@ -115,11 +107,11 @@ void env_metrics_write(struct metric_text *text, const char *version)
     metric_text_family(text, cpu, "counter", "CPU time used by the process.");
     metric_text_begin(text, cpu, "");
     metric_text_seconds(text, (fields[USER] + fields[SYSTEM]) * CENTI);
-    add(text, "process_resident_memory_bytes", "gauge", "Resident memory of the process.",
-        fields[PAGES] * (uint64_t)sysconf(_SC_PAGESIZE));
-    add(text, "process_virtual_memory_bytes", "gauge", "Virtual memory size of the process.",
-        fields[SIZE]);
-    add(text, "process_open_fds", "gauge", "Open file descriptors.", count_files());
+    metric_text_single(text, "process_resident_memory_bytes", "gauge",
+        "Resident memory of the process.", fields[PAGES] * (uint64_t)sysconf(_SC_PAGESIZE));
+    metric_text_single(text, "process_virtual_memory_bytes", "gauge",
+        "Virtual memory size of the process.", fields[SIZE]);
+    metric_text_single(text, "process_open_fds", "gauge", "Open file descriptors.", count_files());
     if (boot_s > 0) {
         metric_text_family(text, start, "gauge", "Start time of the process in Unix time.");
         metric_text_begin(text, start, "");

@@ -2,6 +2,7 @@
 #include "base/libcurl.h"
 
 #include "base/auto.h"
+#include "base/beacon.h"
 #include "base/env_proxy.h"
 #include "base/library.h"
 
@@ -30,4 +31,15 @@ void libcurl_set_proxy_exceptions(const struct libcurl *lib, CURL *curl)
     if (env_proxy_exceptions(&list) == ERR_OK) { /* Otherwise libcurl reads NO_PROXY itself. */
         (void)lib->curl_easy_setopt(curl, CURLOPT_NOPROXY, (const char *)list.base);
     }
+}
+
+size_t libcurl_write_to_buffer(char *base, size_t size, size_t count, void *buffer)
+{
+    return buffer == NULL || buffer_append(buffer, base, size * count) == ERR_OK ? size * count : 0;
+}
+
+int libcurl_abort_on_stop(void *stop, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+    (void)a, (void)b, (void)c, (void)d;
+    return beacon_see(stop) != 0;
 }

@@ -26,4 +26,10 @@ MUST_USE enum err libcurl_load(struct libcurl *out_lib, struct error *error);
 /* Make a new or reset handle bypass the proxy for the hosts of env_proxy_exceptions(). */
 void libcurl_set_proxy_exceptions(const struct libcurl *lib, CURL *curl);
 
+/* A CURLOPT_WRITEFUNCTION that appends to a struct buffer. With NULL it discards the data. */
+size_t libcurl_write_to_buffer(char *base, size_t size, size_t count, void *buffer);
+
+/* A CURLOPT_XFERINFOFUNCTION that aborts the transfer once the struct beacon `stop` is not 0. */
+int libcurl_abort_on_stop(void *stop, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d);
+
 #endif

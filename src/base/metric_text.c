@@ -96,3 +96,11 @@ void metric_text_seconds(struct metric_text *text, uint64_t nanos)
     }
     metric_text_number(text, bytes_of(number, size + 1 + DIGITS));
 }
+
+void metric_text_single(
+    struct metric_text *text, const char *name, const char *type, const char *help, uint64_t value)
+{
+    metric_text_family(text, name, type, help);
+    metric_text_begin(text, name, "");
+    metric_text_uint(text, value);
+}

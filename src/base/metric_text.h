@@ -44,4 +44,8 @@ void metric_text_seconds(struct metric_text *text, uint64_t nanos);
 /* End the sample with an already formatted value. */
 void metric_text_number(struct metric_text *text, struct bytes number);
 
+/* Write a family that has one sample and no labels. */
+void metric_text_single(
+    struct metric_text *text, const char *name, const char *type, const char *help, uint64_t value);
+
 #endif

@@ -116,7 +116,7 @@ enum err ca_rotation_decode(
         .certificate = GET_TEXT(&object, Authority.certificate),
         .key = GET_TEXT(&object, Authority.sealedKey)};
     for (unsigned phase = 0; phase < CA_ROTATION_PHASES; phase++) {
-        if (text_is(GET_TEXT(&object, Authority.phase), ca_rotation_phase_name(phase))) {
+        if (TEXT_IS(&object, Authority.phase, ca_rotation_phase_name(phase))) {
             out_ca_rotation->phase = phase;
         }
     }

@@ -105,8 +105,8 @@ enum err metric_query_path(const struct view *view, struct bytes namespace,
     const char *version = version_of(view, group);
     const struct doc *source = autoscaler_metric_source(metric);
     const struct doc *described = GET(source, ObjectMetricSource.describedObject);
-    bool is_of_pods = text_is(GET_TEXT(metric, MetricSpec.type), "Pods");
-    bool is_external = text_is(GET_TEXT(metric, MetricSpec.type), "External");
+    bool is_of_pods = TEXT_IS(metric, MetricSpec.type, "Pods");
+    bool is_external = TEXT_IS(metric, MetricSpec.type, "External");
     struct path path = {.text = &text};
     struct label_selector selector = {0};
 

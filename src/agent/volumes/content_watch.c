@@ -133,8 +133,7 @@ static void take_change(struct content_watch *watch, const struct doc *now)
         return;
     }
     content = map_get(&watch->contents, bytes_of_string(key));
-    if (content != NULL &&
-        !text_is(GET_TEXT(now, ContentReference.resourceVersion), content->version)) {
+    if (content != NULL && !TEXT_IS(now, ContentReference.resourceVersion, content->version)) {
         snprintf(content->version, sizeof content->version, "%.*s",
             TEXT_OF(GET_TEXT(now, ContentReference.resourceVersion)));
         watch->on_changed(watch->data, kind, namespace, name);

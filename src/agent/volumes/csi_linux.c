@@ -345,7 +345,7 @@ static enum err publish(const struct csi_volume *volume, const struct params *pa
 static enum err find_params(const struct csi_volume *volume, struct arena *arena,
     struct params *params, struct error *error)
 {
-    const struct doc *csi = doc_lookup(volume->spec, "csi");
+    const struct doc *csi = GET(volume->spec, PersistentVolumeSpec.csi);
     const char *root = volume->way.root, *mode = volume_text(volume->spec, "volumeMode", arena);
     struct grpc_endpoint endpoint;
     enum err err;

@@ -359,8 +359,7 @@ bool csi_plan_is_repeated(const struct csi_plan *plan)
 static const struct doc *growth_of(const struct doc *claim)
 {
     FOR_EACH (condition, GET_LIST(claim, PersistentVolumeClaim.status.conditions)) {
-        if (text_is(GET_TEXT(condition, PersistentVolumeClaimCondition.type),
-                "FileSystemResizePending") &&
+        if (TEXT_IS(condition, PersistentVolumeClaimCondition.type, "FileSystemResizePending") &&
             TEXT_IS(condition, PersistentVolumeClaimCondition.status, "True")) {
             return condition;
         }
@@ -375,7 +374,7 @@ bool csi_plan_is_growing(const struct doc *claim)
 
 struct doc csi_plan_grown(const struct csi_plan *plan, const struct doc *claim, struct arena *arena)
 {
-    const struct doc *size = tree_at(plan->volume, "spec.capacity.storage");
+    const struct doc *size = tree_at(GET(plan->volume, PersistentVolume.spec.capacity), "storage");
     struct doc patch = doc_object(), status = doc_object(), capacity = doc_object();
     struct doc conditions = doc_array(), steps = doc_object();
     struct tree tree = {.arena = arena};

@@ -242,12 +242,11 @@ static enum err mount_nfs(const struct volume_mount *mount, const struct doc *nf
     struct arena *arena, struct error *error)
 {
     const char *server = volume_text(nfs, "server", arena), *path = volume_text(nfs, "path", arena);
-    const struct doc *is_read_only = doc_lookup(nfs, "readOnly");
+    bool is_read_only = GET_BOOL(nfs, NFSVolumeSource.readOnly);
     const char *share = (const char *)text_format(
         arena, "%s:%s", server == NULL ? "" : server, path == NULL ? "" : path)
                             .base;
-    const char *options = options_of(
-        mount, mount->is_read_only || (is_read_only != NULL && is_read_only->boolean), arena);
+    const char *options = options_of(mount, mount->is_read_only || is_read_only, arena);
     /* mount(8) is bypassed, because its child would keep running after a timeout. */
     const char *const args[] = {"mount.nfs", share, mount->path, "-n", "-o", options, NULL};
     char helper[VOLUMES_PATH_MAX];

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "schema/field/field.h"
 
 enum { REFRESH_MS = 60000 };
 
@@ -19,7 +20,7 @@ bool volumes_host_finds_driver(
 {
     const struct doc *answer = plan->type == VOLUME_CLAIM ? plan->parts[0].answer : NULL;
 
-    if (answer == NULL || doc_lookup(answer, "spec.csi") == NULL) {
+    if (!HAS(answer, PersistentVolume.spec.csi)) {
         return false;
     }
     *out_volume = (struct csi_kept){.driver = volume_text(answer, "spec.csi.driver", arena),
@@ -37,7 +38,7 @@ static const char *socket_of(const struct volumes_host *host, struct bytes drive
 
 bool volumes_host_finds(const struct volumes_host *host, const struct doc *volume)
 {
-    const struct doc *driver = doc_lookup(volume, "spec.csi.driver");
+    const struct doc *driver = GET(volume, PersistentVolume.spec.csi.driver);
 
     return driver != NULL && socket_of(host, doc_bytes(driver)) != NULL;
 }

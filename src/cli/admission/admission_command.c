@@ -14,10 +14,8 @@ enum { ARENA_MAX = 1 << 30 };
 
 void admission_command_init(struct admission_command *command, const struct arguments *arguments)
 {
-    *command = (struct admission_command){.arguments = arguments,
-        .call = {.kubeconfig = arguments->login,
-            .context = arguments->context,
-            .data = arguments->data}};
+    *command =
+        (struct admission_command){.arguments = arguments, .call = kubectl_call_of(arguments)};
     arena_init(&command->arena, ARENA_MAX);
     tree_init(&command->tree, &command->arena);
     text_table_init(&command->table);

@@ -119,7 +119,7 @@ static const char *find_webhook_problem(
     if (service.type == DOC_NULL) {
         return "its Service does not exist";
     }
-    if (!text_is(GET_TEXT(webhook, ValidatingWebhook.failurePolicy), "Fail") ||
+    if (!TEXT_IS(webhook, ValidatingWebhook.failurePolicy, "Fail") ||
         !HAS(&service, Service.spec.selector) ||
         admission_match_read(webhook, true, &command->arena, &match) != ERR_OK) {
         return NULL;

@@ -39,11 +39,8 @@ struct command {
 
 static void begin(struct command *command, const struct arguments *arguments)
 {
-    *command = (struct command){.arguments = arguments,
-        .call = {.kubeconfig = arguments->login,
-            .context = arguments->context,
-            .data = arguments->data},
-        .request = doc_object()};
+    *command = (struct command){
+        .arguments = arguments, .call = kubectl_call_of(arguments), .request = doc_object()};
     arena_init(&command->arena, ARENA_MAX);
     tree_init(&command->tree, &command->arena);
 }
@@ -253,7 +250,7 @@ static bool is_undecided(const struct doc *deadline)
 {
     const struct doc *status = GET(deadline, RollbackDeadline.status);
 
-    return text_is(GET_TEXT(status, RollbackDeadlineStatus.phase), "Pending") &&
+    return TEXT_IS(status, RollbackDeadlineStatus.phase, "Pending") &&
            !GET_BOOL(status, RollbackDeadlineStatus.healthy);
 }
 

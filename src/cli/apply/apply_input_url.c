@@ -6,11 +6,6 @@
 
 enum { TIMEOUT_S = 120, REDIRECTS_MAX = 10, HTTP_OK = 200 };
 
-static size_t on_body_received(char *base, size_t size, size_t count, void *body)
-{
-    return buffer_append(body, base, size * count) == ERR_OK ? size * count : 0;
-}
-
 enum err apply_input_download(const char *url, struct buffer *out, struct error *error)
 {
     /* An https URL must not redirect to plain http. */
@@ -30,7 +25,7 @@ enum err apply_input_download(const char *url, struct buffer *out, struct error 
     (void)lib.curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
     (void)lib.curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
     (void)lib.curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)TIMEOUT_S);
-    (void)lib.curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body_received);
+    (void)lib.curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, libcurl_write_to_buffer);
     (void)lib.curl_easy_setopt(curl, CURLOPT_WRITEDATA, out);
     code = lib.curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, is_secure ? "https" : "http,https");
     if (code == CURLE_OK) {

@@ -337,7 +337,7 @@ static bool find_endpoint(
     const struct doc *endpoints = GET(slice, EndpointSlice.endpoints);
 
     for (uint32_t i = 0; i < tree_count(ports) && out_target->port == 0; i++) {
-        if (text_is(GET_TEXT(&ports->elements[i], DiscoveryEndpointPort.protocol), "TCP")) {
+        if (TEXT_IS(&ports->elements[i], DiscoveryEndpointPort.protocol, "TCP")) {
             out_target->port = (uint16_t)GET_INT(&ports->elements[i], DiscoveryEndpointPort.port);
             *out_name = GET_TEXT(&ports->elements[i], DiscoveryEndpointPort.name);
         }
@@ -364,7 +364,7 @@ static bool find_frontend(
     }
     return out_target->port != 0 &&
            ip_read(GET_TEXT(spec, ServiceSpec.clusterIP), &out_target->ip) &&
-           !text_is(GET_TEXT(spec, ServiceSpec.internalTrafficPolicy), "Local");
+           !TEXT_IS(spec, ServiceSpec.internalTrafficPolicy, "Local");
 }
 
 static void try_service(const struct checks *checks, const struct doc *service,

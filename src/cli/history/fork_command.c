@@ -58,7 +58,6 @@ static enum err install(struct env *env, const char *dir, struct forking *forkin
 /* The downloaded fork stream: a header followed by a Raft snapshot. */
 struct received {
     struct env_file *file;
-    const char *path;
     uint64_t at; /* The file offset of the snapshot. */
 };
 
@@ -202,7 +201,7 @@ static enum err fork_running_cluster(
     if (err != ERR_OK) {
         return err;
     }
-    received = (struct received){.file = file, .path = path};
+    received.file = file;
     err = read_header(env, dir, &received, forking, error);
     if (err != ERR_OK) {
         return err;

@@ -315,11 +315,8 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
     const char *range, const char *object, history_write_fn on_answered)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
-    struct query_run query_run = {.arguments = arguments,
-        .question = {.verb = verb},
-        .call = {.kubeconfig = arguments->login,
-            .context = arguments->context,
-            .data = arguments->data}};
+    struct query_run query_run = {
+        .arguments = arguments, .question = {.verb = verb}, .call = kubectl_call_of(arguments)};
     enum err err;
 
     if (!is_audit(verb) &&
@@ -349,7 +346,7 @@ enum err history_command_query_incidents(const struct arguments *arguments, stru
 {
     struct query_run query_run = {.arguments = arguments,
         .question = {.verb = QUERY_INCIDENTS, .workloads = bytes_of_string("health")},
-        .call = {arguments->login, arguments->context, arguments->data},
+        .call = kubectl_call_of(arguments),
         .arena.size_max = ARENA_MAX};
     struct doc answer = doc_null();
     enum err err = build_query(&query_run, NULL, arguments->operands[0]);

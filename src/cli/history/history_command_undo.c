@@ -297,9 +297,8 @@ static enum err undo_incident(struct undoing *undoing)
 
 enum exit_code history_command_undo(const struct arguments *arguments)
 {
-    struct undoing undoing = {.arguments = arguments,
-        .call = {arguments->login, arguments->context, arguments->data},
-        .arena.size_max = ARENA_MAX};
+    struct undoing undoing = {
+        .arguments = arguments, .call = kubectl_call_of(arguments), .arena.size_max = ARENA_MAX};
     enum err err;
 
     if (arguments->moment != NULL || arguments->output != NULL) {

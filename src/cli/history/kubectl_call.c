@@ -271,3 +271,9 @@ enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *are
     }
     return err;
 }
+
+struct kubectl_call kubectl_call_of(const struct arguments *arguments)
+{
+    return (struct kubectl_call){
+        .kubeconfig = arguments->login, .context = arguments->context, .data = arguments->data};
+}

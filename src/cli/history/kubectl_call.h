@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "base/doc.h"
 #include "base/error.h"
+#include "cli/arguments.h"
 
 #define KUBECTL_CALL_RESPONSE_MAX (64u << 20)
 
@@ -69,5 +70,8 @@ MUST_USE enum err kubectl_call_namespace(const struct kubectl_call *call, struct
  * kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *arena,
     struct bytes *out_cluster, struct error *error);
+
+/* The cluster that --kubeconfig, --context and --data select. Points into `arguments`. */
+struct kubectl_call kubectl_call_of(const struct arguments *arguments);
 
 #endif

@@ -19,7 +19,6 @@ struct object_state {
     bool is_deleted;   /* Its last change was a deletion. */
     bool has_uid;
     uint8_t uid[OBJECT_UID_SIZE];
-    uint16_t key_size;
     uint8_t key[];
 };
 
@@ -68,9 +67,8 @@ static void record_operation(
     struct object_state *state = malloc(sizeof *state + key.size);
 
     if (state != NULL) {
-        *state = (struct object_state){.revision = at,
-            .is_deleted = operation->kind == OPERATION_DELETE,
-            .key_size = (uint16_t)key.size};
+        *state = (struct object_state){
+            .revision = at, .is_deleted = operation->kind == OPERATION_DELETE};
         memcpy(state->key, key.base, key.size);
         if (before != NULL && !before->is_deleted) {
             state->has_uid = before->has_uid;

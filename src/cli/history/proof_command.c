@@ -344,10 +344,7 @@ enum exit_code run_log_check(const struct arguments *arguments)
     }
     err = check(arguments, &checking, &text, &error);
     if (err != ERR_OK) {
-        fprintf(stderr, "reckon log check: ");
-        shown_text_print(
-            stderr, bytes_of_string(error.code != ERR_OK ? error.text : err_text(err)), false);
-        fprintf(stderr, "\n");
+        shown_text_print_error("log check", err, &error);
         return err == ERR_CORRUPT || err == ERR_MALFORMED ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
     }
     shown_text_print(stdout, buffer_bytes(&text), false);

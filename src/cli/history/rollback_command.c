@@ -18,7 +18,7 @@
 #include "schema/field/field.h"
 #include "server/data_dir.h"
 
-enum { REQUEST_MAX = 8 << 20, ARENA_MAX = 256 << 20, LINE_MAX = 4096 };
+enum { REQUEST_MAX = 8 << 20, ARENA_MAX = 256 << 20 };
 
 struct rollback {
     const struct arguments *arguments;
@@ -529,9 +529,7 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
 {
     struct rollback rollback = {.arguments = arguments,
         .name = only_gone ? "undelete" : "rollback",
-        .call = {.kubeconfig = arguments->login,
-            .context = arguments->context,
-            .data = arguments->data}};
+        .call = kubectl_call_of(arguments)};
     bool is_usage;
     enum err err;
 

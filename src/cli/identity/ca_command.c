@@ -253,7 +253,7 @@ static void probe_node_if_ready(
     for (uint32_t i = 0;
          condition_is_true(node, "Ready") && port != NULL && i < tree_count(addresses); i++) {
         struct bytes host = GET_TEXT(&addresses->elements[i], NodeAddress.address);
-        if (text_is(GET_TEXT(&addresses->elements[i], NodeAddress.type), "InternalIP")) {
+        if (TEXT_IS(&addresses->elements[i], NodeAddress.type, "InternalIP")) {
             snprintf(address, sizeof address,
                 memchr(host.base, ':', host.size) != NULL ? "[%.*s]:%d" : "%.*s:%d", TEXT_OF(host),
                 (int)port->integer);

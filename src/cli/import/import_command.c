@@ -197,9 +197,7 @@ static enum err import(struct importing *importing)
 enum exit_code run_import(const struct arguments *arguments)
 {
     struct importing importing = {.arguments = arguments,
-        .call = {.kubeconfig = arguments->login,
-            .context = arguments->context,
-            .data = arguments->data},
+        .call = kubectl_call_of(arguments),
         .arena = {.size_max = ARENA_MAX}};
     enum err err;
 
@@ -209,11 +207,7 @@ enum exit_code run_import(const struct arguments *arguments)
     }
     err = import(&importing);
     if (err != ERR_OK) {
-        fprintf(stderr, "reckon import: ");
-        shown_text_print(stderr,
-            bytes_of_string(importing.error.code != ERR_OK ? importing.error.text : err_text(err)),
-            false);
-        fprintf(stderr, "\n");
+        shown_text_print_error("import", err, &importing.error);
     }
     import_plan_deinit(&importing.plan);
     arena_deinit(&importing.arena);

@@ -222,8 +222,7 @@ static void choose_needed(const struct import_plan *plan, const struct import_it
         choose(find_global(plan, KIND_STORAGE_CLASS,
             GET_TEXT(claim, PersistentVolumeClaim.spec.storageClassName)));
     }
-    if (item->builtin == KIND_ROLE_BINDING &&
-        text_is(GET_TEXT(role, RoleRef.kind), "ClusterRole")) {
+    if (item->builtin == KIND_ROLE_BINDING && TEXT_IS(role, RoleRef.kind, "ClusterRole")) {
         choose(find_global(plan, KIND_CLUSTER_ROLE, GET_TEXT(role, RoleRef.name)));
     }
 }

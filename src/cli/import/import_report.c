@@ -93,7 +93,7 @@ static void report_pod(const struct reporter *reporter, const struct doc *spec)
     } else if (refused_field_find_in_spec(spec, true, &error) != ERR_OK) {
         report_name(reporter, "nodes with SELinux refuse", bytes_of_string(error.text), "");
     }
-    if (text_is(GET_TEXT(spec, PodSpec.os.name), "windows") ||
+    if (TEXT_IS(spec, PodSpec.os.name, "windows") ||
         text_is(tree_text(GET(spec, PodSpec.nodeSelector), "kubernetes.io/os"), "windows")) {
         report_difference(reporter, "it needs Windows, and nodes run Linux");
     }
@@ -157,7 +157,7 @@ static void report_volume(const struct reporter *reporter)
 static void report_webhooks(const struct reporter *reporter)
 {
     FOR_EACH (webhook, GET_LIST(&reporter->item->doc, ValidatingWebhookConfiguration.webhooks)) {
-        if (!text_is(GET_TEXT(webhook, ValidatingWebhook.failurePolicy), "Ignore")) {
+        if (!TEXT_IS(webhook, ValidatingWebhook.failurePolicy, "Ignore")) {
             report_name(reporter, "requests that match", GET_TEXT(webhook, ValidatingWebhook.name),
                 "fail until that webhook runs");
         }
@@ -172,7 +172,7 @@ static void report_kind(const struct reporter *reporter)
     if (builtin == KIND_PERSISTENT_VOLUME) {
         report_volume(reporter);
     } else if (builtin == KIND_STORAGE_CLASS &&
-               !text_is(GET_TEXT(doc, StorageClass.provisioner), "kubernetes.io/no-provisioner")) {
+               !TEXT_IS(doc, StorageClass.provisioner, "kubernetes.io/no-provisioner")) {
         report_name(reporter, "new claims wait until the provisioner",
             GET_TEXT(doc, StorageClass.provisioner), "runs");
     } else if (builtin == KIND_SERVICE && TEXT_IS(spec, ServiceSpec.type, "LoadBalancer")) {

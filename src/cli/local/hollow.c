@@ -204,8 +204,7 @@ static void on_pod_event(void *data, struct bytes line)
     }
     pod = tree_at(&event, "object");
     if (GET_TEXT(pod, Pod.spec.nodeName).size > 0 &&
-        (HAS(pod, Pod.metadata.deletionTimestamp) ||
-            text_is(GET_TEXT(pod, Pod.status.phase), "Pending"))) {
+        (HAS(pod, Pod.metadata.deletionTimestamp) || TEXT_IS(pod, Pod.status.phase, "Pending"))) {
         queue_pod_request(hollow, &tree, pod);
         send_pod_requests(hollow);
     }

@@ -26,3 +26,11 @@ void shown_text_print_json(FILE *file, struct bytes text)
         fprintf(file, "\"\"");
     }
 }
+
+void shown_text_print_error(const char *command, enum err err, const struct error *error)
+{
+    fprintf(stderr, "reckon %s: ", command);
+    shown_text_print(
+        stderr, bytes_of_string(error->code != ERR_OK ? error->text : err_text(err)), false);
+    fprintf(stderr, "\n");
+}

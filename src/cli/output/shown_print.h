@@ -9,11 +9,16 @@
 #include <stdio.h>
 
 #include "base/bytes.h"
+#include "base/error.h"
 
 /* Print `text` escaped. With `has_lines`, line feeds are trusted and printed as they are. */
 void shown_text_print(FILE *file, struct bytes text, bool has_lines);
 
 /* Print `text` as a quoted JSON string. */
 void shown_text_print_json(FILE *file, struct bytes text);
+
+/* Print "reckon COMMAND: " and the text of `error`, or of `err` if `error` is not set, as one
+ * escaped line on standard error. */
+void shown_text_print_error(const char *command, enum err err, const struct error *error);
 
 #endif

@@ -10,6 +10,7 @@
 #include "cli/recovery/backup_source.h"
 #include "cli/recovery/lockout.h"
 #include "cli/recovery/new_cluster.h"
+#include "cli/recovery/stopped_server.h"
 #include "history/replay/replay.h"
 #include "history/replay/snapshot_writer.h"
 #include "log/archive_lmdb.h"
@@ -348,42 +349,11 @@ static enum err erase(struct restoring *restoring)
 
 /* -- The new timeline -------------------------------------------------------------------------- */
 
-struct loading {
-    struct replay *replay;
-    struct past_log log;
-};
-
-static enum err apply_entry(void *data, const struct archive_entry *entry)
-{
-    AUTO(change_list_deinit) struct change_list changes = {0};
-    struct loading *loading = data;
-    struct replay_step step;
-
-    return replay_apply(loading->replay, &loading->log, entry, &changes, &step);
-}
-
 static enum err load_view(struct restoring *restoring, struct view **out_view)
 {
-    AUTO(replay_destroy) struct replay *replay = NULL;
-    struct loading loading = {.log = {.ops = ops, .archive = restoring->archive}};
-    enum err err = replay_create(false, &replay);
+    const struct past_log log = {.ops = ops, .archive = restoring->archive};
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (restoring->start.index != 0) {
-        err = replay_load_image(replay, &loading.log);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    loading.replay = replay;
-    err = past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading);
-    if (err != ERR_OK) {
-        return err;
-    }
-    *out_view = replay_view(replay);
-    return ERR_OK;
+    return stopped_server_replay(log, restoring->start.index != 0, out_view);
 }
 
 static enum err append_command(

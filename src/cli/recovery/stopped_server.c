@@ -82,24 +82,36 @@ static enum err apply_entry(void *data, const struct archive_entry *entry)
     return replay_apply(loading->replay, &loading->log, entry, &changes, &step);
 }
 
-enum err stopped_server_load(struct stopped_server *server, struct error *error)
+enum err stopped_server_replay(struct past_log log, bool has_image, struct view **out_view)
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
-    struct loading loading = {.log = data_log_read_past(&server->log)};
+    struct loading loading = {.log = log};
     enum err err = replay_create(false, &replay);
 
-    if (err == ERR_OK && server->log.image.index != 0) {
+    if (err == ERR_OK && has_image) {
         err = replay_load_image(replay, &loading.log);
     }
-    if (err == ERR_OK) {
-        loading.replay = replay;
-        err = past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading);
+    if (err != ERR_OK) {
+        return err;
     }
+    loading.replay = replay;
+    err = past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading);
+    if (err != ERR_OK) {
+        return err;
+    }
+    *out_view = replay_view(replay);
+    return ERR_OK;
+}
+
+enum err stopped_server_load(struct stopped_server *server, struct error *error)
+{
+    enum err err = stopped_server_replay(
+        data_log_read_past(&server->log), server->log.image.index != 0, &server->view);
+
     if (err != ERR_OK) {
         return error_set(
             error, err, "%s: cannot replay the log: %s", server->log.dir, err_text(err));
     }
-    server->view = replay_view(replay);
     return ERR_OK;
 }
 

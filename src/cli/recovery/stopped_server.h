@@ -31,6 +31,10 @@ MUST_USE enum err stopped_server_open(
 /* Accepts a zeroed struct. */
 void stopped_server_close(struct stopped_server *server);
 
+/* Replay `log` to its end, from its Raft snapshot if `has_image`. The caller releases the view. */
+MUST_USE enum err stopped_server_replay(
+    struct past_log log, bool has_image, struct view **out_view);
+
 /* Replay the log into `view`. ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY. */
 MUST_USE enum err stopped_server_load(struct stopped_server *server, struct error *error);
 

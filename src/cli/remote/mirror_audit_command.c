@@ -138,9 +138,7 @@ static enum err run(struct upload *upload, const char *path)
 
 enum exit_code run_mirror_audit(const struct arguments *arguments)
 {
-    struct upload upload = {.call = {.kubeconfig = arguments->login,
-                                .context = arguments->context,
-                                .data = arguments->data},
+    struct upload upload = {.call = kubectl_call_of(arguments),
         .stream = {.object.size_max = OBJECT_MAX, .on_object = on_object, .data = &upload.log},
         .log = {.on_record = on_record, .data = &upload},
         .batch.size_max = 2 * BATCH_SIZE};

@@ -225,8 +225,7 @@ enum exit_code run_mirror_status(const struct arguments *arguments)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     AUTO(buffer_deinit) struct buffer text = {.size_max = ARENA_MAX};
-    const struct kubectl_call call = {
-        .kubeconfig = arguments->login, .context = arguments->context, .data = arguments->data};
+    const struct kubectl_call call = kubectl_call_of(arguments);
     struct error error = {0};
     struct doc status;
     enum err err =

@@ -15,9 +15,7 @@ struct script {
 };
 
 __attribute__((format(printf, 2, 3))) static void add(
-    struct script *script, const char *format, ...);
-
-static void add(struct script *script, const char *format, ...)
+    struct script *script, const char *format, ...)
 {
     char line[1024];
     va_list args;

@@ -42,9 +42,7 @@ struct text {
     enum err err; /* The first failure. */
 };
 
-__attribute__((format(printf, 2, 3))) static void add(struct text *text, const char *format, ...);
-
-static void add(struct text *text, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void add(struct text *text, const char *format, ...)
 {
     char line[1024];
     va_list args;

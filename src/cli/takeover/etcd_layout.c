@@ -49,7 +49,7 @@ enum err etcd_layout_value(const struct doc *object, struct buffer *out)
 {
     AUTO(pki_secret_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
     /* Only ControllerRevisions need Go's HTML escaping; it would just enlarge other objects. */
-    bool is_compared = text_is(GET_TEXT(object, Object.kind), "ControllerRevision");
+    bool is_compared = TEXT_IS(object, Object.kind, "ControllerRevision");
     enum err err = doc_json_encode(object, DOC_JSON_CANONICAL, is_compared ? &json : out);
 
     for (size_t i = 0; err == ERR_OK && i < json.size; i++) {

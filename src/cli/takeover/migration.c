@@ -115,11 +115,7 @@ static enum err begin(struct migration *migration)
 static void print_error(struct migration *migration, enum err err)
 {
     (void)fflush(stdout);
-    fprintf(stderr, "reckon %s: ", migration->plan->name);
-    shown_text_print(stderr,
-        bytes_of_string(migration->error.code != ERR_OK ? migration->error.text : err_text(err)),
-        false);
-    fprintf(stderr, "\n");
+    shown_text_print_error(migration->plan->name, err, &migration->error);
     migration->error = (struct error){0};
 }
 

@@ -212,14 +212,6 @@ enum err incident_monitor_create(
     return ERR_OK;
 }
 
-static void write_metric(
-    struct metric_text *text, const char *name, const char *type, const char *help, uint64_t value)
-{
-    metric_text_family(text, name, type, help);
-    metric_text_begin(text, name, "");
-    metric_text_uint(text, value);
-}
-
 enum err incident_monitor_write_metrics(struct incident_monitor *monitor, struct buffer *out)
 {
     struct metric_text text;
@@ -230,14 +222,14 @@ enum err incident_monitor_write_metrics(struct incident_monitor *monitor, struct
     monitor->scraped_until_ms = env_now_ms(monitor->options.env) + SCRAPE_MS_MAX;
     metric_text_init(&text, out);
     if (monitor->has_result) {
-        write_metric(&text, "reckon_incidents_ongoing", "gauge", "Incidents that have not ended.",
-            monitor->ongoing);
+        metric_text_single(&text, "reckon_incidents_ongoing", "gauge",
+            "Incidents that have not ended.", monitor->ongoing);
     }
-    write_metric(&text, "reckon_incidents_total", "counter",
+    metric_text_single(&text, "reckon_incidents_total", "counter",
         "Incidents that this server has seen as the leader.", monitor->total);
-    write_metric(&text, "reckon_incident_query_failing", "gauge",
+    metric_text_single(&text, "reckon_incident_query_failing", "gauge",
         "1 if the last search for incidents failed.", monitor->is_query_failing);
-    write_metric(&text, "reckon_incident_webhook_failing", "gauge",
+    metric_text_single(&text, "reckon_incident_webhook_failing", "gauge",
         "1 if the last post to the incident webhook failed.", monitor->is_webhook_failing);
     return text.err;
 }

@@ -91,11 +91,6 @@ static enum err read_credentials(const struct backup_store *store, struct buffer
     return err == ERR_OK ? ERR_OK : ERR_INVALID;
 }
 
-static size_t on_body_read(char *base, size_t size, size_t count, void *data)
-{
-    return buffer_append(data, base, size * count) == ERR_OK ? size * count : 0;
-}
-
 static bool is_stopped(const struct s3 *s3)
 {
     return s3->store.stop != NULL && beacon_see(s3->store.stop) != 0;
@@ -135,7 +130,7 @@ static void set_options(
     (void)set(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
     (void)set(curl, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
     (void)set(curl, CURLOPT_LOW_SPEED_LIMIT, (long)STALL_BYTES);
-    (void)set(curl, CURLOPT_WRITEFUNCTION, on_body_read);
+    (void)set(curl, CURLOPT_WRITEFUNCTION, libcurl_write_to_buffer);
     (void)set(curl, CURLOPT_WRITEDATA, request->response);
     (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)set(curl, CURLOPT_XFERINFODATA, s3);

@@ -38,7 +38,7 @@ static bool is_list(const struct doc *doc)
     const struct doc *items = doc_get(doc, bytes_of_string("items"));
 
     return items != NULL && (items->type == DOC_ARRAY || items->type == DOC_NULL) &&
-           (!HAS(doc, Object.metadata.name) || text_is(GET_TEXT(doc, Object.kind), "List"));
+           (!HAS(doc, Object.metadata.name) || TEXT_IS(doc, Object.kind, "List"));
 }
 
 /* The API omits the type in the items of a list such as a ConfigMapList. */

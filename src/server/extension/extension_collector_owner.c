@@ -111,7 +111,7 @@ static void collect(struct owner_check *check)
     tree_init(&tree, &collector->arena);
     owners = GET(&doc, Object.metadata.ownerReferences);
     FOR_EACH (owner, owners) {
-        if (!text_is(GET_TEXT(owner, OwnerReference.uid), check->uid)) {
+        if (!TEXT_IS(owner, OwnerReference.uid, check->uid)) {
             tree_append(&tree, &others, *owner);
         }
     }
@@ -143,8 +143,7 @@ static void on_owner_read(void *data, const struct api_outcome *outcome)
     struct owner_check *check = data;
     struct bytes uid = GET_TEXT(outcome->doc, Object.metadata.uid);
     bool is_missing =
-        outcome->result == ERR_NOT_FOUND &&
-        text_is(GET_TEXT(outcome->doc, Status.reason), "NotFound") &&
+        outcome->result == ERR_NOT_FOUND && TEXT_IS(outcome->doc, Status.reason, "NotFound") &&
         !text_begins(GET_TEXT(outcome->doc, Status.message), "the server could not find");
 
     if (is_missing || (outcome->result == ERR_OK && uid.size > 0 && !text_is(uid, check->uid))) {

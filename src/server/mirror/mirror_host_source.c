@@ -10,6 +10,7 @@
 #include "base/trace.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 
@@ -175,7 +176,6 @@ static enum err follow_definition(
     struct mirror_host *host, const struct doc *definition, const uint8_t *uid)
 {
     const struct doc *spec = GET(definition, CustomResourceDefinition.spec);
-    const struct doc *conditions = GET(definition, CustomResourceDefinition.status.conditions);
     struct bytes name = GET_TEXT(definition, CustomResourceDefinition.metadata.name);
     const struct api_resource resource = {
         .group = GET_TEXT(spec, CustomResourceDefinitionSpec.group),
@@ -184,13 +184,8 @@ static enum err follow_definition(
     struct followed *followed;
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < tree_count(conditions) && resource.version.size > 0; i++) {
-        if (text_is(GET_TEXT(&conditions->elements[i], CustomResourceDefinitionCondition.type),
-                "Established") &&
-            text_is(GET_TEXT(&conditions->elements[i], CustomResourceDefinitionCondition.status),
-                "True")) {
-            err = mirror_host_follow(host, &resource, uid);
-        }
+    if (resource.version.size > 0 && condition_is_true(definition, "Established")) {
+        err = mirror_host_follow(host, &resource, uid);
     }
     followed = map_get(&host->resources, name);
     if (followed != NULL && followed->resource.kind == NULL) {

@@ -136,7 +136,7 @@ const struct doc *mirror_manager_find(
         unsigned score = (owns_change(&search, all) ? 4 : 0) + (is_renewed(entry, former) ? 2 : 0);
 
         /* Prefer other writers to status writers, which usually just react to them. */
-        score += score > 0 && !text_is(GET_TEXT(entry, ManagedFieldsEntry.subresource), "status");
+        score += score > 0 && !TEXT_IS(entry, ManagedFieldsEntry.subresource, "status");
         if (score > best_score ||
             (score > 0 && score == best_score && is_likelier(entry, best, before == NULL))) {
             best = entry;

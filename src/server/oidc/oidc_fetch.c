@@ -8,17 +8,6 @@
 
 enum { ARENA_MAX = 32 << 20, REDIRECTS_MAX = 5, HTTP_OK = 200 };
 
-static size_t on_body(char *base, size_t size, size_t count, void *data)
-{
-    return buffer_append(data, base, size * count) == ERR_OK ? size * count : 0;
-}
-
-static int on_progress(void *data, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-    (void)a, (void)b, (void)c, (void)d;
-    return beacon_see(data) != 0;
-}
-
 /* Returns false if libcurl cannot be restricted to https and the configured CA. */
 static bool prepare(struct oidc_fetch *fetch, CURL *curl, struct arena *arena)
 {
@@ -32,8 +21,8 @@ static bool prepare(struct oidc_fetch *fetch, CURL *curl, struct arena *arena)
     (void)set(curl, CURLOPT_FOLLOWLOCATION, 1L);
     (void)set(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
     (void)set(curl, CURLOPT_TIMEOUT, (long)OIDC_FETCH_SECONDS);
-    (void)set(curl, CURLOPT_WRITEFUNCTION, on_body);
-    (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)set(curl, CURLOPT_WRITEFUNCTION, libcurl_write_to_buffer);
+    (void)set(curl, CURLOPT_XFERINFOFUNCTION, libcurl_abort_on_stop);
     (void)set(curl, CURLOPT_XFERINFODATA, &fetch->stop);
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
     return set(curl, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&

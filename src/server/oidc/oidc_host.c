@@ -221,10 +221,8 @@ static void publish_metrics(struct oidc_host *host)
     gate_close(host->gate);
     buffer_clear(&host->metrics);
     metric_text_init(&text, &host->metrics);
-    metric_text_family(
-        &text, valid, "gauge", "Whether the authentication configuration on disk is in use");
-    metric_text_begin(&text, valid, "");
-    metric_text_uint(&text, host->is_file_valid);
+    metric_text_single(&text, valid, "gauge",
+        "Whether the authentication configuration on disk is in use", host->is_file_valid);
     write_outcomes(&text, "apiserver_authentication_config_controller_automatic_reloads_total",
         "Changes of the authentication configuration", host->reloads);
     write_outcomes(

@@ -8,17 +8,6 @@
 
 enum { URL_MAX = 2048 };
 
-static size_t on_body(char *base, size_t size, size_t count, void *data)
-{
-    return buffer_append(data, base, size * count) == ERR_OK ? size * count : 0;
-}
-
-static int on_progress(void *data, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-    (void)a, (void)b, (void)c, (void)d;
-    return beacon_see(data) != 0;
-}
-
 static void prepare(const struct libcurl *lib, CURL *curl, const char *url, struct bytes request)
 {
     typeof(curl_easy_setopt) *set = lib->curl_easy_setopt;
@@ -32,8 +21,8 @@ static void prepare(const struct libcurl *lib, CURL *curl, const char *url, stru
     (void)set(curl, CURLOPT_POST, 1L);
     (void)set(curl, CURLOPT_POSTFIELDS, request.base);
     (void)set(curl, CURLOPT_POSTFIELDSIZE, (long)request.size);
-    (void)set(curl, CURLOPT_WRITEFUNCTION, on_body);
-    (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)set(curl, CURLOPT_WRITEFUNCTION, libcurl_write_to_buffer);
+    (void)set(curl, CURLOPT_XFERINFOFUNCTION, libcurl_abort_on_stop);
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
 }
 

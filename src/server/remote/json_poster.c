@@ -7,18 +7,6 @@
 
 enum { ARENA_MAX = 64 << 20, CONNECT_SECONDS = 10 };
 
-static size_t on_body_received(char *base, size_t size, size_t count, void *response)
-{
-    return response == NULL || buffer_append(response, base, size * count) == ERR_OK ? size * count
-                                                                                     : 0;
-}
-
-static int on_progress_made(void *stop, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-    (void)a, (void)b, (void)c, (void)d;
-    return beacon_see(stop) != 0;
-}
-
 void json_poster_disconnect(struct json_poster *poster)
 {
     poster->lib.curl_easy_cleanup(poster->curl);
@@ -67,8 +55,8 @@ static bool configure(
     (void)set(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     (void)set(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
     (void)set(curl, CURLOPT_TIMEOUT, (long)poster->timeout_s);
-    (void)set(curl, CURLOPT_WRITEFUNCTION, on_body_received);
-    (void)set(curl, CURLOPT_XFERINFOFUNCTION, on_progress_made);
+    (void)set(curl, CURLOPT_WRITEFUNCTION, libcurl_write_to_buffer);
+    (void)set(curl, CURLOPT_XFERINFOFUNCTION, libcurl_abort_on_stop);
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
     (void)set(curl, CURLOPT_ERRORBUFFER, poster->why);
     (void)set(curl, CURLOPT_SSL_VERIFYPEER, config->skips_verification ? 0L : 1L);
