@@ -3,8 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/check.h"
-
 enum { LINGER_MS = 2000 };
 
 struct clearance {

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "agent/network/namespace_budget.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 

@@ -6,8 +6,6 @@
 #include <stdlib.h>
 
 #include "agent/eviction/eviction_rank.h"
-#include "base/list.h"
-#include "base/text.h"
 #include "base/trace.h"
 
 enum {

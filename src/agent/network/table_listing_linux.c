@@ -12,10 +12,8 @@
 #include <sys/socket.h>
 
 #include "agent/network/nfnetlink_linux.h"
-#include "base/auto.h"
 #include "base/check.h"
 #include "base/ip.h"
-#include "base/text.h"
 
 #define SETS_MAX (64u << 20) /* Bytes of all struct set. */
 

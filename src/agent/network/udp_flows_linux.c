@@ -11,7 +11,6 @@
 #include <sys/socket.h>
 
 #include "agent/network/nfnetlink_linux.h"
-#include "base/auto.h"
 #include "base/buffer.h"
 
 enum { TUPLE_MAX = 128 };

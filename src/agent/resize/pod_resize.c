@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/pod/pod_resources.h"
 

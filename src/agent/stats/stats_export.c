@@ -4,7 +4,6 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "agent/host/host_facts.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/metric_text.h"

@@ -13,7 +13,6 @@
 
 #include "agent/host/disk_use_linux.h"
 #include "agent/runtime/command_linux.h"
-#include "base/number.h"
 #include "base/text.h"
 
 enum { LINE_MAX_SIZE = 8192, ANSWER_MAX = 256 };

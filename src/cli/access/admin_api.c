@@ -7,7 +7,6 @@
 #include "api/client/api_client.h"
 #include "api/http/url.h"
 #include "base/auto.h"
-#include "base/doc_json.h"
 #include "base/text.h"
 #include "cli/access/admin_tls.h"
 #include "cli/console.h"

@@ -7,7 +7,6 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
-#include "base/text.h"
 #include "cli/remote/remote.h"
 #include "schema/tree.h"
 #include "server/remote/client_config.h"

@@ -9,7 +9,6 @@
 #include "cli/console_query.h"
 #include "cli/encryption/seal_query.h"
 #include "cli/progress.h"
-#include "server/authority.h"
 #include "server/data_dir.h"
 #include "server/seal_file.h"
 

@@ -4,7 +4,6 @@
  */
 #include <stdio.h>
 
-#include "base/text.h"
 #include "cli/history/history_command.h"
 #include "schema/field/field.h"
 

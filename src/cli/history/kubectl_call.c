@@ -6,7 +6,6 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
-#include "base/text.h"
 #include "base/uuid.h"
 #include "cli/access/admin_api.h"
 #include "schema/tree.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/takeover/etcd_export.h"
 
-#include "base/auto.h"
 #include "base/text.h"
 #include "cli/takeover/etcd_layout.h"
 #include "controllers/lookup.h"

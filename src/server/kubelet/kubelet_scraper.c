@@ -8,7 +8,6 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/map.h"
-#include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
 #include "base/uuid.h"

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "base/auto.h"
 #include "server/proofs/inclusion_proof.h"
 
 #define TAIL_MAX (4u * NOTE_SIZE_MAX)

@@ -11,7 +11,6 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/gate.h"
-#include "base/text.h"
 #include "schema/schema.h"
 
 enum { FILE_MAX = 1 << 20, ARENA_MAX = 32 << 20, INHERITED_MAX = 128 };
