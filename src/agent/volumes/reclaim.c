@@ -13,7 +13,8 @@
 
 enum { ROUND_MS = 10000, NAME_MAX_SIZE = 254, WORK_MAX = 4096, NAMES_SIZE_MAX = 2 << 20 };
 
-/* Each round fetches the PersistentVolume of every directory, one at a time. */
+/* Each round fetches the PersistentVolume of every directory and of every unreported removal, one
+ * at a time. */
 struct reclaim {
     struct env *env;
     struct api_client *client;
@@ -23,6 +24,7 @@ struct reclaim {
     char dir[VOLUMES_PATH_MAX - NAME_MAX_SIZE - 1];
     struct arena arena; /* Holds `names`. */
     const char *names[RECLAIM_DIRECTORIES_MAX];
+    bool is_unreported[RECLAIM_DIRECTORIES_MAX]; /* Removed, but the API does not know yet. */
     size_t count, next;
     struct env_job job;
     struct error error; /* The job's result. */
@@ -34,7 +36,7 @@ static void on_reported(void *data, const struct api_outcome *outcome)
 {
     struct reclaim *reclaim = data;
 
-    (void)outcome; /* Not retried: the next round no longer finds the directory. */
+    reclaim->is_unreported[reclaim->next - 1] = outcome->result != ERR_OK;
     reclaim->request = NULL;
     check_next(reclaim);
 }
@@ -94,6 +96,7 @@ static void on_removed(struct env_job *job)
     }
     trace(TRACE_INFO, "agent", "removed the directory of volume %s",
         reclaim->names[reclaim->next - 1]);
+    reclaim->is_unreported[reclaim->next - 1] = true;
     report_removed(reclaim);
 }
 
@@ -115,9 +118,12 @@ static void on_fetched(void *data, const struct api_outcome *outcome)
     if (outcome->result == ERR_OK && outcome->doc != NULL && reclaim_is_due(outcome->doc)) {
         reclaim->job = (struct env_job){.run = run_removal, .on_done = on_removed};
         env_worker_submit(reclaim->worker, &reclaim->job);
-    } else {
-        check_next(reclaim);
+        return;
     }
+    if (outcome->result == ERR_OK || outcome->result == ERR_NOT_FOUND) {
+        reclaim->is_unreported[reclaim->next - 1] = false; /* No volume waits for the report. */
+    }
+    check_next(reclaim);
 }
 
 /* -- Rounds ------------------------------------------------------------------------------------ */
@@ -133,27 +139,47 @@ static void check_next(struct reclaim *reclaim)
     env_timer_start(reclaim->timer, ROUND_MS, 0);
 }
 
-static void keep_name(void *data, const char *name)
+static void add_name(struct reclaim *reclaim, const char *name, bool is_unreported)
 {
-    struct reclaim *reclaim = data;
-
     /* Accept only valid volume names, which need no escaping in a URL. */
     if (reclaim->count < RECLAIM_DIRECTORIES_MAX && strlen(name) < NAME_MAX_SIZE &&
         strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") == strlen(name) && name[0] != '.') {
         reclaim->names[reclaim->count] =
             (const char *)text_format(&reclaim->arena, "%s", name).base;
+        reclaim->is_unreported[reclaim->count] = is_unreported;
         reclaim->count += reclaim->names[reclaim->count] != NULL;
     }
+}
+
+static void on_listed(void *data, const char *name)
+{
+    add_name(data, name, false);
+}
+
+/* Forget the last round's names, except those of unreported removals: no listing has them. */
+static void keep_unreported(struct reclaim *reclaim)
+{
+    struct arena previous = reclaim->arena;
+    size_t count = reclaim->count;
+
+    arena_init(&reclaim->arena, NAMES_SIZE_MAX);
+    reclaim->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (reclaim->is_unreported[i]) {
+            add_name(reclaim, reclaim->names[i], true);
+        }
+    }
+    arena_deinit(&previous);
 }
 
 static void on_time(void *data)
 {
     struct reclaim *reclaim = data;
 
-    reclaim->count = reclaim->next = 0;
-    arena_reset(&reclaim->arena);
+    reclaim->next = 0;
+    keep_unreported(reclaim);
     /* The directory does not exist until the first volume is created. */
-    (void)!env_dir_list(reclaim->env, reclaim->dir, keep_name, reclaim);
+    (void)!env_dir_list(reclaim->env, reclaim->dir, on_listed, reclaim);
     check_next(reclaim);
 }
 

@@ -4,7 +4,7 @@
  *
  * A directory is deleted only if its PersistentVolume exists, is Released and has the reclaim
  * policy Delete. The directory of an unknown volume is kept, because restoring a backup may bring
- * the volume back.
+ * the volume back. A failed report is retried in each round, but not after a restart.
  *
  * Owner    reclaim_create(); destroyed before the client.
  * Thread   loop thread; files are removed on a worker.
