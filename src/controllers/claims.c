@@ -4,7 +4,10 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "controllers/common/arena_array.h"
+#include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
@@ -12,8 +15,6 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/selector_index.h"
-
-enum { CAPACITY_MIN = 16 };
 
 /* -- Change handlers --------------------------------------------------------------------------- */
 
@@ -69,9 +70,7 @@ void claims_touch(const struct change *change, const struct schema_kind *kind,
         enqueue_owner(change->after, &after, kind, touch);
     }
     if (change->after != NULL && !has_owner &&
-        (change->before == NULL || had_owner ||
-            !bytes_are_equal(object_peek_value(change->before, "metadata", "labels"),
-                object_peek_value(change->after, "metadata", "labels")))) {
+        (had_owner || !lookup_is_unchanged(change, "metadata", "labels"))) {
         selector_index_find(view, kind, change->after, enqueue_adopter, touch);
     }
 }
@@ -83,18 +82,6 @@ struct search {
     struct tree *tree;
     struct reaction *reaction;
 };
-
-static void add_finalizer(struct tree *tree, struct doc *member, const char *name)
-{
-    const struct doc *there = GET(member, Object.metadata);
-    const struct doc *given = GET(there, ObjectMeta.finalizers);
-    struct doc metadata = tree_shallow(tree, there);
-    struct doc finalizers = given == NULL ? doc_array() : tree_shallow(tree, given);
-
-    tree_append(tree, &finalizers, doc_text(name));
-    SET_FIELD(tree, &metadata, ObjectMeta.finalizers, finalizers);
-    SET_FIELD(tree, member, Object.metadata, metadata);
-}
 
 /* Adopt or release `member`. Beyond CLAIMS_CHANGED_MAX, it is left for the next reconcile. */
 static enum err change_owner(struct search *search, const struct object *member, bool is_adopted)
@@ -113,7 +100,7 @@ static enum err change_owner(struct search *search, const struct object *member,
     if (is_adopted) {
         ownership_add_controller(search->tree, &doc, query->kind, query->owner);
         if (query->finalizer != NULL) {
-            add_finalizer(search->tree, &doc, query->finalizer);
+            object_edit_add_finalizer(search->tree, &doc, query->finalizer);
         }
     } else {
         ownership_remove(search->tree, &doc, GET_TEXT(query->owner, Object.metadata.uid));
@@ -125,20 +112,13 @@ static enum err change_owner(struct search *search, const struct object *member,
 
 static enum err add(const struct search *search, struct claims *claims, const struct object *member)
 {
-    if (claims->count == claims->capacity) {
-        uint32_t capacity = claims->capacity == 0 ? CAPACITY_MIN : 2 * claims->capacity;
-        const struct object **items =
-            arena_alloc_array(search->query->input->arena, capacity, sizeof *items);
+    const struct object **items = arena_array_reserve(search->query->input->arena, claims->items,
+        claims->count, &claims->capacity, sizeof(const struct object *));
 
-        if (items == NULL) {
-            return ERR_NO_MEMORY;
-        }
-        if (claims->count > 0) {
-            memcpy(items, claims->items, claims->count * sizeof *items);
-        }
-        claims->items = items;
-        claims->capacity = capacity;
+    if (items == NULL) {
+        return ERR_NO_MEMORY;
     }
+    claims->items = items;
     claims->items[claims->count++] = member;
     return ERR_OK;
 }
@@ -246,10 +226,8 @@ enum err claims_find(struct claims *out_claims, const struct claims_query *query
     *out_claims = (struct claims){0};
     view_find(&walk, query->input->view, INDEX_BY_OWNER, lookup_uid(query->object));
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        struct object_owner owner;
-
-        if (!is_of_kind(object, query->member_kind) || !object_peek_controller(object, &owner) ||
-            memcmp(owner.uid, object_uid(query->object), OBJECT_UID_SIZE) != 0) {
+        if (!is_of_kind(object, query->member_kind) ||
+            !lookup_is_controlled_by(object, query->object)) {
             continue;
         }
         if (is_selected(&search, object)) {

@@ -56,11 +56,10 @@ enum { WEBHOOK_PODS_MAX = 32 };
 enum err pod_template_bound(
     const struct reactor_input *input, const struct doc *pod, uint32_t *count)
 {
-    AUTO(buffer_deinit) struct buffer body = {0};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     size_t size;
     enum err err;
 
-    buffer_init(&body, OBJECT_BODY_MAX);
     err = object_doc_pack(pod, input->arena, &body);
     size = body.size + POD_EXTRA_BYTES;
     if (err == ERR_OK && *count > COMMAND_BYTES / size) {

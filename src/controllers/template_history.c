@@ -7,6 +7,8 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "controllers/claims.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
@@ -35,7 +37,7 @@ static bool is_revision(const struct object *object)
     return text_is(lookup_key(object).resource, builtin_kind(KIND_CONTROLLER_REVISION)->plural);
 }
 
-enum err template_history_adopt(
+static enum err adopt_revisions(
     const struct owned_pods_query *owner, struct tree *tree, struct reaction *reaction)
 {
     const struct claims_query query = {.input = owner->input,
@@ -57,9 +59,24 @@ enum err template_history_adopt(
     return claims_find(&claims, &query, tree, reaction);
 }
 
+enum err template_history_claim(struct owned_pods *out_pods, struct owned_pods_query owner,
+    struct tree *tree, struct reaction *reaction)
+{
+    struct label_selector selector;
+    enum err err =
+        label_selector_read(GET(owner.owner, Workload.spec.selector), tree->arena, &selector);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    owner.selector = &selector;
+    err = owned_pods_find(out_pods, &owner, tree, reaction);
+    return err == ERR_OK ? adopt_revisions(&owner, tree, reaction) : err;
+}
+
 const struct doc *template_history_template(const struct template_revision *revision)
 {
-    return tree_at(&revision->doc, "data.spec.template");
+    return GET(GET(&revision->doc, ControllerRevision.data), Workload.spec.template);
 }
 
 static int compare_revisions(const void *left, const void *right)
@@ -211,9 +228,7 @@ static struct doc make_revision(struct template_history *history, const struct s
     SET_FIELD(
         tree, &about, ObjectMeta.namespace, doc_string(GET_TEXT(metadata, ObjectMeta.namespace)));
     SET_FIELD(tree, &about, ObjectMeta.labels, labels);
-    if (annotations != NULL) {
-        SET_FIELD(tree, &about, ObjectMeta.annotations, *annotations);
-    }
+    SET_OPTIONAL(tree, &about, ObjectMeta.annotations, annotations);
     SET_FIELD(tree, &made, ControllerRevision.metadata, about);
     ownership_add_controller(tree, &made, kind, owner);
     tree_set(tree, &template, "$patch", doc_text("replace"));
@@ -251,10 +266,8 @@ static enum err create(struct template_history *history, const struct schema_kin
     history->present.doc =
         make_revision(history, kind, owner, key.name, bytes_of(hash, TEMPLATE_HASH_SIZE));
     read_revision(&history->present);
-    return history->tree->err != ERR_OK
-               ? history->tree->err
-               : reaction_decide(history->reaction, DECISION_CREATE,
-                     builtin_kind(KIND_CONTROLLER_REVISION), history->present.doc);
+    return reaction_create(
+        history->reaction, history->tree, KIND_CONTROLLER_REVISION, history->present.doc);
 }
 
 enum err template_history_sync(struct template_history *history, const struct schema_kind *kind,
@@ -278,10 +291,8 @@ enum err template_history_sync(struct template_history *history, const struct sc
         revision->number = history->items[history->count - 1].number + 1;
         SET_FIELD(
             history->tree, &revision->doc, ControllerRevision.revision, doc_int(revision->number));
-        err = history->tree->err != ERR_OK
-                  ? history->tree->err
-                  : reaction_decide(history->reaction, DECISION_UPDATE,
-                        builtin_kind(KIND_CONTROLLER_REVISION), revision->doc);
+        err = reaction_update(
+            history->reaction, history->tree, KIND_CONTROLLER_REVISION, revision->doc);
     }
     history->present = *revision;
     return err;
@@ -300,8 +311,8 @@ enum err template_history_clean(struct template_history *history, int64_t limit,
     for (uint32_t i = 0; i < history->count && surplus > 0 && err == ERR_OK; i++) {
         if (!bytes_are_equal(history->items[i].name, history->present.name) &&
             !is_needed(data, &history->items[i])) {
-            err = reaction_decide(history->reaction, DECISION_DELETE,
-                builtin_kind(KIND_CONTROLLER_REVISION), history->items[i].doc);
+            err =
+                reaction_delete(history->reaction, KIND_CONTROLLER_REVISION, history->items[i].doc);
             surplus--;
         }
     }

@@ -41,11 +41,12 @@ struct template_history {
 void template_history_enqueue(
     const struct change *change, const struct schema_kind *kind, struct reactor_touch *touch);
 
-/* If the owner has no revision, adopt the matching orphaned ones, so that their pods are kept.
- * Otherwise adopt none, because a duplicate revision of its template could cause a rollout. Fails
- * like claims_find(). */
-MUST_USE enum err template_history_adopt(
-    const struct owned_pods_query *owner, struct tree *tree, struct reaction *reaction);
+/* Find the pods that match the owner's spec.selector; `owner.selector` is ignored. If the owner has
+ * no revision, also adopt the matching orphaned ones, so that their pods are kept. Otherwise adopt
+ * none, because a duplicate revision of its template could cause a rollout. Fails like
+ * label_selector_read() and claims_find(). */
+MUST_USE enum err template_history_claim(struct owned_pods *out_pods, struct owned_pods_query owner,
+    struct tree *tree, struct reaction *reaction);
 
 /* Load the owner's revisions, and find, renumber or create the one for its template. `object` is
  * the stored form of `owner`. The caller sets input, reaction, tree and collisions in `history`.

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller that type-checks ValidatingAdmissionPolicies and reports it in their status. */
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -29,25 +31,19 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct object_key key;
     struct doc policy, status;
-    struct tree tree;
-    enum err err = object_key_decode(input->key, &key);
+    struct tree tree = {.arena = input->arena};
+    enum err err = lookup_reconciled(input, &key, &policy, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &policy, &object);
-    }
     if (err != ERR_OK || object == NULL || is_checked(object)) {
         return err;
     }
-    tree_init(&tree, input->arena);
     status = tree_shallow(&tree, GET(&policy, ValidatingAdmissionPolicy.status));
     SET_FIELD(&tree, &status, ValidatingAdmissionPolicyStatus.observedGeneration,
         doc_int(GET_INT(&policy, Object.metadata.generation)));
     SET_FIELD(&tree, &status, ValidatingAdmissionPolicyStatus.typeChecking,
         admission_policy_check_types(&tree, input->view, &policy));
     SET_FIELD(&tree, &policy, ValidatingAdmissionPolicy.status, status);
-    return tree.err != ERR_OK ? tree.err
-                              : reaction_decide(out_reaction, DECISION_UPDATE,
-                                    builtin_kind(KIND_VALIDATING_ADMISSION_POLICY), policy);
+    return reaction_update(out_reaction, &tree, KIND_VALIDATING_ADMISSION_POLICY, policy);
 }
 
 const struct reactor policy_status_reactor = {.name = "validatingadmissionpolicy-status-controller",

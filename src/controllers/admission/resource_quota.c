@@ -6,6 +6,7 @@
  * in flight at the quota's creation miss it, and a pod on a lost node stops counting when its grace
  * period ends. The controller therefore recounts shortly afterwards, and then periodically.
  */
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -14,23 +15,14 @@
 
 enum { MS_PER_S = 1000, SOON_MS = 5000, LATER_MS = 60000 };
 
-static bool is_same(
-    const struct object *a, const struct object *b, const char *first, const char *second)
-{
-    return bytes_are_equal(
-        object_peek_value(a, first, second), object_peek_value(b, first, second));
-}
-
 /* Ignore status changes, which quota admission and this controller cause constantly. */
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    const struct object *before = change->before, *after = change->after;
-
     (void)view;
-    if (kind->builtin == KIND_RESOURCE_QUOTA && after != NULL &&
-        (before == NULL || !is_same(before, after, "spec", "hard") ||
-            !is_same(before, after, "spec", "scopeSelector"))) {
+    if (kind->builtin == KIND_RESOURCE_QUOTA && change->after != NULL &&
+        (!lookup_is_unchanged(change, "spec", "hard") ||
+            !lookup_is_unchanged(change, "spec", "scopeSelector"))) {
         reactor_touch(touch, change_key(change));
     }
 }
@@ -42,7 +34,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     const struct object *object;
     struct admission_quota_item quota;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
     struct doc updated;
     bool is_counted;
     enum err err = object_key_decode(input->key, &key);
@@ -51,7 +43,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (object == NULL) {
         return err;
     }
-    tree_init(&tree, input->arena);
     err = admission_quota_read(object, &tree, &quota, &is_counted);
     if (err == ERR_OK) {
         err = admission_quota_count(input->view, &tree, now_s, &quota, &end);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller that deletes AdmissionSuspensions once they have expired, which records their end
  * in the log. They have no effect after that time, whether or not it has run. */
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -22,11 +24,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct doc suspension;
     struct object_key key;
     int64_t end_s;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &suspension, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &suspension, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }
@@ -35,8 +34,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         out_reaction->again_ms = (uint64_t)end_s * 1000;
         return ERR_OK;
     }
-    return reaction_decide(
-        out_reaction, DECISION_DELETE, builtin_kind(KIND_ADMISSION_SUSPENSION), suspension);
+    return reaction_delete(out_reaction, KIND_ADMISSION_SUSPENSION, suspension);
 }
 
 const struct reactor suspension_expiry_reactor = {

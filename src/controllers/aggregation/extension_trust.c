@@ -5,7 +5,9 @@
  * and the front-proxy settings from that ConfigMap.
  */
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -87,10 +89,7 @@ static enum err write_trust(
     tree_set(tree, &data, "requestheader-client-ca-file",
         doc_string(proxy_ca.size > 0 ? proxy_ca : client_ca));
     SET_FIELD(tree, &doc, ConfigMap.data, data);
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
-                     builtin_kind(KIND_CONFIG_MAP), doc);
+    return reaction_write(reaction, tree, KIND_CONFIG_MAP, doc, object == NULL);
 }
 
 static enum err write_reader(
@@ -112,21 +111,17 @@ static enum err write_reader(
     tree_append(tree, &rules, rule);
     role = make_object(tree, READER);
     SET_FIELD(tree, &role, Role.rules, rules);
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(reaction, DECISION_CREATE, builtin_kind(KIND_ROLE), role);
+    return reaction_create(reaction, tree, KIND_ROLE, role);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     const struct object *home;
     struct object_key key;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &doc, &home);
 
-    tree_init(&tree, input->arena);
-    err = err == ERR_OK ? lookup_object(input, &key, &doc, &home) : err;
     if (err != ERR_OK || home == NULL || input->measured.size == 0 ||
         HAS(&doc, Object.metadata.deletionTimestamp)) {
         return err;

@@ -4,7 +4,9 @@
  * Service exists and has a ready endpoint.
  */
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/status/status_condition.h"
@@ -16,22 +18,12 @@
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    struct object_key_range range;
-    struct view_list list;
-    const struct object *object;
-
     if (kind->builtin == KIND_API_SERVICE && change->after != NULL) {
         reactor_touch(touch, change_key(change));
-    }
-    if ((kind->builtin != KIND_SERVICE && kind->builtin != KIND_ENDPOINTS &&
-            kind->builtin != KIND_ENDPOINT_SLICE) ||
-        object_key_range_of(bytes_of_string("apiregistration.k8s.io"),
-            bytes_of_string("apiservices"), bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return;
-    }
-    while ((object = view_list_next(&list)) != NULL) { /* APIServices are few, so enqueue all. */
-        reactor_touch(touch, object_key_encoded(object));
+    } else if (kind->builtin == KIND_SERVICE || kind->builtin == KIND_ENDPOINTS ||
+               kind->builtin == KIND_ENDPOINT_SLICE) {
+        /* APIServices are few, so enqueue all. */
+        lookup_enqueue_list(touch, view, KIND_API_SERVICE, bytes_of(NULL, 0));
     }
 }
 
@@ -91,7 +83,6 @@ static enum err find_address(const struct reactor_input *input, struct object_ke
 {
     const struct schema_kind *kind = builtin_kind(KIND_ENDPOINT_SLICE);
     const struct object *object;
-    struct object_key_range range;
     struct view_list list;
     struct bytes name;
     struct doc doc;
@@ -100,12 +91,10 @@ static enum err find_address(const struct reactor_input *input, struct object_ke
     service.resource = bytes_of_string("endpoints");
     err = lookup_object(input, &service, &doc, &object);
     *out_is_found = err == ERR_OK && has_address(&doc, port);
-    if (err != ERR_OK || object != NULL ||
-        object_key_range_of(bytes_of_string(kind->group), bytes_of_string(kind->plural),
-            service.namespace, &range) != ERR_OK) {
+    if (err != ERR_OK || object != NULL) {
         return err;
     }
-    err = view_list_init(&list, input->view, &range, bytes_of(NULL, 0), 0);
+    lookup_list(&list, input->view, KIND_ENDPOINT_SLICE, service.namespace);
     while (err == ERR_OK && !*out_is_found && (object = view_list_next(&list)) != NULL) {
         if (object_peek_label(object, bytes_of_string("kubernetes.io/service-name"), &name) &&
             bytes_are_equal(name, service.name)) {
@@ -122,8 +111,7 @@ static enum err check_availability(const struct reactor_input *input,
     const struct doc *reference = GET(registration, APIService.spec.service), *port;
     struct bytes namespace = GET_TEXT(reference, ApiregistrationServiceReference.namespace),
                  name = GET_TEXT(reference, ApiregistrationServiceReference.name);
-    struct object_key key = {
-        .resource = bytes_of_string("services"), .namespace = namespace, .name = name};
+    struct object_key key = lookup_key_in(KIND_SERVICE, namespace, name);
     const struct object *service;
     struct doc found;
     bool is_reachable = false;
@@ -175,11 +163,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct availability availability = {0};
     struct object_key key;
-    struct tree tree;
-    enum err err = object_key_decode(input->key, &key);
+    struct tree tree = {.arena = input->arena};
+    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    tree_init(&tree, input->arena);
-    err = err == ERR_OK ? lookup_object(input, &key, &doc, &object) : err;
     if (err != ERR_OK || object == NULL) {
         return err;
     }
@@ -194,9 +180,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
                        strcmp(availability.reason, "Local") == 0,
             .reason = availability.reason,
             .message = availability.message});
-    return tree.err != ERR_OK ? tree.err
-                              : reaction_decide(out_reaction, DECISION_UPDATE,
-                                    builtin_kind(KIND_API_SERVICE), after);
+    return reaction_update(out_reaction, &tree, KIND_API_SERVICE, after);
 }
 
 const struct reactor registration_reactor = {

@@ -6,7 +6,9 @@
  */
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -17,10 +19,7 @@
 /* Enqueue only the few Secrets whose annotations name a service account. */
 static void enqueue_secret(const struct object *secret, struct reactor_touch *touch)
 {
-    struct bytes annotations = object_peek_value(secret, "metadata", "annotations");
-
-    if (annotations.size > 0 && memmem(annotations.base, annotations.size, SECRET_ACCOUNT_NAME,
-                                    strlen(SECRET_ACCOUNT_NAME)) != NULL) {
+    if (lookup_mentions(secret, "metadata", "annotations", SECRET_ACCOUNT_NAME)) {
         reactor_touch(touch, object_key_encoded(secret));
     }
 }
@@ -28,15 +27,10 @@ static void enqueue_secret(const struct object *secret, struct reactor_touch *to
 static void enqueue_secrets(
     const struct view *view, struct bytes namespace, struct reactor_touch *touch)
 {
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
 
-    if (object_key_range_of(bytes_of(NULL, 0), bytes_of_string("secrets"), namespace, &range) !=
-            ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return;
-    }
+    lookup_list(&list, view, KIND_SECRET, namespace);
     while ((object = view_list_next(&list)) != NULL) {
         enqueue_secret(object, touch);
     }
@@ -56,9 +50,8 @@ static bool has_account(
     const struct reactor_input *input, struct bytes namespace, const struct doc *secret)
 {
     const struct doc *annotations = GET(secret, Secret.metadata.annotations);
-    struct object_key key = {.resource = bytes_of_string("serviceaccounts"),
-        .namespace = namespace,
-        .name = tree_text(annotations, SECRET_ACCOUNT_NAME)};
+    struct object_key key =
+        lookup_key_in(KIND_SERVICE_ACCOUNT, namespace, tree_text(annotations, SECRET_ACCOUNT_NAME));
     const struct object *account = key.name.size == 0 ? NULL : view_get(input->view, &key);
     struct bytes noted = tree_text(annotations, SECRET_ACCOUNT_UID);
     char uid[UUID_TEXT_SIZE + 1];
@@ -75,17 +68,14 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct object_key key;
     struct doc secret;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &secret, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &secret, &object);
-    }
     if (err != ERR_OK || object == NULL || !TEXT_IS(&secret, Secret.type, SECRET_OF_ACCOUNT) ||
         HAS(&secret, Secret.metadata.deletionTimestamp) ||
         has_account(input, key.namespace, &secret)) {
         return err;
     }
-    return reaction_decide(out_reaction, DECISION_DELETE, builtin_kind(KIND_SECRET), secret);
+    return reaction_delete(out_reaction, KIND_SECRET, secret);
 }
 
 const struct reactor account_secret_reactor = {

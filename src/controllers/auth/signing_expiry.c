@@ -5,6 +5,7 @@
  */
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -45,11 +46,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct doc request;
     uint64_t end_ms;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &request, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &request, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }

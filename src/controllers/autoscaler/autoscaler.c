@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "controllers/autoscaler/autoscaler_rule.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
@@ -117,7 +118,6 @@ static bool find_measured(const struct scaling *scaling, const struct object *po
 
 /* A Resource or ContainerResource metric. */
 struct resource {
-    const struct doc *source;
     struct bytes name, container; /* An empty `container` means all containers. */
     bool is_cpu;
     struct autoscaler_target target;
@@ -284,8 +284,7 @@ static struct resource read_resource(const struct scaling *scaling, const struct
     const struct doc *source = one != NULL ? one : GET(metric, MetricSpec.resource);
     const struct doc *percent =
         GET(source, ContainerResourceMetricSource.target.averageUtilization);
-    struct resource resource = {.source = source,
-        .name = GET_TEXT(source, ContainerResourceMetricSource.name),
+    struct resource resource = {.name = GET_TEXT(source, ContainerResourceMetricSource.name),
         .container = GET_TEXT(source, ContainerResourceMetricSource.container),
         .target = {.is_percent = percent != NULL,
             .more = tolerance_of(
@@ -506,9 +505,7 @@ static enum err write_status(
     }
     SET_FIELD(tree, &after, HorizontalPodAutoscaler.status, status);
     status_condition_drop_annotation(tree, &after, OLD_MEMORY);
-    return tree->err != ERR_OK ? tree->err
-                               : reaction_decide(scaling->reaction, DECISION_UPDATE,
-                                     builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), after);
+    return reaction_update(scaling->reaction, tree, KIND_HORIZONTAL_POD_AUTOSCALER, after);
 }
 
 /* -- Scaling ----------------------------------------------------------------------------------- */

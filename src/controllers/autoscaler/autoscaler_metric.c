@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
@@ -210,9 +211,7 @@ static struct doc status_of(
     tree_set(tree, &current, field, amount(tree, millis));
     SET_FIELD(tree, &about, ObjectMetricStatus.metric, *GET(source, ObjectMetricSource.metric));
     SET_FIELD(tree, &about, ObjectMetricStatus.current, current);
-    if (described != NULL) {
-        SET_FIELD(tree, &about, ObjectMetricStatus.describedObject, *described);
-    }
+    SET_OPTIONAL(tree, &about, ObjectMetricStatus.describedObject, described);
     SET_FIELD(
         tree, &status, MetricStatus.type, doc_string(GET_TEXT(metric->metric, MetricSpec.type)));
     tree_set(tree, &status, types[type_of(metric->metric)].source, about);

@@ -3,6 +3,7 @@
 #include "controllers/autoscaler/autoscaler.h"
 
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
 #include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
@@ -75,16 +76,12 @@ static const struct label_requirement *find_label(const struct label_selector *s
 
 static void walk_namespace(struct scaling *scaling)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *pod;
 
-    if (object_key_range_of(
-            bytes_of(NULL, 0), bytes_of_string("pods"), scaling->namespace, &range) == ERR_OK &&
-        view_list_init(&list, scaling->input->view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
-        while ((pod = view_list_next(&list)) != NULL) {
-            add_candidate(scaling, pod);
-        }
+    lookup_list(&list, scaling->input->view, KIND_POD, scaling->namespace);
+    while ((pod = view_list_next(&list)) != NULL) {
+        add_candidate(scaling, pod);
     }
 }
 
@@ -124,25 +121,15 @@ enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *i
 {
     const struct object *object;
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err;
 
-    *scaling = (struct scaling){.input = input,
-        .namespace = key.namespace,
-        .conditions = doc_array(),
-        .metrics = doc_array()};
+    *scaling = (struct scaling){.input = input, .conditions = doc_array(), .metrics = doc_array()};
     tree_init(&scaling->tree, input->arena);
-    if (err != ERR_OK) {
+    err = lookup_reconciled(input, &key, &scaling->doc, &object);
+    if (err != ERR_OK || object == NULL) {
         return err;
     }
-    err = lookup_object(input, &key, &scaling->doc, &object);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (object != NULL) {
-        err = find_target(scaling);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return object != NULL && scaling->target.type == DOC_OBJECT ? find_pods(scaling) : ERR_OK;
+    scaling->namespace = key.namespace;
+    err = find_target(scaling);
+    return err == ERR_OK && scaling->target.type == DOC_OBJECT ? find_pods(scaling) : err;
 }

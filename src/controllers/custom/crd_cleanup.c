@@ -5,7 +5,10 @@
  * accepts them if they have become free (writer/custom/crd_status.h).
  */
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -66,9 +69,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     if (after != NULL && (is_being_deleted(after) || has_conflict(after))) {
         reactor_touch(touch, change_key(change));
     }
-    if (before != NULL &&
-        (after == NULL || !bytes_are_equal(object_peek_value(before, "status", "acceptedNames"),
-                              object_peek_value(after, "status", "acceptedNames")))) {
+    if (before != NULL && !lookup_is_unchanged(change, "status", "acceptedNames")) {
         enqueue_conflicts(before, view, touch);
     }
 }
@@ -77,17 +78,13 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 static enum err delete_objects(const struct reactor_input *input, const struct schema_kind *kind,
     struct reaction *reaction, uint64_t *out_left)
 {
-    struct object_key_range range;
     const struct object *object;
     struct view_list list;
     size_t size = 0;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, input->view, &range, bytes_of(NULL, 0), 0);
-    }
-    *out_left = err == ERR_OK ? list.left : 0;
+    lookup_list_resource(&list, input->view, kind->group, kind->plural, bytes_of(NULL, 0));
+    *out_left = list.left;
     while (err == ERR_OK && reaction->decisions_count < DELETED_MAX &&
            size <= REACTION_BATCH_SIZE_MAX && (object = view_list_next(&list)) != NULL) {
         struct object_key key = lookup_key(object);
@@ -96,28 +93,14 @@ static enum err delete_objects(const struct reactor_input *input, const struct s
         if (!is_being_deleted(object)) {
             size += object_body(object).size;
             err = object_doc_reference(object, input->arena, &doc);
-            err = err == ERR_OK ? reaction_decide(reaction, DECISION_DELETE,
-                                      registry_kind_of(input->view, &key), doc)
-                                : err;
+            if (err != ERR_OK) {
+                return err;
+            }
+            err = reaction_decide(
+                reaction, DECISION_DELETE, registry_kind_of(input->view, &key), doc);
         }
     }
     return err;
-}
-
-static enum err remove_finalizer(struct doc *definition, struct arena *arena)
-{
-    struct doc *metadata = tree_member(definition, "metadata");
-    struct doc finalizers = doc_array();
-    struct tree tree;
-
-    tree_init(&tree, arena);
-    FOR_EACH (item, GET_LIST(metadata, ObjectMeta.finalizers)) {
-        if (!text_is(doc_bytes(item), CRD_STATUS_FINALIZER)) {
-            tree_append(&tree, &finalizers, *item);
-        }
-    }
-    SET_FIELD(&tree, metadata, ObjectMeta.finalizers, finalizers);
-    return tree.err;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -126,12 +109,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct schema_kind *kind;
     struct object_key key, objects = {0};
     uint64_t left = 0;
+    struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &doc, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }
@@ -148,11 +129,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
             out_reaction->again_ms = out_reaction->decisions_count > 0 ? input->now_ms : 0;
             return err;
         }
-        err = remove_finalizer(&doc, input->arena);
+        object_edit_remove_finalizer(&tree, &doc, CRD_STATUS_FINALIZER);
     }
-    return err == ERR_OK ? reaction_decide(out_reaction, DECISION_UPDATE,
-                               builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION), doc)
-                         : err;
+    return reaction_update(out_reaction, &tree, KIND_CUSTOM_RESOURCE_DEFINITION, doc);
 }
 
 const struct reactor crd_cleanup_reactor = {

@@ -10,7 +10,10 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
@@ -56,7 +59,6 @@ struct round {
     const struct reactor_input *input;
     struct reaction *reaction;
     const struct schema_kind *kind;
-    const struct schema_kind *pod_kind;
     struct tree tree;
     struct doc doc;
     const struct doc *spec;
@@ -75,29 +77,6 @@ struct round {
 
 /* -- Change handlers --------------------------------------------------------------------------- */
 
-static bool is_same_at(const struct change *change, const char *first, const char *second)
-{
-    return bytes_are_equal(object_peek_value(change->before, first, second),
-        object_peek_value(change->after, first, second));
-}
-
-static void enqueue_all(
-    const struct schema_kind *kind, const struct view *view, struct reactor_touch *touch)
-{
-    struct object_key_range range;
-    struct view_list list;
-    struct object *object;
-
-    if (object_key_range_of(bytes_of_string(kind->group), bytes_of_string(kind->plural),
-            bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return;
-    }
-    while ((object = view_list_next(&list)) != NULL) {
-        reactor_touch(touch, object_key_encoded(object));
-    }
-}
-
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -109,10 +88,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         template_history_enqueue(change, own, touch);
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, own, view, touch);
-    } else if (kind->builtin == KIND_NODE && (change->before == NULL || change->after == NULL ||
-                                                 !is_same_at(change, "metadata", "labels") ||
-                                                 !is_same_at(change, "spec", "taints"))) {
-        enqueue_all(own, view, touch);
+    } else if (kind->builtin == KIND_NODE && (!lookup_is_unchanged(change, "metadata", "labels") ||
+                                                 !lookup_is_unchanged(change, "spec", "taints"))) {
+        lookup_enqueue_list(touch, view, KIND_DAEMON_SET, bytes_of(NULL, 0));
     }
 }
 
@@ -127,9 +105,7 @@ static struct bytes target_node(const struct doc *pod)
     struct bytes node = bytes_of(NULL, 0);
 
     for (uint32_t i = 0; i < tree_count(terms) && node.size == 0; i++) {
-        const struct doc *fields = GET(&terms->elements[i], NodeSelectorTerm.matchFields);
-
-        FOR_EACH (field, fields) {
+        FOR_EACH (field, GET(&terms->elements[i], NodeSelectorTerm.matchFields)) {
             const struct doc *values = GET(field, NodeSelectorRequirement.values);
 
             if (TEXT_IS(field, NodeSelectorRequirement.key, "metadata.name") &&
@@ -182,12 +158,7 @@ static enum err read_pods(struct round *round)
                 owned_pods_label(pod, TEMPLATE_HISTORY_LABEL), round->history.present.hash),
             .is_available = at <= round->now};
         if (at > round->now && at != INT64_MAX) {
-            uint64_t at_ms = (uint64_t)at * MS_PER_S;
-
-            round->reaction->again_ms =
-                round->reaction->again_ms == 0 || at_ms < round->reaction->again_ms
-                    ? at_ms
-                    : round->reaction->again_ms;
+            reaction_requeue_at(round->reaction, (uint64_t)at * MS_PER_S);
         }
     }
     if (round->owned.count > 1) {
@@ -253,31 +224,19 @@ static enum err read_nodes(struct round *round)
 {
     const struct schema_kind *kind = builtin_kind(KIND_NODE);
     struct arena *arena = round->input->arena;
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    uint32_t capacity = 0, pod = 0;
-    enum err err = object_key_range_of(
-        bytes_of(NULL, 0), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+    uint32_t pod = 0;
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, round->input->view, &range, bytes_of(NULL, 0), 0);
-    }
-    while (err == ERR_OK && view_list_next(&list) != NULL) {
-        capacity++;
-    }
-    round->nodes = arena_alloc_array(arena, capacity, sizeof *round->nodes);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (round->nodes == NULL && capacity > 0) {
+    lookup_list_all(&list, round->input->view, KIND_NODE);
+    round->nodes = arena_alloc_array(arena, list.left, sizeof *round->nodes);
+    if (round->nodes == NULL && list.left > 0) {
         return ERR_NO_MEMORY;
     }
-    err = view_list_init(&list, round->input->view, &range, bytes_of(NULL, 0), 0);
-    while (err == ERR_OK && round->nodes_count < capacity &&
-           (object = view_list_next(&list)) != NULL) {
+    while ((object = view_list_next(&list)) != NULL) {
         struct daemon_node *node = &round->nodes[round->nodes_count++];
         struct doc doc;
+        enum err err;
 
         *node = (struct daemon_node){.name = lookup_key(object).name};
         err = object_doc_of(object, kind, 0, arena, &doc);
@@ -295,7 +254,7 @@ static enum err read_nodes(struct round *round)
         }
         node->count = pod - node->first;
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Creating and deleting pods ---------------------------------------------------------------- */
@@ -322,7 +281,7 @@ static enum err delete_pod(struct round *round, struct daemon_pod *pod)
     if (err != ERR_OK) {
         return err;
     }
-    err = reaction_decide(round->reaction, DECISION_DELETE, round->pod_kind, doc);
+    err = reaction_delete(round->reaction, KIND_POD, doc);
     if (err != ERR_OK) {
         return err;
     }
@@ -334,24 +293,13 @@ static enum err delete_pod(struct round *round, struct daemon_pod *pod)
 static struct doc affinity_to(struct round *round, struct bytes node)
 {
     struct tree *tree = &round->tree;
-    const struct doc *given = GET(round->spec, DaemonSetSpec.template.spec.affinity);
-    const struct doc *of_nodes = GET(given, Affinity.nodeAffinity);
-    struct doc affinity = tree_shallow(tree, given);
-    struct doc to_nodes = tree_shallow(tree, of_nodes);
-    struct doc values = doc_array(), field = doc_object(), fields = doc_array();
-    struct doc term = doc_object(), terms = doc_array(), required = doc_object();
+    struct doc affinity =
+        tree_shallow(tree, GET(round->spec, DaemonSetSpec.template.spec.affinity));
+    struct doc required = object_edit_node_selector(
+        tree, FIELD(NodeSelectorTerm.matchFields), "metadata.name", doc_string(node));
 
-    tree_append(tree, &values, doc_string(node));
-    SET_FIELD(tree, &field, NodeSelectorRequirement.key, doc_text("metadata.name"));
-    SET_FIELD(tree, &field, NodeSelectorRequirement.operator, doc_text("In"));
-    SET_FIELD(tree, &field, NodeSelectorRequirement.values, values);
-    tree_append(tree, &fields, field);
-    SET_FIELD(tree, &term, NodeSelectorTerm.matchFields, fields);
-    tree_append(tree, &terms, term);
-    SET_FIELD(tree, &required, NodeSelector.nodeSelectorTerms, terms);
-    SET_FIELD(
-        tree, &to_nodes, NodeAffinity.requiredDuringSchedulingIgnoredDuringExecution, required);
-    SET_FIELD(tree, &affinity, Affinity.nodeAffinity, to_nodes);
+    object_edit_set_in(tree, &affinity, FIELD(Affinity.nodeAffinity),
+        FIELD(NodeAffinity.requiredDuringSchedulingIgnoredDuringExecution), required);
     return affinity;
 }
 
@@ -364,7 +312,6 @@ static struct doc make_pod(struct round *round, struct bytes node, int64_t failu
     struct doc metadata = tree_shallow(tree, GET(&pod, Pod.metadata));
     struct doc spec = tree_shallow(tree, GET(&pod, Pod.spec));
     const struct doc *given = GET(&metadata, ObjectMeta.labels);
-    const struct doc *notes = GET(&metadata, ObjectMeta.annotations);
     struct doc labels = tree_shallow(tree, given);
 
     tree_set(tree, &labels, TEMPLATE_HISTORY_LABEL, doc_string(round->history.present.hash));
@@ -372,10 +319,8 @@ static struct doc make_pod(struct round *round, struct bytes node, int64_t failu
         tree_format(tree, "%lld", (long long)round->history.present.number));
     SET_FIELD(tree, &metadata, ObjectMeta.labels, labels);
     if (failures > 0) {
-        struct doc annotations = tree_shallow(tree, notes);
-
-        tree_set(tree, &annotations, FAILURES, tree_format(tree, "%lld", (long long)failures));
-        SET_FIELD(tree, &metadata, ObjectMeta.annotations, annotations);
+        object_edit_set_entry(tree, &metadata, FIELD(ObjectMeta.annotations), FAILURES,
+            tree_format(tree, "%lld", (long long)failures));
     }
     SET_FIELD(tree, &spec, PodSpec.tolerations, round->tolerations);
     SET_FIELD(tree, &spec, PodSpec.affinity, affinity_to(round, node));
@@ -407,9 +352,7 @@ static enum err create_pod(struct round *round, struct daemon_node *node, int64_
     name = pod_template_name(round->input, &round->suffix, round->namespace, prefix);
     pod = make_pod(round, node->name, failures, prefix, name);
     err = name.size == 0 ? ERR_NO_MEMORY
-          : round->tree.err != ERR_OK
-              ? round->tree.err
-              : reaction_decide(round->reaction, DECISION_CREATE, round->pod_kind, pod);
+                         : reaction_create(round->reaction, &round->tree, KIND_POD, pod);
     if (err == ERR_OK) {
         record_event(round, "SuccessfulCreate", false, "Created pod: ", name);
         node->is_creating = true;
@@ -456,11 +399,7 @@ static enum err replace_ended(
     }
     delay = delay << before < BACK_OFF_MAX_S ? delay << before : BACK_OFF_MAX_S;
     if (end + delay > round->now) {
-        uint64_t at_ms = (uint64_t)(end + delay) * MS_PER_S;
-
-        if (round->reaction->again_ms == 0 || at_ms < round->reaction->again_ms) {
-            round->reaction->again_ms = at_ms;
-        }
+        reaction_requeue_at(round->reaction, (uint64_t)(end + delay) * MS_PER_S);
         node->is_occupied = true;
         return ERR_OK;
     }
@@ -596,11 +535,9 @@ static enum err manage(struct round *round)
 static enum err write_status(struct round *round)
 {
     struct tree *tree = &round->tree;
-    bool is_fence = round->reaction->decisions_count > 0;
     const struct doc *conditions = GET(&round->doc, DaemonSet.status.conditions);
     int64_t desired = 0, current = 0, misscheduled = 0, ready = 0, updated = 0, available = 0;
-    struct doc status = doc_object(), after;
-    enum err err;
+    struct doc status = doc_object();
 
     for (uint32_t i = 0; i < round->nodes_count; i++) {
         const struct daemon_node *node = &round->nodes[i];
@@ -629,18 +566,8 @@ static enum err write_status(struct round *round)
         SET_FIELD(
             tree, &status, DaemonSetStatus.collisionCount, doc_int(round->history.collisions));
     }
-    if (conditions != NULL) {
-        SET_FIELD(tree, &status, DaemonSetStatus.conditions, *conditions);
-    }
-    after = tree_shallow(tree, &round->doc);
-    SET_FIELD(tree, &after, DaemonSet.status, status);
-    err = tree->err != ERR_OK
-              ? tree->err
-              : reaction_decide(round->reaction, DECISION_UPDATE, round->kind, after);
-    if (err == ERR_OK) {
-        round->reaction->decisions[round->reaction->decisions_count - 1].is_fence = is_fence;
-    }
-    return err;
+    SET_OPTIONAL(tree, &status, DaemonSetStatus.conditions, conditions);
+    return reaction_update_status(round->reaction, tree, KIND_DAEMON_SET, &round->doc, status);
 }
 
 /* -- Reconcile --------------------------------------------------------------------------------- */
@@ -661,21 +588,10 @@ static bool has_pods(void *data, const struct template_revision *revision)
 static enum err reconcile(struct round *round, const struct object *object)
 {
     const struct doc *limit = GET(round->spec, DaemonSetSpec.revisionHistoryLimit);
-    struct label_selector selector;
-    struct owned_pods_query query = {.input = round->input,
-        .kind = round->kind,
-        .object = object,
-        .owner = &round->doc,
-        .selector = &selector};
-    enum err err = label_selector_read(
-        GET(round->spec, DaemonSetSpec.selector), round->input->arena, &selector);
+    const struct owned_pods_query query = {
+        .input = round->input, .kind = round->kind, .object = object, .owner = &round->doc};
+    enum err err = template_history_claim(&round->owned, query, &round->tree, round->reaction);
 
-    if (err == ERR_OK) {
-        err = owned_pods_find(&round->owned, &query, &round->tree, round->reaction);
-    }
-    if (err == ERR_OK) {
-        err = template_history_adopt(&query, &round->tree, round->reaction);
-    }
     /* Apply adoptions and releases first. They trigger another reconcile. */
     if (err != ERR_OK || round->reaction->decisions_count > 0 ||
         HAS(&round->doc, DaemonSet.metadata.deletionTimestamp)) {
@@ -686,14 +602,15 @@ static enum err reconcile(struct round *round, const struct object *object)
         .tree = &round->tree,
         .collisions = GET_INT(&round->doc, DaemonSet.status.collisionCount)};
     err = template_history_sync(&round->history, round->kind, &round->doc, object);
-    if (err == ERR_OK) {
-        err = node_match_read(
-            &round->match, GET(round->spec, DaemonSetSpec.template.spec), round->input->arena);
-    }
-    make_tolerations(round);
     if (err != ERR_OK) {
         return err;
     }
+    err = node_match_read(
+        &round->match, GET(round->spec, DaemonSetSpec.template.spec), round->input->arena);
+    if (err != ERR_OK) {
+        return err;
+    }
+    make_tolerations(round);
     err = read_pods(round);
     if (err != ERR_OK) {
         return err;
@@ -720,17 +637,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct round round = {.input = input,
         .reaction = out_reaction,
         .kind = builtin_kind(KIND_DAEMON_SET),
-        .pod_kind = builtin_kind(KIND_POD),
         .now = (int64_t)(input->now_ms / MS_PER_S)};
     const struct object *object;
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &round.doc, &object);
 
     tree_init(&round.tree, input->arena);
     name_suffix_init(&round.suffix, input->chance);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &round.doc, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }

@@ -2,6 +2,8 @@
 /* Turns the allocator's choices into updates of the ResourceClaims. */
 #include "controllers/device/device_allocator_impl.h"
 
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/device/device_limits.h"
@@ -14,14 +16,6 @@ struct result {
     struct doc labels, fields; /* Requirements of the one node selector term. */
     bool is_local;
 };
-
-static struct doc list_of(struct tree *tree, struct doc element)
-{
-    struct doc list = doc_array();
-
-    tree_append(tree, &list, element);
-    return list;
-}
 
 static void add_missing(struct tree *tree, struct doc *list, const struct doc *more)
 {
@@ -62,7 +56,7 @@ static void add_class_config(struct result *result, const struct allocator_optio
         SET_FIELD(
             result->tree, &config, DeviceAllocationConfiguration.source, doc_text("FromClass"));
         SET_FIELD(result->tree, &config, DeviceAllocationConfiguration.requests,
-            list_of(result->tree, doc_string(option->name)));
+            object_edit_list_of(result->tree, doc_string(option->name)));
         tree_append(result->tree, &result->config, config);
     }
 }
@@ -92,21 +86,18 @@ static void add_claim_config(struct result *result, const struct device_allocato
 static void set_nodes(const struct result *result, struct doc *allocation, struct bytes node)
 {
     struct tree *tree = result->tree;
-    struct doc name = doc_object(), term = doc_object(), selector = doc_object();
+    struct doc term = doc_object(), selector = doc_object();
 
     if (result->is_local) {
-        SET_FIELD(tree, &name, NodeSelectorRequirement.key, doc_text("metadata.name"));
-        SET_FIELD(tree, &name, NodeSelectorRequirement.operator, doc_text("In"));
-        SET_FIELD(
-            tree, &name, NodeSelectorRequirement.values, list_of(tree, tree_copy_text(tree, node)));
-        SET_FIELD(tree, &term, NodeSelectorTerm.matchFields, list_of(tree, name));
+        selector = object_edit_node_selector(
+            tree, FIELD(NodeSelectorTerm.matchFields), "metadata.name", tree_copy_text(tree, node));
     } else if (result->labels.count > 0 || result->fields.count > 0) {
         SET_FIELD(tree, &term, NodeSelectorTerm.matchExpressions, result->labels);
         SET_FIELD(tree, &term, NodeSelectorTerm.matchFields, result->fields);
+        SET_FIELD(tree, &selector, NodeSelector.nodeSelectorTerms, object_edit_list_of(tree, term));
     } else {
         return;
     }
-    SET_FIELD(tree, &selector, NodeSelector.nodeSelectorTerms, list_of(tree, term));
     SET_FIELD(tree, allocation, AllocationResult.nodeSelector, selector);
 }
 
@@ -143,16 +134,6 @@ static struct doc make_allocation(
     return copy;
 }
 
-static void add_finalizer(struct tree *tree, struct doc *claim)
-{
-    const struct doc *before = GET(claim, ResourceResourceClaim.metadata.finalizers);
-    struct doc finalizers = before == NULL ? doc_array() : tree_shallow(tree, before);
-    struct doc own = list_of(tree, doc_text(DEVICE_CLAIM_FINALIZER));
-
-    add_missing(tree, &finalizers, &own);
-    SET_FIELD(tree, tree_member(claim, "metadata"), ObjectMeta.finalizers, finalizers);
-}
-
 static enum err settle_claim(struct device_allocator *allocator, struct allocator_claim *claim,
     struct bytes node, struct reaction *reaction)
 {
@@ -161,17 +142,14 @@ static enum err settle_claim(struct device_allocator *allocator, struct allocato
 
     if (!claim->is_allocated) {
         struct doc allocation = make_allocation(allocator, claim, node);
-        struct doc status = tree_shallow(tree, GET(&claim->doc, ResourceResourceClaim.status));
 
-        SET_FIELD(tree, &status, ResourceClaimStatus.allocation, allocation);
-        SET_FIELD(tree, &claim->doc, ResourceResourceClaim.status, status);
-        add_finalizer(tree, &claim->doc);
+        SET_STATUS(tree, &claim->doc, ResourceClaimStatus.allocation, allocation);
+        if (!object_edit_has_finalizer(&claim->doc, DEVICE_CLAIM_FINALIZER)) {
+            object_edit_add_finalizer(tree, &claim->doc, DEVICE_CLAIM_FINALIZER);
+        }
     }
     pod_claims_reserve(tree, &claim->doc, &allocator->pod);
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
-    err = reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_RESOURCE_CLAIM), claim->doc);
+    err = reaction_update(reaction, tree, KIND_RESOURCE_CLAIM, claim->doc);
     if (err != ERR_OK) {
         return err;
     }

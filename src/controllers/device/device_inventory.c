@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/device/device_limits.h"
 #include "schema/field/field.h"
 #include "schema/places.h"
@@ -47,15 +48,6 @@ void device_inventory_deinit(struct device_inventory *inventory)
 
 /* -- Loading ----------------------------------------------------------------------------------- */
 
-static enum err list_all(const struct view *view, const char *resource, struct view_list *out_list)
-{
-    struct object_key_range range;
-    enum err err = object_key_range_of(
-        bytes_of_string(DEVICE_GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
-
-    return err == ERR_OK ? view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) : err;
-}
-
 enum err device_inventory_read_nodes(
     const struct doc *selector, struct arena *arena, struct node_match *out_match)
 {
@@ -84,11 +76,8 @@ static enum err read_slices(struct device_inventory *inventory)
     static const struct pick fields[] = {{"spec", NULL}, {NULL, NULL}};
     const struct object *object;
     struct view_list list;
-    enum err err = list_all(inventory->view, "resourceslices", &list);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    lookup_list_all(&list, inventory->view, KIND_RESOURCE_SLICE);
     inventory->slices = arena_alloc_array(inventory->arena, list.left, sizeof *inventory->slices);
     if (inventory->slices == NULL) {
         return arena_refusal(inventory->arena, list.left * sizeof *inventory->slices);
@@ -96,6 +85,7 @@ static enum err read_slices(struct device_inventory *inventory)
     while ((object = view_list_next(&list)) != NULL) {
         struct inventory_slice *slice = &inventory->slices[inventory->slices_count];
         const struct doc *spec;
+        enum err err;
 
         *slice = (struct inventory_slice){.order = inventory->slices_count++};
         err = pick_read(object_body(object), fields, inventory->arena, &slice->doc);
@@ -192,7 +182,7 @@ static void mark_allocated(struct tree *tree, const struct view *view, struct pl
     const struct object *claim;
     struct view_list list;
 
-    tree->err = list_all(view, "resourceclaims", &list);
+    lookup_list_all(&list, view, KIND_RESOURCE_CLAIM);
     while (tree->err == ERR_OK && (claim = view_list_next(&list)) != NULL) {
         const struct doc *results;
         struct doc doc = doc_object();

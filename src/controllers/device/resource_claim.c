@@ -8,7 +8,10 @@
 #include "base/pick.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/name_suffix.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
@@ -23,21 +26,8 @@ enum { RETRY_MS = 2000, POD_SIZE_MAX = 16 << 20 };
 /* Whether the pod has terminated, or was deleted before it was scheduled. */
 static bool has_ended(const struct object *pod)
 {
-    struct bytes phase = object_peek_text(pod, "status", "phase");
-
-    return text_is(phase, "Succeeded") || text_is(phase, "Failed") ||
-           (object_peek_has(pod, "metadata", "deletionTimestamp") &&
-               !object_peek_has(pod, "spec", "nodeName"));
-}
-
-static struct object_key key_in(struct bytes namespace, const char *resource, struct bytes name)
-{
-    struct object_key key =
-        object_key_of(strcmp(resource, "pods") == 0 ? "" : DEVICE_GROUP, resource, "", "");
-
-    key.namespace = namespace;
-    key.name = name;
-    return key;
+    return lookup_is_finished(pod) || (object_peek_has(pod, "metadata", "deletionTimestamp") &&
+                                          !object_peek_has(pod, "spec", "nodeName"));
 }
 
 static void enqueue_claims(const struct object *pod, struct reactor_touch *touch)
@@ -46,15 +36,14 @@ static void enqueue_claims(const struct object *pod, struct reactor_touch *touch
     static const struct pick status[] = {{"resourceClaimStatuses", NULL}, {NULL, NULL}};
     static const struct pick fields[] = {{"spec", spec}, {"status", status}, {NULL, NULL}};
     AUTO(arena_deinit) struct arena arena = {.size_max = POD_SIZE_MAX};
-    struct object_key key = key_in(lookup_key(pod).namespace, "resourceclaims", bytes_of(NULL, 0));
-    const struct doc *entries;
+    struct object_key key =
+        lookup_key_in(KIND_RESOURCE_CLAIM, lookup_key(pod).namespace, bytes_of(NULL, 0));
     struct doc doc;
 
     if (pick_read(object_body(pod), fields, &arena, &doc) != ERR_OK) {
         return;
     }
-    entries = GET(&doc, Pod.spec.resourceClaims);
-    FOR_EACH (entry, entries) {
+    FOR_EACH (entry, GET(&doc, Pod.spec.resourceClaims)) {
         if (pod_claims_name(&doc, entry, &key.name) == POD_CLAIMS_NAMED) {
             lookup_touch(touch, &key);
         }
@@ -78,7 +67,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_RESOURCE_CLAIM && object_peek_controller(object, &owner) &&
                text_is(owner.kind, "Pod")) {
-        struct object_key key = key_in(lookup_key(object).namespace, "pods", owner.name);
+        struct object_key key = lookup_key_in(KIND_POD, lookup_key(object).namespace, owner.name);
 
         lookup_touch(touch, &key);
     }
@@ -132,7 +121,7 @@ static enum err create_claim(struct pod_sync *sync, const struct doc *entry, str
 {
     struct arena *arena = sync->tree.arena;
     struct bytes entry_name = GET_TEXT(entry, PodResourceClaim.name);
-    struct object_key key = key_in(sync->namespace, "resourceclaimtemplates",
+    struct object_key key = lookup_key_in(KIND_RESOURCE_CLAIM_TEMPLATE, sync->namespace,
         GET_TEXT(entry, PodResourceClaim.resourceClaimTemplateName));
     const struct object *object;
     struct doc template, claim;
@@ -153,9 +142,7 @@ static enum err create_claim(struct pod_sync *sync, const struct doc *entry, str
         arena);
     claim = make_claim(sync, &template, entry_name, *name);
     sync->has_created = true;
-    return sync->tree.err != ERR_OK ? sync->tree.err
-                                    : reaction_decide(sync->reaction, DECISION_CREATE,
-                                          builtin_kind(KIND_RESOURCE_CLAIM), claim);
+    return reaction_create(sync->reaction, &sync->tree, KIND_RESOURCE_CLAIM, claim);
 }
 
 static bool is_decided(const struct reaction *reaction, struct bytes claim)
@@ -182,16 +169,14 @@ static enum err reserve(struct pod_sync *sync, struct doc *claim)
         return ERR_OK;
     }
     pod_claims_reserve(&sync->tree, claim, &sync->pod);
-    return sync->tree.err != ERR_OK ? sync->tree.err
-                                    : reaction_decide(sync->reaction, DECISION_UPDATE,
-                                          builtin_kind(KIND_RESOURCE_CLAIM), *claim);
+    return reaction_update(sync->reaction, &sync->tree, KIND_RESOURCE_CLAIM, *claim);
 }
 
 static enum err sync_entry(struct pod_sync *sync, const struct doc *entry)
 {
     bool is_generated = HAS(entry, PodResourceClaim.resourceClaimTemplateName);
     bool is_bound = HAS(&sync->pod, Pod.spec.nodeName);
-    struct object_key key = key_in(sync->namespace, "resourceclaims", bytes_of(NULL, 0));
+    struct object_key key = lookup_key_in(KIND_RESOURCE_CLAIM, sync->namespace, bytes_of(NULL, 0));
     enum pod_claims_state state = pod_claims_name(&sync->pod, entry, &key.name);
     const struct object *object = NULL;
     struct doc claim, status = doc_object();
@@ -220,7 +205,6 @@ static enum err sync_entry(struct pod_sync *sync, const struct doc *entry)
 static enum err sync_pod(struct pod_sync *sync)
 {
     const struct doc *entries = GET(&sync->pod, Pod.spec.resourceClaims);
-    struct doc status;
     enum err err = ERR_OK;
 
     if (sync->input->refusal.size > 0) {
@@ -234,12 +218,8 @@ static enum err sync_pod(struct pod_sync *sync)
     if (err != ERR_OK || !sync->has_created) {
         return err;
     }
-    status = tree_shallow(&sync->tree, GET(&sync->pod, Pod.status));
-    SET_FIELD(&sync->tree, &status, PodStatus.resourceClaimStatuses, sync->statuses);
-    SET_FIELD(&sync->tree, &sync->pod, Pod.status, status);
-    return sync->tree.err != ERR_OK ? sync->tree.err
-                                    : reaction_decide(sync->reaction, DECISION_UPDATE,
-                                          builtin_kind(KIND_POD), sync->pod);
+    SET_STATUS(&sync->tree, &sync->pod, PodStatus.resourceClaimStatuses, sync->statuses);
+    return reaction_update(sync->reaction, &sync->tree, KIND_POD, sync->pod);
 }
 
 /* -- Claims ------------------------------------------------------------------------------------ */
@@ -248,7 +228,7 @@ static enum err sync_pod(struct pod_sync *sync)
 static const struct object *find_pod(
     const struct view *view, struct bytes namespace, struct bytes name, const uint8_t *uid)
 {
-    struct object_key key = key_in(namespace, "pods", name);
+    struct object_key key = lookup_key_in(KIND_POD, namespace, name);
     const struct object *pod = view_get(view, &key);
 
     return pod != NULL && memcmp(object_uid(pod), uid, OBJECT_UID_SIZE) == 0 ? pod : NULL;
@@ -274,18 +254,10 @@ static bool is_in_use(const struct view *view, struct bytes namespace, const str
 /* Remove the allocation and the finalizer, if the claim has the finalizer. */
 static bool deallocate(struct tree *tree, struct doc *claim)
 {
-    const struct doc *finalizers = GET(claim, ResourceResourceClaim.metadata.finalizers);
-    struct doc kept = doc_array();
-
-    FOR_EACH (finalizer, finalizers) {
-        if (!text_is(doc_bytes(finalizer), DEVICE_CLAIM_FINALIZER)) {
-            tree_append(tree, &kept, *finalizer);
-        }
-    }
-    if (kept.count == tree_count(finalizers)) {
+    if (!object_edit_has_finalizer(claim, DEVICE_CLAIM_FINALIZER)) {
         return false;
     }
-    SET_FIELD(tree, tree_member(claim, "metadata"), ObjectMeta.finalizers, kept);
+    object_edit_remove_finalizer(tree, claim, DEVICE_CLAIM_FINALIZER);
     SET_FIELD(tree, claim, ResourceResourceClaim.status, doc_object());
     return true;
 }
@@ -309,7 +281,6 @@ static bool is_obsolete(
 static enum err sync_claim(const struct reactor_input *input, struct reaction *reaction,
     const struct object *object, struct doc *claim)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_RESOURCE_CLAIM);
     const struct doc *consumers = GET(claim, ResourceResourceClaim.status.reservedFor);
     bool is_deleted = HAS(claim, ResourceResourceClaim.metadata.deletionTimestamp);
     struct tree tree = {.arena = input->arena};
@@ -331,11 +302,10 @@ static enum err sync_claim(const struct reactor_input *input, struct reaction *r
         has_changed = deallocate(&tree, claim) || has_changed;
     }
     if (tree.err != ERR_OK || has_changed) {
-        return tree.err != ERR_OK ? tree.err
-                                  : reaction_decide(reaction, DECISION_UPDATE, kind, *claim);
+        return reaction_update(reaction, &tree, KIND_RESOURCE_CLAIM, *claim);
     }
     return kept.count == 0 && !is_deleted && is_obsolete(input->view, object, claim)
-               ? reaction_decide(reaction, DECISION_DELETE, kind, *claim)
+               ? reaction_delete(reaction, KIND_RESOURCE_CLAIM, *claim)
                : ERR_OK;
 }
 
@@ -348,11 +318,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object = NULL;
     struct object_key key;
     struct doc doc;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &doc, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }

@@ -4,7 +4,9 @@
  * levels, and reports in each FlowSchema whether its priority level exists.
  */
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/status/status_condition.h"
@@ -18,28 +20,6 @@
 
 enum { LEVEL_POLL_MS = 10000 };
 
-static struct object_key key_of(enum builtin kind, struct bytes name)
-{
-    return (struct object_key){.group = bytes_of_string(FLOWCONTROL_GROUP),
-        .resource = bytes_of_string(builtin_kind(kind)->plural),
-        .name = name};
-}
-
-static void enqueue_schemas(const struct view *view, struct reactor_touch *touch)
-{
-    struct object_key all = key_of(KIND_FLOW_SCHEMA, bytes_of(NULL, 0));
-    struct object_key_range range;
-    const struct object *schema;
-    struct view_list list;
-
-    if (object_key_range_of(all.group, all.resource, all.namespace, &range) == ERR_OK &&
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
-        while ((schema = view_list_next(&list)) != NULL) {
-            reactor_touch(touch, object_key_encoded(schema));
-        }
-    }
-}
-
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -48,7 +28,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     if (kind->builtin == KIND_FLOW_SCHEMA) {
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_PRIORITY_LEVEL_CONFIGURATION) {
-        enqueue_schemas(view, touch);
+        lookup_enqueue_list(touch, view, KIND_FLOW_SCHEMA, bytes_of(NULL, 0));
     } else if (kind->builtin != KIND_NAMESPACE ||
                !text_is(lookup_key(object).name, "kube-system")) {
         /* Matching kube-system, which always exists, makes a new leader sync the defaults. */
@@ -86,7 +66,7 @@ static bool is_maintained(const struct doc *object)
 static enum err sync_default(const struct reactor_input *input, struct tree *tree,
     const struct flowcontrol_default *desired, struct reaction *reaction)
 {
-    struct object_key key = key_of(desired->kind, bytes_of_string(desired->name));
+    struct object_key key = lookup_cluster_key(desired->kind, bytes_of_string(desired->name));
     struct doc doc, metadata = doc_object(), annotations = doc_object();
     struct doc spec = flowcontrol_defaults_spec(tree, desired);
     const struct object *object;
@@ -109,10 +89,7 @@ static enum err sync_default(const struct reactor_input *input, struct tree *tre
     if (desired->kind == KIND_FLOW_SCHEMA) {
         set_dangling(input, tree, &doc, false);
     }
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
-                     builtin_kind(desired->kind), doc);
+    return reaction_write(reaction, tree, desired->kind, doc, object == NULL);
 }
 
 static enum err sync_defaults(
@@ -138,27 +115,21 @@ static enum err write_status(
     const struct object *object;
     struct object_key key;
     struct doc schema;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &schema, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &schema, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }
-    key = key_of(KIND_PRIORITY_LEVEL_CONFIGURATION,
+    key = lookup_cluster_key(KIND_PRIORITY_LEVEL_CONFIGURATION,
         GET_TEXT(&schema, FlowSchema.spec.priorityLevelConfiguration.name));
     set_dangling(input, tree, &schema, view_get(input->view, &key) == NULL);
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_FLOW_SCHEMA), schema);
+    return reaction_update(reaction, tree, KIND_FLOW_SCHEMA, schema);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
 
-    tree_init(&tree, input->arena);
     return text_is(input->key, DEFAULTS_KEY) ? sync_defaults(input, &tree, out_reaction)
                                              : write_status(input, &tree, out_reaction);
 }

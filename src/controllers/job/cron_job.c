@@ -8,7 +8,10 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
@@ -39,7 +42,6 @@ struct visit {
     const struct reactor_input *input;
     struct reaction *reaction;
     const struct schema_kind *kind;
-    const struct schema_kind *job_kind;
     struct tree tree;
     struct doc doc;
     const struct doc *spec;
@@ -83,7 +85,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
 static void read_child(struct child *child)
 {
-    const struct doc *metadata = doc_get(&child->doc, bytes_of_string("metadata"));
+    const struct doc *metadata = GET(&child->doc, Job.metadata);
     const struct doc *conditions = GET(&child->doc, Job.status.conditions);
 
     child->name = GET_TEXT(metadata, ObjectMeta.name);
@@ -131,14 +133,12 @@ static enum err find_children(struct visit *visit, const struct object *object)
     view_find(&walk, visit->input->view, INDEX_BY_OWNER, lookup_uid(object));
     while (err == ERR_OK && visit->count < capacity && (job = index_walk_next(&walk)) != NULL) {
         struct child *child = &visit->children[visit->count];
-        struct object_owner owner;
 
-        if (!text_is(lookup_key(job).resource, "jobs") || !object_peek_controller(job, &owner) ||
-            memcmp(owner.uid, object_uid(object), OBJECT_UID_SIZE) != 0) {
+        if (!text_is(lookup_key(job).resource, "jobs") || !lookup_is_controlled_by(job, object)) {
             continue;
         }
         *child = (struct child){0};
-        err = object_doc_of(job, visit->job_kind, 0, visit->input->arena, &child->doc);
+        err = object_doc_of(job, builtin_kind(KIND_JOB), 0, visit->input->arena, &child->doc);
         if (err == ERR_OK) {
             read_child(child);
             visit->count++;
@@ -203,15 +203,12 @@ static void record_event(
 
 static enum err delete_child(struct visit *visit, struct child *child)
 {
-    enum err err = child->is_deleting ? ERR_OK
-                                      : reaction_decide(visit->reaction, DECISION_DELETE,
-                                            visit->job_kind, child->doc);
-
-    if (err == ERR_OK && !child->is_deleting) {
-        record_event(visit, "SuccessfulDelete", false, "Deleted job ", child->name);
-        child->is_deleting = true;
+    if (child->is_deleting) {
+        return ERR_OK;
     }
-    return err;
+    child->is_deleting = true;
+    record_event(visit, "SuccessfulDelete", false, "Deleted job ", child->name);
+    return reaction_delete(visit->reaction, KIND_JOB, child->doc);
 }
 
 /* Format `at` in the time zone, such as "2026-01-02T03:04:05+01:00". */
@@ -244,9 +241,7 @@ static struct doc make_job(
     tree_set(tree, &annotations, SCHEDULED_FOR, time_of_zone(visit, zone, at));
     SET_FIELD(tree, &metadata, ObjectMeta.name, name);
     SET_FIELD(tree, &metadata, ObjectMeta.namespace, doc_string(visit->namespace));
-    if (labels != NULL) {
-        SET_FIELD(tree, &metadata, ObjectMeta.labels, *labels);
-    }
+    SET_OPTIONAL(tree, &metadata, ObjectMeta.labels, labels);
     SET_FIELD(tree, &metadata, ObjectMeta.annotations, annotations);
     SET_FIELD(tree, &job, Job.metadata, metadata);
     ownership_add_controller(tree, &job, visit->kind, &visit->doc);
@@ -279,11 +274,8 @@ static enum err start_job(struct visit *visit, const struct time_zone *zone, int
     if (view_get(visit->input->view, &key) != NULL) {
         return visit->tree.err; /* The Job for this time already exists. */
     }
-    err = reaction_decide(visit->reaction, DECISION_CREATE, visit->job_kind, job);
-    if (err == ERR_OK) {
-        record_event(visit, "SuccessfulCreate", false, "Created job ", key.name);
-    }
-    return err;
+    record_event(visit, "SuccessfulCreate", false, "Created job ", key.name);
+    return reaction_create(visit->reaction, &visit->tree, KIND_JOB, job);
 }
 
 /* Create the Job for time `at`, unless the starting deadline or the concurrency policy forbids
@@ -401,9 +393,7 @@ static enum err write_status(struct visit *visit)
     static const char *const named[] = {"namespace", "name", "uid"};
     struct tree *tree = &visit->tree;
     const struct doc *success = GET(&visit->doc, CronJob.status.lastSuccessfulTime);
-    bool is_fence = visit->reaction->decisions_count > 0;
-    struct doc status = doc_object(), active = doc_array(), after;
-    enum err err;
+    struct doc status = doc_object(), active = doc_array();
 
     for (uint32_t i = 0; i < visit->count; i++) {
         const struct child *child = &visit->children[i];
@@ -432,18 +422,8 @@ static enum err write_status(struct visit *visit)
     if (visit->schedule.type == DOC_STRING) {
         SET_FIELD(tree, &status, CronJobStatus.lastScheduleTime, visit->schedule);
     }
-    if (success != NULL) {
-        SET_FIELD(tree, &status, CronJobStatus.lastSuccessfulTime, *success);
-    }
-    after = tree_shallow(tree, &visit->doc);
-    SET_FIELD(tree, &after, CronJob.status, status);
-    err = tree->err != ERR_OK
-              ? tree->err
-              : reaction_decide(visit->reaction, DECISION_UPDATE, visit->kind, after);
-    if (err == ERR_OK) {
-        visit->reaction->decisions[visit->reaction->decisions_count - 1].is_fence = is_fence;
-    }
-    return err;
+    SET_OPTIONAL(tree, &status, CronJobStatus.lastSuccessfulTime, success);
+    return reaction_update_status(visit->reaction, tree, KIND_CRON_JOB, &visit->doc, status);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -451,16 +431,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct visit visit = {.input = input,
         .reaction = out_reaction,
         .kind = builtin_kind(KIND_CRON_JOB),
-        .job_kind = builtin_kind(KIND_JOB),
         .now = (int64_t)(input->now_ms / MS_PER_S)};
     const struct object *object;
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &visit.doc, &object);
 
     tree_init(&visit.tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &visit.doc, &object);
-    }
     if (err != ERR_OK || object == NULL || HAS(&visit.doc, CronJob.metadata.deletionTimestamp)) {
         return err;
     }

@@ -2,7 +2,9 @@
 #include "controllers/job/job_impl.h"
 
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
@@ -21,16 +23,6 @@ static bool is_job(const struct object_owner *owner)
     return text_is(owner->kind, "Job") && text_begins(owner->version, "batch/");
 }
 
-static struct object_key key_of_job(const struct object *pod, const struct object_owner *owner)
-{
-    struct object_key key = lookup_key(pod);
-
-    key.group = bytes_of_string("batch");
-    key.resource = bytes_of_string("jobs");
-    key.name = owner->name;
-    return key;
-}
-
 /* Return the Job that controls the pod, or NULL if no such Job exists. */
 static const struct object *find_job(const struct object *pod, const struct view *view)
 {
@@ -41,7 +33,10 @@ static const struct object *find_job(const struct object *pod, const struct view
     if (!object_peek_controller(pod, &owner) || !is_job(&owner)) {
         return NULL;
     }
-    key = key_of_job(pod, &owner);
+    key = lookup_key(pod);
+    key.resource = bytes_of_string("jobs");
+    key.group = bytes_of_string("batch");
+    key.name = owner.name;
     job = view_get(view, &key);
     return job != NULL && memcmp(object_uid(job), owner.uid, OBJECT_UID_SIZE) == 0 ? job : NULL;
 }
@@ -83,20 +78,16 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 static enum err release_orphan(struct job_pass *pass, const struct object *object)
 {
     struct job_pod pod = {.object = object};
-    const struct doc *finalizers;
     enum err err;
 
     if (object == NULL || find_job(object, pass->input->view) != NULL) {
         return ERR_OK;
     }
     err = job_count_load(pass, &pod);
-    finalizers = err == ERR_OK ? GET(&pod.doc, Object.metadata.finalizers) : NULL;
-    for (uint32_t i = 0; finalizers != NULL && i < finalizers->count; i++) {
-        if (text_is(doc_bytes(&finalizers->elements[i]), JOB_FINALIZER)) {
-            return job_count_release(pass, &pod, false);
-        }
+    if (err != ERR_OK || !object_edit_has_finalizer(&pod.doc, JOB_FINALIZER)) {
+        return err;
     }
-    return err;
+    return job_count_release(pass, &pod, false);
 }
 
 static enum err release_all(struct job_pass *pass)
@@ -115,8 +106,7 @@ static enum err release_all(struct job_pass *pass)
 
 static int64_t end_of(const struct job_pass *pass)
 {
-    for (uint32_t i = 0; i < pass->conditions.count; i++) {
-        const struct doc *condition = &pass->conditions.elements[i];
+    FOR_EACH (condition, &pass->conditions) {
         struct bytes type = GET_TEXT(condition, Condition.type);
 
         if ((text_is(type, "Complete") || text_is(type, "Failed")) &&
@@ -213,21 +203,18 @@ static enum err manage(struct job_pass *pass)
 {
     enum err err = job_count_finished(pass, false);
 
-    if (err == ERR_OK) {
-        job_status_suspend(pass);
-        if (job_status_evaluate(pass)) {
-            err = end(pass);
-        } else if (GET_BOOL(pass->spec, JobSpec.suspend)) {
-            err = job_pods_end(pass, false);
-        } else if (!pass->is_more) {
-            err = job_pods_manage(pass);
-        }
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = job_status_write(pass);
+    job_status_suspend(pass);
+    if (job_status_evaluate(pass)) {
+        err = end(pass);
+    } else if (GET_BOOL(pass->spec, JobSpec.suspend)) {
+        err = job_pods_end(pass, false);
+    } else if (!pass->is_more) {
+        err = job_pods_manage(pass);
     }
-    pass->reaction->again_ms = pass->again_ms;
-    return err;
+    return err == ERR_OK ? job_status_write(pass) : err;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -235,7 +222,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct job_pass pass = {.input = input,
         .reaction = out_reaction,
         .kind = builtin_kind(KIND_JOB),
-        .pod_kind = builtin_kind(KIND_POD),
         .now = (int64_t)(input->now_ms / MS_PER_S)};
     struct bytes manager;
     const struct object *object;

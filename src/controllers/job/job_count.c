@@ -6,6 +6,8 @@
 
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/owned_pods.h"
 #include "controllers/reaction.h"
@@ -27,9 +29,9 @@ static int64_t read_number(const struct doc *annotations, const char *name)
 
 enum err job_count_load(struct job_pass *pass, struct job_pod *pod)
 {
-    return pod->doc.type != DOC_NULL
-               ? ERR_OK
-               : object_doc_of(pod->object, pass->pod_kind, 0, pass->input->arena, &pod->doc);
+    return pod->doc.type != DOC_NULL ? ERR_OK
+                                     : object_doc_of(pod->object, builtin_kind(KIND_POD), 0,
+                                           pass->input->arena, &pod->doc);
 }
 
 struct doc job_count_part(
@@ -54,22 +56,12 @@ static int64_t end_of(struct job_pass *pass, const struct job_pod *pod)
     struct doc containers = job_count_part(pass, pod, "status", "containerStatuses");
     int64_t last = 0;
 
-    for (uint32_t i = 0; i < tree_count(&containers); i++) {
-        int64_t end = lookup_seconds(
-            GET_TEXT(&containers.elements[i], ContainerStatus.state.terminated.finishedAt));
+    FOR_EACH (container, &containers) {
+        int64_t end =
+            lookup_seconds(GET_TEXT(container, ContainerStatus.state.terminated.finishedAt));
         last = end > last ? end : last;
     }
     return last > 0 ? last : facts->ready_since > 0 ? facts->ready_since : facts->created;
-}
-
-static bool has_finalizer(const struct doc *finalizers)
-{
-    FOR_EACH (finalizer, finalizers) {
-        if (text_is(doc_bytes(finalizer), JOB_FINALIZER)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void read_pod(struct job_pass *pass, struct job_pod *pod)
@@ -79,9 +71,10 @@ static void read_pod(struct job_pass *pass, struct job_pod *pod)
     struct doc annotations =
         pass->is_indexed ? job_count_part(pass, pod, "metadata", "annotations") : doc_null();
     struct bytes phase = object_peek_text(pod->object, "status", "phase");
+    struct doc tracking = doc_text(JOB_FINALIZER);
     uint64_t index = JOB_NO_INDEX;
 
-    pod->is_tracked = has_finalizer(&finalizers);
+    pod->is_tracked = finalizers.type == DOC_ARRAY && tree_has(&finalizers, &tracking);
     pod->is_deleted = object_peek_text(pod->object, "metadata", "deletionTimestamp").size > 0;
     /* A pod deleted with no grace period counts as stopped, whatever its phase. */
     pod->is_ending =
@@ -119,21 +112,24 @@ enum err job_count_read(struct job_pass *pass, const struct object *job)
     struct owned_pods owned = {0};
     enum err err = label_selector_read(GET(pass->spec, JobSpec.selector), arena, &selector);
 
-    if (err == ERR_OK) {
-        err = owned_pods_find(&owned, &query, &pass->tree, pass->reaction);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = owned_pods_find(&owned, &query, &pass->tree, pass->reaction);
+    if (err != ERR_OK) {
+        return err;
     }
     pass->pods = arena_alloc_array(arena, owned.count, sizeof *pass->pods);
-    if (err == ERR_OK && pass->pods == NULL && owned.count > 0) {
+    if (pass->pods == NULL && owned.count > 0) {
         return ERR_NO_MEMORY;
     }
-    for (uint32_t i = 0; i < owned.count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < owned.count && pass->tree.err == ERR_OK; i++) {
         pass->pods[i] =
             (struct job_pod){.object = owned.items[i].object, .facts = owned.items[i].facts};
         read_pod(pass, &pass->pods[i]);
-        err = pass->tree.err;
+        pass->count++;
     }
-    pass->count = err == ERR_OK ? owned.count : 0;
-    return err;
+    return pass->tree.err;
 }
 
 /* -- Counting ---------------------------------------------------------------------------------- */
@@ -143,34 +139,25 @@ enum err job_count_release(struct job_pass *pass, struct job_pod *pod, bool is_d
     const struct removal_options now = {
         .grace_seconds = REMOVAL_GRACE_DEFAULT, .propagation = REMOVAL_AS_SET, .now = pass->now};
     struct tree *tree = &pass->tree;
-    const struct doc *there, *finalizers;
-    struct doc doc, metadata, left = doc_array();
+    struct doc doc, metadata, left;
     enum err err = job_count_load(pass, pod);
 
     if (err != ERR_OK) {
         return err;
     }
-    there = doc_get(&pod->doc, bytes_of_string("metadata"));
-    finalizers = GET(there, ObjectMeta.finalizers);
     doc = tree_shallow(tree, &pod->doc);
-    metadata = tree_shallow(tree, there);
-    FOR_EACH (finalizer, finalizers) {
-        if (!text_is(doc_bytes(finalizer), JOB_FINALIZER)) {
-            tree_append(tree, &left, *finalizer);
-        }
-    }
+    metadata = tree_shallow(tree, GET(&doc, Pod.metadata));
+    left = object_edit_other_finalizers(tree, &doc, JOB_FINALIZER);
     (void)doc_object_remove(&metadata, bytes_of_string("finalizers"));
     if (left.count > 0) {
         SET_FIELD(tree, &metadata, ObjectMeta.finalizers, left);
     }
     SET_FIELD(tree, &doc, Object.metadata, metadata);
     if (is_deleted) {
-        (void)removal_begin(tree, pass->pod_kind, &now, &doc);
+        (void)removal_begin(tree, builtin_kind(KIND_POD), &now, &doc);
     }
     pod->is_tracked = false;
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(pass->reaction, DECISION_UPDATE, pass->pod_kind, doc);
+    return reaction_update(pass->reaction, tree, KIND_POD, doc);
 }
 
 static enum err count_success(struct job_pass *pass, struct job_pod *pod)
@@ -215,12 +202,15 @@ static enum err count_failure(struct job_pass *pass, struct job_pod *pod, bool i
     if (pass->has_index_limit && !is_ending) {
         err = check_index_retry(pass, pod, &may_retry);
     }
-    if (err == ERR_OK && may_retry) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (may_retry) {
         pass->waiting += is_counted;
         return ERR_OK;
     }
     pass->failed += is_counted;
-    return err == ERR_OK ? job_count_release(pass, pod, false) : err;
+    return job_count_release(pass, pod, false);
 }
 
 enum err job_count_finished(struct job_pass *pass, bool is_ending)
@@ -242,13 +232,14 @@ enum err job_count_finished(struct job_pass *pass, bool is_ending)
                 return ERR_OK;
             }
             err = job_count_load(pass, pod);
-            if (err == ERR_OK && pod->is_failed) {
+            if (err != ERR_OK) {
+                return err;
+            }
+            if (pod->is_failed) {
                 pod->action = job_failure_evaluate(&pass->tree, policy, &pod->doc, &pass->verdict);
             }
-            if (err == ERR_OK) {
-                err = pod->is_succeeded ? count_success(pass, pod)
-                                        : count_failure(pass, pod, is_ending);
-            }
+            err =
+                pod->is_succeeded ? count_success(pass, pod) : count_failure(pass, pod, is_ending);
         }
     }
     return err;

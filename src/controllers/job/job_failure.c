@@ -42,15 +42,13 @@ static const struct doc *find_container(const struct doc *required, const struct
 /* Return the first pod condition that matches one of the patterns, or NULL. */
 static const struct doc *find_condition(const struct doc *required, const struct doc *pod)
 {
-    FOR_EACH (item, required) {
+    FOR_EACH (pattern, required) {
         FOR_EACH (condition, GET_LIST(pod, Pod.status.conditions)) {
-            const struct doc *a = item, *b = condition;
-
-            if (bytes_are_equal(GET_TEXT(a, PodFailurePolicyOnPodConditionsPattern.type),
-                    GET_TEXT(b, PodCondition.type)) &&
-                bytes_are_equal(GET_TEXT(a, PodFailurePolicyOnPodConditionsPattern.status),
-                    GET_TEXT(b, PodCondition.status))) {
-                return b;
+            if (bytes_are_equal(GET_TEXT(pattern, PodFailurePolicyOnPodConditionsPattern.type),
+                    GET_TEXT(condition, PodCondition.type)) &&
+                bytes_are_equal(GET_TEXT(pattern, PodFailurePolicyOnPodConditionsPattern.status),
+                    GET_TEXT(condition, PodCondition.status))) {
+                return condition;
             }
         }
     }
@@ -70,9 +68,8 @@ static enum job_action action_of(const struct doc *rule)
 static struct bytes explain(struct tree *tree, const struct doc *pod, uint32_t rule,
     const struct doc *container, const struct doc *condition)
 {
-    const struct doc *metadata = doc_get(pod, bytes_of_string("metadata"));
-    struct bytes name = GET_TEXT(metadata, ObjectMeta.name),
-                 namespace = GET_TEXT(metadata, ObjectMeta.namespace);
+    struct bytes name = GET_TEXT(pod, Pod.metadata.name);
+    struct bytes namespace = GET_TEXT(pod, Pod.metadata.namespace);
     struct doc text;
 
     if (container != NULL) {

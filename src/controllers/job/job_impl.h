@@ -51,7 +51,6 @@ struct job_pass {
     const struct reactor_input *input;
     struct reaction *reaction;
     const struct schema_kind *kind;
-    const struct schema_kind *pod_kind;
     struct tree tree;
     struct doc job;
     const struct doc *spec;
@@ -74,7 +73,6 @@ struct job_pass {
     int64_t waiting;             /* Failed pods that will be counted when they are replaced. */
     struct index_set done, lost; /* Indexes that succeeded, and that failed permanently. */
     struct bytes verdict;        /* Why the Job fails by its failure policy; empty: it does not. */
-    uint64_t again_ms;           /* The earliest time to reconcile again; 0: none. */
     bool is_more;                /* Not all finished pods are counted yet. */
 };
 

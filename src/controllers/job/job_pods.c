@@ -8,17 +8,15 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
 #include "schema/field/field.h"
 
 void job_pods_requeue_at(struct job_pass *pass, int64_t at)
 {
-    uint64_t at_ms = at <= 0 ? 1 : (uint64_t)at * 1000;
-
-    if (pass->again_ms == 0 || at_ms < pass->again_ms) {
-        pass->again_ms = at_ms;
-    }
+    reaction_requeue_at(pass->reaction, at <= 0 ? 1 : (uint64_t)at * 1000);
 }
 
 static void record_event(
@@ -44,9 +42,8 @@ static enum err delete_pod(struct job_pass *pass, struct job_pod *pod, bool is_c
     if (err != ERR_OK) {
         return err;
     }
-    err = is_counted || !pod->is_tracked
-              ? reaction_decide(pass->reaction, DECISION_DELETE, pass->pod_kind, pod->doc)
-              : job_count_release(pass, pod, true);
+    err = is_counted || !pod->is_tracked ? reaction_delete(pass->reaction, KIND_POD, pod->doc)
+                                         : job_count_release(pass, pod, true);
     if (err != ERR_OK) {
         return err;
     }
@@ -140,14 +137,10 @@ static void add_index_variable(struct tree *tree, struct doc *spec, field_id con
     }
 }
 
-static void set_text(
-    struct tree *tree, struct doc *metadata, const char *map, const char *key, long long number)
+static void set_number(
+    struct tree *tree, struct doc *metadata, field_id map, const char *key, long long number)
 {
-    const struct doc *there = tree_at(metadata, map);
-    struct doc made = tree_shallow(tree, there);
-
-    tree_set(tree, &made, key, tree_format(tree, "%lld", number));
-    tree_set(tree, metadata, map, made);
+    object_edit_set_entry(tree, metadata, map, key, tree_format(tree, "%lld", number));
 }
 
 /* Assign the completion index to a new pod. `before` is the failed pod that it replaces, or
@@ -160,14 +153,14 @@ static void set_index(
     struct doc spec = tree_shallow(tree, GET(pod, Pod.spec));
     bool is_ignored = before != NULL && before->action == JOB_ACTION_IGNORE;
 
-    set_text(tree, &metadata, "labels", JOB_INDEX, index);
-    set_text(tree, &metadata, "annotations", JOB_INDEX, index);
+    set_number(tree, &metadata, FIELD(ObjectMeta.labels), JOB_INDEX, index);
+    set_number(tree, &metadata, FIELD(ObjectMeta.annotations), JOB_INDEX, index);
     if (pass->has_index_limit) {
-        set_text(tree, &metadata, "annotations", JOB_INDEX_FAILURES,
+        set_number(tree, &metadata, FIELD(ObjectMeta.annotations), JOB_INDEX_FAILURES,
             before == NULL ? 0 : before->failures + !is_ignored);
         if (is_ignored || (before != NULL && before->ignored > 0)) {
-            set_text(
-                tree, &metadata, "annotations", JOB_INDEX_IGNORED, before->ignored + is_ignored);
+            set_number(tree, &metadata, FIELD(ObjectMeta.annotations), JOB_INDEX_IGNORED,
+                before->ignored + is_ignored);
         }
     }
     add_index_variable(tree, &spec, FIELD(PodSpec.initContainers));
@@ -186,13 +179,8 @@ static struct doc make_pod(struct job_pass *pass, uint32_t index, const struct j
     struct tree *tree = &pass->tree;
     struct doc pod = pod_template_make(
         tree, pass->kind, &pass->job, GET(pass->spec, JobSpec.template), prefix, name);
-    const struct doc *there = GET(&pod, Pod.metadata.finalizers);
-    struct doc finalizers = there == NULL ? doc_array() : tree_shallow(tree, there);
-    struct doc metadata = tree_shallow(tree, GET(&pod, Pod.metadata));
 
-    tree_append(tree, &finalizers, doc_text(JOB_FINALIZER));
-    SET_FIELD(tree, &metadata, ObjectMeta.finalizers, finalizers);
-    SET_FIELD(tree, &pod, Pod.metadata, metadata);
+    object_edit_add_finalizer(tree, &pod, JOB_FINALIZER);
     if (index != JOB_NO_INDEX) {
         set_index(pass, &pod, index, before);
     }
@@ -208,20 +196,14 @@ static enum err create_pod(
                               : text_format(arena, "%.*s-%u-", TEXT_OF(pass->name), index);
     struct bytes name = pod_template_name(pass->input, suffix, pass->namespace, prefix);
     struct doc pod;
-    enum err err;
 
     if (name.size == 0) {
         return ERR_NO_MEMORY;
     }
     pod = make_pod(pass, index, before, prefix, name);
-    err = pass->tree.err != ERR_OK
-              ? pass->tree.err
-              : reaction_decide(pass->reaction, DECISION_CREATE, pass->pod_kind, pod);
-    if (err == ERR_OK) {
-        record_event(pass, "SuccessfulCreate", "Created", name);
-        pass->active++;
-    }
-    return err;
+    record_event(pass, "SuccessfulCreate", "Created", name);
+    pass->active++;
+    return reaction_create(pass->reaction, &pass->tree, KIND_POD, pod);
 }
 
 /* -- Waiting after failures -------------------------------------------------------------------- */

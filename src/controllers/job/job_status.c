@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
 #include "schema/field/condition.h"
@@ -100,8 +101,8 @@ static bool is_restarted_too_often(struct job_pass *pass, int64_t limit)
         for (int list = 0; list < 2 && !pass->pods[i].facts.is_finished; list++) {
             struct doc containers = job_count_part(pass, &pass->pods[i], "status", lists[list]);
 
-            for (uint32_t j = 0; j < tree_count(&containers); j++) {
-                restarts += GET_INT(&containers.elements[j], ContainerStatus.restartCount);
+            FOR_EACH (container, &containers) {
+                restarts += GET_INT(container, ContainerStatus.restartCount);
             }
         }
     }
@@ -228,10 +229,9 @@ static void set_count(struct job_pass *pass, struct doc *status, field_id field,
 static void set_indexes(
     struct job_pass *pass, struct doc *status, field_id field, const struct index_set *set)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = INDEXES_TEXT_MAX};
     enum err err;
 
-    buffer_init(&text, INDEXES_TEXT_MAX);
     err = index_set_write(set, &text);
     if (err != ERR_OK && pass->tree.err == ERR_OK) {
         pass->tree.err = err;
@@ -242,10 +242,7 @@ static void set_indexes(
 enum err job_status_write(struct job_pass *pass)
 {
     struct tree *tree = &pass->tree;
-    struct reaction *reaction = pass->reaction;
-    bool is_fence = reaction->decisions_count > 0;
-    struct doc status = doc_object(), job = tree_shallow(tree, &pass->job);
-    enum err err;
+    struct doc status = doc_object();
 
     if (pass->conditions.count > 0) {
         SET_FIELD(tree, &status, JobStatus.conditions, pass->conditions);
@@ -268,11 +265,5 @@ enum err job_status_write(struct job_pass *pass)
     }
     SET_FIELD(tree, &status, JobStatus.uncountedTerminatedPods, doc_object());
     SET_FIELD(tree, &status, JobStatus.ready, doc_int(pass->ready));
-    SET_FIELD(tree, &job, Job.status, status);
-    err = tree->err != ERR_OK ? tree->err
-                              : reaction_decide(reaction, DECISION_UPDATE, pass->kind, job);
-    if (err == ERR_OK) {
-        reaction->decisions[reaction->decisions_count - 1].is_fence = is_fence;
-    }
-    return err;
+    return reaction_update_status(pass->reaction, tree, KIND_JOB, &pass->job, status);
 }

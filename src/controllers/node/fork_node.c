@@ -8,7 +8,9 @@
  * 240.0.0.0/4 (RFC 1112, section 4), so they cannot be mistaken for those of the source cluster.
  */
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -50,11 +52,10 @@ static bool will_end(const struct reactor_input *input, const struct object *obj
 static enum err update_status(const struct reactor_input *input, const struct object *object,
     struct doc *pod, bool has_ended, struct reaction *reaction)
 {
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
     struct hollow_pod hollow = {.has_ended = has_ended};
     struct doc now, address;
 
-    tree_init(&tree, input->arena);
     now = lookup_now(input, &tree);
     address = address_of(&tree, object);
     if (tree.err == ERR_OK) {
@@ -62,19 +63,7 @@ static enum err update_status(const struct reactor_input *input, const struct ob
         hollow.address = doc_bytes(&address);
         hollow_pod_set_status(&tree, pod, &hollow);
     }
-    return tree.err == ERR_OK
-               ? reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_POD), *pod)
-               : tree.err;
-}
-
-static enum err remove_pod(const struct doc *pod, struct reaction *reaction)
-{
-    enum err err = reaction_decide(reaction, DECISION_DELETE, builtin_kind(KIND_POD), *pod);
-
-    if (err == ERR_OK) {
-        reaction->decisions[reaction->decisions_count - 1].grace_seconds = 0;
-    }
-    return err;
+    return reaction_update(reaction, &tree, KIND_POD, *pod);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -84,17 +73,14 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct bytes phase;
     struct doc pod;
     int64_t seconds;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &pod, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &pod, &object);
-    }
     if (err != ERR_OK || object == NULL || GET_TEXT(&pod, Pod.spec.nodeName).size == 0) {
         return err;
     }
     phase = GET_TEXT(&pod, Pod.status.phase);
     if (HAS(&pod, Pod.metadata.deletionTimestamp)) {
-        return remove_pod(&pod, out_reaction);
+        return reaction_force_delete_pod(out_reaction, pod);
     }
     if (phase.size == 0 || text_is(phase, "Pending")) {
         return update_status(input, object, &pod, false, out_reaction);

@@ -4,7 +4,10 @@
  * beta.kubernetes.io names, so that old selectors still match.
  */
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -48,30 +51,22 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 {
     const struct object *object;
     struct object_key key;
-    struct doc node, labels, metadata;
+    struct doc node, labels;
     struct bytes value;
-    struct tree tree;
-    enum err err = object_key_decode(input->key, &key);
+    struct tree tree = {.arena = input->arena};
+    enum err err = lookup_reconciled(input, &key, &node, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &node, &object);
-    }
     if (err != ERR_OK || object == NULL || !HAS(&node, Node.metadata.labels)) {
         return err;
     }
-    tree_init(&tree, input->arena);
     labels = tree_shallow(&tree, GET(&node, Node.metadata.labels));
     for (size_t i = 0; i < NAMES_COUNT; i++) {
         if (needs_beta_label(object, i, &value)) {
             tree_set(&tree, &labels, names[i].beta, doc_string(value));
         }
     }
-    metadata = tree_shallow(&tree, GET(&node, Node.metadata));
-    SET_FIELD(&tree, &metadata, ObjectMeta.labels, labels);
-    SET_FIELD(&tree, &node, Node.metadata, metadata);
-    return tree.err != ERR_OK
-               ? tree.err
-               : reaction_decide(out_reaction, DECISION_UPDATE, builtin_kind(KIND_NODE), node);
+    SET_METADATA(&tree, &node, ObjectMeta.labels, labels);
+    return reaction_update(out_reaction, &tree, KIND_NODE, node);
 }
 
 const struct reactor node_labels_reactor = {

@@ -4,19 +4,15 @@
  * routes to their pods.
  */
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
-
-static bool is_unchanged(const struct change *change, const char *first, const char *second)
-{
-    return change->before != NULL && change->after != NULL &&
-           bytes_are_equal(object_peek_value(change->before, first, second),
-               object_peek_value(change->after, first, second));
-}
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
@@ -26,13 +22,12 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
     (void)view;
     if ((kind->builtin != KIND_NODE && kind->builtin != KIND_NODE_ROUTE) ||
-        (kind->builtin == KIND_NODE && is_unchanged(change, "spec", "podCIDR") &&
-            is_unchanged(change, "spec", "podCIDRs") &&
-            is_unchanged(change, "status", "addresses"))) {
+        (kind->builtin == KIND_NODE && lookup_is_unchanged(change, "spec", "podCIDR") &&
+            lookup_is_unchanged(change, "spec", "podCIDRs") &&
+            lookup_is_unchanged(change, "status", "addresses"))) {
         return;
     }
-    key = object_key_of("", "nodes", "", "");
-    key.name = lookup_key(object).name;
+    key = lookup_cluster_key(KIND_NODE, lookup_key(object).name);
     lookup_touch(touch, &key);
 }
 
@@ -74,28 +69,22 @@ static void set_routes(struct tree *tree, struct doc *route, const struct doc *n
 static enum err decide(const struct reactor_input *input, const struct doc *there,
     struct bytes name, const struct doc *node, struct reaction *reaction)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_NODE_ROUTE);
     bool needs_route =
         GET_TEXT(node, Node.spec.podCIDR).size > 0 && internal_address(node, false).size > 0;
     bool is_new = there->type == DOC_NULL;
-    struct doc metadata = doc_object();
     struct doc route = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
 
     if (!needs_route) {
-        return is_new ? ERR_OK : reaction_decide(reaction, DECISION_DELETE, kind, *there);
+        return is_new ? ERR_OK : reaction_delete(reaction, KIND_NODE_ROUTE, *there);
     }
-    tree_init(&tree, input->arena);
     if (is_new) {
-        SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_string(name));
-        SET_FIELD(&tree, &route, NodeRoute.metadata, metadata);
+        SET_METADATA(&tree, &route, ObjectMeta.name, doc_string(name));
     } else {
         route = tree_shallow(&tree, there);
     }
     set_routes(&tree, &route, node);
-    return tree.err == ERR_OK
-               ? reaction_decide(reaction, is_new ? DECISION_CREATE : DECISION_UPDATE, kind, route)
-               : tree.err;
+    return reaction_write(reaction, &tree, KIND_NODE_ROUTE, route, is_new);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -103,17 +92,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key, route_key;
     const struct object *object;
     struct doc node, route;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &node, &object);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = lookup_object(input, &key, &node, &object);
-    if (err != ERR_OK) {
-        return err;
-    }
-    route_key = object_key_of("reckon.dev", "noderoutes", "", "");
-    route_key.name = key.name;
+    route_key = lookup_cluster_key(KIND_NODE_ROUTE, key.name);
     err = lookup_object(input, &route_key, &route, &object);
     if (err != ERR_OK) {
         return err;

@@ -210,11 +210,10 @@ static int by_value(const void *a, const void *b)
 static enum err read_topology(
     struct node_cache *cache, struct bytes key, struct placement_topology *topology)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = TABLES_MAX};
     struct labelled *all;
     uint32_t count = 0;
 
-    arena_init(&arena, TABLES_MAX);
     all = arena_alloc_array(&arena, cache->count, sizeof *all);
     *topology =
         (struct placement_topology){.key = bytes_of(arena_copy(&cache->tables, key), key.size),
@@ -266,9 +265,7 @@ enum err node_cache_topology(
 
 static int64_t size_on(const struct placement_node *node, struct bytes name)
 {
-    for (uint32_t i = 0; i < tree_count(node->images); i++) {
-        const struct doc *image = &node->images->elements[i];
-
+    FOR_EACH (image, node->images) {
         if (placement_is_named(GET(image, ContainerImage.names), name)) {
             return GET_INT(image, ContainerImage.sizeBytes);
         }

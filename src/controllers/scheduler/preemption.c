@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/scheduler/node_cache.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -59,32 +60,26 @@ static enum err read_budget(
     struct doc doc;
     enum err err = pick_read(object_body(object), fields, arena, &doc);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     *out_budget = (struct preemption_budget){.namespace = lookup_key(object).namespace,
-        .allowed =
-            err == ERR_OK ? GET_INT(&doc, PodDisruptionBudget.status.disruptionsAllowed) : 0};
-    return err == ERR_OK ? label_selector_read(GET(&doc, PodDisruptionBudget.spec.selector), arena,
-                               &out_budget->selector)
-                         : err;
+        .allowed = GET_INT(&doc, PodDisruptionBudget.status.disruptionsAllowed)};
+    return label_selector_read(
+        GET(&doc, PodDisruptionBudget.spec.selector), arena, &out_budget->selector);
 }
 
 static enum err read_budgets(struct preemption *preemption)
 {
     struct placement *placement = preemption->search->placement;
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    enum err err = object_key_range_of(bytes_of_string("policy"),
-        bytes_of_string("poddisruptionbudgets"), bytes_of(NULL, 0), &range);
+    enum err err = ERR_OK;
 
     if (preemption->has_budgets) {
         return ERR_OK;
     }
-    if (err == ERR_OK) {
-        err = view_list_init(&list, placement->view, &range, bytes_of(NULL, 0), 0);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    lookup_list_all(&list, placement->view, KIND_POD_DISRUPTION_BUDGET);
     preemption->budgets =
         arena_alloc_array(placement->arena, list.left, sizeof *preemption->budgets);
     if (preemption->budgets == NULL) {
@@ -130,13 +125,6 @@ static void mark_protected(struct preemption *preemption, struct lower_pod *pods
 
 /* -- The pods of a node ------------------------------------------------------------------------ */
 
-static bool is_finished(const struct object *pod)
-{
-    struct bytes phase = object_peek_text(pod, "status", "phase");
-
-    return text_is(phase, "Succeeded") || text_is(phase, "Failed");
-}
-
 /* Return the lowest pod priority on the node. It is cached until the node's pods change. */
 static int64_t lowest_on(const struct placement *placement, struct placement_node *node)
 {
@@ -151,7 +139,7 @@ static int64_t lowest_on(const struct placement *placement, struct placement_nod
     while ((pod = index_walk_next(&walk)) != NULL) {
         int64_t priority = object_peek_int(pod, "spec", "priority");
 
-        if (priority < node->lowest && !is_finished(pod)) {
+        if (priority < node->lowest && !lookup_is_finished(pod)) {
             node->lowest = priority;
         }
     }
@@ -213,7 +201,7 @@ static enum err read_pods(struct preemption *preemption, uint32_t place, int64_t
     }
     view_find(&walk, placement->view, INDEX_BY_NODE, placement->nodes[place].name);
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        if (object_peek_int(object, "spec", "priority") < priority && !is_finished(object)) {
+        if (object_peek_int(object, "spec", "priority") < priority && !lookup_is_finished(object)) {
             err = read_lower_pod(preemption, object, place, &pods[count++]);
         }
     }

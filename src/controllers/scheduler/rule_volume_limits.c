@@ -4,7 +4,9 @@
 #include "base/pack.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_needs.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -27,25 +29,20 @@ struct csi_volumes {
 static enum err add_volume(
     struct csi_volumes *csi_volumes, struct csi_volume csi_volume, struct arena *arena)
 {
+    struct csi_volume *items;
+
     for (uint32_t i = 0; i < csi_volumes->count; i++) {
         if (bytes_are_equal(csi_volumes->items[i].volume, csi_volume.volume) &&
             bytes_are_equal(csi_volumes->items[i].driver, csi_volume.driver)) {
             return ERR_OK;
         }
     }
-    if (csi_volumes->count == csi_volumes->capacity) {
-        uint32_t capacity = csi_volumes->capacity == 0 ? 16 : 2 * csi_volumes->capacity;
-        struct csi_volume *grown = arena_alloc_array(arena, capacity, sizeof *grown);
-
-        if (grown == NULL) {
-            return arena_refusal(arena, capacity * sizeof *grown);
-        }
-        if (csi_volumes->count > 0) {
-            memcpy(grown, csi_volumes->items, csi_volumes->count * sizeof *grown);
-        }
-        csi_volumes->items = grown;
-        csi_volumes->capacity = capacity;
+    items = arena_array_reserve(
+        arena, csi_volumes->items, csi_volumes->count, &csi_volumes->capacity, sizeof *items);
+    if (items == NULL) {
+        return arena_refusal(arena, arena_array_next_capacity(csi_volumes->count) * sizeof *items);
     }
+    csi_volumes->items = items;
     csi_volumes->items[csi_volumes->count++] = csi_volume;
     return ERR_OK;
 }
@@ -58,42 +55,34 @@ static enum err add_claim(const struct view *view, struct bytes namespace, struc
     static const struct pick csi[] = {{"driver", NULL}, {NULL, NULL}};
     static const struct pick spec[] = {{"csi", csi}, {NULL, NULL}};
     static const struct pick needed[] = {{"spec", spec}, {NULL, NULL}};
+    static const struct pick provisioner[] = {{"provisioner", NULL}, {NULL, NULL}};
     struct object_key key = {.resource = bytes_of_string("persistentvolumeclaims"),
         .namespace = namespace,
         .name = name};
-    const struct object *claim = view_get(view, &key), *other;
+    const struct object *claim = view_get(view, &key);
     struct csi_volume csi_volume = {0};
     struct doc doc;
-    enum err err = ERR_OK;
+    field_id driver;
+    enum err err;
 
     if (claim == NULL) {
         return ERR_OK; /* The VolumeBinding rule reports a missing claim. */
     }
     csi_volume.volume = object_peek_text(claim, "spec", "volumeName");
     if (csi_volume.volume.size > 0) {
-        key = object_key_of("", "persistentvolumes", "", "");
-        key.name = csi_volume.volume;
-        other = view_get(view, &key);
-        err = other == NULL ? ERR_NOT_FOUND : pick_read(object_body(other), needed, arena, &doc);
-        csi_volume.driver =
-            err == ERR_OK ? GET_TEXT(&doc, PersistentVolume.spec.csi.driver) : bytes_of(NULL, 0);
+        driver = FIELD(PersistentVolume.spec.csi.driver);
+        err = lookup_fields(view, "", "persistentvolumes", csi_volume.volume, needed, arena, &doc);
     } else {
-        key = object_key_of("storage.k8s.io", "storageclasses", "", "");
-        key.name = object_peek_text(claim, "spec", "storageClassName");
-        other = key.name.size == 0 ? NULL : view_get(view, &key);
-        if (other != NULL) {
-            static const struct pick provisioner[] = {{"provisioner", NULL}, {NULL, NULL}};
-
-            err = pick_read(object_body(other), provisioner, arena, &doc);
-            csi_volume.driver =
-                err == ERR_OK ? GET_TEXT(&doc, StorageClass.provisioner) : bytes_of(NULL, 0);
-        }
+        driver = FIELD(StorageClass.provisioner);
+        err = lookup_fields(view, "storage.k8s.io", "storageclasses",
+            object_peek_text(claim, "spec", "storageClassName"), provisioner, arena, &doc);
         csi_volume.volume = text_format(arena, "%.*s/%.*s", TEXT_OF(namespace), TEXT_OF(name));
     }
-    if (err != ERR_OK || csi_volume.driver.size == 0) {
-        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    if (err != ERR_OK) {
+        return err;
     }
-    return add_volume(csi_volumes, csi_volume, arena);
+    csi_volume.driver = field_get_text(&doc, driver);
+    return csi_volume.driver.size == 0 ? ERR_OK : add_volume(csi_volumes, csi_volume, arena);
 }
 
 static enum err add_pod(const struct view *view, const struct object *pod, struct arena *arena,
@@ -112,9 +101,10 @@ static enum err add_pod(const struct view *view, const struct object *pod, struc
     for (uint32_t i = 0; err == ERR_OK && i < names.count; i++) {
         err = add_claim(view, key.namespace, names.items[i], arena, csi_volumes);
     }
-    if (err == ERR_OK) {
-        err = pick_read(object_body(pod), needed, arena, &doc);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = pick_read(object_body(pod), needed, arena, &doc);
     volumes = err == ERR_OK ? GET(&doc, Pod.spec.volumes) : NULL;
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(volumes); i++) {
         const struct doc *one = &volumes->elements[i];
@@ -157,9 +147,7 @@ static enum err read_node(
 
     view_find(&walk, placement->view, INDEX_BY_NODE, name);
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        struct bytes phase = object_peek_text(object, "status", "phase");
-
-        if (has_volumes(object) && !text_is(phase, "Succeeded") && !text_is(phase, "Failed")) {
+        if (has_volumes(object) && !lookup_is_finished(object)) {
             err = add_pod(placement->view, object, search->arena, csi_volumes);
         }
     }
@@ -200,13 +188,9 @@ static enum err read_csi_node(const struct rule_search *search, uint32_t place, 
     static const struct pick driver[] = {{"name", NULL}, {"allocatable", room}, {NULL, NULL}};
     static const struct pick spec[] = {{"drivers", driver}, {NULL, NULL}};
     static const struct pick needed[] = {{"spec", spec}, {NULL, NULL}};
-    struct object_key key = object_key_of("storage.k8s.io", "csinodes", "", "");
-    const struct object *object;
 
-    key.name = search->placement->nodes[place].name;
-    object = view_get(search->placement->view, &key);
-    *out = doc_null();
-    return object == NULL ? ERR_OK : pick_read(object_body(object), needed, search->arena, out);
+    return lookup_fields(search->placement->view, "storage.k8s.io", "csinodes",
+        search->placement->nodes[place].name, needed, search->arena, out);
 }
 
 static int64_t count_of(const struct csi_volumes *csi_volumes, struct bytes driver)
@@ -224,14 +208,10 @@ static enum err read_driver_policy(const struct rule_search *search, struct csi_
 {
     static const struct pick spec[] = {{"preventPodSchedulingIfMissing", NULL}, {NULL, NULL}};
     static const struct pick needed[] = {{"spec", spec}, {NULL, NULL}};
-    struct object_key key = object_key_of("storage.k8s.io", "csidrivers", "", "");
-    const struct object *object;
-    struct doc doc = doc_null();
-    enum err err;
+    struct doc doc;
+    enum err err = lookup_fields(search->placement->view, "storage.k8s.io", "csidrivers",
+        csi_volume->driver, needed, search->arena, &doc);
 
-    key.name = csi_volume->driver;
-    object = view_get(search->placement->view, &key);
-    err = object == NULL ? ERR_OK : pick_read(object_body(object), needed, search->arena, &doc);
     if (err == ERR_OK && GET_BOOL(&doc, CSIDriver.spec.preventPodSchedulingIfMissing)) {
         csi_volume->missing = text_format(search->arena,
             "%.*s CSI driver is not installed on the node", TEXT_OF(csi_volume->driver));

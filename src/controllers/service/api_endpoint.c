@@ -12,7 +12,9 @@
 #include "base/doc_msgpack.h"
 #include "base/ip.h"
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/slice_labels.h"
@@ -107,15 +109,11 @@ static bool is_member(const struct reactor_input *input, const struct object *re
 
 static enum err read_servers(const struct reactor_input *input, struct servers *servers)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string("reckon.dev"), bytes_of_string("apiservers"), bytes_of(NULL, 0), &range);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, input->view, &range, bytes_of(NULL, 0), 0);
-    }
+    lookup_list_resource(&list, input->view, "reckon.dev", "apiservers", bytes_of(NULL, 0));
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         err = is_member(input, object) ? read_record(input, object, servers) : ERR_OK;
     }
@@ -179,12 +177,8 @@ static enum err put(const struct reactor_input *input, struct tree *tree, enum b
     struct bytes name, const char *label, const char *value, const struct doc *desired,
     struct reaction *reaction)
 {
-    const struct schema_kind *kind = builtin_kind(builtin);
-    struct object_key key = {.group = bytes_of_string(kind->stored_group),
-        .resource = bytes_of_string(kind->plural),
-        .namespace = bytes_of_string("default"),
-        .name = name};
-    struct doc old, doc, metadata = doc_object(), labels = doc_object();
+    struct object_key key = lookup_key_in(builtin, bytes_of_string("default"), name);
+    struct doc old, doc, metadata, labels = doc_object();
     const struct object *object;
     enum err err = lookup_object(input, &key, &old, &object);
 
@@ -192,9 +186,7 @@ static enum err put(const struct reactor_input *input, struct tree *tree, enum b
         return err;
     }
     doc = object == NULL ? doc_object() : tree_shallow(tree, &old);
-    if (object != NULL) {
-        metadata = tree_shallow(tree, GET(&old, Object.metadata));
-    }
+    metadata = tree_shallow(tree, GET(&old, Object.metadata));
     tree_set(tree, &labels, label, doc_text(value));
     SET_FIELD(tree, &metadata, ObjectMeta.name, doc_string(name));
     SET_FIELD(tree, &metadata, ObjectMeta.namespace, doc_text("default"));
@@ -206,7 +198,7 @@ static enum err put(const struct reactor_input *input, struct tree *tree, enum b
     if (tree->err != ERR_OK || (object != NULL && doc_is_equal(&old, &doc))) {
         return tree->err;
     }
-    return reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE, kind, doc);
+    return reaction_write(reaction, tree, builtin, doc, object == NULL);
 }
 
 /* The first slice is named after the Service, as clients expect. */
@@ -259,9 +251,7 @@ static enum err delete_unused_slices(
         if ((text_begins(key.name, NAME "-v4-") || text_begins(key.name, NAME "-v6-")) &&
             !is_used(input, servers, key.name)) {
             err = lookup_object(input, &key, &doc, &object);
-            err = err == ERR_OK ? reaction_decide(reaction, DECISION_DELETE,
-                                      builtin_kind(KIND_ENDPOINT_SLICE), doc)
-                                : err;
+            err = err == ERR_OK ? reaction_delete(reaction, KIND_ENDPOINT_SLICE, doc) : err;
         }
     }
     return err;
@@ -307,10 +297,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 {
     struct servers servers = {.count = 0};
     struct doc subsets = doc_array(), desired = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
     enum err err = read_servers(input, &servers);
 
-    tree_init(&tree, input->arena);
     out_reaction->again_ms = input->now_ms + SYNC_PERIOD_MS;
     out_reaction->is_separate = true;
     if (err != ERR_OK || !servers.has_any) {

@@ -7,7 +7,9 @@
 #include "controllers/service/endpoint.h"
 
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/service_pods.h"
@@ -55,28 +57,19 @@ static void enqueue_services_of_node(
     }
 }
 
-static bool is_same(const struct change *change, const char *first, const char *second)
-{
-    return change->before != NULL && change->after != NULL &&
-           bytes_are_equal(object_peek_value(change->before, first, second),
-               object_peek_value(change->after, first, second));
-}
-
 /* Topology hints depend on the zones, readiness and CPUs of all nodes. */
 static void enqueue_shared_services(
     const struct change *change, const struct view *view, struct reactor_touch *touch)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *service;
 
-    if ((is_same(change, "metadata", "labels") && is_same(change, "spec", "taints") &&
-            is_same(change, "status", "allocatable")) ||
-        object_key_range_of(
-            bytes_of(NULL, 0), bytes_of_string("services"), bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (lookup_is_unchanged(change, "metadata", "labels") &&
+        lookup_is_unchanged(change, "spec", "taints") &&
+        lookup_is_unchanged(change, "status", "allocatable")) {
         return;
     }
+    lookup_list_all(&list, view, KIND_SERVICE);
     while ((service = view_list_next(&list)) != NULL) {
         if (endpoint_topology_is_enabled(service)) {
             reactor_touch(touch, object_key_encoded(service));
@@ -138,7 +131,7 @@ static enum err delete_endpoints(
         !text_is(manager, ENDPOINT_SET_MANAGER)) {
         return err;
     }
-    return reaction_decide(reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINTS), doc);
+    return reaction_delete(reaction, KIND_ENDPOINTS, doc);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -149,15 +142,18 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct tree tree;
     enum err err = object_key_decode(input->key, &key);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     tree_init(&tree, input->arena);
-    service = err == ERR_OK ? view_get(input->view, &key) : NULL;
-    if (err == ERR_OK && service == NULL) {
+    service = view_get(input->view, &key);
+    if (service == NULL) {
         return delete_endpoints(input, key, out_reaction);
     }
-    if (err != ERR_OK || object_peek_has(service, "metadata", "deletionTimestamp") ||
+    if (object_peek_has(service, "metadata", "deletionTimestamp") ||
         !object_peek_has(service, "spec", "selector") ||
         text_is(object_peek_text(service, "spec", "type"), "ExternalName")) {
-        return err;
+        return ERR_OK;
     }
     out_reaction->is_separate = true;
     err = endpoint_set_read(input, &tree, service, &set);

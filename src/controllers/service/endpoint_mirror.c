@@ -4,7 +4,10 @@
  * selector to EndpointSlices, because the components that route traffic read only EndpointSlices.
  */
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/name_suffix.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
@@ -86,7 +89,7 @@ static enum err put_slice(
     struct mirror *mirror, int family, const struct doc *endpoints, const struct doc *ports)
 {
     struct tree *tree = &mirror->tree;
-    struct doc old, slice, metadata;
+    struct doc old, slice;
     bool is_new, is_other;
     enum err err = next_existing(mirror, &old);
 
@@ -96,22 +99,18 @@ static enum err put_slice(
     is_other = old.type != DOC_NULL &&
                !text_is(GET_TEXT(&old, EndpointSlice.addressType), family == 0 ? "IPv4" : "IPv6");
     if (is_other) { /* addressType is immutable. */
-        err = reaction_decide(
-            mirror->reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), old);
+        err = reaction_delete(mirror->reaction, KIND_ENDPOINT_SLICE, old);
     }
     is_new = is_other || old.type == DOC_NULL;
     slice = is_new ? new_slice(mirror) : tree_shallow(tree, &old);
-    metadata = tree_shallow(tree, GET(&slice, EndpointSlice.metadata));
-    SET_FIELD(tree, &metadata, ObjectMeta.labels, mirror->labels);
-    SET_FIELD(tree, &slice, EndpointSlice.metadata, metadata);
+    SET_METADATA(tree, &slice, ObjectMeta.labels, mirror->labels);
     SET_FIELD(tree, &slice, EndpointSlice.addressType, doc_text(family == 0 ? "IPv4" : "IPv6"));
     SET_FIELD(tree, &slice, EndpointSlice.endpoints, *endpoints);
     SET_FIELD(tree, &slice, EndpointSlice.ports, *ports);
     if (err != ERR_OK || tree->err != ERR_OK || (!is_new && doc_is_equal(&old, &slice))) {
         return err != ERR_OK ? err : tree->err;
     }
-    return reaction_decide(mirror->reaction, is_new ? DECISION_CREATE : DECISION_UPDATE,
-        builtin_kind(KIND_ENDPOINT_SLICE), slice);
+    return reaction_write(mirror->reaction, tree, KIND_ENDPOINT_SLICE, slice, is_new);
 }
 
 /* -- Slice contents ---------------------------------------------------------------------------- */
@@ -193,9 +192,8 @@ static bool should_mirror(const struct mirror *mirror)
            !(object_peek_label(mirror->object,
                  bytes_of_string("endpointslice.kubernetes.io/skip-mirror"), &value) &&
                text_is(value, "true")) &&
-           (annotations == NULL ||
-               doc_get(annotations, bytes_of_string("control-plane.alpha.kubernetes.io/leader")) ==
-                   NULL);
+           doc_get(annotations, bytes_of_string("control-plane.alpha.kubernetes.io/leader")) ==
+               NULL;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -205,12 +203,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct doc rest;
     uint64_t seed;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &mirror.endpoints, &mirror.object);
 
     tree_init(&mirror.tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &mirror.endpoints, &mirror.object);
-    }
     if (err != ERR_OK || mirror.object == NULL) {
         return err; /* The slices of deleted Endpoints are garbage-collected. */
     }
@@ -223,13 +218,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     for (uint32_t i = 0; err == ERR_OK && i < 2 * tree_count(subsets); i++) {
         err = mirror_family(&mirror, &subsets->elements[i / 2], (int)(i % 2));
     }
-    do {
-        err = err == ERR_OK ? next_existing(&mirror, &rest) : err;
-        if (err == ERR_OK && rest.type != DOC_NULL) {
-            err = reaction_decide(
-                out_reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), rest);
+    while (err == ERR_OK) {
+        err = next_existing(&mirror, &rest);
+        if (err != ERR_OK || rest.type == DOC_NULL) {
+            return err;
         }
-    } while (err == ERR_OK && rest.type != DOC_NULL);
+        err = reaction_delete(out_reaction, KIND_ENDPOINT_SLICE, rest);
+    }
     return err;
 }
 

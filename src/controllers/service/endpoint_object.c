@@ -3,6 +3,8 @@
  * Writes the Endpoints object of a Service with a selector. Old clients read it instead of
  * EndpointSlices.
  */
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
 #include "controllers/service/endpoint.h"
@@ -113,8 +115,7 @@ static struct doc make_metadata(struct builder *builder, const struct doc *old)
     const struct doc *given = GET(from, ObjectMeta.labels), *before = GET(old, Object.metadata);
     struct doc metadata = tree_shallow(tree, before);
     struct doc labels = tree_shallow(tree, given);
-    const struct doc *existing = GET(&metadata, ObjectMeta.annotations);
-    struct doc annotations = tree_shallow(tree, existing);
+    struct doc annotations = tree_shallow(tree, GET(&metadata, ObjectMeta.annotations));
 
     tree_set(tree, &labels, ENDPOINT_SET_MANAGED_BY, doc_text(ENDPOINT_SET_MANAGER));
     if (TEXT_IS(&builder->set->service, Service.spec.clusterIP, "None")) {
@@ -129,11 +130,7 @@ static struct doc make_metadata(struct builder *builder, const struct doc *old)
     } else {
         (void)doc_object_remove(&annotations, bytes_of_string(OVER_CAPACITY));
     }
-    if (annotations.count > 0) {
-        SET_FIELD(tree, &metadata, ObjectMeta.annotations, annotations);
-    } else {
-        (void)doc_object_remove(&metadata, bytes_of_string("annotations"));
-    }
+    object_edit_set_or_remove(tree, &metadata, FIELD(ObjectMeta.annotations), annotations);
     return metadata;
 }
 
@@ -159,17 +156,10 @@ enum err endpoint_object_decide(struct endpoint_set *set, struct reaction *react
     desired = object == NULL ? doc_object() : tree_shallow(set->tree, &old);
     SET_FIELD(set->tree, &desired, Endpoints.metadata,
         make_metadata(&builder, object == NULL ? NULL : &old));
-    if (subsets.count > 0) {
-        SET_FIELD(set->tree, &desired, Endpoints.subsets, subsets);
-    } else {
-        (void)doc_object_remove(&desired, bytes_of_string("subsets"));
-    }
+    object_edit_set_or_remove(set->tree, &desired, FIELD(Endpoints.subsets), subsets);
     if (set->tree->err != ERR_OK || (object != NULL && doc_is_equal(&old, &desired))) {
         return set->tree->err;
     }
     endpoint_set_stamp(set, &desired);
-    return set->tree->err != ERR_OK
-               ? set->tree->err
-               : reaction_decide(reaction, object == NULL ? DECISION_CREATE : DECISION_UPDATE,
-                     builtin_kind(KIND_ENDPOINTS), desired);
+    return reaction_write(reaction, set->tree, KIND_ENDPOINTS, desired, object == NULL);
 }

@@ -4,6 +4,7 @@
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 
@@ -63,7 +64,6 @@ static void add_address(struct endpoint_pod *pod, struct bytes address)
 
 void endpoint_pod_read(const struct object *object, struct endpoint_pod *out_pod)
 {
-    struct bytes phase = object_peek_text(object, "status", "phase");
     struct pack_reader reader;
     uint32_t count = begin_list(object, "podIPs", &reader);
     struct bytes address[2];
@@ -74,7 +74,7 @@ void endpoint_pod_read(const struct object *object, struct endpoint_pod *out_pod
         .subdomain = object_peek_text(object, "spec", "subdomain"),
         .is_ready = is_ready(object),
         .is_terminating = object_peek_has(object, "metadata", "deletionTimestamp"),
-        .is_finished = text_is(phase, "Succeeded") || text_is(phase, "Failed")};
+        .is_finished = lookup_is_finished(object)};
     (void)!object_key_decode(object_key_encoded(object), &out_pod->key);
     for (uint32_t i = 0; i < count && reader.err == ERR_OK; i++) {
         read_pair(&reader, "ip", "", address);

@@ -5,6 +5,8 @@
  */
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/common/arena_array.h"
+#include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
 #include "controllers/service/endpoint.h"
@@ -14,8 +16,6 @@
 #include "schema/moment.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-
-enum { FIRST_CAPACITY = 16 };
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
@@ -57,9 +57,7 @@ static enum err resolve_port(struct endpoint_set *set, const struct doc *port,
     SET_FIELD(set->tree, &resolved, DiscoveryEndpointPort.protocol,
         doc_string(GET_TEXT(port, ServicePort.protocol)));
     SET_FIELD(set->tree, &resolved, DiscoveryEndpointPort.port, doc_int(number));
-    if (app_protocol != NULL) {
-        SET_FIELD(set->tree, &resolved, DiscoveryEndpointPort.appProtocol, *app_protocol);
-    }
+    SET_OPTIONAL(set->tree, &resolved, DiscoveryEndpointPort.appProtocol, app_protocol);
     *out_port = resolved;
     return set->tree->err;
 }
@@ -79,25 +77,20 @@ static bool has_named_target(const struct doc *ports)
 /* Find or add the group with these ports. Groups are few, so a linear search is enough. */
 static enum err find_group(struct endpoint_set *set, struct doc ports, uint32_t *out_group)
 {
+    struct doc *groups;
+
     for (uint32_t i = 0; i < set->groups_count; i++) {
         if (doc_is_equal(&set->groups[i], &ports)) {
             *out_group = i;
             return ERR_OK;
         }
     }
-    if (set->groups_count == set->groups_capacity) {
-        uint32_t capacity = set->groups_capacity == 0 ? FIRST_CAPACITY : 2 * set->groups_capacity;
-        struct doc *groups = arena_alloc_array(set->input->arena, capacity, sizeof *groups);
-
-        if (groups == NULL) {
-            return ERR_NO_MEMORY;
-        }
-        for (uint32_t i = 0; i < set->groups_count; i++) {
-            groups[i] = set->groups[i];
-        }
-        set->groups = groups;
-        set->groups_capacity = capacity;
+    groups = arena_array_reserve(
+        set->input->arena, set->groups, set->groups_count, &set->groups_capacity, sizeof *groups);
+    if (groups == NULL) {
+        return ERR_NO_MEMORY;
     }
+    set->groups = groups;
     *out_group = set->groups_count;
     set->groups[set->groups_count++] = ports;
     return ERR_OK;
@@ -108,51 +101,32 @@ static enum err choose_group(
 {
     const struct doc *ports = GET(&set->service, Service.spec.ports);
     struct doc resolved = doc_array();
-    enum err err = ERR_OK;
 
     if (set->groups_count > 0 && !has_named_target(ports)) {
         *out_group = 0; /* Numeric target ports are the same for all pods. */
         return ERR_OK;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(ports); i++) {
+    FOR_EACH (service_port, ports) {
         struct doc port;
+        enum err err = resolve_port(set, service_port, pod, &port);
 
-        err = resolve_port(set, &ports->elements[i], pod, &port);
-        if (err == ERR_OK && port.type == DOC_OBJECT) {
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (port.type == DOC_OBJECT) {
             tree_append(set->tree, &resolved, port);
         }
     }
-    if (err != ERR_OK || set->tree->err != ERR_OK) {
-        return err != ERR_OK ? err : set->tree->err;
-    }
-    return find_group(set, resolved, out_group);
+    return set->tree->err != ERR_OK ? set->tree->err : find_group(set, resolved, out_group);
 }
 
 /* -- Pods -------------------------------------------------------------------------------------- */
-
-static struct endpoint *add(struct endpoint_set *set)
-{
-    if (set->count == set->capacity) {
-        uint32_t capacity = set->capacity == 0 ? FIRST_CAPACITY : 2 * set->capacity;
-        struct endpoint *items = arena_alloc_array(set->input->arena, capacity, sizeof *items);
-
-        if (items == NULL) {
-            return NULL;
-        }
-        if (set->count > 0) {
-            memcpy(items, set->items, set->count * sizeof *items);
-        }
-        set->items = items;
-        set->capacity = capacity;
-    }
-    return &set->items[set->count++];
-}
 
 static enum err consider(struct endpoint_set *set, const struct object *object)
 {
     bool publishes_unready = GET_BOOL(&set->service, Service.spec.publishNotReadyAddresses);
     struct endpoint_pod pod;
-    struct endpoint *endpoint;
+    struct endpoint *items;
     uint32_t group;
     enum err err;
 
@@ -161,11 +135,16 @@ static enum err consider(struct endpoint_set *set, const struct object *object)
         return ERR_OK;
     }
     err = choose_group(set, object, &group);
-    endpoint = err == ERR_OK ? add(set) : NULL;
-    if (endpoint == NULL) {
-        return err == ERR_OK ? ERR_NO_MEMORY : err;
+    if (err != ERR_OK) {
+        return err;
     }
-    *endpoint = (struct endpoint){.pod = pod,
+    items = arena_array_reserve(
+        set->input->arena, set->items, set->count, &set->capacity, sizeof *items);
+    if (items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    set->items = items;
+    set->items[set->count++] = (struct endpoint){.pod = pod,
         .zone = zone_of(set, pod.node),
         .group = group,
         .is_ready = publishes_unready || (pod.is_ready && !pod.is_terminating)};
@@ -230,8 +209,7 @@ void endpoint_set_stamp(struct endpoint_set *set, struct doc *object)
 {
     static const char key[] = "endpoints.kubernetes.io/last-change-trigger-time";
     struct tree *tree = set->tree;
-    struct doc metadata = tree_shallow(tree, GET(object, Object.metadata));
-    struct doc annotations = tree_shallow(tree, GET(&metadata, ObjectMeta.annotations));
+    struct doc annotations = tree_shallow(tree, GET(object, Object.metadata.annotations));
     char text[MOMENT_TEXT_MAX];
     struct moment moment;
 
@@ -244,6 +222,5 @@ void endpoint_set_stamp(struct endpoint_set *set, struct doc *object)
         set->changed > lookup_seconds(tree_text(&annotations, key))
             ? tree_copy_text(tree, bytes_of(text, moment_write(&moment, false, text)))
             : lookup_now(set->input, tree));
-    SET_FIELD(tree, &metadata, ObjectMeta.annotations, annotations);
-    SET_FIELD(tree, object, Object.metadata, metadata);
+    SET_METADATA(tree, object, ObjectMeta.annotations, annotations);
 }

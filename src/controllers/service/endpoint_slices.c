@@ -7,6 +7,7 @@
  * then into new slices.
  */
 #include "base/text.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/name_suffix.h"
 #include "controllers/ownership.h"
@@ -114,19 +115,13 @@ static struct doc make_endpoint(struct slices *slices, uint32_t at)
 
 static struct slice *add_slice(struct slices *slices)
 {
-    if (slices->count == slices->capacity) {
-        uint32_t capacity = slices->capacity == 0 ? 8 : 2 * slices->capacity;
-        struct slice *items = arena_alloc_array(slices->set->input->arena, capacity, sizeof *items);
+    struct slice *items = arena_array_reserve(
+        slices->set->input->arena, slices->items, slices->count, &slices->capacity, sizeof *items);
 
-        if (items == NULL) {
-            return NULL;
-        }
-        if (slices->count > 0) {
-            memcpy(items, slices->items, slices->count * sizeof *items);
-        }
-        slices->items = items;
-        slices->capacity = capacity;
+    if (items == NULL) {
+        return NULL;
     }
+    slices->items = items;
     slices->items[slices->count] = (struct slice){.endpoints = doc_array(), .group = UINT32_MAX};
     return &slices->items[slices->count++];
 }

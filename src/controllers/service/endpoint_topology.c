@@ -11,6 +11,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/service/endpoint.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
@@ -48,14 +49,13 @@ bool endpoint_topology_is_enabled(const struct object *service)
 {
     static const char *const names[] = {"service.kubernetes.io/topology-mode",
         "service.kubernetes.io/topology-aware-hints"}; /* The deprecated name. */
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = VALUE_MAX};
     struct bytes value = bytes_of(NULL, 0);
     struct doc annotations;
 
     if (!object_peek_has(service, "metadata", "annotations")) {
         return false;
     }
-    arena_init(&arena, VALUE_MAX);
     annotations = read_value(service, "metadata", "annotations", &arena);
     for (unsigned i = 0; i < 2 && value.size == 0; i++) {
         value = tree_text(&annotations, names[i]);
@@ -73,8 +73,8 @@ static bool is_counted(const struct object *node, struct arena *arena)
     struct doc taints = read_value(node, "spec", "taints", arena);
     struct bytes value;
 
-    for (uint32_t i = 0; i < tree_count(&taints); i++) {
-        struct bytes key = GET_TEXT(&taints.elements[i], Taint.key);
+    FOR_EACH (taint, &taints) {
+        struct bytes key = GET_TEXT(taint, Taint.key);
 
         if (text_is(key, "node.kubernetes.io/not-ready") ||
             text_is(key, "node.kubernetes.io/unreachable")) {
@@ -115,16 +115,11 @@ static bool add_node(struct zones *zones, const struct object *node, struct aren
 
 static bool read_zones(const struct endpoint_set *set, struct zones *zones)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *node;
     bool is_known = true;
 
-    if (object_key_range_of(
-            bytes_of_string(""), bytes_of_string("nodes"), bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, set->input->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return false;
-    }
+    lookup_list_all(&list, set->input->view, KIND_NODE);
     while (is_known && (node = view_list_next(&list)) != NULL) {
         struct arena_mark mark = arena_mark(set->input->arena);
 

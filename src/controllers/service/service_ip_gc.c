@@ -5,7 +5,10 @@
  */
 #include "base/ip.h"
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/status/status_condition.h"
@@ -46,24 +49,13 @@ static enum err release_address(const struct reactor_input *input, struct reacti
     const struct object *object;
     struct doc doc;
     bool is_stale = false;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err != ERR_OK) {
+    if (err != ERR_OK || object == NULL) {
         return err;
     }
-    err = lookup_object(input, &key, &doc, &object);
-    if (err != ERR_OK) {
-        return err;
-    }
-    if (object != NULL) {
-        err = service_alloc_is_stale(input->view, object, input->arena, &is_stale);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    return is_stale
-               ? reaction_decide(out_reaction, DECISION_DELETE, builtin_kind(KIND_IP_ADDRESS), doc)
-               : ERR_OK;
+    err = service_alloc_is_stale(input->view, object, input->arena, &is_stale);
+    return err == ERR_OK && is_stale ? reaction_delete(out_reaction, KIND_IP_ADDRESS, doc) : err;
 }
 
 const struct reactor service_ip_gc_reactor = {.name = "service-ip-repair-controller",
@@ -94,25 +86,15 @@ static bool has_address(const struct doc *range, const struct ip *ip)
     return false;
 }
 
-/* Walk all objects of a resource of the group. */
-static enum err begin_walk(
-    const struct reactor_input *input, const char *resource, struct view_list *list)
-{
-    struct object_key_range range;
-    enum err err = object_key_range_of(
-        bytes_of_string(GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
-
-    return err == ERR_OK ? view_list_init(list, input->view, &range, bytes_of(NULL, 0), 0) : err;
-}
-
 /* Whether another ServiceCIDR that is not being deleted also contains the address. */
 static enum err is_elsewhere(const struct reactor_input *input, struct bytes own,
     const struct ip *ip, bool *out_is_elsewhere)
 {
     struct view_list list;
     const struct object *object;
-    enum err err = begin_walk(input, "servicecidrs", &list);
+    enum err err = ERR_OK;
 
+    lookup_list_all(&list, input->view, KIND_SERVICE_CIDR);
     *out_is_elsewhere = false;
     while (err == ERR_OK && !*out_is_elsewhere && (object = view_list_next(&list)) != NULL) {
         struct doc other;
@@ -133,8 +115,9 @@ static enum err is_in_use(
 {
     struct view_list list;
     const struct object *object;
-    enum err err = begin_walk(input, "ipaddresses", &list);
+    enum err err = ERR_OK;
 
+    lookup_list_all(&list, input->view, KIND_IP_ADDRESS);
     *out_is_in_use = false;
     while (err == ERR_OK && !*out_is_in_use && (object = view_list_next(&list)) != NULL) {
         bool is_safe = false;
@@ -170,19 +153,13 @@ static struct doc make_status(const struct reactor_input *input, struct tree *tr
 
 static enum err sync_range(const struct reactor_input *input, struct reaction *out_reaction)
 {
-    struct doc finalizer = doc_text(FINALIZER), finalizers = doc_array();
     struct object_key key;
     const struct object *object;
-    const struct doc *given;
-    struct doc range, updated, metadata;
-    struct tree tree;
+    struct doc range, updated;
+    struct tree tree = {.arena = input->arena};
     bool is_terminating, is_held = true;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &range, &object);
 
-    tree_init(&tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &range, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }
@@ -191,19 +168,11 @@ static enum err sync_range(const struct reactor_input *input, struct reaction *o
         err = is_in_use(input, &range, &is_held);
         out_reaction->again_ms = is_held ? input->now_ms + RETRY_MS : 0;
     }
-    given = GET(&range, Object.metadata.finalizers);
-    FOR_EACH (item, given) {
-        if (!doc_is_equal(item, &finalizer)) {
-            tree_append(&tree, &finalizers, *item);
-        }
-    }
-    if (is_held) {
-        tree_append(&tree, &finalizers, finalizer);
-    }
-    metadata = tree_shallow(&tree, GET(&range, Object.metadata));
-    SET_FIELD(&tree, &metadata, ObjectMeta.finalizers, finalizers);
     updated = tree_shallow(&tree, &range);
-    SET_FIELD(&tree, &updated, Object.metadata, metadata);
+    object_edit_remove_finalizer(&tree, &updated, FINALIZER);
+    if (is_held) {
+        object_edit_add_finalizer(&tree, &updated, FINALIZER);
+    }
     SET_FIELD(
         &tree, &updated, ServiceCIDR.status, make_status(input, &tree, &range, is_terminating));
     if (err != ERR_OK || tree.err != ERR_OK || doc_is_equal(&range, &updated)) {

@@ -15,6 +15,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/slice_labels.h"
@@ -68,19 +69,11 @@ static bool is_balanced(const struct object *service)
     return service != NULL && text_is(object_peek_text(service, "spec", "type"), "LoadBalancer");
 }
 
-static bool mentions(
-    const struct object *service, const char *first, const char *second, const char *text)
-{
-    struct bytes packed = object_peek_value(service, first, second);
-
-    return packed.size > 0 && memmem(packed.base, packed.size, text, strlen(text)) != NULL;
-}
-
 /* Whether a Service that this controller does not serve may still have its mark. */
 static bool may_be_marked(const struct object *service)
 {
-    return service != NULL && (mentions(service, "status", "conditions", MARK) ||
-                                  mentions(service, "metadata", "annotations", OLD_MARK));
+    return service != NULL && (lookup_mentions(service, "status", "conditions", MARK) ||
+                                  lookup_mentions(service, "metadata", "annotations", OLD_MARK));
 }
 
 static bool is_served(const struct pass *pass, const struct object *service)
@@ -118,13 +111,6 @@ static bool is_api(const struct object *endpoints)
     return text_is(key.namespace, "default") && text_is(key.name, "kubernetes");
 }
 
-static bool is_unchanged(const struct change *change, const char *first, const char *second)
-{
-    return change->before != NULL && change->after != NULL &&
-           bytes_are_equal(object_peek_value(change->before, first, second),
-               object_peek_value(change->after, first, second));
-}
-
 /* Node readiness is read from taints, because heartbeats change the conditions too often. */
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
@@ -137,9 +123,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
             (is_local_slice(view, change->before) || is_local_slice(view, change->after))) ||
         (kind->builtin == KIND_ENDPOINTS &&
             is_api(change->after != NULL ? change->after : change->before)) ||
-        (kind->builtin == KIND_NODE && (!is_unchanged(change, "status", "addresses") ||
-                                           !is_unchanged(change, "spec", "taints") ||
-                                           !is_unchanged(change, "metadata", "labels")))) {
+        (kind->builtin == KIND_NODE && (!lookup_is_unchanged(change, "status", "addresses") ||
+                                           !lookup_is_unchanged(change, "spec", "taints") ||
+                                           !lookup_is_unchanged(change, "metadata", "labels")))) {
         reactor_touch(touch, bytes_of_string(KEY));
     }
 }
@@ -163,8 +149,8 @@ static bool is_ready(struct pass *pass, const struct object *node)
     struct doc taints = read_list(pass, node, "spec", "taints");
     struct bytes value;
 
-    for (uint32_t i = 0; i < tree_count(&taints); i++) {
-        struct bytes key = GET_TEXT(&taints.elements[i], Taint.key);
+    FOR_EACH (taint, &taints) {
+        struct bytes key = GET_TEXT(taint, Taint.key);
         if (text_is(key, "node.kubernetes.io/not-ready") ||
             text_is(key, "node.kubernetes.io/unreachable")) {
             return false;
@@ -180,12 +166,11 @@ static void add_node(struct pass *pass, const struct object *object)
     struct node node = {.name = lookup_key(object).name};
     bool has_any = false;
 
-    for (uint32_t i = 0; i < tree_count(&list); i++) {
-        struct bytes address = GET_TEXT(&list.elements[i], NodeAddress.address);
+    FOR_EACH (item, &list) {
+        struct bytes address = GET_TEXT(item, NodeAddress.address);
         struct doc *ingress =
             &node.ingress[address.size > 0 && memchr(address.base, ':', address.size) != NULL];
-        if (TEXT_IS(&list.elements[i], NodeAddress.type, "InternalIP") &&
-            ingress->type == DOC_NULL) {
+        if (TEXT_IS(item, NodeAddress.type, "InternalIP") && ingress->type == DOC_NULL) {
             *ingress = doc_object();
             SET_FIELD(&pass->tree, ingress, LoadBalancerIngress.ip, doc_string(address));
             SET_FIELD(&pass->tree, ingress, LoadBalancerIngress.ipMode, doc_text("VIP"));
@@ -197,16 +182,6 @@ static void add_node(struct pass *pass, const struct object *object)
     }
 }
 
-static enum err list_init(const struct reactor_input *input, const char *group,
-    const char *resource, struct view_list *list)
-{
-    struct object_key_range range;
-    enum err err = object_key_range_of(
-        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
-
-    return err == ERR_OK ? view_list_init(list, input->view, &range, bytes_of(NULL, 0), 0) : err;
-}
-
 static int compare_nodes(const void *a, const void *b)
 {
     return bytes_compare(((const struct node *)a)->name, ((const struct node *)b)->name);
@@ -216,11 +191,8 @@ static enum err find_nodes(struct pass *pass)
 {
     struct view_list list;
     const struct object *object;
-    enum err err = list_init(pass->input, "", "nodes", &list);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    lookup_list_all(&list, pass->input->view, KIND_NODE);
     pass->nodes = arena_alloc_array(pass->input->arena, list.left + 1, sizeof *pass->nodes);
     if (pass->nodes == NULL) {
         return ERR_NO_MEMORY;
@@ -249,11 +221,8 @@ static enum err find_slices(struct pass *pass)
 {
     struct view_list list;
     const struct object *object;
-    enum err err = list_init(pass->input, "discovery.k8s.io", "endpointslices", &list);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    lookup_list_all(&list, pass->input->view, KIND_ENDPOINT_SLICE);
     pass->slices = arena_alloc_array(pass->input->arena, list.left + 1, sizeof *pass->slices);
     if (pass->slices == NULL) {
         return ERR_NO_MEMORY;
@@ -270,18 +239,15 @@ static enum err find_slices(struct pass *pass)
 
 static enum err mark_endpoint_nodes(struct pass *pass, const struct object *slice)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    const struct doc *list;
+    AUTO(arena_deinit) struct arena arena = {.size_max = SLICE_MAX};
     struct doc doc;
     enum err err;
 
-    arena_init(&arena, SLICE_MAX);
     err = object_doc_of(slice, builtin_kind(KIND_ENDPOINT_SLICE), 0, &arena, &doc);
     if (err != ERR_OK || TEXT_IS(&doc, EndpointSlice.addressType, "FQDN")) {
         return err;
     }
-    list = GET(&doc, EndpointSlice.endpoints);
-    FOR_EACH (item, list) {
+    FOR_EACH (item, GET(&doc, EndpointSlice.endpoints)) {
         const struct doc *ready = GET(item, Endpoint.conditions.ready);
         struct node sought = {.name = GET_TEXT(item, Endpoint.nodeName)};
         struct node *node =
@@ -442,11 +408,8 @@ static enum err find_services(struct pass *pass, struct candidates *found)
 {
     struct view_list list;
     const struct object *object;
-    enum err err = list_init(pass->input, "", "services", &list);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    lookup_list_all(&list, pass->input->view, KIND_SERVICE);
     found->items = arena_alloc_array(pass->input->arena, list.left, sizeof *found->items);
     if (found->items == NULL) {
         return ERR_NO_MEMORY;
@@ -459,7 +422,7 @@ static enum err find_services(struct pass *pass, struct candidates *found)
     if (found->count > 0) {
         qsort(found->items, found->count, sizeof *found->items, compare_ages);
     }
-    return err;
+    return ERR_OK;
 }
 
 static bool has_ingress(const struct doc *service, const struct doc *ingress)
@@ -569,12 +532,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return err;
     }
     err = find_nodes(&pass);
-    if (err == ERR_OK) {
-        for (unsigned set = 0; set < SETS; set++) {
-            pass.everywhere[set] = list_addresses(&pass, set, false);
-        }
-        err = reserve_api_ports(&pass);
+    if (err != ERR_OK) {
+        return err;
     }
+    for (unsigned set = 0; set < SETS; set++) {
+        pass.everywhere[set] = list_addresses(&pass, set, false);
+    }
+    err = reserve_api_ports(&pass);
     for (uint32_t i = 0; i < found.count && !needs_slices; i++) {
         needs_slices = is_local(found.items[i]);
     }

@@ -32,8 +32,5 @@ struct doc slice_labels_make(struct tree *tree, const struct doc *from, const ch
 
 bool slice_labels_is_managed_by(const struct doc *slice, const char *manager)
 {
-    const struct doc *labels = GET(slice, Object.metadata.labels);
-    const struct doc *said = labels == NULL ? NULL : doc_get(labels, bytes_of_string(MANAGED_BY));
-
-    return said != NULL && tree_is_word(doc_bytes(said), manager);
+    return tree_is_word(tree_text(GET(slice, Object.metadata.labels), MANAGED_BY), manager);
 }

@@ -9,7 +9,10 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
@@ -39,7 +42,6 @@ struct pass {
     const struct reactor_input *input;
     struct reaction *reaction;
     const struct schema_kind *kind;
-    const struct schema_kind *pod_kind;
     struct tree tree;
     struct doc doc;
     const struct doc *spec;
@@ -129,9 +131,8 @@ static enum err read_members(struct pass *pass)
         member->is_new = bytes_are_equal(revision, pass->history.present.name);
         member->is_present = bytes_are_equal(revision, pass->present);
         member->is_available = pod_facts_is_active(&pod->facts) && at <= pass->now;
-        if (at > pass->now && at != INT64_MAX &&
-            (pass->reaction->again_ms == 0 || (uint64_t)at * MS_PER_S < pass->reaction->again_ms)) {
-            pass->reaction->again_ms = (uint64_t)at * MS_PER_S;
+        if (at > pass->now && at != INT64_MAX) {
+            reaction_requeue_at(pass->reaction, (uint64_t)at * MS_PER_S);
         }
     }
     pass->owned.count = count;
@@ -184,7 +185,7 @@ static enum err delete_member(struct pass *pass, const struct member *member, bo
     if (err != ERR_OK) {
         return err;
     }
-    err = reaction_decide(pass->reaction, DECISION_DELETE, pass->pod_kind, pod);
+    err = reaction_delete(pass->reaction, KIND_POD, pod);
     if (err != ERR_OK) {
         return err;
     }
@@ -279,7 +280,7 @@ static enum err create_member(struct pass *pass, int64_t number)
     }
     pass->created++;
     record_event(pass, "SuccessfulCreate", "create", name, bytes_of(NULL, 0));
-    return reaction_decide(pass->reaction, DECISION_CREATE, pass->pod_kind, pod);
+    return reaction_decide(pass->reaction, DECISION_CREATE, builtin_kind(KIND_POD), pod);
 }
 
 /* Recreate the missing claims of an unscheduled pod. They may have been deleted with its
@@ -418,14 +419,12 @@ static enum err roll(struct pass *pass)
 static enum err write_status(struct pass *pass)
 {
     struct tree *tree = &pass->tree;
-    bool is_fence = pass->reaction->decisions_count > 0;
     const struct doc *conditions = GET(&pass->doc, StatefulSet.status.conditions);
     struct bytes newest = pass->history.present.name;
     bool is_one = bytes_are_equal(pass->present, newest);
     int64_t replicas = pass->created, ready = 0, available = 0;
     int64_t updated = pass->created, present = is_one ? pass->created : 0;
-    struct doc status = doc_object(), after;
-    enum err err;
+    struct doc status = doc_object();
 
     for (uint32_t i = 0; i < pass->owned.count; i++) {
         const struct member *member = &pass->members[i];
@@ -451,18 +450,9 @@ static enum err write_status(struct pass *pass)
     SET_FIELD(tree, &status, StatefulSetStatus.currentRevision, doc_string(pass->present));
     SET_FIELD(tree, &status, StatefulSetStatus.updateRevision, doc_string(newest));
     SET_FIELD(tree, &status, StatefulSetStatus.collisionCount, doc_int(pass->history.collisions));
-    if (conditions != NULL) {
-        SET_FIELD(tree, &status, StatefulSetStatus.conditions, *conditions);
-    }
+    SET_OPTIONAL(tree, &status, StatefulSetStatus.conditions, conditions);
     SET_FIELD(tree, &status, StatefulSetStatus.availableReplicas, doc_int(available));
-    after = tree_shallow(tree, &pass->doc);
-    SET_FIELD(tree, &after, StatefulSet.status, status);
-    err = tree->err != ERR_OK ? tree->err
-                              : reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, after);
-    if (err == ERR_OK) {
-        pass->reaction->decisions[pass->reaction->decisions_count - 1].is_fence = is_fence;
-    }
-    return err;
+    return reaction_update_status(pass->reaction, tree, KIND_STATEFUL_SET, &pass->doc, status);
 }
 
 /* -- Reconcile --------------------------------------------------------------------------------- */
@@ -547,22 +537,13 @@ static enum err manage(struct pass *pass)
 
 static enum err reconcile(struct pass *pass, const struct object *object)
 {
-    struct label_selector selector;
     struct owned_pods_query query = {.input = pass->input,
         .kind = pass->kind,
         .object = object,
         .owner = &pass->doc,
-        .selector = &selector,
         .is_adoptable = is_adoptable};
-    enum err err = label_selector_read(
-        GET(pass->spec, StatefulSetSpec.selector), pass->input->arena, &selector);
+    enum err err = template_history_claim(&pass->owned, query, &pass->tree, pass->reaction);
 
-    if (err == ERR_OK) {
-        err = owned_pods_find(&pass->owned, &query, &pass->tree, pass->reaction);
-    }
-    if (err == ERR_OK) {
-        err = template_history_adopt(&query, &pass->tree, pass->reaction);
-    }
     /* Apply adoptions and releases first. They trigger another reconcile. */
     if (err != ERR_OK || pass->reaction->decisions_count > 0 ||
         HAS(&pass->doc, StatefulSet.metadata.deletionTimestamp)) {
@@ -589,16 +570,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct pass pass = {.input = input,
         .reaction = out_reaction,
         .kind = builtin_kind(KIND_STATEFUL_SET),
-        .pod_kind = builtin_kind(KIND_POD),
         .now = (int64_t)(input->now_ms / MS_PER_S)};
     const struct object *object;
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &pass.doc, &object);
 
     tree_init(&pass.tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &pass.doc, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }

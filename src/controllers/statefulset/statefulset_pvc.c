@@ -3,7 +3,10 @@
 
 #include "base/text.h"
 #include "base/uuid.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
@@ -23,12 +26,11 @@ static struct bytes template_name(const struct doc *template)
 /* The key of the claim, whose name belongs to the arena. */
 static struct object_key key_of(const struct statefulset_pvc *claims, const struct doc *template)
 {
-    struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
-
-    key.namespace = GET_TEXT(claims->set, StatefulSet.metadata.namespace);
-    key.name = text_format(
+    struct bytes name = text_format(
         claims->tree->arena, "%.*s-%.*s", TEXT_OF(template_name(template)), TEXT_OF(claims->pod));
-    return key;
+
+    return lookup_key_in(
+        KIND_PERSISTENT_VOLUME_CLAIM, GET_TEXT(claims->set, StatefulSet.metadata.namespace), name);
 }
 
 static bool is_deleted(const struct statefulset_pvc *claims, field_id when)
@@ -63,9 +65,7 @@ static enum err make_claim(
     if (is_deleted(claims, FIELD(StatefulSetPersistentVolumeClaimRetentionPolicy.whenDeleted))) {
         ownership_add_controller(tree, &claim, builtin_kind(KIND_STATEFUL_SET), claims->set);
     }
-    return tree->err != ERR_OK ? tree->err
-                               : reaction_decide(claims->reaction, DECISION_CREATE,
-                                     builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), claim);
+    return reaction_create(claims->reaction, tree, KIND_PERSISTENT_VOLUME_CLAIM, claim);
 }
 
 static void record_created(const struct statefulset_pvc *claims, struct bytes name)
@@ -84,7 +84,7 @@ static void set_volumes(const struct statefulset_pvc *claims, struct doc *pod)
 {
     struct tree *tree = claims->tree;
     const struct doc *templates = templates_of(claims);
-    struct doc spec = tree_shallow(tree, GET(pod, Pod.spec)), volumes = doc_array();
+    struct doc volumes = doc_array();
 
     FOR_EACH (template, templates) {
         struct doc volume = doc_object(), source = doc_object();
@@ -95,7 +95,7 @@ static void set_volumes(const struct statefulset_pvc *claims, struct doc *pod)
         SET_FIELD(tree, &volume, Volume.persistentVolumeClaim, source);
         tree_append(tree, &volumes, volume);
     }
-    FOR_EACH (other, GET_LIST(&spec, PodSpec.volumes)) {
+    FOR_EACH (other, GET_LIST(pod, Pod.spec.volumes)) {
         struct bytes name = GET_TEXT(other, Volume.name);
         bool is_replaced = false;
 
@@ -106,8 +106,7 @@ static void set_volumes(const struct statefulset_pvc *claims, struct doc *pod)
             tree_append(tree, &volumes, *other);
         }
     }
-    SET_FIELD(tree, &spec, PodSpec.volumes, volumes);
-    SET_FIELD(tree, pod, Pod.spec, spec);
+    SET_SPEC(tree, pod, PodSpec.volumes, volumes);
 }
 
 enum err statefulset_pvc_complete(const struct statefulset_pvc *claims, bool *out_is_held)
@@ -189,9 +188,7 @@ static enum err set_owner(const struct statefulset_pvc *claims, const struct obj
     } else if (is_of_pod) {
         ownership_add_controller(tree, &doc, builtin_kind(KIND_POD), condemned);
     }
-    return tree->err != ERR_OK ? tree->err
-                               : reaction_decide(claims->reaction, DECISION_UPDATE,
-                                     builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), doc);
+    return reaction_update(claims->reaction, tree, KIND_PERSISTENT_VOLUME_CLAIM, doc);
 }
 
 enum err statefulset_pvc_set_owners(

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/status/status_condition.h"
 
+#include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -18,11 +19,7 @@ static void replace(
     struct doc conditions =
         condition_replace(tree, GET(object, Object.status.conditions), old, replacement);
 
-    if (conditions.count > 0) {
-        SET_FIELD(tree, &status, ObjectStatus.conditions, conditions);
-    } else if (tree->err == ERR_OK) {
-        (void)doc_object_remove(&status, bytes_of_string("conditions"));
-    }
+    object_edit_set_or_remove(tree, &status, FIELD(ObjectStatus.conditions), conditions);
     SET_FIELD(tree, object, Object.status, status);
 }
 
@@ -68,10 +65,6 @@ void status_condition_drop_annotation(struct tree *tree, struct doc *object, con
     if (tree->err != ERR_OK || !doc_object_remove(&annotations, bytes_of_string(key))) {
         return;
     }
-    if (annotations.count > 0) {
-        SET_FIELD(tree, &metadata, ObjectMeta.annotations, annotations);
-    } else {
-        (void)doc_object_remove(&metadata, bytes_of_string("annotations"));
-    }
+    object_edit_set_or_remove(tree, &metadata, FIELD(ObjectMeta.annotations), annotations);
     SET_FIELD(tree, object, Object.metadata, metadata);
 }

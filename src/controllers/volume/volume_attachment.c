@@ -11,8 +11,13 @@
  */
 #include <string.h>
 
+#include "base/auto.h"
 #include "base/text.h"
+#include "controllers/common/arena_array.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/volume/volume_claim.h"
@@ -74,59 +79,34 @@ static void enqueue_attached(
     }
 }
 
-static bool is_same(const struct change *change, const char *first, const char *second)
-{
-    return change->before != NULL && change->after != NULL &&
-           bytes_are_equal(object_peek_value(change->before, first, second),
-               object_peek_value(change->after, first, second));
-}
-
 /* Enqueue the nodes whose pods may be waiting for a volume that has just been detached. */
 static void enqueue_next(
     const struct object *attachment, const struct view *view, struct reactor_touch *touch)
 {
-    struct arena arena;
-    struct object_key_range range;
+    AUTO(arena_deinit) struct arena arena = {.size_max = TOUCH_MAX};
     struct view_list list;
     const struct object *pod;
     struct doc doc, volume;
     struct bytes namespace, claim;
 
-    arena_init(&arena, TOUCH_MAX);
-    if (object_doc_of(attachment, builtin_kind(KIND_VOLUME_ATTACHMENT), 0, &arena, &doc) ==
-            ERR_OK &&
+    if (object_doc_of(attachment, builtin_kind(KIND_VOLUME_ATTACHMENT), 0, &arena, &doc) !=
+            ERR_OK ||
         volume_claim_volume(view, GET_TEXT(&doc, VolumeAttachment.spec.source.persistentVolumeName),
-            &arena, &volume) == ERR_OK) {
-        namespace = GET_TEXT(&volume, PersistentVolume.spec.claimRef.namespace);
-        claim = GET_TEXT(&volume, PersistentVolume.spec.claimRef.name);
-        if (namespace.size > 0 &&
-            object_key_range_of(bytes_of(NULL, 0), bytes_of_string("pods"), namespace, &range) ==
-                ERR_OK &&
-            view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
-            while ((pod = view_list_next(&list)) != NULL) {
-                struct bytes volumes = object_peek_value(pod, "spec", "volumes");
-
-                if (volumes.size > 0 &&
-                    memmem(volumes.base, volumes.size, claim.base, claim.size) != NULL) {
-                    enqueue_node(object_peek_text(pod, "spec", "nodeName"), touch);
-                }
-            }
-        }
+            &arena, &volume) != ERR_OK) {
+        return;
     }
-    arena_deinit(&arena);
-}
+    namespace = GET_TEXT(&volume, PersistentVolume.spec.claimRef.namespace);
+    claim = GET_TEXT(&volume, PersistentVolume.spec.claimRef.name);
+    if (namespace.size == 0) {
+        return;
+    }
+    lookup_list(&list, view, KIND_POD, namespace);
+    while ((pod = view_list_next(&list)) != NULL) {
+        struct bytes volumes = object_peek_value(pod, "spec", "volumes");
 
-static void enqueue_all(const struct view *view, struct reactor_touch *touch)
-{
-    struct object_key_range range;
-    struct view_list list;
-    const struct object *node;
-
-    if (object_key_range_of(
-            bytes_of(NULL, 0), bytes_of_string("nodes"), bytes_of(NULL, 0), &range) == ERR_OK &&
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
-        while ((node = view_list_next(&list)) != NULL) {
-            reactor_touch(touch, object_key_encoded(node));
+        if (volumes.size > 0 &&
+            memmem(volumes.base, volumes.size, claim.base, claim.size) != NULL) {
+            enqueue_node(object_peek_text(pod, "spec", "nodeName"), touch);
         }
     }
 }
@@ -149,7 +129,8 @@ static void on_node(
     }
     if (change->after == NULL) {
         reactor_hear(touch, change_key(change)); /* Starts the force-detach timer. */
-    } else if (!is_same(change, "status", "volumesInUse") || !is_same(change, "spec", "taints")) {
+    } else if (!lookup_is_unchanged(change, "status", "volumesInUse") ||
+               !lookup_is_unchanged(change, "spec", "taints")) {
         reactor_touch(touch, change_key(change));
     }
 }
@@ -161,7 +142,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
     switch (kind->builtin) {
     case KIND_POD:
-        if (!(is_same(change, "spec", "nodeName") && is_same(change, "status", "phase")) &&
+        if (!(lookup_is_unchanged(change, "spec", "nodeName") &&
+                lookup_is_unchanged(change, "status", "phase")) &&
             volume_needs_may_have(object)) {
             enqueue_node(object_peek_text(object, "spec", "nodeName"), touch);
         }
@@ -179,7 +161,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         enqueue_node(lookup_key(object).name, touch);
         break;
     case KIND_CSI_DRIVER:
-        enqueue_all(view, touch);
+        lookup_enqueue_list(touch, view, KIND_NODE, bytes_of(NULL, 0));
         break;
     default:
         break;
@@ -188,11 +170,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
 static void requeue_after(struct pass *pass, uint64_t delay_ms)
 {
-    uint64_t at_ms = pass->input->now_ms + delay_ms;
-
-    if (pass->reaction->again_ms == 0 || at_ms < pass->reaction->again_ms) {
-        pass->reaction->again_ms = at_ms;
-    }
+    reaction_requeue_at(pass->reaction, pass->input->now_ms + delay_ms);
 }
 
 /* -- Volumes of the node's pods ---------------------------------------------------------------- */
@@ -205,7 +183,7 @@ static enum err needs_attaching(
 {
     struct object_key key = object_key_of(GROUP, "volumeattachments", "", name);
     const struct object *object;
-    const struct doc *drivers, *required;
+    const struct doc *required;
     struct doc doc;
     enum err err;
 
@@ -213,19 +191,16 @@ static enum err needs_attaching(
     if (*out_needs) {
         return ERR_OK;
     }
-    key = object_key_of(GROUP, "csidrivers", "", "");
-    key.name = driver;
+    key = lookup_cluster_key(KIND_CSI_DRIVER, driver);
     err = lookup_object(pass->input, &key, &doc, &object);
     if (err != ERR_OK || object != NULL) {
         required = GET(&doc, CSIDriver.spec.attachRequired);
         *out_needs = object != NULL && (required == NULL || required->boolean);
         return err;
     }
-    key = object_key_of(GROUP, "csinodes", "", "");
-    key.name = pass->node;
+    key = lookup_cluster_key(KIND_CSI_NODE, pass->node);
     err = lookup_object(pass->input, &key, &doc, &object);
-    drivers = GET(&doc, CSINode.spec.drivers);
-    FOR_EACH (item, drivers) {
+    FOR_EACH (item, GET(&doc, CSINode.spec.drivers)) {
         *out_needs = *out_needs || bytes_are_equal(GET_TEXT(item, CSINodeDriver.name), driver);
     }
     return err;
@@ -255,19 +230,14 @@ static bool is_listed(const struct pass *pass, const char *name)
 
 static enum err add_use(struct pass *pass, const struct use *use)
 {
-    if (pass->count == pass->capacity) {
-        uint32_t capacity = pass->capacity == 0 ? 16 : 2 * pass->capacity;
-        struct use *grown = arena_alloc_array(pass->input->arena, capacity, sizeof *grown);
+    struct arena *arena = pass->input->arena;
+    struct use *uses =
+        arena_array_reserve(arena, pass->uses, pass->count, &pass->capacity, sizeof *uses);
 
-        if (grown == NULL) {
-            return arena_refusal(pass->input->arena, capacity * sizeof *grown);
-        }
-        if (pass->count > 0) {
-            memcpy(grown, pass->uses, pass->count * sizeof *grown);
-        }
-        pass->uses = grown;
-        pass->capacity = capacity;
+    if (uses == NULL) {
+        return arena_refusal(arena, arena_array_next_capacity(pass->count) * sizeof *uses);
     }
+    pass->uses = uses;
     pass->uses[pass->count++] = *use;
     return ERR_OK;
 }
@@ -275,9 +245,7 @@ static enum err add_use(struct pass *pass, const struct use *use)
 static enum err read_claim(
     struct pass *pass, const struct object *pod, struct bytes namespace, struct bytes name)
 {
-    struct object_key key = {.resource = bytes_of_string("persistentvolumeclaims"),
-        .namespace = namespace,
-        .name = name};
+    struct object_key key = lookup_key_in(KIND_PERSISTENT_VOLUME_CLAIM, namespace, name);
     const struct object *claim = view_get(pass->input->view, &key);
     struct use use = {.namespace = namespace, .claim = name, .pod = pod};
     const struct doc *csi;
@@ -315,11 +283,9 @@ static enum err read_pods(struct pass *pass)
 
     view_find(&walk, pass->input->view, INDEX_BY_NODE, pass->node);
     while (err == ERR_OK && (pod = index_walk_next(&walk)) != NULL) {
-        struct bytes phase = object_peek_text(pod, "status", "phase");
         struct volume_needs_names names;
 
-        if (!volume_needs_may_have(pod) || text_is(phase, "Succeeded") ||
-            text_is(phase, "Failed")) {
+        if (!volume_needs_may_have(pod) || lookup_is_finished(pod)) {
             continue;
         }
         err = volume_needs_names(pod, pass->input->arena, &names);
@@ -384,24 +350,20 @@ static enum err check_multi_attach(struct pass *pass, const struct use *use, boo
 static enum err attach(struct pass *pass, const struct use *use)
 {
     struct tree *tree = &pass->tree;
-    struct doc doc = doc_object(), metadata = doc_object(), spec = doc_object(),
-               source = doc_object();
+    struct doc doc = doc_object(), spec = doc_object(), source = doc_object();
     bool has_conflict;
     enum err err = check_multi_attach(pass, use, &has_conflict);
 
     if (err != ERR_OK || has_conflict || pass->doc.type == DOC_NULL) {
         return err;
     }
-    SET_FIELD(tree, &metadata, ObjectMeta.name, tree_copy_text(tree, bytes_of_string(use->name)));
+    SET_METADATA(tree, &doc, ObjectMeta.name, tree_copy_text(tree, bytes_of_string(use->name)));
     SET_FIELD(tree, &source, VolumeAttachmentSource.persistentVolumeName, doc_string(use->volume));
     SET_FIELD(tree, &spec, VolumeAttachmentSpec.attacher, doc_string(use->driver));
     SET_FIELD(tree, &spec, VolumeAttachmentSpec.nodeName, doc_string(pass->node));
     SET_FIELD(tree, &spec, VolumeAttachmentSpec.source, source);
-    SET_FIELD(tree, &doc, Object.metadata, metadata);
     SET_FIELD(tree, &doc, VolumeAttachment.spec, spec);
-    return tree->err != ERR_OK ? tree->err
-                               : reaction_decide(pass->reaction, DECISION_CREATE,
-                                     builtin_kind(KIND_VOLUME_ATTACHMENT), doc);
+    return reaction_create(pass->reaction, tree, KIND_VOLUME_ATTACHMENT, doc);
 }
 
 /* -- Detaching --------------------------------------------------------------------------------- */
@@ -576,7 +538,7 @@ static enum err sync_attachment(
 static enum err update_node(struct pass *pass, struct doc attached)
 {
     struct tree *tree = &pass->tree;
-    struct doc doc, status;
+    struct doc doc;
     bool is_current = GET_COUNT(&pass->doc, Node.status.volumesAttached) == attached.count;
 
     for (uint32_t i = 0; i < attached.count; i++) {
@@ -587,13 +549,8 @@ static enum err update_node(struct pass *pass, struct doc attached)
         return ERR_OK;
     }
     doc = tree_shallow(tree, &pass->doc);
-    status = tree_shallow(tree, GET(&pass->doc, Node.status));
-    SET_FIELD(
-        tree, &status, NodeStatus.volumesAttached, attached.count > 0 ? attached : doc_null());
-    SET_FIELD(tree, &doc, Node.status, status);
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(pass->reaction, DECISION_UPDATE, builtin_kind(KIND_NODE), doc);
+    SET_STATUS(tree, &doc, NodeStatus.volumesAttached, attached.count > 0 ? attached : doc_null());
+    return reaction_update(pass->reaction, tree, KIND_NODE, doc);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -603,17 +560,15 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct index_walk walk;
     const struct object *object;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &pass.doc, &object);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     tree_init(&pass.tree, input->arena);
     pass.node = key.name;
     out_reaction->is_separate = true;
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &pass.doc, &object);
-    }
-    if (err == ERR_OK) {
-        err = read_pods(&pass);
-    }
+    err = read_pods(&pass);
     view_find(&walk, input->view, INDEX_ATTACHED_TO, pass.node);
     while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
         err = is_managed(object) ? sync_attachment(&pass, object, &attached) : ERR_OK;

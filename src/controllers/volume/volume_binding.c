@@ -2,6 +2,8 @@
 #include "controllers/volume/volume_binding.h"
 
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -14,11 +16,7 @@
 /* Set an annotation; `metadata` is not shared. */
 static void annotate(struct tree *tree, struct doc *metadata, const char *key, struct doc value)
 {
-    const struct doc *before = GET(metadata, ObjectMeta.annotations);
-    struct doc annotations = tree_shallow(tree, before);
-
-    tree_set(tree, &annotations, key, value);
-    SET_FIELD(tree, metadata, ObjectMeta.annotations, annotations);
+    object_edit_set_entry(tree, metadata, FIELD(ObjectMeta.annotations), key, value);
 }
 
 /* -- The claim's side -------------------------------------------------------------------------- */
@@ -70,28 +68,21 @@ static struct doc claim_reference(struct tree *tree, const struct volume_claim *
 
 static struct doc bound_status(struct tree *tree)
 {
-    struct doc status = doc_object();
-
-    SET_FIELD(tree, &status, PersistentVolumeStatus.phase, doc_text("Bound"));
-    return status;
+    return object_edit_wrap(tree, FIELD(PersistentVolumeStatus.phase), doc_text("Bound"));
 }
 
 /* Write the volume and the claim in one command. The caller may join further decisions to it. */
 static enum err decide_pair(struct tree *tree, struct reaction *reaction, enum decision_kind kind,
     struct doc volume, struct doc claim)
 {
-    enum err err = tree->err;
+    enum err err =
+        reaction_write(reaction, tree, KIND_PERSISTENT_VOLUME, volume, kind == DECISION_CREATE);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = reaction_decide(reaction, kind, builtin_kind(KIND_PERSISTENT_VOLUME), volume);
-    if (err != ERR_OK) {
-        return err;
-    }
     reaction->decisions[reaction->decisions_count - 1].is_joined = true;
-    return reaction_decide(
-        reaction, DECISION_UPDATE, builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), claim);
+    return reaction_update(reaction, tree, KIND_PERSISTENT_VOLUME_CLAIM, claim);
 }
 
 enum err volume_binding_bind(const struct reactor_input *input, struct reaction *reaction,
@@ -99,9 +90,8 @@ enum err volume_binding_bind(const struct reactor_input *input, struct reaction 
 {
     struct bytes name = GET_TEXT(volume, PersistentVolume.metadata.name);
     struct doc doc, metadata, spec;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
 
-    tree_init(&tree, input->arena);
     doc = tree_shallow(&tree, volume);
     metadata = tree_shallow(&tree, GET(volume, PersistentVolume.metadata));
     spec = tree_shallow(&tree, GET(volume, PersistentVolume.spec));
@@ -121,38 +111,22 @@ enum err volume_binding_bind(const struct reactor_input *input, struct reaction 
 /* Build a volume node affinity that matches only `node`. */
 static struct doc only_on(struct tree *tree, struct bytes node)
 {
-    struct doc names = doc_array(), rules = doc_array(), terms = doc_array();
-    struct doc rule = doc_object(), term = doc_object(), required = doc_object(),
-               affinity = doc_object();
+    struct doc required = object_edit_node_selector(
+        tree, FIELD(NodeSelectorTerm.matchExpressions), "kubernetes.io/hostname", doc_string(node));
 
-    tree_append(tree, &names, doc_string(node));
-    SET_FIELD(tree, &rule, NodeSelectorRequirement.key, doc_text("kubernetes.io/hostname"));
-    SET_FIELD(tree, &rule, NodeSelectorRequirement.operator, doc_text("In"));
-    SET_FIELD(tree, &rule, NodeSelectorRequirement.values, names);
-    tree_append(tree, &rules, rule);
-    SET_FIELD(tree, &term, NodeSelectorTerm.matchExpressions, rules);
-    tree_append(tree, &terms, term);
-    SET_FIELD(tree, &required, NodeSelector.nodeSelectorTerms, terms);
-    SET_FIELD(tree, &affinity, VolumeNodeAffinity.required, required);
-    return affinity;
-}
-
-static void copy_some(
-    struct tree *tree, struct doc *to, const char *name, const struct doc *from, const char *path)
-{
-    const struct doc *value = tree_at(from, path);
-
-    if (value != NULL) {
-        tree_set(tree, to, name, *value);
-    }
+    return object_edit_wrap(tree, FIELD(VolumeNodeAffinity.required), required);
 }
 
 static struct doc local_spec(
     struct tree *tree, const struct volume_claim *claim, struct bytes name, struct bytes node)
 {
+    const struct doc *size =
+        tree_at(GET(claim->spec, PersistentVolumeClaimSpec.resources.requests), "storage");
     struct doc spec = doc_object(), capacity = doc_object(), local = doc_object();
 
-    copy_some(tree, &capacity, "storage", claim->spec, "resources.requests.storage");
+    if (size != NULL) {
+        tree_set(tree, &capacity, "storage", *size);
+    }
     SET_FIELD(tree, &local, LocalVolumeSource.path,
         tree_format(tree, VOLUME_BINDING_DIRECTORY "/%.*s", TEXT_OF(name)));
     SET_FIELD(tree, &spec, PersistentVolumeSpec.capacity, capacity);
@@ -160,10 +134,14 @@ static struct doc local_spec(
     SET_FIELD(tree, &spec, PersistentVolumeSpec.nodeAffinity, only_on(tree, node));
     SET_FIELD(tree, &spec, PersistentVolumeSpec.claimRef, claim_reference(tree, claim));
     SET_FIELD(tree, &spec, PersistentVolumeSpec.storageClassName, doc_string(claim->class));
-    copy_some(tree, &spec, "accessModes", claim->spec, "accessModes");
-    copy_some(tree, &spec, "volumeMode", claim->spec, "volumeMode");
-    copy_some(tree, &spec, "mountOptions", &claim->of_class, "mountOptions");
-    copy_some(tree, &spec, "persistentVolumeReclaimPolicy", &claim->of_class, "reclaimPolicy");
+    SET_OPTIONAL(tree, &spec, PersistentVolumeSpec.accessModes,
+        GET(claim->spec, PersistentVolumeClaimSpec.accessModes));
+    SET_OPTIONAL(tree, &spec, PersistentVolumeSpec.volumeMode,
+        GET(claim->spec, PersistentVolumeClaimSpec.volumeMode));
+    SET_OPTIONAL(tree, &spec, PersistentVolumeSpec.mountOptions,
+        GET(&claim->of_class, StorageClass.mountOptions));
+    SET_OPTIONAL(tree, &spec, PersistentVolumeSpec.persistentVolumeReclaimPolicy,
+        GET(&claim->of_class, StorageClass.reclaimPolicy));
     return spec;
 }
 
@@ -171,9 +149,8 @@ enum err volume_binding_provision(const struct reactor_input *input, struct reac
     const struct volume_claim *claim, struct bytes node)
 {
     struct doc doc = doc_object(), metadata = doc_object(), name, spec;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
 
-    tree_init(&tree, input->arena);
     name = tree_format(&tree, "pvc-%.*s", TEXT_OF(claim->uid));
     SET_FIELD(&tree, &metadata, ObjectMeta.name, name);
     annotate(&tree, &metadata, "pv.kubernetes.io/provisioned-by", doc_text(VOLUME_CLAIM_LOCAL));
@@ -193,9 +170,8 @@ enum err volume_binding_request(const struct reactor_input *input, struct reacti
 {
     struct bytes provisioner = GET_TEXT(&claim->of_class, StorageClass.provisioner);
     struct doc doc, metadata;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
 
-    tree_init(&tree, input->arena);
     doc = tree_shallow(&tree, &claim->doc);
     metadata = tree_shallow(&tree, GET(&doc, PersistentVolumeClaim.metadata));
     annotate(&tree, &metadata, BETA_PROVISIONER_KEY, doc_string(provisioner));

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/storage/claim_source.h"
@@ -13,10 +14,11 @@
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-static enum err read_object(const struct view *view, enum builtin builtin,
-    const struct object_key *key, struct arena *arena, struct doc *out_doc)
+static enum err read_object(const struct view *view, enum builtin builtin, struct bytes namespace,
+    struct bytes name, struct arena *arena, struct doc *out_doc)
 {
-    struct object *object = view_get(view, key);
+    struct object_key key = lookup_key_in(builtin, namespace, name);
+    struct object *object = view_get(view, &key);
 
     *out_doc = doc_null();
     return object == NULL ? ERR_OK
@@ -44,15 +46,11 @@ static enum volume_claim_phase phase_of(const struct doc *doc, struct bytes volu
 enum err volume_claim_read(const struct view *view, struct bytes namespace, struct bytes name,
     struct arena *arena, struct volume_claim *out_claim)
 {
-    struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
-    struct object_key at_class = object_key_of("storage.k8s.io", "storageclasses", "", "");
     const struct doc *selector, *class;
     enum err err;
 
     *out_claim = (struct volume_claim){.namespace = namespace, .name = name};
-    key.namespace = namespace;
-    key.name = name;
-    err = read_object(view, KIND_PERSISTENT_VOLUME_CLAIM, &key, arena, &out_claim->doc);
+    err = read_object(view, KIND_PERSISTENT_VOLUME_CLAIM, namespace, name, arena, &out_claim->doc);
     if (err != ERR_OK || out_claim->doc.type == DOC_NULL) {
         return err;
     }
@@ -67,8 +65,8 @@ enum err volume_claim_read(const struct view *view, struct bytes namespace, stru
     out_claim->class = class == NULL ? bytes_of(NULL, 0) : doc_bytes(class);
     out_claim->of_class = doc_null();
     if (out_claim->class.size > 0) {
-        at_class.name = out_claim->class;
-        err = read_object(view, KIND_STORAGE_CLASS, &at_class, arena, &out_claim->of_class);
+        err = read_object(view, KIND_STORAGE_CLASS, bytes_of(NULL, 0), out_claim->class, arena,
+            &out_claim->of_class);
     }
     out_claim->is_late =
         TEXT_IS(&out_claim->of_class, StorageClass.volumeBindingMode, "WaitForFirstConsumer");
@@ -109,10 +107,7 @@ bool volume_claim_is_single_pod(const struct volume_claim *claim)
 enum err volume_claim_volume(
     const struct view *view, struct bytes name, struct arena *arena, struct doc *out_volume)
 {
-    struct object_key key = object_key_of("", "persistentvolumes", "", "");
-
-    key.name = name;
-    return read_object(view, KIND_PERSISTENT_VOLUME, &key, arena, out_volume);
+    return read_object(view, KIND_PERSISTENT_VOLUME, bytes_of(NULL, 0), name, arena, out_volume);
 }
 
 /* -- Matching ---------------------------------------------------------------------------------- */
@@ -127,9 +122,9 @@ static bool has_all(const struct doc *modes, const struct doc *wanted)
     return true;
 }
 
-static bool is_same_text(const struct doc *a, const struct doc *b, const char *name)
+static bool is_same_text(const struct doc *a, const struct doc *b, field_id field)
 {
-    return bytes_are_equal(tree_text(a, name), tree_text(b, name));
+    return bytes_are_equal(field_get_text(a, field), field_get_text(b, field));
 }
 
 const char *volume_claim_mismatch(const struct volume_claim *claim, const struct doc *volume)
@@ -144,14 +139,14 @@ const char *volume_claim_mismatch(const struct volume_claim *claim, const struct
     if (!bytes_are_equal(class == NULL ? bytes_of(NULL, 0) : doc_bytes(class), claim->class)) {
         return "storageClassName does not match";
     }
-    if (!is_same_text(spec, claim->spec, "volumeMode")) {
+    if (!is_same_text(spec, claim->spec, FIELD(PersistentVolumeSpec.volumeMode))) {
         return "incompatible volumeMode";
     }
     if (!has_all(GET(spec, PersistentVolumeSpec.accessModes),
             GET(claim->spec, PersistentVolumeClaimSpec.accessModes))) {
         return "incompatible accessMode";
     }
-    return is_same_text(spec, claim->spec, "volumeAttributesClassName")
+    return is_same_text(spec, claim->spec, FIELD(PersistentVolumeSpec.volumeAttributesClassName))
                ? NULL
                : "volumeAttributesClassName does not match";
 }
@@ -171,9 +166,8 @@ enum err volume_claim_node_affinity(
 {
     const struct doc *required = GET(volume, PersistentVolume.spec.nodeAffinity.required);
     struct doc spec = doc_object(), affinity = doc_object(), of_node = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     if (required != NULL) {
         SET_FIELD(&tree, &of_node, NodeAffinity.requiredDuringSchedulingIgnoredDuringExecution,
             *required);
@@ -193,9 +187,7 @@ bool volume_claim_allows(const struct volume_claim *claim, const struct doc *lab
 
         FOR_EACH (item, all) {
             const struct doc *value =
-                labels == NULL
-                    ? NULL
-                    : doc_get(labels, GET_TEXT(item, TopologySelectorLabelRequirement.key));
+                doc_get(labels, GET_TEXT(item, TopologySelectorLabelRequirement.key));
 
             met += value != NULL &&
                    tree_has(GET(item, TopologySelectorLabelRequirement.values), value);
@@ -260,25 +252,21 @@ static enum err add_offer(const struct object *object, const struct volume_claim
 enum err volume_claim_offers(const struct view *view, const struct volume_claim *claim,
     struct arena *arena, struct volume_claim_offer **out_offers, uint32_t *out_count)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *object;
     uint32_t most = 0, count = 0;
-    enum err err = object_key_range_of(
-        bytes_of(NULL, 0), bytes_of_string("persistentvolumes"), bytes_of(NULL, 0), &range);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    lookup_list_all(&list, view, KIND_PERSISTENT_VOLUME);
+    while ((object = view_list_next(&list)) != NULL) {
         most += may_match(object, claim);
     }
     *out_count = 0;
     *out_offers = arena_alloc_array(arena, most + 1, sizeof **out_offers);
-    if (err != ERR_OK || *out_offers == NULL) {
-        return err != ERR_OK ? err : arena_refusal(arena, (most + 1) * sizeof **out_offers);
+    if (*out_offers == NULL) {
+        return arena_refusal(arena, (most + 1) * sizeof **out_offers);
     }
-    err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
+    lookup_list_all(&list, view, KIND_PERSISTENT_VOLUME);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         err = may_match(object, claim) ? add_offer(object, claim, arena, *out_offers, &count)
                                        : ERR_OK;

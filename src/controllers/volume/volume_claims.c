@@ -7,9 +7,13 @@
  * to a node (volume_needs.h). This controller binds such a claim only if the pod was assigned to
  * its node without the scheduler.
  */
+#include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/volume/volume_binding.h"
 #include "controllers/volume/volume_needs.h"
@@ -37,15 +41,10 @@ struct pass {
 static void enqueue_open(
     const struct view *view, struct bytes class, bool is_volume, struct reactor_touch *touch)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *claim;
 
-    if (object_key_range_of(bytes_of(NULL, 0), bytes_of_string("persistentvolumeclaims"),
-            bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return;
-    }
+    lookup_list_all(&list, view, KIND_PERSISTENT_VOLUME_CLAIM);
     while ((claim = view_list_next(&list)) != NULL) {
         struct bytes named = object_peek_text(claim, "spec", "storageClassName");
 
@@ -63,7 +62,7 @@ static void on_volume_changed(
     const struct object *volume = change->after != NULL ? change->after : change->before;
     struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
     struct bytes holder = object_peek_value(volume, "spec", "claimRef");
-    struct arena arena;
+    AUTO(arena_deinit) struct arena arena = {.size_max = PICK_MAX};
     struct doc doc;
 
     if (holder.size == 0) {
@@ -72,29 +71,24 @@ static void on_volume_changed(
         }
         return;
     }
-    arena_init(&arena, PICK_MAX);
     if (pick_read(holder, requested, &arena, &doc) == ERR_OK) {
         key.namespace = GET_TEXT(&doc, ObjectReference.namespace);
         key.name = GET_TEXT(&doc, ObjectReference.name);
         lookup_touch(touch, &key);
     }
-    arena_deinit(&arena);
 }
 
-static void on_pod_changed(
-    const struct change *change, const struct view *view, struct reactor_touch *touch)
+static void on_pod_changed(const struct change *change, struct reactor_touch *touch)
 {
     const struct object *pod = change->after != NULL ? change->after : change->before;
     struct object_key key = object_key_of("", "persistentvolumeclaims", "", "");
     struct volume_needs_names names;
-    struct arena arena;
+    AUTO(arena_deinit) struct arena arena = {.size_max = PICK_MAX};
 
-    (void)view;
     if (!volume_needs_may_have(pod) || (change->before != NULL && change->after != NULL &&
                                            occupancy_is_same(change->before, change->after))) {
         return;
     }
-    arena_init(&arena, PICK_MAX);
     if (volume_needs_names(pod, &arena, &names) == ERR_OK) {
         key.namespace = lookup_key(pod).namespace;
         for (uint32_t i = 0; i < names.count; i++) {
@@ -102,7 +96,6 @@ static void on_pod_changed(
             lookup_touch(touch, &key);
         }
     }
-    arena_deinit(&arena);
 }
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
@@ -115,7 +108,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     } else if (kind->builtin == KIND_STORAGE_CLASS && change->after != NULL) {
         enqueue_open(view, lookup_key(change->after).name, false, touch);
     } else if (kind->builtin == KIND_POD) {
-        on_pod_changed(change, view, touch);
+        on_pod_changed(change, touch);
     }
 }
 
@@ -138,9 +131,7 @@ static void record_text(struct pass *pass, const char *reason, bool is_warning, 
 
 static enum err update(struct pass *pass, struct doc doc)
 {
-    return pass->tree.err != ERR_OK ? pass->tree.err
-                                    : reaction_decide(pass->reaction, DECISION_UPDATE,
-                                          builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), doc);
+    return reaction_update(pass->reaction, &pass->tree, KIND_PERSISTENT_VOLUME_CLAIM, doc);
 }
 
 /* -- Deleted claims ---------------------------------------------------------------------------- */
@@ -148,9 +139,7 @@ static enum err update(struct pass *pass, struct doc doc)
 static enum err remove_finalizer(struct pass *pass)
 {
     struct tree *tree = &pass->tree;
-    const struct doc *before = GET(&pass->claim.doc, PersistentVolumeClaim.metadata.finalizers);
-    struct doc doc = tree_shallow(tree, &pass->claim.doc), finalizers = doc_array();
-    struct doc metadata = tree_shallow(tree, GET(&doc, PersistentVolumeClaim.metadata));
+    struct doc doc = tree_shallow(tree, &pass->claim.doc);
     const struct object *pod;
     enum err err = volume_needs_find_user(pass->input->view, pass->claim.namespace,
         pass->claim.name, false, pass->input->arena, &pod);
@@ -158,16 +147,10 @@ static enum err remove_finalizer(struct pass *pass)
     if (err != ERR_OK || pod != NULL) {
         return err;
     }
-    FOR_EACH (item, before) {
-        if (!text_is(doc_bytes(item), ADMISSION_VOLUME_CLAIM_FINALIZER)) {
-            tree_append(tree, &finalizers, *item);
-        }
-    }
-    if (finalizers.count == tree_count(before)) {
+    if (!object_edit_has_finalizer(&doc, ADMISSION_VOLUME_CLAIM_FINALIZER)) {
         return tree->err;
     }
-    SET_FIELD(tree, &metadata, ObjectMeta.finalizers, finalizers);
-    SET_FIELD(tree, &doc, PersistentVolumeClaim.metadata, metadata);
+    object_edit_remove_finalizer(tree, &doc, ADMISSION_VOLUME_CLAIM_FINALIZER);
     return update(pass, doc);
 }
 
@@ -179,36 +162,29 @@ static enum err grow(struct pass *pass, const struct doc *volume)
     struct tree *tree = &pass->tree;
     const struct doc *requested = tree_at(pass->claim.spec, "resources.requests.storage");
     struct doc doc = tree_shallow(tree, &pass->claim.doc), of_volume = tree_shallow(tree, volume);
-    struct doc status = tree_shallow(tree, GET(&doc, PersistentVolumeClaim.status));
-    struct doc spec = tree_shallow(tree, GET(volume, PersistentVolume.spec)),
-               capacity = doc_object();
+    struct doc capacity = doc_object();
     struct quantity has;
     enum err err = tree->err;
 
     if (!volume_claim_is_local(&pass->claim) || requested == NULL ||
         !GET_BOOL(&pass->claim.of_class, StorageClass.allowVolumeExpansion) ||
-        quantity_parse(tree_text(GET(&status, PersistentVolumeClaimStatus.capacity), "storage"),
+        quantity_parse(tree_text(GET(&doc, PersistentVolumeClaim.status.capacity), "storage"),
             &has) != ERR_OK ||
         quantity_compare(&pass->claim.size, &has) <= 0) {
         return err;
     }
     tree_set(tree, &capacity, "storage", *requested);
-    SET_FIELD(tree, &spec, PersistentVolumeSpec.capacity, capacity);
-    SET_FIELD(tree, &of_volume, PersistentVolume.spec, spec);
-    SET_FIELD(tree, &status, PersistentVolumeClaimStatus.capacity, capacity);
-    SET_FIELD(tree, &doc, PersistentVolumeClaim.status, status);
-    if (tree->err == ERR_OK) {
-        err = reaction_decide(
-            pass->reaction, DECISION_UPDATE, builtin_kind(KIND_PERSISTENT_VOLUME), of_volume);
-        record_text(pass, "FileSystemResizeSuccessful", false, "the folder may hold more now");
-    }
+    SET_SPEC(tree, &of_volume, PersistentVolumeSpec.capacity, capacity);
+    SET_STATUS(tree, &doc, PersistentVolumeClaimStatus.capacity, capacity);
+    record_text(pass, "FileSystemResizeSuccessful", false, "the folder may hold more now");
+    err = reaction_update(pass->reaction, tree, KIND_PERSISTENT_VOLUME, of_volume);
     return err == ERR_OK ? update(pass, doc) : err;
 }
 
 static enum err sync_bound(struct pass *pass)
 {
     struct tree *tree = &pass->tree;
-    struct doc volume, doc, status;
+    struct doc volume, doc;
     enum err err =
         volume_claim_volume(pass->input->view, pass->claim.volume, pass->input->arena, &volume);
 
@@ -216,9 +192,7 @@ static enum err sync_bound(struct pass *pass)
         return err == ERR_OK ? grow(pass, &volume) : err;
     }
     doc = tree_shallow(tree, &pass->claim.doc);
-    status = tree_shallow(tree, GET(&doc, PersistentVolumeClaim.status));
-    SET_FIELD(tree, &status, PersistentVolumeClaimStatus.phase, doc_text("Lost"));
-    SET_FIELD(tree, &doc, PersistentVolumeClaim.status, status);
+    SET_STATUS(tree, &doc, PersistentVolumeClaimStatus.phase, doc_text("Lost"));
     record_text(pass, "ClaimLost", true,
         "Bound claim has lost its PersistentVolume. Data on the volume is lost!");
     return update(pass, doc);
@@ -231,7 +205,6 @@ static enum err assign_default_class(struct pass *pass, bool *out_is_done)
 {
     struct tree *tree = &pass->tree;
     struct doc doc = tree_shallow(tree, &pass->claim.doc);
-    struct doc spec = tree_shallow(tree, pass->claim.spec);
     struct bytes class;
     enum err err = admission_volume_default_class(pass->input->view, pass->input->arena, &class);
 
@@ -239,8 +212,7 @@ static enum err assign_default_class(struct pass *pass, bool *out_is_done)
     if (!*out_is_done) {
         return err;
     }
-    SET_FIELD(tree, &spec, PersistentVolumeClaimSpec.storageClassName, doc_string(class));
-    SET_FIELD(tree, &doc, PersistentVolumeClaim.spec, spec);
+    SET_SPEC(tree, &doc, PersistentVolumeClaimSpec.storageClassName, doc_string(class));
     return update(pass, doc);
 }
 

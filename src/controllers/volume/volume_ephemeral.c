@@ -4,7 +4,9 @@
  * for each, which is deleted with its pod.
  */
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/ownership.h"
 #include "controllers/reaction.h"
 #include "controllers/volume/volume_needs.h"
@@ -35,9 +37,8 @@ static enum err make_claim(const struct reactor_input *input, struct reaction *r
 {
     const struct doc *given = GET(template, PersistentVolumeClaimTemplate.metadata);
     struct doc claim = doc_object(), metadata;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
 
-    tree_init(&tree, input->arena);
     metadata = tree_shallow(&tree, given);
     SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_string(name));
     SET_FIELD(
@@ -46,9 +47,7 @@ static enum err make_claim(const struct reactor_input *input, struct reaction *r
     SET_FIELD(&tree, &claim, PersistentVolumeClaim.spec,
         *GET(template, PersistentVolumeClaimTemplate.spec));
     ownership_add_controller(&tree, &claim, builtin_kind(KIND_POD), pod);
-    return tree.err != ERR_OK ? tree.err
-                              : reaction_decide(reaction, DECISION_CREATE,
-                                    builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), claim);
+    return reaction_create(reaction, &tree, KIND_PERSISTENT_VOLUME_CLAIM, claim);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -58,11 +57,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     const struct doc *volumes;
     struct doc pod;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &pod, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &pod, &object);
-    }
     if (err != ERR_OK || object == NULL || HAS(&pod, Pod.metadata.deletionTimestamp)) {
         return err;
     }
@@ -72,7 +68,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     for (uint32_t i = 0; i < tree_count(volumes) && err == ERR_OK; i++) {
         const struct doc *template =
             GET(&volumes->elements[i], Volume.ephemeral.volumeClaimTemplate);
-        struct object_owner owner;
         const struct object *claim;
 
         if (template == NULL) {
@@ -83,8 +78,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         claim = view_get(input->view, &at_claim);
         if (claim == NULL) {
             err = make_claim(input, out_reaction, &pod, template, at_claim.name);
-        } else if (!object_peek_controller(claim, &owner) ||
-                   memcmp(owner.uid, object_uid(object), OBJECT_UID_SIZE) != 0) {
+        } else if (!lookup_is_controlled_by(claim, object)) {
             reaction_note(out_reaction, input->arena, &event, true,
                 "PVC %.*s/%.*s was not created for pod %.*s/%.*s (pod is not owner)",
                 TEXT_OF(key.namespace), TEXT_OF(at_claim.name), TEXT_OF(key.namespace),

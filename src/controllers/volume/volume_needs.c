@@ -6,7 +6,9 @@
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_binding.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -29,10 +31,7 @@ bool volume_needs_any(const struct doc *spec)
 
 bool volume_needs_has_ephemeral(const struct object *pod)
 {
-    static const char word[] = "volumeClaimTemplate";
-    struct bytes volumes = object_peek_value(pod, "spec", "volumes");
-
-    return volumes.size > 0 && memmem(volumes.base, volumes.size, word, sizeof word - 1) != NULL;
+    return lookup_mentions(pod, "spec", "volumes", "volumeClaimTemplate");
 }
 
 bool volume_needs_depend_on(const struct schema_kind *kind)
@@ -67,14 +66,9 @@ static enum err reports_capacity(
 {
     static const struct pick spec[] = {{"storageCapacity", NULL}, {NULL, NULL}};
     static const struct pick fields[] = {{"spec", spec}, {NULL, NULL}};
-    struct object_key key = object_key_of("storage.k8s.io", "csidrivers", "", "");
-    const struct object *object;
-    struct doc doc = doc_null();
-    enum err err;
+    struct doc doc;
+    enum err err = lookup_fields(view, "storage.k8s.io", "csidrivers", driver, fields, arena, &doc);
 
-    key.name = driver;
-    object = driver.size == 0 ? NULL : view_get(view, &key);
-    err = object == NULL ? ERR_OK : pick_read(object_body(object), fields, arena, &doc);
     *out_reports = GET_BOOL(&doc, CSIDriver.spec.storageCapacity);
     return err;
 }
@@ -97,7 +91,6 @@ static enum err read_capacities(
 {
     static const struct pick fields[] = {{"storageClassName", NULL}, {"nodeTopology", NULL},
         {"capacity", NULL}, {"maximumVolumeSize", NULL}, {NULL, NULL}};
-    struct object_key_range range;
     struct view_list list;
     const struct object *object;
     uint32_t capacity = 0;
@@ -107,12 +100,9 @@ static enum err read_capacities(
     if (err != ERR_OK || !need->has_rooms) {
         return err;
     }
-    err = object_key_range_of(bytes_of_string("storage.k8s.io"),
-        bytes_of_string("csistoragecapacities"), bytes_of(NULL, 0), &range);
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
+    lookup_list_all(&list, view, KIND_CSI_STORAGE_CAPACITY);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+        struct label_selector *rooms;
         struct doc room;
 
         err = pick_read(object_body(object), fields, arena, &room);
@@ -122,19 +112,12 @@ static enum err read_capacities(
             !has_size(&room, &need->claim.size)) {
             continue;
         }
-        if (need->rooms_count == capacity) {
-            struct label_selector *grown =
-                arena_alloc_array(arena, 2 * capacity + 8, sizeof *grown);
-
-            if (grown == NULL) {
-                return arena_refusal(arena, (2 * capacity + 8) * sizeof *grown);
-            }
-            if (capacity > 0) {
-                memcpy(grown, need->rooms, capacity * sizeof *grown);
-            }
-            need->rooms = grown;
-            capacity = 2 * capacity + 8;
+        rooms =
+            arena_array_reserve(arena, need->rooms, need->rooms_count, &capacity, sizeof *rooms);
+        if (rooms == NULL) {
+            return arena_refusal(arena, arena_array_next_capacity(capacity) * sizeof *rooms);
         }
+        need->rooms = rooms;
         err = label_selector_read(
             GET(&room, CSIStorageCapacity.nodeTopology), arena, &need->rooms[need->rooms_count]);
         need->rooms_count += err == ERR_OK;
@@ -302,23 +285,18 @@ enum err volume_needs_names(
 enum err volume_needs_find_user(const struct view *view, struct bytes namespace, struct bytes claim,
     bool is_active, struct arena *arena, const struct object **out_pod)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *pod;
-    enum err err =
-        object_key_range_of(bytes_of(NULL, 0), bytes_of_string("pods"), namespace, &range);
+    enum err err = ERR_OK;
 
     *out_pod = NULL;
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
+    lookup_list(&list, view, KIND_POD, namespace);
     while (err == ERR_OK && *out_pod == NULL && (pod = view_list_next(&list)) != NULL) {
         struct arena_mark mark = arena_mark(arena);
         struct volume_needs_names names = {0};
-        struct bytes phase = object_peek_text(pod, "status", "phase");
 
         if (object_peek_text(pod, "spec", "nodeName").size == 0 ||
-            (is_active && (text_is(phase, "Succeeded") || text_is(phase, "Failed")))) {
+            (is_active && lookup_is_finished(pod))) {
             continue;
         }
         err = volume_needs_names(pod, arena, &names);
@@ -393,7 +371,7 @@ static bool is_taken(
     return is_decided(assignment->reaction, KIND_PERSISTENT_VOLUME, &offer->volume);
 }
 
-/* Whether somebody makes volumes for the claim that the node can reach. */
+/* Whether a provisioner can create a volume for the claim that the node can access. */
 static bool can_provision(const struct volume_claim *claim, const struct placement_node *node)
 {
     struct bytes provisioner = GET_TEXT(&claim->of_class, StorageClass.provisioner);

@@ -7,7 +7,10 @@
  * volume is deleted after that, or without waiting if the node itself is gone.
  */
 #include "base/text.h"
+#include "controllers/common/object_edit.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/volume/volume_binding.h"
 #include "schema/builtin.h"
@@ -31,8 +34,6 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 {
     const struct object *object = change->after != NULL ? change->after : change->before;
     struct object_key key = object_key_of("", "persistentvolumes", "", "");
-    struct object_key_range range;
-    struct view_list list;
 
     if (kind->builtin == KIND_PERSISTENT_VOLUME || kind->builtin == KIND_VOLUME_ATTRIBUTES_CLASS) {
         reactor_touch(touch, change_key(change));
@@ -41,12 +42,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
         if (key.name.size > 0) {
             lookup_touch(touch, &key);
         }
-    } else if (kind->builtin == KIND_NODE && change->after == NULL &&
-               object_key_range_of(key.group, key.resource, key.namespace, &range) == ERR_OK &&
-               view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
-        while ((object = view_list_next(&list)) != NULL) {
-            reactor_touch(touch, object_key_encoded(object));
-        }
+    } else if (kind->builtin == KIND_NODE && change->after == NULL) {
+        lookup_enqueue_list(touch, view, KIND_PERSISTENT_VOLUME, bytes_of(NULL, 0));
     }
 }
 
@@ -99,29 +96,12 @@ static struct bytes local_node_of(const struct doc *volume)
 /* Whether a local volume has the Delete policy, and its directory or its node is gone. */
 static bool is_removed(const struct pass *pass)
 {
-    struct object_key key = object_key_of("", "nodes", "", "");
+    struct object_key key = lookup_cluster_key(KIND_NODE, local_node_of(&pass->volume));
 
-    key.name = local_node_of(&pass->volume);
     return key.name.size > 0 &&
            TEXT_IS(&pass->volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete") &&
            (TEXT_IS(&pass->volume, PersistentVolume.status.reason, VOLUME_BINDING_REMOVED) ||
                view_get(pass->input->view, &key) == NULL);
-}
-
-/* Remove the protection finalizer. */
-static void release(struct pass *pass, struct doc *doc, const char *finalizer)
-{
-    struct tree *tree = &pass->tree;
-    struct doc metadata = tree_shallow(tree, GET(&pass->volume, PersistentVolume.metadata));
-    struct doc finalizers = doc_array();
-
-    FOR_EACH (item, GET_LIST(&pass->volume, PersistentVolume.metadata.finalizers)) {
-        if (!text_is(doc_bytes(item), finalizer)) {
-            tree_append(tree, &finalizers, *item);
-        }
-    }
-    SET_FIELD(tree, &metadata, ObjectMeta.finalizers, finalizers);
-    SET_FIELD(tree, doc, PersistentVolume.metadata, metadata);
 }
 
 /* Whether a volume or a claim names the VolumeAttributesClass. */
@@ -130,15 +110,10 @@ static bool is_class_used(const struct view *view, struct bytes class)
     static const char *const resources[] = {"persistentvolumes", "persistentvolumeclaims"};
 
     for (size_t i = 0; i < sizeof resources / sizeof resources[0]; i++) {
-        struct object_key_range range;
         struct view_list list;
         const struct object *object;
 
-        if (object_key_range_of(bytes_of(NULL, 0), bytes_of_string(resources[i]), bytes_of(NULL, 0),
-                &range) != ERR_OK ||
-            view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-            return true;
-        }
+        lookup_list_resource(&list, view, "", resources[i], bytes_of(NULL, 0));
         while ((object = view_list_next(&list)) != NULL) {
             if (bytes_are_equal(
                     object_peek_text(object, "spec", "volumeAttributesClassName"), class)) {
@@ -161,10 +136,8 @@ static enum err sync_class(struct pass *pass, struct bytes name)
         pass->reaction->again_ms = pass->input->now_ms + RETRY_MS;
         return ERR_OK;
     }
-    release(pass, &doc, ADMISSION_VOLUME_CLASS_FINALIZER);
-    return pass->tree.err != ERR_OK ? pass->tree.err
-                                    : reaction_decide(pass->reaction, DECISION_UPDATE,
-                                          builtin_kind(KIND_VOLUME_ATTRIBUTES_CLASS), doc);
+    object_edit_remove_finalizer(&pass->tree, &doc, ADMISSION_VOLUME_CLASS_FINALIZER);
+    return reaction_update(pass->reaction, &pass->tree, KIND_VOLUME_ATTRIBUTES_CLASS, doc);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -174,20 +147,18 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     const struct object *object;
     const char *phase = NULL;
-    struct doc doc, status;
-    enum err err = object_key_decode(input->key, &key);
+    struct doc doc;
+    enum err err = lookup_reconciled(input, &key, &pass.volume, &object);
 
     tree_init(&pass.tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &pass.volume, &object);
+    if (err != ERR_OK || object == NULL) {
+        return err;
     }
-    if (err == ERR_OK && object != NULL && text_is(key.resource, "volumeattributesclasses")) {
+    if (text_is(key.resource, "volumeattributesclasses")) {
         return sync_class(&pass, key.name);
     }
-    if (err == ERR_OK && object != NULL) {
-        err = find_phase(&pass, &phase);
-    }
-    if (err != ERR_OK || object == NULL) {
+    err = find_phase(&pass, &phase);
+    if (err != ERR_OK) {
         return err;
     }
     if (text_is(bytes_of_string(phase), "Released") && is_removed(&pass) &&
@@ -199,12 +170,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         phase = "Failed"; /* Recycle is deprecated in Kubernetes and not implemented here. */
     }
     doc = tree_shallow(&pass.tree, &pass.volume);
-    status = tree_shallow(&pass.tree, GET(&pass.volume, PersistentVolume.status));
-    SET_FIELD(&pass.tree, &status, PersistentVolumeStatus.phase, doc_text(phase));
-    SET_FIELD(&pass.tree, &doc, PersistentVolume.status, status);
+    SET_STATUS(&pass.tree, &doc, PersistentVolumeStatus.phase, doc_text(phase));
     if (HAS(&pass.volume, PersistentVolume.metadata.deletionTimestamp) &&
         !text_is(bytes_of_string(phase), "Bound")) {
-        release(&pass, &doc, ADMISSION_VOLUME_FINALIZER);
+        object_edit_remove_finalizer(&pass.tree, &doc, ADMISSION_VOLUME_FINALIZER);
     }
     return pass.tree.err != ERR_OK || doc_is_equal(&doc, &pass.volume)
                ? pass.tree.err

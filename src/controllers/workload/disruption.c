@@ -6,7 +6,9 @@
  * (src/api/admission/eviction.h), so every evicted pod is counted.
  */
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "controllers/status/status_condition.h"
@@ -45,23 +47,12 @@ struct tally {
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    const struct schema_kind *own = builtin_kind(KIND_POD_DISRUPTION_BUDGET);
     const struct object *object = change->after != NULL ? change->after : change->before;
-    struct object_key_range range;
-    struct view_list list;
 
     if (kind->builtin == KIND_POD_DISRUPTION_BUDGET) {
         reactor_touch(touch, change_key(change));
-        return;
-    }
-    if ((kind->builtin != KIND_POD && !scale_is_served(kind)) ||
-        object_key_range_of(bytes_of_string(own->group), bytes_of_string(own->plural),
-            lookup_key(object).namespace, &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return;
-    }
-    while ((object = view_list_next(&list)) != NULL) {
-        reactor_touch(touch, object_key_encoded(object));
+    } else if (kind->builtin == KIND_POD || scale_is_served(kind)) {
+        lookup_enqueue_list(touch, view, KIND_POD_DISRUPTION_BUDGET, lookup_key(object).namespace);
     }
 }
 
@@ -173,7 +164,6 @@ static enum err count_pods(struct tally *tally)
 {
     const struct doc *labels = GET(&tally->doc, PodDisruptionBudget.spec.selector.matchLabels);
     uint8_t text[INDEX_LABEL_SIZE];
-    struct object_key_range range;
     struct index_walk walk;
     struct view_list list;
     struct object *object;
@@ -193,10 +183,7 @@ static enum err count_pods(struct tally *tally)
     if (tree_count(labels) > 0) {
         return err;
     }
-    err = object_key_range_of(bytes_of(NULL, 0), bytes_of_string("pods"), tally->namespace, &range);
-    if (err == ERR_OK) {
-        err = view_list_init(&list, tally->input->view, &range, bytes_of(NULL, 0), 0);
-    }
+    lookup_list(&list, tally->input->view, KIND_POD, tally->namespace);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         err = count_pod(tally, object);
     }
@@ -276,7 +263,7 @@ static enum err write_status(struct tally *tally, struct reaction *reaction)
                         (available != NULL && available->type == DOC_STRING);
     bool is_failure = needs_owners && (tally->has_unknown_scale || tally->has_too_many_owners);
     int64_t expected, desired, allowed;
-    struct doc status = doc_object(), conditions = doc_array(), after;
+    struct doc status = doc_object(), conditions = doc_array();
 
     resolve(tally, &expected, &desired);
     allowed = tally->healthy - desired;
@@ -298,11 +285,7 @@ static enum err write_status(struct tally *tally, struct reaction *reaction)
         record_pod_events(tally, needs_owners, reaction);
     }
     reaction->again_ms = tally->expires_ms;
-    after = tree_shallow(tree, &tally->doc);
-    SET_FIELD(tree, &after, PodDisruptionBudget.status, status);
-    return tree->err != ERR_OK ? tree->err
-                               : reaction_decide(reaction, DECISION_UPDATE,
-                                     builtin_kind(KIND_POD_DISRUPTION_BUDGET), after);
+    return reaction_update_status(reaction, tree, KIND_POD_DISRUPTION_BUDGET, &tally->doc, status);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -310,12 +293,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct tally tally = {.input = input, .disrupted = doc_object()};
     const struct object *object;
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &tally.doc, &object);
 
     tree_init(&tally.tree, input->arena);
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &tally.doc, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }

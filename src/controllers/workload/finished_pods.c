@@ -6,7 +6,9 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
@@ -19,20 +21,14 @@ enum {
     SCAN_INTERVAL_MS = 20000 /* The minimum time between scans of all pods. */
 };
 
-static bool is_finished(const struct object *pod)
-{
-    struct bytes phase = pod == NULL ? bytes_of(NULL, 0) : object_peek_text(pod, "status", "phase");
-
-    return text_is(phase, "Succeeded") || text_is(phase, "Failed");
-}
-
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
     struct object_key key = object_key_of("reckon", "finishedpods", "", "all");
 
     (void)view;
-    if (kind->builtin == KIND_POD && is_finished(change->after) && !is_finished(change->before)) {
+    if (kind->builtin == KIND_POD && lookup_is_finished(change->after) &&
+        !lookup_is_finished(change->before)) {
         lookup_touch(touch, &key);
     }
 }
@@ -67,7 +63,6 @@ static struct finished read_finished(const struct object *pod)
 static enum err remove_finished(const struct reactor_input *input, struct finished *pods,
     uint32_t count, struct reaction *reaction)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_POD);
     uint32_t excess = count > FINISHED_MAX ? count - FINISHED_MAX : 0;
     enum err err = ERR_OK;
 
@@ -80,12 +75,10 @@ static enum err remove_finished(const struct reactor_input *input, struct finish
             break;
         }
         err = object_doc_reference(pods[i].pod, input->arena, &doc);
-        if (err == ERR_OK) {
-            err = reaction_decide(reaction, DECISION_DELETE, kind, doc);
+        if (err != ERR_OK) {
+            return err;
         }
-        if (err == ERR_OK) {
-            reaction->decisions[reaction->decisions_count - 1].grace_seconds = 0;
-        }
+        err = reaction_force_delete_pod(reaction, doc);
     }
     return err;
 }
@@ -117,26 +110,22 @@ static bool is_early(const struct reactor_input *input, struct reaction *reactio
 
 static enum err react(const struct reactor_input *input, struct reaction *reaction)
 {
-    struct object_key_range range;
     struct view_list list;
     struct object *pod;
     struct finished *pods;
     uint32_t count = 0;
-    enum err err =
-        object_key_range_of(bytes_of(NULL, 0), bytes_of_string("pods"), bytes_of(NULL, 0), &range);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, input->view, &range, bytes_of(NULL, 0), 0);
-    }
-    if (err != ERR_OK || list.left <= FINISHED_MAX || is_early(input, reaction)) {
-        return err;
+    lookup_list_all(&list, input->view, KIND_POD);
+    if (list.left <= FINISHED_MAX || is_early(input, reaction)) {
+        return ERR_OK;
     }
     pods = arena_alloc_array(input->arena, list.left, sizeof *pods);
     if (pods == NULL) {
         return arena_refusal(input->arena, list.left * sizeof *pods);
     }
     while ((pod = view_list_next(&list)) != NULL) {
-        if (is_finished(pod) && !object_peek_has(pod, "metadata", "deletionTimestamp")) {
+        if (lookup_is_finished(pod) && !object_peek_has(pod, "metadata", "deletionTimestamp")) {
             pods[count++] = read_finished(pod);
         }
     }
