@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"

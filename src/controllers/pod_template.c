@@ -58,9 +58,8 @@ enum err pod_template_bound(
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     size_t size;
-    enum err err;
+    enum err err = object_doc_pack(pod, input->arena, &body);
 
-    err = object_doc_pack(pod, input->arena, &body);
     size = body.size + POD_EXTRA_BYTES;
     if (err == ERR_OK && *count > COMMAND_BYTES / size) {
         *count = COMMAND_BYTES / size > 0 ? (uint32_t)(COMMAND_BYTES / size) : 1;

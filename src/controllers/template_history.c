@@ -11,7 +11,6 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/ownership.h"
-#include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"

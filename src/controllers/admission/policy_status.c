@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller that type-checks ValidatingAdmissionPolicies and reports it in their status. */
 #include "controllers/common/reaction_write.h"
-#include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"

@@ -10,7 +10,6 @@
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/object_peek.h"
 #include "writer/admission/admission_quota.h"
 
 enum { MS_PER_S = 1000, SOON_MS = 5000, LATER_MS = 60000 };

@@ -7,7 +7,6 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/status/status_condition.h"
 #include "schema/builtin.h"

@@ -9,11 +9,9 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/object_peek.h"
 #include "writer/secret.h"
 
 /* Enqueue only the few Secrets whose annotations name a service account. */

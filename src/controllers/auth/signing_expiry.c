@@ -3,7 +3,6 @@
  * The controller that deletes old CertificateSigningRequests: an hour after the last update of a
  * condition, or after a day if they have no conditions.
  */
-#include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"

@@ -10,7 +10,6 @@
 
 #include "schema/tree.h"
 
-#define AUTOSCALER_POLICIES_MAX 16
 #define AUTOSCALER_PAST_MAX 32
 #define AUTOSCALER_WINDOW_S 300 /* Default stabilization window for scaling down. */
 #define AUTOSCALER_NANOS 1000000000

@@ -4,7 +4,6 @@
  * and then removes its finalizer. It also rewrites a CRD whose names were in conflict, which
  * accepts them if they have become free (writer/custom/crd_status.h).
  */
-#include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"

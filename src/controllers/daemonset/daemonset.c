@@ -23,7 +23,6 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
-#include "state/object_peek.h"
 
 #define FAILURES "reckon.dev/failures-before" /* Counts consecutive pod failures on a node. */
 
@@ -281,12 +280,8 @@ static enum err delete_pod(struct round *round, struct daemon_pod *pod)
     if (err != ERR_OK) {
         return err;
     }
-    err = reaction_delete(round->reaction, KIND_POD, doc);
-    if (err != ERR_OK) {
-        return err;
-    }
     record_event(round, "SuccessfulDelete", false, "Deleted pod: ", pod->pod->facts.name);
-    return ERR_OK;
+    return reaction_delete(round->reaction, KIND_POD, doc);
 }
 
 /* Return the template's affinity, with its required node affinity replaced by one for `node`. */

@@ -4,7 +4,6 @@
 
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
-#include "controllers/reaction.h"
 #include "schema/builtin.h"
 #include "schema/device/device_limits.h"
 #include "schema/device/pod_claims.h"

@@ -6,7 +6,6 @@
 #include "base/list.h"
 #include "base/text.h"
 #include "controllers/lookup/lookup_view.h"
-#include "schema/device/device_limits.h"
 #include "schema/field/field.h"
 #include "schema/places.h"
 #include "writer/device/device_selector.h"

@@ -7,13 +7,11 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/status/status_condition.h"
 #include "schema/field/field.h"
 #include "schema/groups/flowcontrol/flowcontrol_defaults.h"
 #include "state/level.h"
-#include "state/object_doc.h"
 
 #define DEFAULTS_KEY "flowcontrol defaults"
 #define AUTOUPDATE "apf.kubernetes.io/autoupdate-spec"

@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
-#include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
@@ -228,10 +227,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     enum err err = object_key_decode(input->key, &key);
 
+    if (err != ERR_OK) {
+        return err;
+    }
     tree_init(&pass.tree, input->arena);
-    object = err == ERR_OK ? view_get(input->view, &key) : NULL;
-    if (err != ERR_OK || text_is(key.resource, "pods")) {
-        return err != ERR_OK ? err : release_orphan(&pass, object);
+    object = view_get(input->view, &key);
+    if (text_is(key.resource, "pods")) {
+        return release_orphan(&pass, object);
     }
     if (object == NULL) {
         return ERR_OK;

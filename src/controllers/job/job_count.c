@@ -10,7 +10,6 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/owned_pods.h"
-#include "controllers/reaction.h"
 #include "schema/field/field.h"
 #include "schema/removal.h"
 #include "state/object_doc.h"

@@ -230,9 +230,8 @@ static void set_indexes(
     struct job_pass *pass, struct doc *status, field_id field, const struct index_set *set)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = INDEXES_TEXT_MAX};
-    enum err err;
+    enum err err = index_set_write(set, &text);
 
-    err = index_set_write(set, &text);
     if (err != ERR_OK && pass->tree.err == ERR_OK) {
         pass->tree.err = err;
     }

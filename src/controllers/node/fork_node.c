@@ -11,13 +11,11 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/pod/hollow_pod.h"
 #include "state/fork.h"
-#include "state/object_peek.h"
 
 enum { RUN_SECONDS = 5 }; /* How long a run-to-completion pod runs. */
 

@@ -3,12 +3,9 @@
  * The controller that copies a node's OS and architecture labels to their deprecated
  * beta.kubernetes.io names, so that old selectors still match.
  */
-#include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
-#include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"

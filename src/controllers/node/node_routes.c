@@ -3,16 +3,13 @@
  * The controller that maintains a NodeRoute for each Node. Agents cannot read other Nodes, but need
  * routes to their pods.
  */
-#include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/object_peek.h"
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)

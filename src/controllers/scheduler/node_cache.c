@@ -5,7 +5,6 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/text.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"

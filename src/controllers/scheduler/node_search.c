@@ -2,7 +2,6 @@
 #include "controllers/scheduler/node_search.h"
 
 #include "base/check.h"
-#include "base/text.h"
 
 enum {
     SEARCH_MAX = 64 << 20,

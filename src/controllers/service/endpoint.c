@@ -10,7 +10,6 @@
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/service_pods.h"
 #include "controllers/service/slice_labels.h"

@@ -10,7 +10,6 @@
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/name_suffix.h"
 #include "controllers/ownership.h"
-#include "controllers/reaction.h"
 #include "controllers/roster.h"
 #include "controllers/service/endpoint.h"
 #include "controllers/service/slice_labels.h"

@@ -6,7 +6,6 @@
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
-#include "controllers/reaction.h"
 #include "controllers/service/endpoint.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"

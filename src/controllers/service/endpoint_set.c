@@ -3,7 +3,6 @@
  * Endpoints controller: collects the endpoints of a Service from its pods, resolves named target
  * ports and groups the endpoints by ports.
  */
-#include "base/text.h"
 #include "base/uuid.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/object_edit.h"

@@ -10,7 +10,6 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
-#include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/service/endpoint.h"
 #include "schema/field/field.h"

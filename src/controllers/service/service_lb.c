@@ -241,9 +241,8 @@ static enum err mark_endpoint_nodes(struct pass *pass, const struct object *slic
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SLICE_MAX};
     struct doc doc;
-    enum err err;
+    enum err err = object_doc_of(slice, builtin_kind(KIND_ENDPOINT_SLICE), 0, &arena, &doc);
 
-    err = object_doc_of(slice, builtin_kind(KIND_ENDPOINT_SLICE), 0, &arena, &doc);
     if (err != ERR_OK || TEXT_IS(&doc, EndpointSlice.addressType, "FQDN")) {
         return err;
     }

@@ -11,7 +11,6 @@
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
-#include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/pod_template.h"
@@ -185,12 +184,8 @@ static enum err delete_member(struct pass *pass, const struct member *member, bo
     if (err != ERR_OK) {
         return err;
     }
-    err = reaction_delete(pass->reaction, KIND_POD, pod);
-    if (err != ERR_OK) {
-        return err;
-    }
     record_event(pass, "SuccessfulDelete", "delete", member->pod->facts.name, bytes_of(NULL, 0));
-    return ERR_OK;
+    return reaction_delete(pass->reaction, KIND_POD, pod);
 }
 
 /* Return the template of status.currentRevision, for ordinals below the partition, or NULL. */

@@ -19,7 +19,6 @@
 #include "controllers/volume/volume_needs.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
 #include "writer/admission/admission_volume.h"
@@ -160,7 +159,8 @@ static enum err remove_finalizer(struct pass *pass)
 static enum err grow(struct pass *pass, const struct doc *volume)
 {
     struct tree *tree = &pass->tree;
-    const struct doc *requested = tree_at(pass->claim.spec, "resources.requests.storage");
+    const struct doc *requested =
+        tree_at(GET(pass->claim.spec, PersistentVolumeClaimSpec.resources.requests), "storage");
     struct doc doc = tree_shallow(tree, &pass->claim.doc), of_volume = tree_shallow(tree, volume);
     struct doc capacity = doc_object();
     struct quantity has;

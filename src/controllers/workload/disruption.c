@@ -17,7 +17,6 @@
 #include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
 #include "schema/label_selector.h"
-#include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
