@@ -128,15 +128,18 @@ static enum err add_group(
     struct archive_entry entry;
     enum err err = archive_lmdb_group(archive, txn, index, &bundling->reader, &view);
 
-    if (err == ERR_OK && !can_compress(state, bundling, &view)) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (!can_compress(state, bundling, &view)) {
         bundling->is_done = run_count(bundling->run) == 0;
         return ERR_NOT_FOUND;
     }
-    if (err == ERR_OK && run_size(bundling->run) + size_of(&view) > RUN_SIZE_MAX) {
+    if (run_size(bundling->run) + size_of(&view) > RUN_SIZE_MAX) {
         bundling->next = run_count(bundling->run) == 0 ? index + view.count : bundling->next;
         return ERR_NOT_FOUND; /* Too large: it starts the next bundle, or stays uncompressed. */
     }
-    if (err == ERR_OK && run_count(bundling->run) == 0) {
+    if (run_count(bundling->run) == 0) {
         bundling->head.revision = archive_view_revision(&view);
     }
     while (err == ERR_OK && archive_view_next(&view, &entry)) {
@@ -181,22 +184,26 @@ static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundli
 
     run_unref(&bundling->run);
     bundling->is_done = false;
-    if (err == ERR_OK) {
-        err = find_first(archive, txn, &state, bundling);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        bundling->head = (struct archive_reference){.first_index = bundling->next};
-        bundling->run = run_create(2 * ARCHIVE_BUNDLE_SIZE);
-        err = bundling->run == NULL ? ERR_NO_MEMORY : ERR_OK;
+    err = find_first(archive, txn, &state, bundling);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK && bundling->next > 1) {
+    bundling->head = (struct archive_reference){.first_index = bundling->next};
+    bundling->run = run_create(2 * ARCHIVE_BUNDLE_SIZE);
+    if (bundling->run == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (bundling->next > 1) {
         err =
             find_chain(archive, txn, bundling->next - 1, &bundling->reader, &bundling->head.before);
     }
     while (err == ERR_OK && !is_full(bundling->run)) {
         err = add_group(archive, txn, &state, bundling);
     }
-    if (err == ERR_NOT_FOUND && bundling->run != NULL && run_count(bundling->run) > 0) {
+    if (err == ERR_NOT_FOUND && run_count(bundling->run) > 0) {
         err = ERR_OK; /* The next group cannot be added, so write a short bundle. */
     }
     if (err != ERR_OK) {

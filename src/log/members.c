@@ -91,12 +91,14 @@ enum err members_encode(const struct members *members, struct buffer *out)
         uint8_t role = member->is_voter ? ROLE_VOTER : ROLE_LEARNER;
         bytes_put_u64(id, member->id);
         err = buffer_append(out, id, sizeof id);
-        if (err == ERR_OK) {
-            err = buffer_append(out, member->address, strlen(member->address) + 1);
+        if (err != ERR_OK) {
+            return err;
         }
-        if (err == ERR_OK) {
-            err = buffer_append(out, &role, sizeof role);
+        err = buffer_append(out, member->address, strlen(member->address) + 1);
+        if (err != ERR_OK) {
+            return err;
         }
+        err = buffer_append(out, &role, sizeof role);
     }
     if (err == ERR_OK) {
         err = buffer_append(out, zeros, -(out->size - before) % ALIGNMENT);

@@ -327,6 +327,17 @@ static struct doc summarize(struct run_state *state)
     return answer;
 }
 
+static enum err replay_log(struct run_state *state)
+{
+    const struct past_log *log = state->history_query->log;
+    enum err err = replay_begin(log, state->backtest->from.index, &state->replay);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    return past_log_read(log, replay_index(state->replay) + 1, on_entry, state);
+}
+
 enum err backtest_run(const struct history_query *history_query, const struct backtest *backtest,
     struct arena *arena, struct doc *out_result, struct error *error)
 {
@@ -340,10 +351,7 @@ enum err backtest_run(const struct history_query *history_query, const struct ba
 
     tree_init(&state.tree, arena);
     if (err == ERR_OK) {
-        err = replay_begin(history_query->log, backtest->from.index, &state.replay);
-    }
-    if (err == ERR_OK) {
-        err = past_log_read(history_query->log, replay_index(state.replay) + 1, on_entry, &state);
+        err = replay_log(&state);
     }
     if (err == ERR_QUOTA) {
         return error_set(error, err,

@@ -44,10 +44,9 @@ static enum err compile_crd(struct backtest_item *item, struct arena *arena, str
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = DOC_SIZE_MAX};
     struct doc status = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err;
 
-    tree_init(&tree, arena);
     tree_fill(
         &tree, &status, "acceptedNames", GET(&item->doc, CustomResourceDefinition.spec.names));
     SET_FIELD(&tree, &item->doc, CustomResourceDefinition.status, status);
@@ -110,8 +109,7 @@ static enum err read_item(struct backtest_item *item, const struct doc *object,
     }
     switch (item->kind->builtin) {
     case KIND_VALIDATING_ADMISSION_POLICY:
-        return text_is(
-                   GET_TEXT(&item->doc, ValidatingAdmissionPolicy.spec.paramKind.kind), "Secret")
+        return TEXT_IS(&item->doc, ValidatingAdmissionPolicy.spec.paramKind.kind, "Secret")
                    ? error_set(error, ERR_INVALID, "a backtest cannot use Secrets as parameters")
                    : admission_policy_create(&item->doc, &item->policy);
     case KIND_VALIDATING_ADMISSION_POLICY_BINDING:
@@ -147,10 +145,9 @@ static enum err add_binding(struct backtest_input *input, struct bytes policy, s
     static const char *const actions[] = {"Deny", NULL};
     struct backtest_item *item = &input->items[input->count++];
     struct doc metadata = doc_object(), spec = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
     *item = (struct backtest_item){.doc = doc_object()};
-    tree_init(&tree, arena);
     SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_text("backtest"));
     SET_FIELD(&tree, &spec, ValidatingAdmissionPolicyBindingSpec.policyName, doc_string(policy));
     SET_FIELD(&tree, &spec, ValidatingAdmissionPolicyBindingSpec.validationActions,

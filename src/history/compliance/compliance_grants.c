@@ -283,9 +283,8 @@ static enum err evaluate_binding(struct search *search, int kind, struct object 
     if (allowed.type == DOC_ARRAY) {
         tree_set(&work, &item, "resourceNames", allowed);
     }
-    for (uint32_t i = 0; i < tree_count(subjects); i++) {
-        tree_set(&work, &item, "subject",
-            describe_subject(&work, &subjects->elements[i], key.namespace));
+    FOR_EACH (subject, subjects) {
+        tree_set(&work, &item, "subject", describe_subject(&work, subject, key.namespace));
         if (work.err == ERR_OK) {
             work.err = record_grant(search, grants, &item);
         }

@@ -94,7 +94,7 @@ static bool matches_image(
 static const struct doc *latest_run(const struct doc *status)
 {
     const struct doc *ended =
-        text_is(GET_TEXT(status, ContainerStatus.state.waiting.reason), "CrashLoopBackOff")
+        TEXT_IS(status, ContainerStatus.state.waiting.reason, "CrashLoopBackOff")
             ? GET(status, ContainerStatus.lastState.terminated)
             : GET(status, ContainerStatus.state.terminated);
 

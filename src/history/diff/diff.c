@@ -161,7 +161,7 @@ static struct doc *size_of(struct walk *walk, const struct step *step, const str
 
 static struct diff_field *add_field(struct walk *walk, const struct step *step)
 {
-    AUTO(buffer_deinit) struct buffer path = {0};
+    AUTO(buffer_deinit) struct buffer path = {.size_max = PATH_MAX_SIZE};
     struct diff *diff = walk->diff;
     struct arena *arena = walk->tree->arena;
     uint8_t *copy;
@@ -180,7 +180,6 @@ static struct diff_field *add_field(struct walk *walk, const struct step *step)
         diff->fields = fields;
         diff->capacity = capacity;
     }
-    buffer_init(&path, PATH_MAX_SIZE);
     err = write_path(step, &path);
     copy = err == ERR_OK ? arena_copy(arena, buffer_bytes(&path)) : NULL;
     if (copy == NULL) {

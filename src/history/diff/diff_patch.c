@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "history/diff/diff_shape.h"
-#include "schema/places.h"
 
 enum { POINTER_MAX = 1 << 20 };
 

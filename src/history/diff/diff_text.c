@@ -6,9 +6,9 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
-#include "base/utf8.h"
 #include "base/yaml_scalar.h"
 #include "history/diff/diff.h"
+#include "schema/field/field.h"
 
 /* Bytes displayed of a value, and of the context around a difference. */
 enum { VALUE_MAX = 160, CONTEXT_SIZE = 24 };
@@ -89,11 +89,9 @@ static enum err write_whole(
 enum err diff_write_value(
     const struct diff_field *field, const struct doc *value, struct buffer *out)
 {
-    AUTO(buffer_deinit) struct buffer whole = {0};
-    enum err err;
+    AUTO(buffer_deinit) struct buffer whole = {.size_max = DOC_SIZE_MAX};
+    enum err err = write_whole(field, value, &whole);
 
-    buffer_init(&whole, DOC_SIZE_MAX);
-    err = write_whole(field, value, &whole);
     return err == ERR_OK ? write_piece(buffer_bytes(&whole), 0, VALUE_MAX - 2 * CONTEXT_SIZE, out)
                          : err;
 }
@@ -116,14 +114,11 @@ static const struct style forms[] = {
 /* Append "before → after". Long values are cut to the part that differs. */
 static enum err write_both(const struct diff_field *field, struct buffer *out)
 {
-    AUTO(buffer_deinit) struct buffer before = {0};
-    AUTO(buffer_deinit) struct buffer after = {0};
+    AUTO(buffer_deinit) struct buffer before = {.size_max = DOC_SIZE_MAX};
+    AUTO(buffer_deinit) struct buffer after = {.size_max = DOC_SIZE_MAX};
     size_t head = 0, tail = 0, shorter;
-    enum err err;
+    enum err err = write_whole(field, field->before, &before);
 
-    buffer_init(&before, DOC_SIZE_MAX);
-    buffer_init(&after, DOC_SIZE_MAX);
-    err = write_whole(field, field->before, &before);
     err = err == ERR_OK ? write_whole(field, field->after, &after) : err;
     if (err != ERR_OK) {
         return err;
@@ -188,11 +183,14 @@ enum err diff_write(
 
     for (uint32_t i = 0; err == ERR_OK && i < diff->count; i++) {
         err = i > 0 ? append(out, style->between) : ERR_OK;
-        if (err == ERR_OK && i == count_max) {
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (i == count_max) {
             snprintf(rest, sizeof rest, "%u more", diff->count - i);
             return append(out, rest);
         }
-        err = err == ERR_OK ? write_field(&diff->fields[i], style, out) : err;
+        err = write_field(&diff->fields[i], style, out);
     }
     return err;
 }
@@ -253,12 +251,12 @@ void diff_read(struct tree *tree, const struct doc *fields, struct diff *diff)
         tree->err = tree->err == ERR_OK ? ERR_NO_MEMORY : tree->err;
         return;
     }
-    for (uint32_t i = 0; i < count && fields->type == DOC_ARRAY; i++) {
-        struct diff_field field = {.path = tree_text(&fields->elements[i], "path"),
-            .is_hidden = tree_is_true(&fields->elements[i], "secret"),
-            .is_order = tree_is_true(&fields->elements[i], "order")};
-        field.before = read_value(&fields->elements[i], "before", &field);
-        field.after = read_value(&fields->elements[i], "after", &field);
+    FOR_EACH (item, fields) {
+        struct diff_field field = {.path = tree_text(item, "path"),
+            .is_hidden = tree_is_true(item, "secret"),
+            .is_order = tree_is_true(item, "order")};
+        field.before = read_value(item, "before", &field);
+        field.after = read_value(item, "after", &field);
         if (field.path.size > 0 && (field.before != NULL || field.after != NULL)) {
             diff->fields[diff->count++] = field;
         }

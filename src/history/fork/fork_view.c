@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/sha256.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/builtin.h"
 #include "state/level.h"
 #include "state/object_doc.h"
@@ -41,35 +42,27 @@ static void put(struct builder *builder, const struct object_parts *parts)
 
 /* -- Objects that a fork does not inherit ------------------------------------------------------ */
 
-static enum err drop_all(struct builder *builder, const char *resource)
+static void drop_all(struct builder *builder, const char *resource)
 {
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(FORK_GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, builder->from, &range, bytes_of(NULL, 0), 0);
-    }
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    lookup_list_resource(&list, builder->from, FORK_GROUP, resource, bytes_of(NULL, 0));
+    while ((object = view_list_next(&list)) != NULL) {
         drop(builder, object_key_encoded(object));
     }
-    return err;
 }
 
 /* Drop objects that name the original cluster's servers or depend on its CA and encryption keys. */
-static enum err drop_foreign(struct builder *builder, bool has_secrets)
+static void drop_foreign(struct builder *builder, bool has_secrets)
 {
     static const char *const resources[] = {"apiservers", "authorities", "jointokens", "levels",
         "mirrors", "nodetokens", "revocations", "servers", "signingkeys", "sealkeys"};
     size_t count = sizeof resources / sizeof resources[0] - (has_secrets ? 1 : 0);
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < count && err == ERR_OK; i++) {
-        err = drop_all(builder, resources[i]);
+    for (size_t i = 0; i < count; i++) {
+        drop_all(builder, resources[i]);
     }
-    return err;
 }
 
 /* -- Secrets ----------------------------------------------------------------------------------- */
@@ -101,17 +94,12 @@ static enum err blank(struct builder *builder, const struct object *object, stru
 
 static enum err blank_secrets(struct builder *builder)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct object_key_range range;
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct view_list list;
     const struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of(NULL, 0), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
+    enum err err = ERR_OK;
 
-    arena_init(&arena, ARENA_MAX);
-    if (err == ERR_OK) {
-        err = view_list_init(&list, builder->from, &range, bytes_of(NULL, 0), 0);
-    }
+    lookup_list_all(&list, builder->from, KIND_SECRET);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         arena_reset(&arena);
         err = blank(builder, object, &arena);
@@ -151,15 +139,19 @@ static enum err put_marks(struct builder *builder, const struct fork_origin *ori
         .version = bytes_of_string(level_version(LEVEL_NEWEST)), .level = LEVEL_NEWEST};
     enum err err = fork_encode(origin, &mark);
 
-    if (err == ERR_OK) {
-        err = put_own(builder, FORK_RESOURCE, FORK_NAME, buffer_bytes(&mark));
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = level_encode(&record, &level);
+    err = put_own(builder, FORK_RESOURCE, FORK_NAME, buffer_bytes(&mark));
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = level_encode(&record, &level);
+    if (err != ERR_OK) {
+        return err;
     }
     builder->stat.level = LEVEL_NEWEST;
-    return err == ERR_OK ? put_own(builder, LEVEL_RESOURCE, LEVEL_CLUSTER, buffer_bytes(&level))
-                         : err;
+    return put_own(builder, LEVEL_RESOURCE, LEVEL_CLUSTER, buffer_bytes(&level));
 }
 
 enum err fork_view_make(struct view *view, const struct fork_choice *choice, struct view **out_view)
@@ -168,10 +160,8 @@ enum err fork_view_make(struct view *view, const struct fork_choice *choice, str
     enum err err;
 
     object_map_ref(view_map(view), &builder.map);
-    err = drop_foreign(&builder, choice->has_secrets);
-    if (err == ERR_OK && !choice->has_secrets) {
-        err = blank_secrets(&builder);
-    }
+    drop_foreign(&builder, choice->has_secrets);
+    err = choice->has_secrets ? ERR_OK : blank_secrets(&builder);
     if (err == ERR_OK) {
         err = put_marks(&builder, &choice->origin);
     }

@@ -3,7 +3,6 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/text.h"
 #include "history/incidents/incidents_impl.h"
 #include "history/rollback/rollback_health.h"
 #include "state/object_peek.h"

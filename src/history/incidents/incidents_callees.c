@@ -7,10 +7,8 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/text.h"
 #include "controllers/pod_facts.h"
 #include "schema/field/field.h"
-#include "state/object_peek.h"
 
 enum { CALLEES_MAX = 16, NOTICE_MS = 20000, PROBE_MAX = 3600 };
 

@@ -244,7 +244,7 @@ static void read_failure(struct evidence *evidence)
     end = find_end(status);
     end = end != NULL ? end : GET(status, ContainerStatus.lastState.terminated);
     if (analysis->report.symptom == SYMPTOM_JOB_FAILED &&
-        text_is(GET_TEXT(end, ContainerStateTerminated.reason), "OOMKilled")) {
+        TEXT_IS(end, ContainerStateTerminated.reason, "OOMKilled")) {
         analysis->report.symptom = SYMPTOM_OUT_OF_MEMORY;
     }
     evidence->template = incidents_template(analysis->pod, &analysis->arena);

@@ -8,7 +8,6 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/label_selector.h"
-#include "state/object_peek.h"
 
 enum { FIELDS_MAX = 1024 };
 

@@ -154,7 +154,7 @@ static void find_failure(struct incident_analysis *analysis, const struct view *
         arena_reset(scratch);
         node = object_map_get(view_map(nodes), incidents_key(KIND_NODE, name, name, scratch));
         ready = symptom_condition(node, "Ready", scratch);
-        if (ready != NULL && !text_is(GET_TEXT(ready, NodeCondition.status), "True")) {
+        if (ready != NULL && !TEXT_IS(ready, NodeCondition.status, "True")) {
             analysis->failed_node = name;
             analysis->node_failed_s =
                 (uint64_t)lookup_seconds(GET_TEXT(ready, NodeCondition.lastTransitionTime));

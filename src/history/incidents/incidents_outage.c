@@ -4,7 +4,6 @@
 
 #include "base/auto.h"
 #include "base/check.h"
-#include "base/text.h"
 #include "base/timestamp.h"
 
 enum { EDGES_MAX = 256 };

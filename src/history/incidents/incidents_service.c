@@ -20,15 +20,13 @@ static struct object *find_former_pod(struct incident_analysis *analysis)
     AUTO(object_release)
     struct object *endpoints =
         previous == 0 ? NULL : incidents_get(search, analysis->incident->key, revision);
-    const struct doc *subsets;
     struct doc doc;
 
     if (endpoints == NULL || object_doc_of(endpoints, builtin_kind(KIND_ENDPOINTS), 0,
                                  &analysis->arena, &doc) != ERR_OK) {
         return NULL;
     }
-    subsets = GET(&doc, Endpoints.subsets);
-    FOR_EACH (subset, subsets) {
+    FOR_EACH (subset, GET(&doc, Endpoints.subsets)) {
         struct bytes name = tree_text(tree_at(subset, "addresses.0.targetRef"), "name");
 
         if (name.size > 0) {

@@ -7,7 +7,6 @@
  */
 #include "history/incidents/incidents_impl.h"
 
-#include "base/auto.h"
 #include "history/incidents/change_cache.h"
 #include "history/replay/log_index.h"
 

@@ -8,7 +8,6 @@
 #include "controllers/pod_facts.h"
 #include "history/incidents/incidents_analysis.h"
 #include "history/rollback/rollback.h"
-#include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
 enum { PODS_MAX = 20 };

@@ -196,7 +196,7 @@ static bool is_allowed(const struct connection *connection, bool is_egress)
 static enum service_path_result check_port(const struct service_path *path,
     const struct doc *target, struct bytes protocol, struct arena *arena)
 {
-    bool is_local = text_is(GET_TEXT(path->service, ServiceSpec.internalTrafficPolicy), "Local");
+    bool is_local = TEXT_IS(path->service, ServiceSpec.internalTrafficPolicy, "Local");
     enum service_path_result result =
         path->backends_count == 0 ? SERVICE_PATH_NO_PODS : SERVICE_PATH_NOT_LOCAL;
 
@@ -230,11 +230,11 @@ enum service_path_result service_path_check(const struct service_path *path, str
     if (path->service == NULL) {
         return SERVICE_PATH_NO_SERVICE;
     }
-    if (text_is(GET_TEXT(path->service, ServiceSpec.type), "ExternalName")) {
+    if (TEXT_IS(path->service, ServiceSpec.type, "ExternalName")) {
         return SERVICE_PATH_OPEN;
     }
     /* A headless Service does not translate ports. */
-    if (text_is(GET_TEXT(path->service, ServiceSpec.clusterIP), "None") && path->port != 0) {
+    if (TEXT_IS(path->service, ServiceSpec.clusterIP, "None") && path->port != 0) {
         return has_selector ? check_port(path, &direct, protocol_of(NULL), arena)
                             : SERVICE_PATH_OPEN;
     }

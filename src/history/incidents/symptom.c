@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/schema.h"
@@ -47,7 +48,7 @@ static struct symptom_report read_container(const struct doc *status, struct are
     } else if (schema_list_has(errors, reason)) {
         report.symptom =
             text_is(reason, "RunContainerError") ? SYMPTOM_CRASH_LOOP : SYMPTOM_CONFIG_ERROR;
-    } else if (text_is(GET_TEXT(ended, ContainerStateTerminated.reason), "OOMKilled") &&
+    } else if (TEXT_IS(ended, ContainerStateTerminated.reason, "OOMKilled") &&
                (waiting == NULL || is_backing_off)) {
         report.symptom = SYMPTOM_OUT_OF_MEMORY;
         report.message = text_format(
@@ -76,17 +77,16 @@ static bool has_reason(const struct doc *condition, const char *status, const ch
 static struct symptom_report read_pod(const struct object *pod, struct arena *arena)
 {
     static const char *const lists[] = {"initContainerStatuses", "containerStatuses"};
-    struct bytes phase = object_peek_text(pod, "status", "phase");
     const struct doc *scheduled;
 
-    if (text_is(phase, "Succeeded") || text_is(phase, "Failed")) {
+    if (lookup_is_finished(pod)) {
         return (struct symptom_report){0};
     }
     for (size_t list = 0; list < sizeof lists / sizeof lists[0]; list++) {
         struct doc statuses = symptom_peek(pod, "status", lists[list], arena);
 
-        for (uint32_t i = 0; statuses.type == DOC_ARRAY && i < statuses.count; i++) {
-            struct symptom_report report = read_container(&statuses.elements[i], arena);
+        FOR_EACH (status, &statuses) {
+            struct symptom_report report = read_container(status, arena);
 
             if (report.symptom != SYMPTOM_NONE) {
                 return report;
@@ -147,7 +147,7 @@ static struct symptom_report read_job(const struct object *object, struct arena 
 {
     const struct doc *failed = symptom_condition(object, "Failed", arena);
 
-    return text_is(GET_TEXT(failed, JobCondition.status), "True")
+    return TEXT_IS(failed, JobCondition.status, "True")
                ? report_condition(SYMPTOM_JOB_FAILED, failed)
                : (struct symptom_report){0};
 }
@@ -155,13 +155,11 @@ static struct symptom_report read_job(const struct object *object, struct arena 
 static struct symptom_report read_endpoints(const struct object *object, struct arena *arena)
 {
     struct doc body;
-    const struct doc *subsets;
 
     if (doc_msgpack_decode(object_body(object), arena, &body, NULL) != ERR_OK) {
         return (struct symptom_report){0};
     }
-    subsets = GET(&body, Endpoints.subsets);
-    FOR_EACH (subset, subsets) {
+    FOR_EACH (subset, GET(&body, Endpoints.subsets)) {
         if (GET_COUNT(subset, EndpointSubset.addresses) > 0) {
             return (struct symptom_report){0};
         }

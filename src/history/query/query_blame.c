@@ -340,10 +340,17 @@ static enum err build_result(struct blame *blame, struct bytes key, struct doc *
     return blame->tree->err;
 }
 
+static void blame_deinit(struct blame *blame)
+{
+    object_unref(blame->object);
+    arena_deinit(&blame->scratch);
+}
+
 enum err query_blame_run(const struct history_query *history_query, struct bytes key, uint64_t to,
     struct arena *arena, struct doc *out_result)
 {
-    struct tree tree;
+    struct tree tree = {.arena = arena};
+    AUTO(blame_deinit)
     struct blame blame = {.history_query = history_query, .tree = &tree, .deleted = doc_null()};
     const struct past_walk walk = {.scope = {.key = key},
         .to = to,
@@ -352,18 +359,17 @@ enum err query_blame_run(const struct history_query *history_query, struct bytes
         .data = &blame};
     enum err err;
 
-    tree_init(&tree, arena);
     arena_init(&blame.scratch, SCRATCH_MAX);
     err = past_changes(history_query->log, &walk);
     err = err == ERR_CANCELED && (blame.pending == 0 || blame.initial != 0) ? ERR_OK : err;
     if (err == ERR_OK && blame.object == NULL) {
         err = find_unchanged(&blame, &walk.scope, to);
     }
-    if (err == ERR_OK && blame.pending > 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (blame.pending > 0) {
         err = attribute_remaining(&blame);
     }
-    err = err == ERR_OK ? build_result(&blame, key, out_result) : err;
-    object_unref(blame.object);
-    arena_deinit(&blame.scratch);
-    return err;
+    return err == ERR_OK ? build_result(&blame, key, out_result) : err;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_diff.h"
 
-#include "base/auto.h"
 #include "base/check.h"
 #include "state/object_map.h"
 #include "state/object_peek.h"
@@ -308,7 +307,10 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
 
     walk.scope.excludes_noise = !(comparison->history_query->flags & QUERY_ALL);
     err = past_changes(comparison->history_query->log, &walk);
-    err = err == ERR_OK ? compare_all(comparison) : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = compare_all(comparison);
     if (err == ERR_OK && comparison->pending > 0) {
         err = attribute_all(comparison, walk);
     }
@@ -326,11 +328,10 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
 enum err query_diff_run(const struct history_query *history_query, const struct query_diff *diff,
     struct arena *arena, struct doc *out_result)
 {
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     struct comparison comparison = {.history_query = history_query, .diff = diff, .tree = &tree};
     enum err err;
 
-    tree_init(&tree, arena);
     arena_init(&comparison.scratch, SCRATCH_MAX);
     err = build_result(&comparison, out_result);
     object_map_deinit(&comparison.seen);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_history.h"
 
-#include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
@@ -137,7 +136,7 @@ static enum err on_change(void *data, const struct past_change *change)
 enum err query_history_run(const struct history_query *history_query,
     const struct query_history *history, struct arena *arena, struct doc *out_result)
 {
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     struct listing listing = {
         .history_query = history_query, .history = history, .tree = &tree, .items = doc_array()};
     bool is_all = history_query->flags & QUERY_ALL;
@@ -159,7 +158,6 @@ enum err query_history_run(const struct history_query *history_query,
     if (filters_late(&listing)) {
         walk.who.actor = bytes_of(NULL, 0);
     }
-    tree_init(&tree, arena);
     arena_init(&listing.scratch, SCRATCH_MAX);
     err = past_changes(history_query->log, &walk);
     arena_deinit(&listing.scratch);

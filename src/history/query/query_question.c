@@ -299,6 +299,23 @@ static enum err explain(enum err err, const struct history_query *history_query,
                : error_set(error, err, "%s", err_text(err));
 }
 
+static enum err find_range(const struct query_question *question, const struct history_query *query,
+    uint64_t now_ms, uint64_t *out_from, uint64_t *out_to, struct error *error)
+{
+    enum err err = find_revision(query, question->from, now_ms, out_from, error);
+
+    if (err == ERR_GONE && question->verb >= QUERY_BACKTEST) {
+        *out_from = 0; /* Start at the oldest retained entry instead. */
+    } else if (err != ERR_OK) {
+        return err;
+    }
+    err = find_revision(query, question->to, now_ms, out_to, error);
+    if (err == ERR_OK && *out_to != 0 && *out_to < *out_from) {
+        return error_set(error, ERR_INVALID, "the end of the range is before its start");
+    }
+    return err;
+}
+
 static enum err run_query(const struct query_question *question,
     const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
     struct doc *out_result, struct error *error)
@@ -316,14 +333,8 @@ static enum err run_query(const struct query_question *question,
     query.late_authors = late_authors_exist(query.types) ? &late_authors : NULL;
     query.flags |= text_is(question->all, "true") ? QUERY_ALL : 0;
     query.flags |= text_is(question->secrets, "true") ? QUERY_SECRETS : 0;
-    err = err == ERR_OK ? find_revision(&query, question->from, now_ms, &from, error) : err;
-    if (err == ERR_GONE && question->verb >= QUERY_BACKTEST) {
-        err = ERR_OK; /* Start at the oldest retained entry instead. */
-        from = 0;
-    }
-    err = err == ERR_OK ? find_revision(&query, question->to, now_ms, &to, error) : err;
-    if (err == ERR_OK && to != 0 && to < from) {
-        err = error_set(error, ERR_INVALID, "the end of the range is before its start");
+    if (err == ERR_OK) {
+        err = find_range(question, &query, now_ms, &from, &to, error);
     }
     if (err != ERR_OK) {
         return explain(err, &query, question, error);

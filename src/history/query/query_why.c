@@ -10,7 +10,6 @@
 #include "history/replay/command_body.h"
 #include "schema/field/field.h"
 #include "state/command.h"
-#include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
@@ -355,7 +354,7 @@ enum err query_why_run_cached(const struct history_query *history_query,
     const struct query_why_cache *cache, struct bytes key, uint64_t to, struct arena *arena,
     struct doc *out_result)
 {
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     struct causal_chain chain = {
         .history_query = history_query, .cache = cache, .tree = &tree, .steps = doc_array()};
     struct target first = {.key.size = (uint16_t)key.size, .to = to, .from = NO_STEP};
@@ -366,7 +365,6 @@ enum err query_why_run_cached(const struct history_query *history_query,
         return ERR_INVALID;
     }
     memcpy(first.key.base, key.base, key.size);
-    tree_init(&tree, arena);
     arena_init(&chain.scratch, SCRATCH_MAX);
     chain.targets = arena_alloc_array(arena, QUERY_WHY_MAX, sizeof *chain.targets);
     if (chain.targets == NULL) {

@@ -88,21 +88,25 @@ enum err redaction_plan(struct redaction *redaction, struct error *error)
     enum err err = value.size > 0 ? value_set_add(&redaction->values, value)
                                   : redaction_select(redaction, error);
 
-    if (err == ERR_OK && !redaction_may_show(redaction, bytes_of_string(REDACTED_VALUE))) {
+    if (err != ERR_OK) {
+        return explain(err, error);
+    }
+    if (!redaction_may_show(redaction, bytes_of_string(REDACTED_VALUE))) {
         return error_set(
             error, ERR_INVALID, "the value is part of the placeholder %s", REDACTED_VALUE);
     }
-    if (err == ERR_OK) {
-        err = redaction_scan(redaction);
-    }
+    err = redaction_scan(redaction);
     if (err == ERR_OK && redaction->options.keeps_live) {
         err = leave_out_live(redaction);
     }
-    if (err == ERR_OK && redaction->entries.size > 0) {
+    if (err != ERR_OK) {
+        return explain(err, error);
+    }
+    if (redaction->entries.size > 0) {
         qsort(redaction->entries.base, redaction->entries.size / sizeof(struct redaction_entry),
             sizeof(struct redaction_entry), compare_entries);
     }
-    return explain(err, error);
+    return ERR_OK;
 }
 
 bool redaction_may_show(struct redaction *redaction, struct bytes text)

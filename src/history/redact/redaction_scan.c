@@ -242,12 +242,14 @@ static enum err mask_operation(
     struct object_key_bytes encoded;
     enum err err = object_key_encode(&operation->key, &encoded);
     struct bytes key = object_key_bytes_of(&encoded);
-    const struct holder *holder = err == ERR_OK ? map_get(&scan->holders, key) : NULL;
+    const struct holder *holder;
     bool is_replayed = scan->index == replay_index(scan->pass.replay);
 
-    if (err == ERR_OK) {
-        err = mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload);
+    if (err != ERR_OK) {
+        return err;
     }
+    holder = map_get(&scan->holders, key);
+    err = mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload);
     if (err == ERR_OK && change != NULL &&
         (payload.masked.size > 0 || (holder != NULL && holder->mask.strings.size > 0))) {
         err = track(scan, key, change->after, change->revision, &after);
@@ -343,10 +345,13 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
             err = buffer_append(&scan->operations, &operation, sizeof operation);
         }
     }
-    if (err == ERR_OK && command_reader_end(&reader) != ERR_OK) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (command_reader_end(&reader) != ERR_OK) {
         return ERR_MALFORMED;
     }
-    if (err == ERR_OK && has_erasable(scan)) {
+    if (has_erasable(scan)) {
         err = redaction_mask(&scan->pass, reader.origin, &origin);
     }
     if (err == ERR_OK && origin.masked.size > 0) {
@@ -444,7 +449,10 @@ static enum err scan_access(struct scan *scan, const struct actor *actor, struct
         &scan->pass.scratch, "%.*s from %.*s", TEXT_OF(actor->user), TEXT_OF(actor->source));
     enum err err = redaction_mask(&scan->pass, body, &masking);
 
-    if (err == ERR_OK && masking.masked.size > 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (masking.masked.size > 0) {
         err = masking.is_outside ? report(scan, (struct redaction_copy){.place = REDACTION_OUTSIDE})
                                  : add_bare_entry(scan, REDACTION_REQUEST);
     }

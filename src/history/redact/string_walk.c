@@ -128,12 +128,14 @@ enum err string_walk_path(const struct string_walk *walk, struct buffer *out)
             snprintf(number, sizeof number, "%llu", (unsigned long long)frame->seen - 1);
             name = bytes_of_string(number);
         }
-        if (err == ERR_OK) {
-            err = buffer_append(out, name.base, name.size);
+        if (err != ERR_OK) {
+            return err;
         }
-        if (err == ERR_OK) {
-            err = buffer_append(out, "]", has_brackets);
+        err = buffer_append(out, name.base, name.size);
+        if (err != ERR_OK) {
+            return err;
         }
+        err = buffer_append(out, "]", has_brackets);
         if (err != ERR_OK) {
             return err;
         }

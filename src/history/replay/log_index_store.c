@@ -102,9 +102,10 @@ enum err log_index_store_read(const struct past_log *log, enum log_index_term_ty
         uint32_t blocks = 0;
 
         err = log_index_store_open(&store, first);
-        if (err == ERR_OK) {
-            err = log_index_store_find(&store, type, bytes_of(NULL, 0), &blocks);
+        if (err != ERR_OK) {
+            return err;
         }
+        err = log_index_store_find(&store, type, bytes_of(NULL, 0), &blocks);
         if (err == ERR_OK && blocks != 0) {
             err =
                 past_log_read_to(log, first, store.last < last ? store.last : last, on_entry, data);

@@ -120,12 +120,13 @@ static enum err feed_image(struct replay *replay, const struct past_log *log,
     for (uint64_t at = 0; err == ERR_OK && at < image->size; at += chunk.size) {
         buffer_clear(&chunk);
         err = log->ops->image_read(log->archive, image->index, at, &chunk);
-        if (err == ERR_OK && chunk.size == 0) {
+        if (err != ERR_OK) {
+            return err;
+        }
+        if (chunk.size == 0) {
             return ERR_CORRUPT;
         }
-        if (err == ERR_OK) {
-            err = image_sink_feed(sink, &replay->machine, buffer_bytes(&chunk), NULL);
-        }
+        err = image_sink_feed(sink, &replay->machine, buffer_bytes(&chunk), NULL);
     }
     if (err != ERR_OK) {
         return err;

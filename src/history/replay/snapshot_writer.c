@@ -275,7 +275,10 @@ static enum err replay_gap(const struct snapshot_header *here, const struct snap
     gap_fill->totals.time_ms = here->time_ms;
     gap_fill->revision = here->revision + SNAPSHOT_WRITER_CHANGES;
     gap_fill->size = here->size_packed * SNAPSHOT_WRITER_SHARE;
-    if (err == ERR_OK && here->index != 0) {
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (here->index != 0) {
         err = replay_load_snapshot(gap_fill->replay, gap_fill->log, here);
     }
     if (err == ERR_OK) {

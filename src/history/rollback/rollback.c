@@ -80,9 +80,8 @@ static struct doc managers_of(struct tree *tree, const struct doc *was, const st
     struct doc managers = doc_array();
 
     for (int i = 0; i < 2; i++) {
-        const struct doc *from = GET(documents[i], Object.metadata.managedFields);
-        FOR_EACH (item, from) {
-            bool is_of_status = text_is(GET_TEXT(item, ManagedFieldsEntry.subresource), "status");
+        FOR_EACH (item, GET(documents[i], Object.metadata.managedFields)) {
+            bool is_of_status = TEXT_IS(item, ManagedFieldsEntry.subresource, "status");
             if (is_of_status == (i == 1)) {
                 tree_append(tree, &managers, *item);
             }
@@ -114,7 +113,7 @@ static enum err find_target(struct rollback_planner *planner,
         after = rollback_merge(tree, out_target, &after, current, &is_partial);
         *out_target = tree_shallow(tree, &after);
     }
-    if (!rollback_is_equal(GET(out_target, Object.metadata.ownerReferences),
+    if (!doc_is_equal(GET(out_target, Object.metadata.ownerReferences),
             GET(current, Object.metadata.ownerReferences))) {
         rollback_owner_trim(tree, source, planner->scope, subject->key.namespace, out_target);
     }
@@ -126,10 +125,10 @@ static struct doc build_desired(struct tree *tree, const struct rollback_subject
     const struct doc *current, const struct doc *target)
 {
     static const char *const restored[] = {"labels", "annotations", "ownerReferences"};
-    const struct doc *restarted = rollback_is_equal(doc_path_get(current, "spec template"),
-                                      doc_path_get(target, "spec template"))
-                                      ? &subject->is
-                                      : &subject->was;
+    const struct doc *restarted =
+        doc_is_equal(doc_path_get(current, "spec template"), doc_path_get(target, "spec template"))
+            ? &subject->is
+            : &subject->was;
     struct doc desired = tree_shallow(tree, target);
     struct doc metadata = tree_shallow(tree, doc_path_get(&subject->is, "metadata"));
 

@@ -50,22 +50,20 @@ static bool read_holder(const struct object *volume, struct arena *arena, struct
 
 bool rollback_claim_holds(const struct object *claim, const struct object *volume)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     char uid[UUID_TEXT_SIZE + 1];
     struct bytes holder;
 
-    arena_init(&scratch, SCRATCH_MAX);
     uuid_write(object_uid(claim), uid);
     return volume != NULL && (!read_holder(volume, &scratch, &holder) || text_is(holder, uid));
 }
 
 bool rollback_volume_has_new_claim(const struct view *then, const struct object *volume)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     const struct object *old = object_map_get(view_map(then), object_key_encoded(volume));
     struct bytes holder, old_holder;
 
-    arena_init(&scratch, SCRATCH_MAX);
     if (!read_holder(volume, &scratch, &holder)) {
         return true;
     }
@@ -118,7 +116,7 @@ void rollback_claim_restore(struct rollback_planner *planner,
         rollback_add_note(tree, step,
             text_format(tree->arena, "the size stays %.*s: a volume cannot shrink",
                 TEXT_OF(size_of(&subject->is))));
-    } else if (!rollback_is_equal(&spec, GET(claim, PersistentVolumeClaim.spec))) {
+    } else if (!doc_is_equal(&spec, GET(claim, PersistentVolumeClaim.spec))) {
         rollback_add_note(tree, step, bytes_of_string("the spec is immutable and stays unchanged"));
     }
     SET_FIELD(tree, claim, PersistentVolumeClaim.spec, spec);
@@ -181,10 +179,9 @@ static bool is_being_reclaimed(const struct doc *volume)
     const struct doc *status = GET(volume, PersistentVolume.status);
 
     return HAS(volume, PersistentVolume.metadata.deletionTimestamp) ||
-           text_is(GET_TEXT(status, PersistentVolumeStatus.reason), "FolderRemoved") ||
-           (text_is(GET_TEXT(status, PersistentVolumeStatus.phase), "Released") &&
-               text_is(GET_TEXT(volume, PersistentVolume.spec.persistentVolumeReclaimPolicy),
-                   "Delete"));
+           TEXT_IS(status, PersistentVolumeStatus.reason, "FolderRemoved") ||
+           (TEXT_IS(status, PersistentVolumeStatus.phase, "Released") &&
+               TEXT_IS(volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete"));
 }
 
 /* The claimRef of step->volume was cleared, so only the log shows whose data it holds. */

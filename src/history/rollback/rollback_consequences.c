@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/rollback_consequences_impl.h"
 
-#include "base/auto.h"
 #include "base/map.h"
 #include "controllers/lookup.h"
 #include "history/rollback/rollback_owner.h"

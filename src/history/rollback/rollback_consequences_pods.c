@@ -3,7 +3,6 @@
 #include "history/rollback/rollback_consequences_impl.h"
 
 #include "base/auto.h"
-#include "base/text.h"
 #include "controllers/lookup.h"
 #include "history/rollback/rollback_health.h"
 #include "history/rollback/rollback_owner.h"
@@ -60,7 +59,7 @@ static enum err examine_unscheduled(
     condition = condition_find(&doc, "PodScheduled");
     consequence.why = GET_TEXT(condition, Condition.message);
     /* External provisioners do not take part in the simulation. */
-    if (!text_is(GET_TEXT(condition, Condition.reason), "Unschedulable") ||
+    if (!TEXT_IS(condition, Condition.reason, "Unschedulable") ||
         memmem(consequence.why.base, consequence.why.size, "unbound", strlen("unbound")) != NULL) {
         return ERR_OK;
     }

@@ -3,9 +3,9 @@
 #include "history/rollback/rollback_consequences_impl.h"
 
 #include "base/auto.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_claim.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -21,15 +21,6 @@ struct search {
     const struct rollback_outcome *outcome;
     struct object_map used; /* Available volumes that may hold the data of a former claim. */
 };
-
-static void list_all(struct view_list *list, const struct view *view, const char *resource)
-{
-    struct object_key_range range;
-
-    CHECK(object_key_range_of(
-              bytes_of(NULL, 0), bytes_of_string(resource), bytes_of(NULL, 0), &range) == ERR_OK);
-    CHECK(view_list_init(list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
-}
 
 static struct object *get_global(const struct view *view, const char *resource, struct bytes name)
 {
@@ -192,8 +183,7 @@ static enum err add_postponed(const struct search *search, const struct object *
     struct index_walk pods;
     enum err err = ERR_OK;
 
-    if (!text_is(GET_TEXT(spec, StatefulSetSpec.persistentVolumeClaimRetentionPolicy.whenScaled),
-            "Delete")) {
+    if (!TEXT_IS(spec, StatefulSetSpec.persistentVolumeClaimRetentionPolicy.whenScaled, "Delete")) {
         return ERR_OK;
     }
     view_find(&pods, settled, INDEX_BY_OWNER, lookup_uid(set));
@@ -226,7 +216,7 @@ static void find_used_volumes(struct search *search)
     struct view_list volumes;
     struct object *volume;
 
-    list_all(&volumes, search->outcome->planned, VOLUMES);
+    lookup_list_all(&volumes, search->outcome->planned, KIND_PERSISTENT_VOLUME);
     while ((volume = view_list_next(&volumes)) != NULL) {
         if (!object_peek_has(volume, "spec", "claimRef") && was_used(search, volume)) {
             object_unref(object_map_put(&search->used, object_ref(volume)));
@@ -340,7 +330,7 @@ static enum err assume_the_worst(const struct search *search)
     const struct object *claim;
     enum err err = ERR_OK;
 
-    list_all(&claims, outcome->before, CLAIMS);
+    lookup_list_all(&claims, outcome->before, KIND_PERSISTENT_VOLUME_CLAIM);
     while (err == ERR_OK && (claim = view_list_next(&claims)) != NULL) {
         if ((is_global || is_in_namespaces(&namespaces, outcome->before, claim)) &&
             !rollback_is_deleted_in(outcome->settled, claim) &&
@@ -441,7 +431,7 @@ static bool has_new_available_volume(const struct view *before, const struct vie
     struct view_list volumes;
     const struct object *volume;
 
-    list_all(&volumes, latest, VOLUMES);
+    lookup_list_all(&volumes, latest, KIND_PERSISTENT_VOLUME);
     while ((volume = view_list_next(&volumes)) != NULL) {
         const struct object *old = rollback_version_in(before, volume);
 
@@ -473,7 +463,7 @@ bool rollback_consequences_hold(const struct rollback_outcome *outcome, const st
         }
         binds = binds || (is_claim(object) && needs_volume(outcome, object));
     }
-    list_all(&claims, latest, CLAIMS);
+    lookup_list_all(&claims, latest, KIND_PERSISTENT_VOLUME_CLAIM);
     while (namespaces.count > 0 && (object = view_list_next(&claims)) != NULL) {
         if (is_in_namespaces(&namespaces, latest, object) &&
             !is_unchanged(outcome->before, latest, object)) {

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/rollback_deadline.h"
 
-#include "base/check.h"
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/rollback/rollback_health.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -22,20 +22,12 @@ enum { MS_PER_S = 1000, MESSAGE_MAX = 1024 /* Kubernetes' limit for Event messag
 
 struct object_key rollback_deadline_key(struct bytes name)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_ROLLBACK_DEADLINE);
-
-    return (struct object_key){.group = bytes_of_string(kind->stored_group),
-        .resource = bytes_of_string(kind->plural),
-        .name = name};
+    return lookup_cluster_key(KIND_ROLLBACK_DEADLINE, name);
 }
 
 void rollback_deadline_list(const struct view *view, struct view_list *out_list)
 {
-    const struct object_key key = rollback_deadline_key(bytes_of(NULL, 0));
-    struct object_key_range range;
-
-    CHECK(object_key_range_of(key.group, key.resource, key.namespace, &range) == ERR_OK);
-    CHECK(view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+    lookup_list_all(out_list, view, KIND_ROLLBACK_DEADLINE);
 }
 
 struct object_key rollback_deadline_read_key(const struct doc *reference)

@@ -4,13 +4,13 @@
 
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/diff/diff.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_managers.h"
 #include "history/rollback/rollback_merge.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
 enum { FIELDS_NAMED = 3 };
@@ -48,7 +48,7 @@ static struct doc comparable(struct rollback_planner *planner,
     struct rollback_subject same = *subject;
     struct rollback_step unused = {0};
 
-    if (!rollback_is_equal(replicas, doc_path_get(&fields, "spec replicas")) &&
+    if (!doc_is_equal(replicas, doc_path_get(&fields, "spec replicas")) &&
         is_autoscaled(planner->source, subject)) {
         doc_path_set(planner->tree, &fields, "spec replicas", replicas);
     }
@@ -184,14 +184,9 @@ static struct bytes find_foreign(
     const struct rollback_planner *planner, const struct schema_kind *kind, struct bytes namespace)
 {
     const struct object *object;
-    struct object_key_range range;
     struct view_list list;
 
-    if (object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
-            namespace, &range) != ERR_OK ||
-        view_list_init(&list, planner->source->now, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
-        return bytes_of(NULL, 0);
-    }
+    lookup_list_resource(&list, planner->source->now, kind->stored_group, kind->plural, namespace);
     while ((object = view_list_next(&list)) != NULL) {
         if (is_foreign(planner, kind, object)) {
             const struct doc why = tree_format(

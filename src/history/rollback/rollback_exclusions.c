@@ -112,7 +112,7 @@ struct doc rollback_restorable_fields(
 static bool differs(
     const struct rollback_subject *subject, const struct doc *target, const char *path)
 {
-    return !rollback_is_equal(doc_path_get(target, path), doc_path_get(&subject->is, path));
+    return !doc_is_equal(doc_path_get(target, path), doc_path_get(&subject->is, path));
 }
 
 static void keep_field(

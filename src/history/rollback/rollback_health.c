@@ -73,7 +73,7 @@ static struct counts count_pods(enum builtin kind, const struct doc *workload)
         counts.available = GET_INT(status, WorkloadStatus.numberAvailable);
     }
     if (kind != KIND_REPLICA_SET && kind != KIND_REPLICATION_CONTROLLER &&
-        !text_is(GET_TEXT(strategy, StatefulSetUpdateStrategy.type), "OnDelete") &&
+        !TEXT_IS(strategy, StatefulSetUpdateStrategy.type, "OnDelete") &&
         !GET_BOOL(spec, WorkloadSpec.paused)) {
         counts.desired_updated =
             counts.desired - GET_INT(strategy, StatefulSetUpdateStrategy.rollingUpdate.partition);
@@ -90,8 +90,7 @@ static enum rollback_health replicas_health(
     if (GET_INT(workload, Workload.status.observedGeneration) <
         GET_INT(workload, Workload.metadata.generation)) {
         *out_why = bytes_of_string("its controller has not seen the change");
-    } else if (text_is(
-                   GET_TEXT(progress, DeploymentCondition.reason), "ProgressDeadlineExceeded")) {
+    } else if (TEXT_IS(progress, DeploymentCondition.reason, "ProgressDeadlineExceeded")) {
         *out_why = bytes_of_string("its progress deadline was exceeded");
         return ROLLBACK_FAILED;
     } else if (counts.updated < counts.desired_updated) {
@@ -137,7 +136,7 @@ static bool is_outdated(const struct doc *report, int64_t generation)
 static enum rollback_health condition_health(const struct doc *condition, int64_t generation)
 {
     struct bytes type = GET_TEXT(condition, Condition.type);
-    bool is_true = text_is(GET_TEXT(condition, Condition.status), "True");
+    bool is_true = TEXT_IS(condition, Condition.status, "True");
 
     if (text_is(type, "Stalled") && is_true) {
         return is_outdated(condition, generation) ? ROLLBACK_WAITING : ROLLBACK_FAILED;
@@ -155,7 +154,6 @@ enum rollback_health rollback_health_of_custom(
     const int64_t generation = object_peek_int(object, "metadata", "generation");
     enum rollback_health worst = ROLLBACK_HEALTHY;
     struct doc status = doc_null();
-    const struct doc *conditions;
 
     if (object_peek_has(object, "metadata", "deletionTimestamp")) {
         *out_why = bytes_of_string("is being deleted");
@@ -169,9 +167,7 @@ enum rollback_health rollback_health_of_custom(
         *out_why = bytes_of_string("its controller has not seen the change");
         return ROLLBACK_WAITING;
     }
-    conditions = GET(&status, ObjectStatus.conditions);
-    for (uint32_t i = 0; i < tree_count(conditions) && conditions->type == DOC_ARRAY; i++) {
-        const struct doc *condition = &conditions->elements[i];
+    FOR_EACH (condition, GET_LIST(&status, ObjectStatus.conditions)) {
         enum rollback_health health = condition_health(condition, generation);
         /* Use the reason and not the message, because this text goes into an Event, which more
          * users may read. */

@@ -43,12 +43,6 @@ static inline bool rollback_is_same_uid(const struct object *a, const struct obj
     return a != NULL && b != NULL && memcmp(object_uid(a), object_uid(b), OBJECT_UID_SIZE) == 0;
 }
 
-/* Either document may be NULL. */
-static inline bool rollback_is_equal(const struct doc *a, const struct doc *b)
-{
-    return a == NULL || b == NULL ? a == b : doc_is_equal(a, b);
-}
-
 /* rollback.c: plan one object. Its documents are freed again if the plan does not mention it. */
 MUST_USE enum err rollback_plan_subject(
     struct rollback_planner *planner, struct rollback_subject *subject);

@@ -16,7 +16,7 @@ static const struct doc *final_condition(const struct doc *job)
         struct bytes type = GET_TEXT(condition, JobCondition.type);
 
         if ((text_is(type, "Complete") || text_is(type, "Failed")) &&
-            text_is(GET_TEXT(condition, JobCondition.status), "True")) {
+            TEXT_IS(condition, JobCondition.status, "True")) {
             return condition;
         }
     }

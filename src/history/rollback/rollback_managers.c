@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/rollback/doc_path.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -23,7 +24,7 @@ struct bytes rollback_managers_scaler(const struct doc *object)
 
     FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
         struct bytes name = GET_TEXT(entry, ManagedFieldsEntry.manager);
-        if (text_is(GET_TEXT(entry, ManagedFieldsEntry.subresource), "scale") &&
+        if (TEXT_IS(entry, ManagedFieldsEntry.subresource, "scale") &&
             doc_path_get(entry, "fieldsV1 f:spec f:replicas") != NULL &&
             !begins_with_one(name, interactive)) {
             return name;
@@ -60,15 +61,10 @@ static struct bytes scan_autoscalers(const struct view *view, const struct schem
     const struct object_key *key, struct arena *arena)
 {
     const struct object *object;
-    struct object_key_range range;
     struct view_list list;
-    enum err err = object_key_range_of(bytes_of_string("autoscaling"),
-        bytes_of_string("horizontalpodautoscalers"), key->namespace, &range);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    lookup_list(&list, view, KIND_HORIZONTAL_POD_AUTOSCALER, key->namespace);
+    while ((object = view_list_next(&list)) != NULL) {
         if (scales(object, kind, key, arena)) {
             return lookup_key(object).name;
         }

@@ -97,7 +97,7 @@ static enum err write_step(
     const struct rollback_step *step, struct arena *arena, struct buffer *out)
 {
     struct doc manifest;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err;
 
     if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
@@ -109,7 +109,6 @@ static enum err write_step(
                                           : bytes_of_string("the mirror did not record its values"),
             arena, out);
     }
-    tree_init(&tree, arena);
     manifest = manifest_of(&tree, step);
     err = tree.err == ERR_OK ? buffer_append(out, "---\n", strlen("---\n")) : tree.err;
     return err == ERR_OK ? doc_yaml_encode(&manifest, out) : err;

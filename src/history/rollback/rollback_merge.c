@@ -8,11 +8,6 @@ struct versions {
     const struct doc *before, *after, *now;
 };
 
-static bool is_same(const struct doc *a, const struct doc *b)
-{
-    return a == NULL || b == NULL ? a == b : doc_is_equal(a, b);
-}
-
 static bool are_of(enum doc_type type, const struct versions *at)
 {
     return at->before != NULL && at->after != NULL && at->now != NULL && at->before->type == type &&
@@ -42,10 +37,10 @@ static void merge_member(struct tree *tree, const struct versions *at, struct by
     struct versions below = member_of(at, key);
     const struct doc empty = doc_object();
     bool is_map = is_open_map(key) && tree_count(below.now) > 0 && below.now->type == DOC_OBJECT &&
-                  !is_same(below.now, below.after);
+                  !doc_is_equal(below.now, below.after);
     struct doc value;
 
-    if (is_same(below.before, below.after)) {
+    if (doc_is_equal(below.before, below.after)) {
         return;
     }
     if (is_map) {
@@ -96,17 +91,18 @@ static struct doc merge_elements(
 
 static struct doc merge(struct tree *tree, const struct versions *at, unsigned depth, bool *partial)
 {
-    if (is_same(at->now, at->after)) {
+    if (doc_is_equal(at->now, at->after)) {
         return at->before == NULL ? doc_null() : *at->before;
     }
-    if (!is_same(at->before, at->after) && depth > 0 && are_of(DOC_OBJECT, at)) {
+    if (!doc_is_equal(at->before, at->after) && depth > 0 && are_of(DOC_OBJECT, at)) {
         return merge_members(tree, at, depth - 1, partial);
     }
-    if (!is_same(at->before, at->after) && depth > 0 && are_of(DOC_ARRAY, at) &&
+    if (!doc_is_equal(at->before, at->after) && depth > 0 && are_of(DOC_ARRAY, at) &&
         at->before->count == at->now->count && at->after->count == at->now->count) {
         return merge_elements(tree, at, depth - 1, partial);
     }
-    *partial = *partial || (!is_same(at->before, at->after) && !is_same(at->before, at->now));
+    *partial =
+        *partial || (!doc_is_equal(at->before, at->after) && !doc_is_equal(at->before, at->now));
     return at->now == NULL ? doc_null() : *at->now;
 }
 

@@ -12,14 +12,13 @@ enum { NAME_SIZE = 4, STEP_TEXT_MAX = 32 << 20 };
 static enum err hash_step(
     struct rollback *rollback, const struct rollback_step *step, uint8_t hash[SHA256_SIZE])
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = STEP_TEXT_MAX};
     const struct doc *documents[] = {&step->old, &step->wanted};
     size_t count = rollback->fork_changes != NULL ? 1 : 2;
     struct tree *tree = &rollback->tree;
     struct object_key_bytes key;
     enum err err = object_key_encode(&step->key, &key);
 
-    buffer_init(&text, STEP_TEXT_MAX);
     for (size_t i = 0; err == ERR_OK && i < count; i++) {
         /* The ID must not depend on whether the garbage collector has deleted it yet. */
         if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {

@@ -62,7 +62,7 @@ void rollback_replicas_keep(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct doc *target, struct rollback_step *step)
 {
     const struct doc *replicas = doc_path_get(&subject->is, "spec replicas");
-    struct bytes scaler = rollback_is_equal(doc_path_get(target, "spec replicas"), replicas)
+    struct bytes scaler = doc_is_equal(doc_path_get(target, "spec replicas"), replicas)
                               ? bytes_of(NULL, 0)
                               : find_scaler(planner, subject, target);
 

@@ -72,9 +72,12 @@ static enum err plan_kind(
         if (source->after != NULL) {
             err = object_key_decode(
                 object_key_encoded(subject.now != NULL ? subject.now : subject.then), &key);
-            subject.after = err == ERR_OK ? view_get(source->after, &key) : NULL;
+            if (err != ERR_OK) {
+                return err;
+            }
+            subject.after = view_get(source->after, &key);
         }
-        err = err == ERR_OK ? rollback_plan_subject(planner, &subject) : err;
+        err = rollback_plan_subject(planner, &subject);
         was = order <= 0 ? view_list_next(&then) : was;
         is = order >= 0 ? view_list_next(&now) : is;
     }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "controllers/crew.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
 #include "controllers/roster.h"
 #include "controllers/seeded_random.h"
@@ -187,15 +188,11 @@ static void wake_below(struct rollback_simulation *simulation, const struct view
 static void wake_autoscalers(
     struct rollback_simulation *simulation, const struct view *view, struct change_list *out_woken)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
-    struct object_key_range range;
+    AUTO(arena_deinit) struct arena arena = {.size_max = OBJECT_BODY_MAX};
     struct view_list autoscalers;
     struct object *autoscaler;
 
-    CHECK(object_key_range_of(bytes_of_string("autoscaling"),
-              bytes_of_string("horizontalpodautoscalers"), bytes_of(NULL, 0), &range) == ERR_OK);
-    CHECK(view_list_init(&autoscalers, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
-    arena_init(&arena, OBJECT_BODY_MAX);
+    lookup_list_all(&autoscalers, view, KIND_HORIZONTAL_POD_AUTOSCALER);
     while ((autoscaler = view_list_next(&autoscalers)) != NULL) {
         struct object_key key = lookup_key(autoscaler);
         struct object_key_bytes encoded;
@@ -378,6 +375,7 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
     uint32_t count, uint64_t now_ms, struct rollback_simulation **out_simulation)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = COMMAND_WHOLE_MAX};
+    AUTO(rollback_simulation_destroy)
     struct rollback_simulation *simulation = calloc(1, sizeof *simulation);
     uint8_t seed[SEEDED_RANDOM_SEED_SIZE] = {0};
     enum err err;
@@ -391,19 +389,21 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
     bytes_put_u64(seed, view_stat(now)->revision);
     seeded_random_begin(&simulation->random, seed, 0);
     err = start_controllers(simulation, now_ms);
-    if (err == ERR_OK) {
-        err = command_encode(operations, count, &body);
-    }
-    if (err == ERR_OK) {
-        err = apply(simulation, buffer_bytes(&body), false);
-    }
     if (err != ERR_OK) {
-        rollback_simulation_destroy(&simulation);
+        return err;
+    }
+    err = command_encode(operations, count, &body);
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = apply(simulation, buffer_bytes(&body), false);
+    if (err != ERR_OK) {
         return err;
     }
     CHECK(simulation->outcome.planned == NULL);
     simulation->outcome.planned = state_view(simulation->state);
     *out_simulation = simulation;
+    simulation = NULL;
     return ERR_OK;
 }
 

@@ -14,7 +14,6 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/pod/hollow_pod.h"
-#include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
 /* After this time an unscheduled pod counts as ready too, since the cluster may gain capacity. */
@@ -93,7 +92,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object = NULL;
     const struct schema_kind *kind;
     struct object_key key;
-    struct tree tree;
+    struct tree tree = {.arena = input->arena};
     struct doc doc;
     enum err err = object_key_decode(input->key, &key);
 
@@ -104,7 +103,6 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return err;
     }
     kind = registry_kind_of(input->view, &key);
-    tree_init(&tree, input->arena);
     if (rollback_is_terminating(object)) {
         return finish_deletion(&tree, kind, doc, out_reaction);
     }

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/rollback/doc_path.h"
 #include "history/rollback/rollback_owner.h"
 #include "schema/builtin.h"
@@ -253,24 +254,18 @@ enum err rollback_find_stale_pods(
         .maps = span_of(rollback, KIND_CONFIG_MAP),
         .secrets = span_of(rollback, KIND_SECRET),
         .restarts = restarts};
-    const struct schema_kind *kind = builtin_kind(KIND_POD);
-    struct object_key_range range;
     struct view_list pods;
     const struct object *pod;
-    enum err err;
+    enum err err = ERR_OK;
 
     if (search.maps.begin == search.maps.end && search.secrets.begin == search.secrets.end) {
         return ERR_OK;
     }
-    err = object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
-        common_namespace(rollback, search.maps, search.secrets), &range);
-    if (err != ERR_OK) {
-        return err;
-    }
+    lookup_list(
+        &pods, source->now, KIND_POD, common_namespace(rollback, search.maps, search.secrets));
     if (restarts) {
         list_planned(&search);
     }
-    err = view_list_init(&pods, source->now, &range, bytes_of(NULL, 0), 0);
     while (err == ERR_OK && (pod = view_list_next(&pods)) != NULL) {
         struct arena_mark mark = arena_mark(rollback->tree.arena);
         err = scan_pod(&search, pod);

@@ -48,8 +48,7 @@ bool rollback_token_review(struct rollback_planner *planner, const struct rollba
         return true;
     }
     if (is_issued_for(annotations, account) && !is_from_fork) {
-        if (!rollback_is_equal(
-                tree_at(secret, "data.token"), tree_at(&subject->is, "data.token"))) {
+        if (!doc_is_equal(tree_at(secret, "data.token"), tree_at(&subject->is, "data.token"))) {
             step->why = bytes_of_string("its old token becomes valid again");
         }
         return true;

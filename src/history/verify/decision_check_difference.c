@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/verify/decision_check_difference.h"
 
-#include "base/auto.h"
 #include "base/text.h"
 #include "history/diff/diff.h"
 #include "state/object_doc.h"
