@@ -110,7 +110,7 @@ static void strip(struct doc *schema)
 
 static struct shared_schema *compile_schema(struct compiler *compiler, const struct doc *version)
 {
-    AUTO(buffer_deinit) struct buffer packed = {0};
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = CRD_SIZE_MAX};
     const struct doc *declared =
         GET(version, CustomResourceDefinitionVersion.schema.openAPIV3Schema);
     struct doc root = declared != NULL ? *declared : doc_object();
@@ -122,7 +122,6 @@ static struct shared_schema *compile_schema(struct compiler *compiler, const str
         tree_set(&compiler->scratch, &root, "x-kubernetes-preserve-unknown-fields", doc_bool(true));
     }
     strip(&root);
-    buffer_init(&packed, CRD_SIZE_MAX);
     if (tree->err == ERR_OK) {
         tree->err = doc_msgpack_encode(&root, DOC_WALK_CANONICAL, &packed);
     }
@@ -392,12 +391,11 @@ static enum err compile_definition(struct compiler *compiler, const struct doc *
 
 enum err crd_compile(struct bytes definition, struct crd **out_crd, struct error *error)
 {
-    AUTO(arena_deinit) struct arena scratch;
+    AUTO(arena_deinit) struct arena scratch = {.size_max = MEMORY_MAX};
     struct compiler compiler = {0};
     struct doc doc;
     enum err err;
 
-    arena_init(&scratch, MEMORY_MAX);
     err = doc_msgpack_decode(definition, &scratch, &doc, error);
     if (err != ERR_OK) {
         return err;

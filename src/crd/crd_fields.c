@@ -168,10 +168,9 @@ static void compile_object(
     AUTO(arena_deinit) struct arena arena;
     struct schema_struct *object = crd_fields_allocate(tree, 1, sizeof *object);
     struct doc properties;
-    struct tree scratch;
+    struct tree scratch = {.arena = &arena};
 
     arena_init(&arena, SCRATCH_MAX);
-    tree_init(&scratch, &arena);
     if (GET_COUNT(schema, JSONSchemaProps.properties) > CRD_PROPERTIES_MAX) {
         fail(tree, ERR_TOO_BIG);
     }
@@ -248,12 +247,11 @@ static enum schema_type scalar_type(const struct doc *schema)
  * defaulting. */
 static void compile_default(struct tree *tree, const struct doc *value, struct schema_field *field)
 {
-    AUTO(arena_deinit) struct arena arena;
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct doc *fallback = crd_fields_allocate(tree, 1, sizeof *fallback);
     struct doc pruned;
     enum err err;
 
-    arena_init(&arena, SCRATCH_MAX);
     if (fallback == NULL) {
         return;
     }

@@ -43,9 +43,8 @@ struct crd_node *crd_schema_property(const struct crd_node *node, struct bytes n
 
 struct bytes crd_schema_path(struct arena *arena, const struct location *at)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = ISSUES_TEXT_MAX};
 
-    buffer_init(&text, ISSUES_TEXT_MAX);
     if (location_write(at, &text) == ERR_NO_MEMORY || text.size == 0) {
         return bytes_of_string("");
     }

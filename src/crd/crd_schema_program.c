@@ -2,7 +2,6 @@
 /* The compilation of a CEL rule, and the paths of fieldPath and selectableFields. */
 #include "crd/crd_schema_impl.h"
 
-#include "base/auto.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 

@@ -13,6 +13,7 @@
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
+#include "schema/validation/validate.h"
 
 #define APPROVAL "api-approved.kubernetes.io"
 #define APPROVAL_HELP ", see https://github.com/kubernetes/enhancements/pull/1111"
@@ -61,15 +62,12 @@ static void check_label(
 }
 
 static void check_labels(
-    struct issues *issues, const struct doc *names, const char *key, const struct location *above)
+    struct issues *issues, const struct doc *names, field_id field, const struct location *above)
 {
-    const struct doc *labels = tree_at(names, key);
-    struct location at = location_field(above, key);
+    struct location at = location_field(above, field_key(field));
 
-    for (uint32_t i = 0; i < tree_count(labels); i++) {
-        struct location index = location_index(&at, i);
-
-        check_label(issues, doc_bytes(&labels->elements[i]), false, &index);
+    FOR_EACH_AT (label, index, field_get(names, field), &at) {
+        check_label(issues, doc_bytes(label), false, &index);
     }
 }
 
@@ -88,13 +86,13 @@ static void check_names(
             issues_required(issues, &at, "");
         }
     }
-    check_labels(issues, names, "shortNames", above);
+    check_labels(issues, names, FIELD(CustomResourceDefinitionNames.shortNames), above);
     if (kind.size > 0 &&
         bytes_are_equal(kind, GET_TEXT(names, CustomResourceDefinitionNames.listKind))) {
         at = location_field(above, KEY_OF(CustomResourceDefinitionNames.listKind));
         issues_invalid_text(issues, &at, kind, "kind and listKind may not be the same");
     }
-    check_labels(issues, names, "categories", above);
+    check_labels(issues, names, FIELD(CustomResourceDefinitionNames.categories), above);
 }
 
 static void check_object_name(struct issues *issues, const struct doc *object)
@@ -126,11 +124,11 @@ static void check_group(const struct definition *definition)
     }
 }
 
-static void check_choice(struct issues *issues, const struct doc *object, const char *key,
+static void check_choice(struct issues *issues, const struct doc *object, field_id field,
     const char *const *values, const struct location *above)
 {
-    struct location at = location_field(above, key);
-    struct bytes value = tree_text(object, key);
+    struct location at = location_field(above, field_key(field));
+    struct bytes value = field_get_text(object, field);
 
     if (value.size == 0) {
         issues_required(issues, &at, "");
@@ -285,13 +283,11 @@ static void check_part(struct definition *definition, const struct doc *version,
     } else if (tree_count(value) > count_max) {
         issues_too_many(definition->issues, &at, value->count, count_max);
     } else {
-        for (uint32_t i = 0; i < tree_count(value); i++) {
-            struct location index = location_index(&at, i);
-
+        FOR_EACH_AT (item, element, value, &at) {
             if (part == PART_COLUMNS) {
-                check_column(definition->issues, &value->elements[i], &index);
+                check_column(definition->issues, item, &element);
             } else {
-                check_selectable(definition->issues, version, i, &index);
+                check_selectable(definition->issues, version, element.index, &element);
             }
         }
     }
@@ -339,8 +335,7 @@ static void report_versions(const struct definition *definition, const char *det
     struct tree tree = {.arena = definition->issues->arena};
     struct doc list = definition->versions == NULL ? doc_null() : doc_array();
 
-    for (uint32_t i = 0; i < tree_count(definition->versions); i++) {
-        const struct doc *version = &definition->versions->elements[i];
+    FOR_EACH (version, definition->versions) {
         const struct doc *warning =
             GET(version, CustomResourceDefinitionVersion.deprecationWarning);
         struct doc shown = doc_object();
@@ -383,9 +378,7 @@ static void check_versions(struct definition *definition)
     uint32_t storage_count = 0;
     bool are_unique = true;
 
-    for (uint32_t i = 0; i < tree_count(definition->versions); i++) {
-        const struct doc *version = &definition->versions->elements[i];
-        struct location at = location_index(&at_versions, i);
+    FOR_EACH_AT (version, at, definition->versions, &at_versions) {
         struct location at_schema = location_field(&at, "schema.openAPIV3Schema");
 
         storage_count += GET_BOOL(version, CustomResourceDefinitionVersion.storage) ? 1 : 0;
@@ -433,12 +426,11 @@ static void check_stored_versions(struct issues *issues, const struct doc *objec
                 TEXT_OF(doc_bytes(name)));
         }
     }
-    for (uint32_t i = 0; i < stored->count; i++) {
-        struct location index = location_index(&at, i);
-        struct bytes name = doc_bytes(&stored->elements[i]);
+    FOR_EACH_AT (item, index, stored, &at) {
+        struct bytes name = doc_bytes(item);
 
         if (version_named(versions, name) == NULL) {
-            issues_add(issues, ISSUE_INVALID, &index, &stored->elements[i],
+            issues_add(issues, ISSUE_INVALID, &index, item,
                 "missing from spec.versions; %.*s was previously a storage version, and must "
                 "remain in spec.versions until a storage migration ensures no data remains "
                 "persisted in %.*s and removes %.*s from status.storedVersions",
@@ -453,10 +445,9 @@ static void check_stored_versions(struct issues *issues, const struct doc *objec
 static bool has_placeholder_bundle(const struct doc *config)
 {
     static const char begin[] = "-----BEGIN CERTIFICATE-----";
-    AUTO(buffer_deinit) struct buffer pem = {0};
+    AUTO(buffer_deinit) struct buffer pem = {.size_max = CRD_SIZE_MAX};
     struct bytes bundle = GET_TEXT(config, ApiextensionsWebhookClientConfig.caBundle);
 
-    buffer_init(&pem, CRD_SIZE_MAX);
     return bundle.size > 0 && base64_decode(bundle, &pem) == ERR_OK && pem.size > 0 &&
            memmem(pem.base, pem.size, begin, sizeof begin - 1) == NULL;
 }
@@ -503,7 +494,8 @@ static void check_conversion(const struct definition *definition)
     const struct doc *conversion = GET(definition->spec, CustomResourceDefinitionSpec.conversion);
     const struct location *at = PATH_TO(&definition->at, CustomResourceDefinitionSpec.conversion);
 
-    check_choice(definition->issues, conversion, "strategy", strategies, at);
+    check_choice(
+        definition->issues, conversion, FIELD(CustomResourceConversion.strategy), strategies, at);
     if (text_is(GET_TEXT(conversion, CustomResourceConversion.strategy), "Webhook")) {
         if (GET_BOOL(definition->spec, CustomResourceDefinitionSpec.preserveUnknownFields)) {
             issues_invalid(definition->issues, PATH_TO(at, CustomResourceConversion.strategy),
@@ -527,7 +519,7 @@ static void check_conversion(const struct definition *definition)
 
 static bool is_within_limits(const struct definition *definition)
 {
-    AUTO(buffer_deinit) struct buffer packed = {0};
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = CRD_SIZE_MAX};
     struct location at = location_field(&definition->at, "versions");
     enum err err;
 
@@ -535,7 +527,6 @@ static bool is_within_limits(const struct definition *definition)
         issues_too_many(definition->issues, &at, definition->versions->count, CRD_VERSIONS_MAX);
         return false;
     }
-    buffer_init(&packed, CRD_SIZE_MAX);
     err = doc_msgpack_encode(definition->spec, DOC_WALK_AS_IS, &packed);
     if (err == ERR_TOO_BIG) {
         issues_too_long(definition->issues, &definition->at, CRD_SIZE_MAX);
@@ -545,14 +536,16 @@ static bool is_within_limits(const struct definition *definition)
     return err == ERR_OK;
 }
 
-static void check_immutable(const struct definition *definition, const char *path)
+static void check_immutable(const struct doc *object, const struct doc *old, struct issues *issues)
 {
-    const struct doc *now = tree_at(definition->spec, path);
-    struct location at = location_field(&definition->at, path);
+    struct validation validation = {.issues = issues, .object = object, .old = old};
 
-    if (!doc_is_equal(now, tree_at(GET(definition->old, CustomResourceDefinition.spec), path))) {
-        issues_invalid(definition->issues, &at, now, "field is immutable");
+    if (condition_is_true(old, "Established")) {
+        validate_immutable(&validation, FIELD(CustomResourceDefinition.spec.scope));
+        validate_immutable(&validation, FIELD(CustomResourceDefinition.spec.names.kind));
     }
+    validate_immutable(&validation, FIELD(CustomResourceDefinition.spec.group));
+    validate_immutable(&validation, FIELD(CustomResourceDefinition.spec.names.plural));
 }
 
 static void check_spec(struct definition *definition)
@@ -561,7 +554,8 @@ static void check_spec(struct definition *definition)
 
     find_common_parts(definition);
     check_group(definition);
-    check_choice(definition->issues, definition->spec, "scope", scopes, &definition->at);
+    check_choice(definition->issues, definition->spec, FIELD(CustomResourceDefinitionSpec.scope),
+        scopes, &definition->at);
     check_versions(definition);
     check_names(definition->issues, GET(definition->spec, CustomResourceDefinitionSpec.names), true,
         PATH_TO(&definition->at, CustomResourceDefinitionSpec.names));
@@ -579,15 +573,6 @@ static void check_spec(struct definition *definition)
             false, &at);
     }
     check_conversion(definition);
-    if (condition_is_true(definition->old, "Established")) {
-        check_immutable(definition, "scope");
-        check_immutable(definition, "names.kind");
-    }
-    if (definition->old != NULL) {
-        check_immutable(definition, "group");
-        check_immutable(definition, "names.plural");
-    }
-    crd_schema_end(&definition->review.defaults, &definition->at);
 }
 
 static bool is_in_domain(struct bytes group, const char *domain)
@@ -641,6 +626,8 @@ void crd_validate(const struct doc *object, const struct doc *old, struct issues
             return;
         }
         check_spec(&definition);
+        check_immutable(object, old, issues);
+        crd_schema_end(&definition.review.defaults, &definition.at);
     }
     if (!doc_is_equal(GET(object, CustomResourceDefinition.status.acceptedNames),
             GET(object, CustomResourceDefinition.spec.names))) {
@@ -649,9 +636,8 @@ void crd_validate(const struct doc *object, const struct doc *old, struct issues
     check_stored_versions(issues, object);
     check_approval(issues, object);
     if (GET_BOOL(definition.spec, CustomResourceDefinitionSpec.preserveUnknownFields)) {
-        at = location_field(
-            &definition.at, KEY_OF(CustomResourceDefinitionSpec.preserveUnknownFields));
-        issues_invalid(issues, &at,
+        issues_invalid(issues,
+            PATH_TO(&definition.at, CustomResourceDefinitionSpec.preserveUnknownFields),
             GET(definition.spec, CustomResourceDefinitionSpec.preserveUnknownFields),
             "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in "
             "spec.versions[*].schema instead");

@@ -183,10 +183,9 @@ void crd_validate_defaults(
 {
     AUTO(arena_deinit) struct arena arena;
     struct schema_field field;
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     arena_init(&arena, MEMORY_MAX);
-    tree_init(&tree, &arena);
     field = crd_fields_compile(&tree, root->source, true);
     if (tree.err == ERR_OK) {
         check_root_default(review->issues, GET(root->source, JSONSchemaProps.default_), at);

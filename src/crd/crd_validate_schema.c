@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "crd/crd.h"
 #include "schema/field/field.h"
+#include "schema/validation/validate.h"
 
 /* A subschema with its field path. */
 struct cursor {
@@ -65,10 +66,8 @@ static void visit_keyword(struct crd_review *review, struct cursor cursor, const
     if (cursor.is_in_metadata && strcmp(keyword, "additionalProperties") == 0) {
         cursor.no_defaults = "inside additionalProperties applying to object metadata";
     }
-    for (uint32_t i = 0; value->type == DOC_ARRAY && i < value->count; i++) {
-        struct location index = location_index(&at, i);
-
-        cursor.schema = &value->elements[i];
+    FOR_EACH_AT (item, index, value, &at) {
+        cursor.schema = item;
         cursor.at = &index;
         visit(review, cursor, context);
     }
@@ -261,35 +260,22 @@ static void check_map_key(
 {
     const struct doc *property = doc_get(GET(items.schema, JSONSchemaProps.properties), name);
     const struct location *at_properties = PATH_TO(items.at, JSONSchemaProps.properties);
-    struct location at_key = location_key(at_properties, name), at;
+    struct location at_key = location_key(at_properties, name);
     struct bytes type = GET_TEXT(property, JSONSchemaProps.type);
 
     if (text_is(type, "array") || text_is(type, "object")) {
-        at = location_field(&at_key, KEY_OF(JSONSchemaProps.type));
-        issues_invalid_text(issues, &at, type,
+        issues_invalid_text(issues, PATH_TO(&at_key, JSONSchemaProps.type), type,
             "must be a scalar type if parent array's x-kubernetes-list-type is map");
     }
     if (!is_required && !HAS(property, JSONSchemaProps.default_)) {
-        at = location_field(&at_key, KEY_OF(JSONSchemaProps.default_));
-        issues_required(issues, &at,
+        issues_required(issues, PATH_TO(&at_key, JSONSchemaProps.default_),
             "this property is in x-kubernetes-list-map-keys, so it must have a default or be a "
             "required property");
     }
     if (GET_BOOL(property, JSONSchemaProps.nullable)) {
-        at = location_field(&at_key, KEY_OF(JSONSchemaProps.nullable));
-        issues_forbidden(issues, &at,
+        issues_forbidden(issues, PATH_TO(&at_key, JSONSchemaProps.nullable),
             "this property is in x-kubernetes-list-map-keys, so it cannot be nullable");
     }
-}
-
-static struct places index_strings(struct tree *tree, const struct doc *strings)
-{
-    struct places places = places_make(tree, tree_count(strings));
-
-    for (uint32_t i = 0; i < tree_count(strings); i++) {
-        places_add(&places, doc_bytes(&strings->elements[i]), i);
-    }
-    return places;
 }
 
 static void check_map_list(struct crd_review *review, struct cursor cursor, struct cursor items)
@@ -297,9 +283,9 @@ static void check_map_list(struct crd_review *review, struct cursor cursor, stru
     struct issues *issues = review->issues;
     const struct doc *keys = GET(cursor.schema, JSONSchemaProps.x_kubernetes_list_map_keys);
     struct location at = location_field(cursor.at, "x-kubernetes-list-map-keys");
-    struct places seen = index_strings(&review->defaults.tree, keys);
+    struct places seen = places_of_strings(&review->defaults.tree, keys);
     struct places required =
-        index_strings(&review->defaults.tree, GET(items.schema, JSONSchemaProps.required));
+        places_of_strings(&review->defaults.tree, GET(items.schema, JSONSchemaProps.required));
 
     if (keys == NULL) {
         issues_required(issues, &at, "must not be empty if x-kubernetes-list-type is map");
@@ -423,7 +409,6 @@ static void check_keywords(struct crd_review *review, struct cursor cursor, void
 {
     const struct doc *preserves =
         GET(cursor.schema, JSONSchemaProps.x_kubernetes_preserve_unknown_fields);
-    const struct doc *rules = GET(cursor.schema, JSONSchemaProps.x_kubernetes_validations);
     struct location at = location_field(cursor.at, "x-kubernetes-preserve-unknown-fields");
 
     CHECK(cursor.depth < CRD_DEPTH_MAX);
@@ -433,11 +418,8 @@ static void check_keywords(struct crd_review *review, struct cursor cursor, void
         issues_invalid(review->issues, &at, preserves, "must be true or undefined");
     }
     check_topology(review, cursor);
-    at = location_field(cursor.at, "x-kubernetes-validations");
-    for (uint32_t i = 0; i < tree_count(rules); i++) {
-        struct location index = location_index(&at, i);
-
-        check_rule(review->issues, cursor.schema, (struct cursor){&rules->elements[i], &index});
+    FOR_EACH_IN (rule, index, cursor.schema, cursor.at, JSONSchemaProps.x_kubernetes_validations) {
+        check_rule(review->issues, cursor.schema, (struct cursor){rule, &index});
     }
 }
 

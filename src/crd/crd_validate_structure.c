@@ -247,14 +247,12 @@ static void check_embedded(
             "must be object if x-kubernetes-embedded-resource is true");
     }
     if (HAS(schema, JSONSchemaProps.additionalProperties)) {
-        below = location_field(at, KEY_OF(JSONSchemaProps.additionalProperties));
-        issues_forbidden(
-            issues, &below, "must not be used if x-kubernetes-embedded-resource is set");
+        issues_forbidden(issues, PATH_TO(at, JSONSchemaProps.additionalProperties),
+            "must not be used if x-kubernetes-embedded-resource is set");
     }
     if (!GET_BOOL(schema, JSONSchemaProps.x_kubernetes_preserve_unknown_fields) &&
         !HAS(schema, JSONSchemaProps.properties)) {
-        below = location_field(at, KEY_OF(JSONSchemaProps.properties));
-        issues_required(issues, &below,
+        issues_required(issues, PATH_TO(at, JSONSchemaProps.properties),
             "must not be empty if x-kubernetes-embedded-resource is true without "
             "x-kubernetes-preserve-unknown-fields");
     }
@@ -266,18 +264,19 @@ static void check_type(
     static const char *const descriptions[] = {[LEVEL_ROOT] = "at the root",
         [LEVEL_ITEM] = "for specified array items",
         [LEVEL_FIELD] = "for specified object fields"};
-    static const char *const exclusive[] = {
-        "x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource"};
+    static const field_id exclusive[] = {
+        FIELD(JSONSchemaProps.x_kubernetes_preserve_unknown_fields),
+        FIELD(JSONSchemaProps.x_kubernetes_embedded_resource)};
     bool is_int_or_string = GET_BOOL(schema, JSONSchemaProps.x_kubernetes_int_or_string);
     bool is_typed = is_int_or_string;
     struct bytes type = GET_TEXT(schema, JSONSchemaProps.type);
     struct location below;
 
     for (size_t i = 0; i < sizeof exclusive / sizeof exclusive[0]; i++) {
-        is_typed = is_typed || tree_is_true(schema, exclusive[i]);
-        if (is_int_or_string && tree_is_true(schema, exclusive[i])) {
-            below = location_field(at, exclusive[i]);
-            issues_invalid(issues, &below, tree_at(schema, exclusive[i]),
+        is_typed = is_typed || field_get_bool(schema, exclusive[i]);
+        if (is_int_or_string && field_get_bool(schema, exclusive[i])) {
+            below = location_field(at, field_key(exclusive[i]));
+            issues_invalid(issues, &below, field_get(schema, exclusive[i]),
                 "must be false if x-kubernetes-int-or-string is true");
         }
     }

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
-#include "base/check.h"
 #include "base/doc_json.h"
 #include "schema/field/field.h"
 
@@ -79,11 +78,10 @@ struct places places_of_member(struct tree *tree, const struct doc *list, const 
 
 struct bytes places_key(struct tree *tree, const struct doc *value)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
     enum err err;
     uint8_t *copy;
 
-    buffer_init(&text, DOC_SIZE_MAX);
     err = doc_json_encode(value, DOC_JSON_CANONICAL, &text);
     copy = err == ERR_OK ? arena_copy(tree->arena, buffer_bytes(&text)) : NULL;
     if (copy == NULL && tree->err == ERR_OK) {

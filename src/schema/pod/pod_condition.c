@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/pod/pod_condition.h"
 
-#include "base/text.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 

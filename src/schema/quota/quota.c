@@ -435,10 +435,9 @@ struct bytes quota_missing_resources(
 {
     static const char *const needed[] = {"cpu", "limits.cpu", "limits.memory", "memory",
         "requests.cpu", "requests.memory"}; /* Sorted by name. */
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = MESSAGE_MAX};
     const struct doc *own = GET(pod, Pod.spec.resources);
 
-    buffer_init(&text, MESSAGE_MAX);
     for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
         struct bytes resource = bytes_of_string(needed[i]);
 

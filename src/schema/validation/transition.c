@@ -3,7 +3,6 @@
 
 #include "base/auto.h"
 #include "base/base64.h"
-#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/groups/batch/index_set.h"
 #include "schema/validation/validate.h"
@@ -12,11 +11,9 @@
 
 static void check_node(struct validation *validation)
 {
-    struct location networks = location_field(NULL, "spec.podCIDRs");
-
     if (HAS(validation->old, Node.spec.podCIDRs) &&
         validate_is_changed(validation, FIELD(Node.spec.podCIDRs))) {
-        issues_forbidden(validation->issues, &networks,
+        validate_fail_forbidden(validation, NULL, FIELD(Node.spec.podCIDRs),
             "node updates may not change podCIDR except from \"\" to valid");
     }
     if (HAS(validation->old, Node.spec.providerID) &&
@@ -140,20 +137,20 @@ static void check_job_times(struct validation *validation)
 
 /* Parse the index list in a status field. A syntax error is reported only if the field has
  * changed. */
-static struct index_set read_indexes(struct validation *validation, const char *path)
+static struct index_set read_indexes(struct validation *validation, field_id field)
 {
-    const struct doc *text = tree_at(validation->object, path);
+    const struct doc *text = field_get(validation->object, field);
     const struct doc *completions = GET(validation->object, Job.spec.completions);
     struct index_set set = {0};
     struct error error = {0};
-    struct location at = location_field(NULL, path);
+    struct location at = location_field(PATH_TO(NULL, Job.status), field_key(field));
 
     if (text != NULL && completions != NULL &&
         index_set_read(doc_bytes(text), (uint32_t)completions->integer, validation->tree.arena,
             &set, &error) != ERR_OK &&
-        checked_is_changed(validation, path)) {
+        validate_is_changed(validation, field)) {
         issues_add(validation->issues, ISSUE_INVALID, &at, text, "error parsing %s: %s",
-            path + strlen("status."), error.text);
+            field_key(field), error.text);
     }
     return set;
 }
@@ -161,7 +158,8 @@ static struct index_set read_indexes(struct validation *validation, const char *
 static void check_job_indexes(struct validation *validation)
 {
     const struct doc *spec = GET(validation->object, Job.spec);
-    struct index_set completed = read_indexes(validation, "status.completedIndexes"), failed = {0};
+    struct index_set completed = read_indexes(validation, FIELD(Job.status.completedIndexes)),
+                     failed = {0};
 
     if (HAS(validation->object, Job.status.completedIndexes) &&
         !TEXT_IS(spec, JobSpec.completionMode, "Indexed")) {
@@ -169,7 +167,7 @@ static void check_job_indexes(struct validation *validation)
             "cannot set non-empty completedIndexes when non-indexed completion mode");
     }
     if (HAS(spec, JobSpec.backoffLimitPerIndex)) {
-        failed = read_indexes(validation, "status.failedIndexes");
+        failed = read_indexes(validation, FIELD(Job.status.failedIndexes));
     } else if (HAS(validation->object, Job.status.failedIndexes)) {
         refuse(validation, FIELD(Job.status.failedIndexes),
             "cannot set non-null failedIndexes when backoffLimitPerIndex is null");
@@ -268,16 +266,11 @@ static void check_signing_status(struct validation *validation)
             schema_list_has(decisions, GET_TEXT(condition, CertificateSigningRequestCondition.type))
                 ? only_true
                 : statuses;
-        const struct location *at_status =
-            PATH_TO(&element, CertificateSigningRequestCondition.status);
 
         validate_required(
             validation, condition, &element, FIELD(CertificateSigningRequestCondition.type), "");
-        if (status.size == 0) {
-            issues_required(validation->issues, at_status, "");
-        } else if (!schema_list_has(allowed, status)) {
-            issues_unsupported(validation->issues, at_status, status, allowed);
-        }
+        validate_required_choice(validation, status,
+            PATH_TO(&element, CertificateSigningRequestCondition.status), allowed);
     }
     if (HAS(validation->old, CertificateSigningRequest.status.certificate) &&
         validate_is_changed(validation, FIELD(CertificateSigningRequest.status.certificate))) {

@@ -4,19 +4,18 @@
 #include "base/check.h"
 #include "schema/field/field_impl.h"
 
-enum { KEYS_MAX = 4 };
-
-/* Build the path of `field` below `at`, using one of the `count` entries of `steps` per key. */
-static const struct location *locate(
+const struct location *validate_locate(
     struct location *steps, size_t count, const struct location *at, field_id field)
 {
     field_id parent = field_steps[field].parent;
 
     CHECK(count > 0);
-    return field_locate(steps, parent == 0 ? at : locate(steps + 1, count - 1, at, parent), field);
+    return field_locate(
+        steps, parent == 0 ? at : validate_locate(steps + 1, count - 1, at, parent), field);
 }
 
-#define LOCATE(at, field) locate((struct location[KEYS_MAX]){0}, KEYS_MAX, at, field)
+#define LOCATE(at, field)                                                                          \
+    validate_locate((struct location[VALIDATE_KEYS_MAX]){0}, VALIDATE_KEYS_MAX, at, field)
 
 void validate_fail_required(
     struct validation *validation, const struct location *at, field_id field, const char *detail)
@@ -34,6 +33,13 @@ void validate_fail(struct validation *validation, const struct doc *object,
     const struct location *at, field_id field, const char *detail)
 {
     issues_invalid(validation->issues, LOCATE(at, field), field_get(object, field), detail);
+}
+
+void validate_fail_text(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field, const char *detail)
+{
+    issues_invalid_text(
+        validation->issues, LOCATE(at, field), field_get_text(object, field), detail);
 }
 
 void validate_required(struct validation *validation, const struct doc *object,
@@ -103,6 +109,55 @@ void validate_length(struct validation *validation, const struct doc *object,
     }
 }
 
+void validate_range(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field, int64_t min, int64_t max, const char *detail)
+{
+    struct doc number = doc_int(field_get_int(object, field));
+
+    if (number.integer < min || number.integer > max) {
+        issues_invalid(validation->issues, LOCATE(at, field), &number, detail);
+    }
+}
+
+void validate_each_format(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field, enum schema_format format)
+{
+    FOR_EACH_AT (item, element, field_get(object, field), LOCATE(at, field)) {
+        checked_syntax(validation, format, doc_bytes(item), &element);
+    }
+}
+
+void validate_unique(struct validation *validation, const struct doc *item,
+    const struct location *at, field_id field, struct places *seen)
+{
+    struct doc text = doc_string(field_get_text(item, field));
+
+    if (places_first(seen, doc_bytes(&text)) < at->index) {
+        issues_duplicate(validation->issues, LOCATE(at, field), &text);
+    }
+}
+
+void validate_unique_text(struct validation *validation, const struct doc *item,
+    const struct location *at, struct places *seen)
+{
+    if (places_first(seen, doc_bytes(item)) < at->index) {
+        issues_duplicate(validation->issues, at, item);
+    }
+}
+
+void validate_unique_by(struct validation *validation, const struct doc *list,
+    const struct location *at, const char *const *members)
+{
+    struct places seen = places_of_members(&validation->tree, list, members);
+
+    FOR_EACH_AT (item, element, list, at) {
+        if (element.index > 0 &&
+            places_first(&seen, places_key_of(&validation->tree, item, members)) < element.index) {
+            issues_duplicate(validation->issues, &element, item);
+        }
+    }
+}
+
 bool validate_is_changed(const struct validation *validation, field_id field)
 {
     return validation->old != NULL &&
@@ -121,6 +176,16 @@ void validate_choice(struct validation *validation, struct bytes text, const str
 {
     if (!schema_list_has(values, text)) {
         issues_unsupported(validation->issues, at, text, values);
+    }
+}
+
+void validate_required_choice(struct validation *validation, struct bytes text,
+    const struct location *at, const char *const *values)
+{
+    if (text.size == 0) {
+        issues_required(validation->issues, at, "");
+    } else {
+        validate_choice(validation, text, at, values);
     }
 }
 

@@ -18,6 +18,16 @@
 #include "schema/checked.h"
 #include "schema/field/field.h"
 
+#define VALIDATE_KEYS_MAX 4
+
+/* Like PATH_TO, for a field with several keys. */
+#define NESTED_PATH(at, field)                                                                     \
+    validate_locate((struct location[VALIDATE_KEYS_MAX]){0}, VALIDATE_KEYS_MAX, at, FIELD(field))
+
+/* Build the path of `field` below `at`, using one of the `count` entries of `steps` per key. */
+const struct location *validate_locate(
+    struct location *steps, size_t count, const struct location *at, field_id field);
+
 /* Like FOR_EACH over `array`, whose path is `at`. It also declares the struct location `path` of
  * each element; `path.index` is the element's position. */
 #define FOR_EACH_AT(item, path, array, at)                                                         \
@@ -38,6 +48,10 @@ void validate_fail_required(
 void validate_fail_forbidden(
     struct validation *validation, const struct location *at, field_id field, const char *detail);
 void validate_fail(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field, const char *detail);
+
+/* Like validate_fail(), but a missing string is shown as "" and not as null. */
+void validate_fail_text(struct validation *validation, const struct doc *object,
     const struct location *at, field_id field, const char *detail);
 
 /* The string field must not be missing or empty. */
@@ -76,6 +90,27 @@ void validate_enum_if_set(struct validation *validation, const struct doc *objec
 void validate_length(struct validation *validation, const struct doc *object,
     const struct location *at, field_id field, uint32_t size_max);
 
+/* The integer field must be between `min` and `max`, inclusive. A missing one counts as 0. */
+void validate_range(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field, int64_t min, int64_t max, const char *detail);
+
+/* Each string in the list field must have this format. */
+void validate_each_format(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field, enum schema_format format);
+
+/* `item` is the list element at `at`. No earlier element may have the same string in `field`.
+ * `seen` indexes the list by that field. */
+void validate_unique(struct validation *validation, const struct doc *item,
+    const struct location *at, field_id field, struct places *seen);
+
+/* The same for an element of a list of strings. */
+void validate_unique_text(struct validation *validation, const struct doc *item,
+    const struct location *at, struct places *seen);
+
+/* No two elements of `list` may be equal in all of `members`, which ends with NULL. */
+void validate_unique_by(struct validation *validation, const struct doc *list,
+    const struct location *at, const char *const *members);
+
 /* Whether this is an update that changes the field. The path starts at the whole object. */
 bool validate_is_changed(const struct validation *validation, field_id field);
 
@@ -85,6 +120,10 @@ void validate_immutable(struct validation *validation, field_id field);
 /* `text`, whose path is `at`, must be one of `values`. */
 void validate_choice(struct validation *validation, struct bytes text, const struct location *at,
     const char *const *values);
+
+/* The same, but an empty text is reported as required. */
+void validate_required_choice(struct validation *validation, struct bytes text,
+    const struct location *at, const char *const *values);
 
 /* The inline checks of the schema tables. `at` is the path of `value`, which may be NULL. */
 void validate_max_items(struct validation *validation, const struct doc *value,

@@ -1,21 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Admission policies and their bindings, except for compiling their expressions. */
-#include <stdio.h>
-
 #include "base/text.h"
 #include "schema/validation/validate.h"
 
 enum { ANNOTATIONS_MAX = 20, VALUE_EXPRESSION_MAX = 5 << 10, KIND_MAX = 63 };
 
-static void require_expression(
-    struct issues *issues, const struct doc *value, const char *name, const struct location *at)
+static void require_expression(struct validation *validation, const struct doc *object,
+    const struct location *at, field_id field)
 {
-    struct location field = location_field(at, name);
-
-    if (text_trim(tree_text(value, name)).size == 0) {
-        issues_required(issues, &field,
-            text_is(field.name, "expression") ? "expression is not specified"
-                                              : "valueExpression is not specified");
+    if (text_trim(field_get_text(object, field)).size == 0) {
+        issues_add(validation->issues, ISSUE_REQUIRED,
+            field_locate(&(struct location){0}, at, field), NULL, "%s is not specified",
+            field_key(field));
     }
 }
 
@@ -28,12 +24,8 @@ void checked_named_rule(
     struct places seen = places_of_strings(&validation->tree, names);
 
     FOR_EACH_IN (item, element, value, at, NamedRuleWithOperations.resourceNames) {
-        struct bytes name = doc_bytes(item);
-
-        checked_syntax(validation, SCHEMA_FORMAT_path_segment, name, &element);
-        if (places_first(&seen, name) < element.index) {
-            issues_duplicate(validation->issues, &element, item);
-        }
+        checked_syntax(validation, SCHEMA_FORMAT_path_segment, doc_bytes(item), &element);
+        validate_unique_text(validation, item, &element, &seen);
     }
     checked_admission_rule(validation, value, at);
 }
@@ -47,8 +39,8 @@ void checked_policy_constraints(
 }
 
 /* A mutating policy cannot match DELETE, because that request has no object to mutate. */
-static void forbid_deletions(
-    struct issues *issues, const struct doc *spec, field_id field, const struct location *at)
+static void forbid_deletions(struct validation *validation, const struct doc *spec, field_id field,
+    const struct location *at)
 {
     static const char *const allowed[] = {"*", "CONNECT", "CREATE", "UPDATE", NULL};
     const struct doc *rules = GET(field_get(spec, field), MatchResources.resourceRules);
@@ -57,10 +49,8 @@ static void forbid_deletions(
 
     FOR_EACH (rule, rules) {
         FOR_EACH (operation, GET_LIST(rule, NamedRuleWithOperations.operations)) {
-            if (!schema_list_has(allowed, doc_bytes(operation))) {
-                issues_unsupported(issues, PATH_TO(list, NamedRuleWithOperations.operations),
-                    doc_bytes(operation), allowed);
-            }
+            validate_choice(validation, doc_bytes(operation),
+                PATH_TO(list, NamedRuleWithOperations.operations), allowed);
         }
     }
 }
@@ -159,7 +149,7 @@ void checked_policy_variable(
     } else if (!is_cel_identifier(name)) {
         issues_invalid_text(validation->issues, field, name, "must be a valid CEL identifier");
     }
-    require_expression(validation->issues, value, "expression", at);
+    require_expression(validation, value, at, FIELD(Variable.expression));
 }
 
 void checked_policy_validation(
@@ -173,7 +163,7 @@ void checked_policy_validation(
         trimmed.size--;
     }
     trimmed = text_trim(trimmed);
-    require_expression(validation->issues, value, "expression", at);
+    require_expression(validation, value, at, FIELD(Validation.expression));
     if (computed.size > 0 && text_trim(computed).size == 0) {
         issues_invalid_text(validation->issues, PATH_TO(at, Validation.messageExpression), computed,
             "must be non-empty if specified");
@@ -197,21 +187,18 @@ static void check_annotations(
         issues_invalid_whole(validation->issues, at, "must not have more than 20 auditAnnotations");
     }
     FOR_EACH_AT (annotation, element, list, at) {
-        struct doc key = doc_string(GET_TEXT(annotation, AuditAnnotation.key));
-        const struct location *at_key = PATH_TO(&element, AuditAnnotation.key);
+        struct bytes key = text_format(validation->issues->arena, "%.*s/%.*s", TEXT_OF(policy),
+            TEXT_OF(GET_TEXT(annotation, AuditAnnotation.key)));
 
-        checked_syntax(validation, SCHEMA_FORMAT_qualified_name,
-            text_format(
-                validation->issues->arena, "%.*s/%.*s", TEXT_OF(policy), TEXT_OF(doc_bytes(&key))),
-            at_key);
-        require_expression(validation->issues, annotation, "valueExpression", &element);
+        checked_syntax(
+            validation, SCHEMA_FORMAT_qualified_name, key, PATH_TO(&element, AuditAnnotation.key));
+        require_expression(
+            validation, annotation, &element, FIELD(AuditAnnotation.valueExpression));
         if (GET_TEXT(annotation, AuditAnnotation.valueExpression).size > VALUE_EXPRESSION_MAX) {
             issues_required(validation->issues, PATH_TO(&element, AuditAnnotation.valueExpression),
                 "must not exceed 5120 bytes in length");
         }
-        if (places_first(&keys, doc_bytes(&key)) < element.index) {
-            issues_duplicate(validation->issues, at_key, &key);
-        }
+        validate_unique(validation, annotation, &element, FIELD(AuditAnnotation.key), &keys);
     }
 }
 
@@ -258,12 +245,8 @@ void checked_validation_actions(
     struct places seen = places_of_strings(&validation->tree, value);
 
     FOR_EACH_AT (item, element, value, at) {
-        struct bytes action = doc_bytes(item);
-
-        validate_choice(validation, action, &element, actions);
-        if (places_first(&seen, action) < element.index) {
-            issues_duplicate(validation->issues, &element, item);
-        }
+        validate_choice(validation, doc_bytes(item), &element, actions);
+        validate_unique_text(validation, item, &element, &seen);
     }
     if (tree_has(value, &deny) && tree_has(value, &warn)) {
         issues_invalid(validation->issues, at, value,
@@ -285,23 +268,21 @@ void checked_policy_mutation(
         struct location own = location_field(at, fields[i]);
         struct location other = location_field(at, fields[1 - i]);
         const struct doc *patch = tree_at(value, fields[i]);
-        char detail[64];
 
         if (!TEXT_IS(value, Mutation.patchType, types[i])) {
             continue;
         }
         if (patch == NULL) {
-            (void)snprintf(
-                detail, sizeof detail, "must be specified when patchType is %s", types[i]);
-            issues_required(validation->issues, &own, detail);
+            issues_add(validation->issues, ISSUE_REQUIRED, &own, NULL,
+                "must be specified when patchType is %s", types[i]);
         } else if (text_trim(GET_TEXT(patch, JSONPatch.expression)).size == 0) {
             issues_required(validation->issues, PATH_TO(&own, JSONPatch.expression), "");
         }
         if (tree_at(value, fields[1 - i]) != NULL) {
-            (void)snprintf(
-                detail, sizeof detail, "must not be specified when patchType is %s", types[i]);
-            issues_invalid_text(validation->issues, &other,
-                bytes_of_string(i == 0 ? "{jsonPatch}" : "{applyConfiguration}"), detail);
+            struct doc shown = doc_text(i == 0 ? "{jsonPatch}" : "{applyConfiguration}");
+
+            issues_add(validation->issues, ISSUE_INVALID, &other, &shown,
+                "must not be specified when patchType is %s", types[i]);
         }
     }
 }
@@ -309,8 +290,7 @@ void checked_policy_mutation(
 void checked_mutating_policy(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    forbid_deletions(
-        validation->issues, value, FIELD(MutatingAdmissionPolicySpec.matchConstraints), at);
+    forbid_deletions(validation, value, FIELD(MutatingAdmissionPolicySpec.matchConstraints), at);
     if (GET_COUNT(value, MutatingAdmissionPolicySpec.mutations) == 0) {
         issues_required(validation->issues, PATH_TO(at, MutatingAdmissionPolicySpec.mutations),
             "mutations must contain at least one item");
@@ -321,5 +301,5 @@ void checked_mutating_binding(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     forbid_deletions(
-        validation->issues, value, FIELD(MutatingAdmissionPolicyBindingSpec.matchResources), at);
+        validation, value, FIELD(MutatingAdmissionPolicyBindingSpec.matchResources), at);
 }

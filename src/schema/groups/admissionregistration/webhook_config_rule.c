@@ -64,9 +64,7 @@ static void check_resources(
     bool is_last_plain_named = false;
     struct places all = places_of_strings(&validation->tree, list);
 
-    if (tree_count(list) == 0) {
-        issues_required(issues, at, "");
-    }
+    validate_has_items(validation, list, at, "");
     FOR_EACH_AT (item, element, list, at) {
         struct bytes text = doc_bytes(item), subresource = text, resource;
 

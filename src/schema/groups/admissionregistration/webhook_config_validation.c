@@ -3,7 +3,7 @@
 #include "schema/groups/admissionregistration/webhook_config.h"
 #include "schema/validation/validate.h"
 
-enum { TIMEOUT_MAX_S = 30, PORT_MAX = 65535, NAME_SEGMENTS_MIN = 3, MATCH_CONDITIONS_MAX = 64 };
+enum { TIMEOUT_MAX_S = 30, PORT_MAX = 65535, NAME_SEGMENTS_MIN = 3 };
 
 #define URL_FORMAT "; desired format: https://host[/path]"
 
@@ -143,25 +143,16 @@ static void check_path(struct issues *issues, struct bytes path, const struct lo
 }
 
 static void check_service(
-    struct issues *issues, const struct doc *service, const struct location *at)
+    struct validation *validation, const struct doc *service, const struct location *at)
 {
-    static const char *const required[] = {"name", "namespace"};
-    const struct location *at_port = PATH_TO(at, AdmissionregistrationServiceReference.port);
-    const struct location *at_path = PATH_TO(at, AdmissionregistrationServiceReference.path);
-    struct doc port = doc_int(GET_INT(service, AdmissionregistrationServiceReference.port));
-
-    for (size_t i = 0; i < sizeof required / sizeof required[0]; i++) {
-        struct location field = location_field(at, required[i]);
-
-        if (tree_text(service, required[i]).size == 0) {
-            issues_required(issues, &field, "");
-        }
-    }
-    if (port.integer < 1 || port.integer > PORT_MAX) {
-        issues_invalid(
-            issues, at_port, &port, "port is not valid: must be between 1 and 65535, inclusive");
-    }
-    check_path(issues, GET_TEXT(service, AdmissionregistrationServiceReference.path), at_path);
+    validate_required(
+        validation, service, at, FIELD(AdmissionregistrationServiceReference.name), "");
+    validate_required(
+        validation, service, at, FIELD(AdmissionregistrationServiceReference.namespace), "");
+    validate_range(validation, service, at, FIELD(AdmissionregistrationServiceReference.port), 1,
+        PORT_MAX, "port is not valid: must be between 1 and 65535, inclusive");
+    check_path(validation->issues, GET_TEXT(service, AdmissionregistrationServiceReference.path),
+        PATH_TO(at, AdmissionregistrationServiceReference.path));
 }
 
 void checked_webhook_client(
@@ -170,14 +161,13 @@ void checked_webhook_client(
     const struct doc *url = GET(value, AdmissionregistrationWebhookClientConfig.url);
     const struct doc *service = GET(value, AdmissionregistrationWebhookClientConfig.service);
     const struct location *at_url = PATH_TO(at, AdmissionregistrationWebhookClientConfig.url);
-    const struct location *at_service =
-        PATH_TO(at, AdmissionregistrationWebhookClientConfig.service);
 
     if ((url == NULL) == (service == NULL)) {
         issues_required(validation->issues, at, "exactly one of url or service is required");
     } else if (url != NULL) {
         check_url(validation->issues, doc_bytes(url), at_url);
     } else {
-        check_service(validation->issues, service, at_service);
+        check_service(
+            validation, service, PATH_TO(at, AdmissionregistrationWebhookClientConfig.service));
     }
 }

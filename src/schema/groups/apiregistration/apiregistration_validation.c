@@ -4,24 +4,11 @@
 
 enum { GROUP_PRIORITY_MAX = 20000, VERSION_PRIORITY_MAX = 1000, PORT_MAX = 65535 };
 
-static void check_priority(struct validation *validation, const struct doc *spec, field_id field,
-    int64_t most, const char *detail, const struct location *at)
-{
-    struct location path = location_field(at, field_key(field));
-    struct doc value = doc_int(field_get_int(spec, field));
-
-    if (value.integer <= 0 || value.integer > most) {
-        issues_invalid(validation->issues, &path, &value, detail);
-    }
-}
-
 /* A local APIService is served by this server, so it may not have TLS settings. */
 static void check_local(
     struct validation *validation, const struct doc *spec, const struct location *at)
 {
-    struct bytes authorities = GET_TEXT(spec, APIServiceSpec.caBundle);
-
-    if (authorities.size > 0) {
+    if (GET_TEXT(spec, APIServiceSpec.caBundle).size > 0) {
         validate_fail(validation, spec, at, FIELD(APIServiceSpec.caBundle),
             "local APIServices may not have a caBundle");
     }
@@ -34,16 +21,10 @@ static void check_local(
 static void check_service(
     struct validation *validation, const struct doc *spec, const struct location *at)
 {
-    const struct doc *service = GET(spec, APIServiceSpec.service);
-    const struct location *below = PATH_TO(at, APIServiceSpec.service);
-    int64_t port = GET_INT(service, ApiregistrationServiceReference.port);
-
     validate_required(validation, spec, at, FIELD(APIServiceSpec.service.namespace), "");
     validate_required(validation, spec, at, FIELD(APIServiceSpec.service.name), "");
-    if (port < 1 || port > PORT_MAX) {
-        validate_fail(validation, service, below, FIELD(ApiregistrationServiceReference.port),
-            "port is not valid: must be between 1 and 65535, inclusive");
-    }
+    validate_range(validation, spec, at, FIELD(APIServiceSpec.service.port), 1, PORT_MAX,
+        "port is not valid: must be between 1 and 65535, inclusive");
     if (GET_BOOL(spec, APIServiceSpec.insecureSkipTLSVerify) &&
         GET_TEXT(spec, APIServiceSpec.caBundle).size > 0) {
         validate_fail(validation, spec, at, FIELD(APIServiceSpec.insecureSkipTLSVerify),
@@ -88,10 +69,10 @@ void checked_registration(
     }
     validate_format(
         validation, value, at, FIELD(APIServiceSpec.version), SCHEMA_FORMAT_letter_label);
-    check_priority(validation, value, FIELD(APIServiceSpec.groupPriorityMinimum),
-        GROUP_PRIORITY_MAX, "must be positive and less than 20000", at);
-    check_priority(validation, value, FIELD(APIServiceSpec.versionPriority), VERSION_PRIORITY_MAX,
-        "must be positive and less than 1000", at);
+    validate_range(validation, value, at, FIELD(APIServiceSpec.groupPriorityMinimum), 1,
+        GROUP_PRIORITY_MAX, "must be positive and less than 20000");
+    validate_range(validation, value, at, FIELD(APIServiceSpec.versionPriority), 1,
+        VERSION_PRIORITY_MAX, "must be positive and less than 1000");
     if (!HAS(value, APIServiceSpec.service)) {
         check_local(validation, value, at);
     } else {

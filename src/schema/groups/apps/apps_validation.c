@@ -100,15 +100,12 @@ void checked_stateful_service(
  * adds a volume for each claim template. */
 static void check_as_controlled(struct validation *validation, const struct location *at)
 {
-    static const char *const unused[] = {"metadata", "status"};
-    struct location hostname = location_field(at, "spec.template.spec.hostname");
-    struct location subdomain = location_field(at, "spec.template.spec.subdomain");
     struct location list = location_field(at, "spec.volumeClaimTemplates");
     struct location volumes = location_field(at, "spec.template.spec.volumes");
     const struct doc *templates = GET(validation->object, StatefulSet.spec.volumeClaimTemplates);
 
-    checked_drop_issues(validation, &hostname);
-    checked_drop_issues(validation, &subdomain);
+    checked_drop_issues(validation, NESTED_PATH(at, StatefulSet.spec.template.spec.hostname));
+    checked_drop_issues(validation, NESTED_PATH(at, StatefulSet.spec.template.spec.subdomain));
     if (validation->old != NULL) {
         checked_drop_issues(validation, &list); /* Claim templates are immutable. */
     }
@@ -124,11 +121,8 @@ static void check_as_controlled(struct validation *validation, const struct loca
         } else {
             checked_syntax(validation, SCHEMA_FORMAT_dns_label, name, at_name);
         }
-        for (size_t k = 0; k < sizeof unused / sizeof unused[0]; k++) {
-            struct location below = location_field(&element, unused[k]);
-
-            checked_drop_issues(validation, &below);
-        }
+        checked_drop_issues(validation, PATH_TO(&element, PersistentVolumeClaim.metadata));
+        checked_drop_issues(validation, PATH_TO(&element, PersistentVolumeClaim.status));
     }
 }
 

@@ -15,12 +15,11 @@ static void check_requirement(struct validation *validation, const struct doc *r
     if (is_of_labels) {
         validate_format_if_set(validation, requirement, at, FIELD(LabelSelectorRequirement.key),
             SCHEMA_FORMAT_qualified_name);
-        FOR_EACH_AT (value, element, values, list) {
-            checked_syntax(validation, SCHEMA_FORMAT_label_value, doc_bytes(value), &element);
-        }
-    } else if (GET_TEXT(requirement, LabelSelectorRequirement.key).size == 0) {
-        validate_fail_required(
-            validation, at, FIELD(LabelSelectorRequirement.key), "must be specified");
+        validate_each_format(validation, requirement, at, FIELD(LabelSelectorRequirement.values),
+            SCHEMA_FORMAT_label_value);
+    } else {
+        validate_required(
+            validation, requirement, at, FIELD(LabelSelectorRequirement.key), "must be specified");
     }
     if (values == NULL && (text_is(operation, "In") || text_is(operation, "NotIn"))) {
         issues_required(
@@ -74,7 +73,6 @@ void access_review_check(
     const struct doc *resource = GET(spec, SubjectAccessReviewSpec.resourceAttributes);
     bool has_path = HAS(spec, SubjectAccessReviewSpec.nonResourceAttributes);
     const struct location *at = PATH_TO(NULL, Object.spec);
-    struct location at_namespace = location_field(at, "resourceAttributes.namespace");
 
     if (resource != NULL && has_path) {
         validate_fail(&checking, spec, at, FIELD(SubjectAccessReviewSpec.nonResourceAttributes),
@@ -93,7 +91,8 @@ void access_review_check(
     check_metadata(&checking, namespace.size > 0);
     if (namespace.size > 0 && resource != NULL &&
         !bytes_are_equal(GET_TEXT(resource, ResourceAttributes.namespace), namespace)) {
-        issues_invalid_text(issues, &at_namespace, GET_TEXT(resource, ResourceAttributes.namespace),
+        validate_fail_text(&checking, spec, at,
+            FIELD(SubjectAccessReviewSpec.resourceAttributes.namespace),
             "must match metadata.namespace");
     }
     if (namespace.size > 0 && has_path) {

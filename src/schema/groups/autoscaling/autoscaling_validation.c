@@ -11,11 +11,9 @@ static void check_number(struct validation *validation, const struct doc *object
     const char *too_large)
 {
     const struct doc *value = field_get(object, field);
-    struct location below = location_field(at, field_key(field));
 
     if (value != NULL && (value->integer < min || value->integer > max)) {
-        issues_invalid(
-            validation->issues, &below, value, value->integer < min ? too_small : too_large);
+        validate_fail(validation, object, at, field, value->integer < min ? too_small : too_large);
     }
 }
 
@@ -23,12 +21,11 @@ static void check_positive(struct validation *validation, const struct doc *obje
     const struct location *at, field_id field)
 {
     const struct doc *value = field_get(object, field);
-    struct location below = location_field(at, field_key(field));
     struct quantity quantity;
 
     if (value != NULL && quantity_parse(doc_bytes(value), &quantity) == ERR_OK &&
         quantity.nanos <= 0) {
-        issues_invalid(validation->issues, &below, value, "must be positive");
+        validate_fail(validation, object, at, field, "must be positive");
     }
 }
 
@@ -84,16 +81,14 @@ static void check_target(
 static void check_average(
     struct validation *validation, const struct doc *source, const struct location *at)
 {
-    const struct doc *target = GET(source, ObjectMetricSource.target);
-    const struct location *below = PATH_TO(at, ObjectMetricSource.target);
-    bool has_percent = HAS(target, MetricTarget.averageUtilization);
-    bool has_value = HAS(target, MetricTarget.averageValue);
+    bool has_percent = HAS(source, ObjectMetricSource.target.averageUtilization);
+    bool has_value = HAS(source, ObjectMetricSource.target.averageValue);
 
     if (!has_percent && !has_value) {
-        issues_required(validation->issues, PATH_TO(below, MetricTarget.averageUtilization),
+        validate_fail_required(validation, at, FIELD(ObjectMetricSource.target.averageUtilization),
             "must set either a target raw value or a target utilization");
     } else if (has_percent && has_value) {
-        issues_forbidden(validation->issues, PATH_TO(below, MetricTarget.averageValue),
+        validate_fail_forbidden(validation, at, FIELD(ObjectMetricSource.target.averageValue),
             "may not set both a target raw value and a target utilization");
     }
 }
@@ -113,9 +108,7 @@ static void check_value(struct validation *validation, const char *field, const 
                 ? "must set either a target value or averageValue"
                 : "must set either a target value for metric or a per-pod target");
     } else if (strcmp(field, "external") == 0 && has_value && has_average) {
-        struct location below = location_field(at, "target.value");
-
-        issues_forbidden(validation->issues, &below,
+        validate_fail_forbidden(validation, at, FIELD(ObjectMetricSource.target.value),
             "may not set both a target value for metric and a per-pod target");
     }
 }
@@ -124,16 +117,15 @@ static void check_source(struct validation *validation, const char *field, const
     const struct location *at)
 {
     bool is_resource = strcmp(field, "resource") == 0 || strcmp(field, "containerResource") == 0;
-    const struct location *at_metric = PATH_TO(at, ObjectMetricSource.metric);
 
     if (is_resource) {
         validate_required(validation, source, at, FIELD(ContainerResourceMetricSource.name),
             "must specify a resource name");
     } else {
-        validate_required(validation, GET(source, ObjectMetricSource.metric), at_metric,
-            FIELD(MetricIdentifier.name), "must specify a metric name");
-        validate_format_if_set(validation, GET(source, ObjectMetricSource.metric), at_metric,
-            FIELD(MetricIdentifier.name), SCHEMA_FORMAT_path_segment);
+        validate_required(validation, source, at, FIELD(ObjectMetricSource.metric.name),
+            "must specify a metric name");
+        validate_format_if_set(validation, source, at, FIELD(ObjectMetricSource.metric.name),
+            SCHEMA_FORMAT_path_segment);
     }
     if (strcmp(field, "containerResource") == 0) {
         validate_required(validation, source, at, FIELD(ContainerResourceMetricSource.container),
@@ -141,10 +133,8 @@ static void check_source(struct validation *validation, const char *field, const
         validate_format_or_empty(validation, source, at,
             FIELD(ContainerResourceMetricSource.container), SCHEMA_FORMAT_dns_label);
         if (GET_TEXT(source, ContainerResourceMetricSource.name).size > 0) {
-            struct location at_name = location_field(at, "name");
-
-            checked_resource_name(
-                validation, GET_TEXT(source, ContainerResourceMetricSource.name), &at_name, false);
+            checked_resource_name(validation, GET_TEXT(source, ContainerResourceMetricSource.name),
+                PATH_TO(at, ContainerResourceMetricSource.name), false);
         }
     }
     if (strcmp(field, "object") == 0) {
@@ -273,20 +263,15 @@ void checked_autoscaler(
 {
     const struct doc *least = GET(value, HorizontalPodAutoscalerSpec.minReplicas);
     const struct doc *most = GET(value, HorizontalPodAutoscalerSpec.maxReplicas);
-    const struct location *at_most = PATH_TO(at, HorizontalPodAutoscalerSpec.maxReplicas);
     const struct location *at_behavior = PATH_TO(at, HorizontalPodAutoscalerSpec.behavior);
 
     check_number(validation, value, at, FIELD(HorizontalPodAutoscalerSpec.minReplicas), 0,
         INT32_MAX, "must be greater than or equal to 0", "");
-    if (most == NULL || most->integer < 1) {
-        struct doc none = doc_int(0);
-
-        issues_invalid(
-            validation->issues, at_most, most == NULL ? &none : most, "must be greater than 0");
-    }
+    validate_range(validation, value, at, FIELD(HorizontalPodAutoscalerSpec.maxReplicas), 1,
+        INT64_MAX, "must be greater than 0");
     if (least != NULL && most != NULL && most->integer < least->integer) {
-        issues_invalid(
-            validation->issues, at_most, most, "must be greater than or equal to `minReplicas`");
+        validate_fail(validation, value, at, FIELD(HorizontalPodAutoscalerSpec.maxReplicas),
+            "must be greater than or equal to `minReplicas`");
     }
     check_reference(validation, GET(value, HorizontalPodAutoscalerSpec.scaleTargetRef),
         PATH_TO(at, HorizontalPodAutoscalerSpec.scaleTargetRef), true);

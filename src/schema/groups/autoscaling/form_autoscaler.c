@@ -3,7 +3,6 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
-#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 

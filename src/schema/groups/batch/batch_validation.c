@@ -111,12 +111,10 @@ static void check_large_job(
         issues_required(validation->issues, PATH_TO(at, JobSpec.maxFailedIndexes),
             "must be specified when completions is above 100000");
     }
-    if (GET_INT(job, JobSpec.parallelism) > INDEXES_MANY_MAX) {
-        validate_fail(validation, job, at, FIELD(JobSpec.parallelism), detail);
-    }
-    if (GET_INT(job, JobSpec.maxFailedIndexes) > INDEXES_MANY_MAX) {
-        validate_fail(validation, job, at, FIELD(JobSpec.maxFailedIndexes), detail);
-    }
+    validate_range(
+        validation, job, at, FIELD(JobSpec.parallelism), INT64_MIN, INDEXES_MANY_MAX, detail);
+    validate_range(
+        validation, job, at, FIELD(JobSpec.maxFailedIndexes), INT64_MIN, INDEXES_MANY_MAX, detail);
 }
 
 void checked_completion_mode(
@@ -143,18 +141,14 @@ void checked_completion_mode(
         issues_required(validation->issues, PATH_TO(above, JobSpec.completions),
             "when completion mode is Indexed");
     }
-    if (GET_INT(job, JobSpec.parallelism) > PARALLELISM_MAX) {
-        validate_fail(validation, job, above, FIELD(JobSpec.parallelism),
-            "must be less than or equal to 100000 when completion mode is Indexed");
-    }
+    validate_range(validation, job, above, FIELD(JobSpec.parallelism), INT64_MIN, PARALLELISM_MAX,
+        "must be less than or equal to 100000 when completion mode is Indexed");
     if (HAS(job, JobSpec.completions) && failed > GET_INT(job, JobSpec.completions)) {
         validate_fail(validation, job, above, FIELD(JobSpec.maxFailedIndexes),
             "must be less than or equal to completions");
     }
-    if (failed > INDEXES_MANY) {
-        validate_fail(validation, job, above, FIELD(JobSpec.maxFailedIndexes),
-            "must be less than or equal to 100000");
-    }
+    validate_range(validation, job, above, FIELD(JobSpec.maxFailedIndexes), INT64_MIN, INDEXES_MANY,
+        "must be less than or equal to 100000");
     check_large_job(validation, job, above);
 }
 
@@ -236,9 +230,8 @@ void checked_exit_codes(
     }
     if (tree_count(codes) == 0) {
         issues_invalid(validation->issues, at_codes, codes, "at least one value is required");
-    } else if (tree_count(codes) > CODES_MAX) {
-        issues_too_many(validation->issues, at_codes, tree_count(codes), CODES_MAX);
     }
+    validate_max_items(validation, codes, at_codes, CODES_MAX);
     check_codes(validation, codes, at_codes,
         TEXT_IS(value, PodFailurePolicyOnExitCodesRequirement.operator, "In"));
 }
@@ -290,7 +283,6 @@ static int64_t check_indexes(struct validation *validation, const struct doc *ru
     const struct location *below = PATH_TO(at, SuccessPolicyRule.succeededIndexes);
     struct index_set set;
     struct error error = {0};
-    char detail[ERROR_TEXT_MAX + 64];
     enum err err;
 
     if (indexes->count > SUCCESS_TEXT_MAX) {
@@ -304,8 +296,8 @@ static int64_t check_indexes(struct validation *validation, const struct doc *ru
         return -1;
     }
     if (err == ERR_MALFORMED) {
-        (void)snprintf(detail, sizeof detail, "error parsing succeededIndexes: %s", error.text);
-        issues_invalid(validation->issues, below, indexes, detail);
+        issues_add(validation->issues, ISSUE_INVALID, below, indexes,
+            "error parsing succeededIndexes: %s", error.text);
         return 0;
     }
     return (int64_t)set.total;
@@ -317,7 +309,7 @@ static void check_success_rule(struct validation *validation, const struct doc *
     const struct doc *count = GET(rule, SuccessPolicyRule.succeededCount);
     bool has_indexes = HAS(rule, SuccessPolicyRule.succeededIndexes);
     int64_t indexes = has_indexes ? check_indexes(validation, rule, at, completions) : -1;
-    char detail[DETAIL_MAX];
+    const struct location *at_count = PATH_TO(at, SuccessPolicyRule.succeededCount);
 
     if (count == NULL && !has_indexes) {
         issues_required(validation->issues, at,
@@ -326,22 +318,17 @@ static void check_success_rule(struct validation *validation, const struct doc *
     if (count == NULL) {
         return;
     }
-    if (count->integer < 0) {
-        validate_fail(validation, rule, at, FIELD(SuccessPolicyRule.succeededCount),
-            "must be greater than or equal to 0");
-    }
+    validate_minimum(validation, count, at_count, 0, "must be greater than or equal to 0");
     if (count->integer > completions) {
-        (void)snprintf(detail, sizeof detail,
+        issues_add(validation->issues, ISSUE_INVALID, at_count, count,
             "must be less than or equal to %lld (the number of specified completions)",
             (long long)completions);
-        validate_fail(validation, rule, at, FIELD(SuccessPolicyRule.succeededCount), detail);
     }
     if (indexes >= 0 && count->integer > indexes) {
-        (void)snprintf(detail, sizeof detail,
+        issues_add(validation->issues, ISSUE_INVALID, at_count, count,
             "must be less than or equal to %lld (the number of indexes in the specified "
             "succeededIndexes field)",
             (long long)indexes);
-        validate_fail(validation, rule, at, FIELD(SuccessPolicyRule.succeededCount), detail);
     }
 }
 
@@ -358,12 +345,9 @@ void checked_success_policy(
         issues_invalid(validation->issues, at, value, INDEXED_ONLY);
         return;
     }
-    if (tree_count(rules) == 0) {
-        issues_required(validation->issues, at_rules,
-            "at least one rules must be specified when the successPolicy is specified");
-    } else if (tree_count(rules) > RULES_MAX) {
-        issues_too_many(validation->issues, at_rules, tree_count(rules), RULES_MAX);
-    }
+    validate_has_items(validation, rules, at_rules,
+        "at least one rules must be specified when the successPolicy is specified");
+    validate_max_items(validation, rules, at_rules, RULES_MAX);
     for (uint32_t i = 0; i < tree_count(rules) && i < RULES_MAX; i++) {
         struct location below = location_index(at_rules, i);
 
@@ -379,13 +363,9 @@ void checked_job_template(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     struct bytes policy = GET_TEXT(value, PodTemplateSpec.spec.restartPolicy);
-    const struct location *spec = PATH_TO(at, PodTemplateSpec.spec);
-    const struct location *below = PATH_TO(spec, PodSpec.restartPolicy);
+    const struct location *below = NESTED_PATH(at, PodTemplateSpec.spec.restartPolicy);
 
-    if (!tree_is_word(policy, "OnFailure") && !tree_is_word(policy, "Never") &&
-        !tree_is_word(policy, "Always")) {
-        return; /* The field's enum in the table reports this. */
-    }
+    /* The field's enum in the table reports an unknown policy. */
     if (tree_is_word(policy, "Always")) {
         issues_required(validation->issues, below, "valid values: \"OnFailure\", \"Never\"");
     } else if (tree_is_word(policy, "OnFailure") &&
@@ -432,7 +412,6 @@ void checked_job_labels(
     const struct doc *labels = GET(spec, JobSpec.template.metadata.labels);
     const struct doc *before = GET(validation->old, Job.spec.template.metadata.labels);
     const struct doc *selected = GET(spec, JobSpec.selector.matchLabels);
-    struct location selector = location_field(NULL, "spec.selector");
     struct location at_labels = location_field(NULL, "spec.template.metadata.labels");
     bool is_generated = true;
 
@@ -474,7 +453,7 @@ void checked_job_labels(
         is_generated = is_generated && is_one;
     }
     if (!is_generated) {
-        issues_invalid(validation->issues, &selector, GET(spec, JobSpec.selector),
+        validate_fail(validation, validation->object, NULL, FIELD(Job.spec.selector),
             "`selector` not auto-generated");
     }
 }
@@ -487,14 +466,12 @@ static void check_completions(struct validation *validation)
 {
     const struct doc *job = GET(validation->object, Job.spec);
     const struct doc *now = GET(job, JobSpec.completions);
-    const struct doc *before = GET(validation->old, Job.spec.completions);
-    const struct location *spec = PATH_TO(NULL, Object.spec);
 
     if (!is_indexed(job)) {
         validate_immutable(validation, FIELD(Job.spec.completions));
-    } else if (now != NULL && (before == NULL || !doc_is_equal(now, before)) &&
+    } else if (now != NULL && validate_is_changed(validation, FIELD(Job.spec.completions)) &&
                now->integer != GET_INT(job, JobSpec.parallelism)) {
-        validate_fail(validation, job, spec, FIELD(JobSpec.completions),
+        validate_fail(validation, validation->object, NULL, FIELD(Job.spec.completions),
             "can only be modified in tandem with spec.parallelism");
     }
 }
@@ -560,22 +537,19 @@ static void check_template(struct validation *validation)
 
 void checked_job(struct validation *validation, const struct doc *value, const struct location *at)
 {
-    static const field_id fixed[] = {FIELD(Job.spec.completionMode),
-        FIELD(Job.spec.podFailurePolicy), FIELD(Job.spec.backoffLimitPerIndex),
-        FIELD(Job.spec.managedBy), FIELD(Job.spec.successPolicy)};
     struct bytes name = GET_TEXT(value, Job.metadata.name);
     const struct doc *spec = GET(value, Job.spec);
-    struct location at_name = location_field(NULL, "metadata.name");
     char host[DETAIL_MAX + 32], detail[DETAIL_MAX + 96];
 
-    (void)at;
     if (validation->old != NULL) {
         check_completions(validation);
         validate_immutable(validation, FIELD(Job.spec.selector));
         check_template(validation);
-        for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
-            validate_immutable(validation, fixed[i]);
-        }
+        validate_immutable(validation, FIELD(Job.spec.completionMode));
+        validate_immutable(validation, FIELD(Job.spec.podFailurePolicy));
+        validate_immutable(validation, FIELD(Job.spec.backoffLimitPerIndex));
+        validate_immutable(validation, FIELD(Job.spec.managedBy));
+        validate_immutable(validation, FIELD(Job.spec.successPolicy));
     } else if (is_indexed(spec) && GET_INT(spec, JobSpec.completions) > 0 &&
                name.size < DETAIL_MAX) {
         (void)snprintf(host, sizeof host, "%.*s-%lld", TEXT_OF(name),
@@ -583,7 +557,7 @@ void checked_job(struct validation *validation, const struct doc *value, const s
         if (!syntax_is_right(SCHEMA_FORMAT_dns_label, bytes_of_string(host))) {
             (void)snprintf(detail, sizeof detail,
                 "will not able to create pod with invalid DNS label: %s", host);
-            issues_invalid_text(validation->issues, &at_name, name, detail);
+            validate_fail_text(validation, value, at, FIELD(Object.metadata.name), detail);
         }
     }
 }
@@ -603,12 +577,7 @@ static struct bytes without_zone(struct bytes schedule)
 
 static bool has_zone(struct bytes schedule)
 {
-    for (size_t i = 0; i + 1 < schedule.size; i++) {
-        if (schedule.base[i] == 'T' && schedule.base[i + 1] == 'Z') {
-            return true;
-        }
-    }
-    return false;
+    return schedule.size > 0 && memmem(schedule.base, schedule.size, "TZ", 2) != NULL;
 }
 
 void checked_schedule(
@@ -632,8 +601,6 @@ void checked_schedule(
 void checked_time_zone(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    char detail[DETAIL_MAX];
-
     if (value == NULL) {
         return;
     }
@@ -644,9 +611,8 @@ void checked_time_zone(
             "timeZone must be an explicit time zone as defined in "
             "https://www.iana.org/time-zones");
     } else if (time_zone_find(doc_bytes(value)) == NULL) {
-        (void)snprintf(detail, sizeof detail, "unknown time zone %.*s",
+        issues_add(validation->issues, ISSUE_INVALID, at, value, "unknown time zone %.*s",
             (int)(value->count < DETAIL_MAX / 2 ? value->count : DETAIL_MAX / 2), value->text);
-        issues_invalid(validation->issues, at, value, detail);
     }
 }
 
@@ -654,11 +620,9 @@ void checked_cron_job(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     struct bytes name = GET_TEXT(value, CronJob.metadata.name);
-    struct location at_name = location_field(NULL, "metadata.name");
 
-    (void)at;
     if (validation->old == NULL && name.size > CRON_JOB_NAME_MAX) {
-        issues_invalid_text(
-            validation->issues, &at_name, name, "must be no more than 52 characters");
+        validate_fail_text(validation, value, at, FIELD(Object.metadata.name),
+            "must be no more than 52 characters");
     }
 }

@@ -65,13 +65,11 @@ static enum err read_span(
     }
     err = read_number(first, end, &out_span->first, error);
     out_span->last = out_span->first;
-    if (err == ERR_OK && first.size < text.size) {
-        err = read_number(last, end, &out_span->last, error);
-        if (err == ERR_OK) {
-            err = check_order(out_span->first, out_span->last, error);
-        }
+    if (err != ERR_OK || first.size == text.size) {
+        return err;
     }
-    return err;
+    err = read_number(last, end, &out_span->last, error);
+    return err == ERR_OK ? check_order(out_span->first, out_span->last, error) : err;
 }
 
 enum err index_set_read(struct bytes text, uint32_t end, struct arena *arena,

@@ -10,8 +10,6 @@
 
 enum {
     REQUEST_MAX = 64 << 10,
-    SECONDS_MIN = 600,
-    USAGES_MAX = 32, /* Must exceed the number of usages in the table. */
     SIGNER_MAX = 571 /* Kubernetes' limit for domain and path together. */
 };
 
@@ -34,21 +32,14 @@ void checked_signing_usages(
     const char *const *usages =
         schema_field_at(builtin_kind(KIND_CERTIFICATE_SIGNING_REQUEST)->object, "spec.usages")
             ->values;
-    bool is_seen[USAGES_MAX] = {0};
+    struct places seen = places_of_strings(&validation->tree, value);
 
     FOR_EACH_AT (item, below, value, at) {
-        struct bytes usage = doc_bytes(item);
-        size_t position = 0;
-
-        while (usages[position] != NULL && !tree_is_word(usage, usages[position])) {
-            position++;
+        if (schema_list_has(usages, doc_bytes(item))) {
+            validate_unique_text(validation, item, &below, &seen);
+        } else {
+            issues_unsupported(validation->issues, &below, doc_bytes(item), usages);
         }
-        if (usages[position] == NULL) {
-            issues_unsupported(validation->issues, &below, usage, usages);
-        } else if (is_seen[position]) {
-            issues_duplicate(validation->issues, &below, item);
-        }
-        is_seen[position] = true;
     }
 }
 

@@ -127,7 +127,6 @@ static void check_file_key(
 void checked_env_var(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    static const char *const names[] = {"configMapKeyRef", "secretKeyRef"};
     const struct doc *from = GET(value, EnvVar.valueFrom);
     const struct location *below = PATH_TO(at, EnvVar.valueFrom);
     const char *detail = NULL;
@@ -136,14 +135,13 @@ void checked_env_var(
         return;
     }
     checked_downward_source(validation, from, below, false);
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        struct location reference = location_field(below, names[i]);
-
-        if (tree_at(from, names[i]) != NULL) {
-            checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain,
-                tree_text(tree_at(from, names[i]), "name"),
-                PATH_TO(&reference, LocalObjectReference.name));
-        }
+    if (HAS(from, EnvVarSource.configMapKeyRef)) {
+        validate_format(validation, from, below, FIELD(EnvVarSource.configMapKeyRef.name),
+            SCHEMA_FORMAT_dns_subdomain);
+    }
+    if (HAS(from, EnvVarSource.secretKeyRef)) {
+        validate_format(validation, from, below, FIELD(EnvVarSource.secretKeyRef.name),
+            SCHEMA_FORMAT_dns_subdomain);
     }
     if (HAS(from, EnvVarSource.fileKeyRef)) {
         check_file_key(validation, GET(from, EnvVarSource.fileKeyRef),
@@ -176,16 +174,6 @@ void checked_env_sources(
     }
 }
 
-static void check_choice(struct validation *validation, struct bytes word,
-    const struct location *at, const char *const *words)
-{
-    if (word.size == 0) {
-        issues_required(validation->issues, at, "");
-    } else if (!schema_list_has(words, word)) {
-        issues_unsupported(validation->issues, at, word, words);
-    }
-}
-
 static void check_resize_policy(
     struct validation *validation, const struct doc *policies, const struct location *at)
 {
@@ -196,9 +184,9 @@ static void check_resize_policy(
     FOR_EACH (policy, policies) {
         struct bytes restart = GET_TEXT(policy, ContainerResizePolicy.restartPolicy);
 
-        check_choice(
+        validate_required_choice(
             validation, GET_TEXT(policy, ContainerResizePolicy.resourceName), at, resources);
-        check_choice(validation, restart, at, restarts);
+        validate_required_choice(validation, restart, at, restarts);
         if (!text_is(restart, "NotRequired") &&
             TEXT_IS(checked_pod_spec_of(validation), PodSpec.restartPolicy, "Never")) {
             issues_invalid_text(validation->issues, at, restart,
@@ -225,10 +213,9 @@ static void check_restart_rules(
         issues_too_long(validation->issues, list, RESTART_RULES_MAX);
     }
     FOR_EACH_AT (rule, element, rules, list) {
-        struct location codes = location_field(&element, "exitCodes.values");
-
         if (GET_COUNT(rule, ContainerRestartRule.exitCodes.values) > EXIT_CODES_MAX) {
-            issues_too_long(validation->issues, &codes, EXIT_CODES_MAX);
+            issues_too_long(validation->issues,
+                NESTED_PATH(&element, ContainerRestartRule.exitCodes.values), EXIT_CODES_MAX);
         }
     }
 }

@@ -7,9 +7,7 @@ static void check_addresses(
     struct validation *validation, const struct doc *addresses, const struct location *list)
 {
     FOR_EACH_AT (one, at, addresses, list) {
-        const struct location *at_ip = PATH_TO(&at, EndpointAddress.ip);
-
-        checked_address(validation, doc_get(one, bytes_of_string("ip")), at_ip);
+        checked_address(validation, GET(one, EndpointAddress.ip), PATH_TO(&at, EndpointAddress.ip));
         validate_format_or_empty(
             validation, one, &at, FIELD(EndpointAddress.hostname), SCHEMA_FORMAT_dns_label);
         validate_format_if_set(
@@ -30,14 +28,11 @@ static void check_subset(
     check_addresses(validation, ready, PATH_TO(at, EndpointSubset.addresses));
     check_addresses(validation, others, PATH_TO(at, EndpointSubset.notReadyAddresses));
     FOR_EACH_IN (item, port, subset, at, EndpointSubset.ports) {
-        struct bytes name = GET_TEXT(item, EndpointPort.name);
-        const struct location *at_name = PATH_TO(&port, EndpointPort.name);
-
-        if (name.size > 0) {
-            checked_syntax(validation, SCHEMA_FORMAT_dns_label, name, at_name);
-        } else if (ports->count > 1) {
-            issues_required(validation->issues, at_name, "");
+        if (ports->count > 1) {
+            validate_required(validation, item, &port, FIELD(EndpointPort.name), "");
         }
+        validate_format_or_empty(
+            validation, item, &port, FIELD(EndpointPort.name), SCHEMA_FORMAT_dns_label);
         checked_port(validation, GET(item, EndpointPort.port), PATH_TO(&port, EndpointPort.port));
         validate_enum(validation, item, &port, FIELD(EndpointPort.protocol), protocols);
         validate_format_if_set(

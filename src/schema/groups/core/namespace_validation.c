@@ -7,8 +7,7 @@
 void checked_namespace(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    const struct location *metadata = PATH_TO(at, Namespace.metadata);
-    const struct location *list = PATH_TO(metadata, ObjectMeta.labels);
+    const struct location *list = NESTED_PATH(at, Namespace.metadata.labels);
     const struct doc *labels = GET(value, Namespace.metadata.labels);
     const struct doc *before = GET(validation->old, Object.metadata.labels);
 

@@ -27,7 +27,6 @@ void checked_node(struct validation *validation, const struct doc *value, const 
     static const char *const identity[] = {"type", "address", NULL};
     const struct doc *networks = GET(value, Node.spec.podCIDRs);
     const struct doc *addresses = GET(value, Node.status.addresses);
-    struct places known = places_of_members(&validation->tree, addresses, identity);
     struct location capacity = location_field(at, "status.capacity");
     struct location allocatable = location_field(at, "status.allocatable");
     struct location list = location_field(at, "status.addresses");
@@ -38,12 +37,7 @@ void checked_node(struct validation *validation, const struct doc *value, const 
         validate_fail(validation, value, at, FIELD(Node.spec.podCIDRs),
             "may specify no more than one CIDR for each IP family");
     }
-    for (uint32_t i = 1; validation->old != NULL && i < tree_count(addresses); i++) {
-        struct location element = location_index(&list, i);
-
-        if (places_first(
-                &known, places_key_of(&validation->tree, &addresses->elements[i], identity)) < i) {
-            issues_duplicate(validation->issues, &element, &addresses->elements[i]);
-        }
+    if (validation->old != NULL) {
+        validate_unique_by(validation, addresses, &list, identity);
     }
 }

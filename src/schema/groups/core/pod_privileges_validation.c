@@ -114,7 +114,6 @@ static void forbid_set(struct validation *validation, const struct doc *object,
 static void check_system(struct validation *validation, const struct pod_privileges *pod,
     const struct doc *owner, const struct location *at)
 {
-    static const char *const of_windows[] = {"windowsOptions", NULL};
     static const char *const of_linux[] = {"appArmorProfile", "seLinuxOptions", "seccompProfile",
         "fsGroup", "fsGroupChangePolicy", "sysctls", "capabilities", "readOnlyRootFilesystem",
         "privileged", "allowPrivilegeEscalation", "procMount", "runAsUser", "runAsGroup",
@@ -122,7 +121,7 @@ static void check_system(struct validation *validation, const struct pod_privile
     const struct location *below = PATH_TO(at, Container.securityContext);
 
     if (pod->is_linux) {
-        forbid_set(validation, GET(owner, Container.securityContext), below, of_windows,
+        validate_unset(validation, owner, at, FIELD(Container.securityContext.windowsOptions),
             "windows options cannot be set for a linux pod");
     } else if (pod->is_windows) {
         forbid_set(validation, GET(owner, Container.securityContext), below, of_linux,
@@ -133,17 +132,17 @@ static void check_system(struct validation *validation, const struct pod_privile
 static void check_container(struct validation *validation, struct pod_privileges *pod,
     const struct doc *container, const struct location *at)
 {
-    static const char path[] = "securityContext.windowsOptions.hostProcess";
-    static const char *const devices[] = {"volumeDevices", NULL};
-    const struct doc *own = tree_at(container, path);
+    field_id host_process = FIELD(Container.securityContext.windowsOptions.hostProcess);
+    const struct doc *own = field_get(container, host_process);
     const struct doc *effective = own != NULL ? own : pod->host_process;
 
     check_system(validation, pod, container, at);
     if (pod->has_own_users) {
-        forbid_set(validation, container, at, devices, "when `hostUsers` is false");
+        validate_unset(
+            validation, container, at, FIELD(Container.volumeDevices), "when `hostUsers` is false");
     }
     if (own != NULL && pod->host_process != NULL && own->boolean != pod->host_process->boolean) {
-        checked_refuse(validation, container, at, path,
+        validate_fail(validation, container, at, host_process,
             "pod hostProcess value must be identical if both are specified");
     }
     pod->containers++;

@@ -14,11 +14,12 @@ bool checked_is_pod(const struct validation *validation)
 
 const struct doc *checked_pod_spec_of(struct validation *validation)
 {
-    static const char *const paths[] = {
-        "spec.template.spec", "spec.jobTemplate.spec.template.spec", "template.spec", "spec"};
+    static const field_id paths[] = {FIELD(Workload.spec.template.spec),
+        FIELD(CronJob.spec.jobTemplate.spec.template.spec), FIELD(PodTemplate.template.spec),
+        FIELD(Pod.spec)};
 
     for (size_t i = 0; validation->pod_spec == NULL && i < sizeof paths / sizeof paths[0]; i++) {
-        validation->pod_spec = tree_at(validation->object, paths[i]);
+        validation->pod_spec = field_get(validation->object, paths[i]);
     }
     return validation->pod_spec;
 }
@@ -54,10 +55,8 @@ void checked_node_expressions(
                     "must be specified when `operator` is 'In' or 'NotIn'");
             }
         } else if (text_is(operation, "Exists") || text_is(operation, "DoesNotExist")) {
-            if (values != NULL) {
-                issues_forbidden(validation->issues, at_values,
-                    "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
-            }
+            validate_unset(validation, requirement, &element, FIELD(NodeSelectorRequirement.values),
+                "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
         } else if (!text_is(operation, "Gt") && !text_is(operation, "Lt")) {
             validate_fail(validation, requirement, &element,
                 FIELD(NodeSelectorRequirement.operator), "not a valid selector operator");
@@ -200,9 +199,7 @@ static void check_hostname_override(
         issues_forbidden(
             validation->issues, below, "may not be specified when hostNetwork is true");
     }
-    if (name->count > HOSTNAME_MAX) {
-        issues_too_long(validation->issues, below, HOSTNAME_MAX);
-    }
+    validate_length(validation, spec, at, FIELD(PodSpec.hostnameOverride), HOSTNAME_MAX);
 }
 
 static void forbid_sub_paths(
@@ -385,10 +382,10 @@ static void check_allocated(struct validation *validation, const struct doc *con
 }
 
 static void check_container_statuses(struct validation *validation, const struct doc *pod_status,
-    const struct location *at, field_id field, const char *containers_path)
+    const struct location *at, field_id field, field_id spec_field)
 {
     const struct doc *statuses = field_get(pod_status, field);
-    const struct doc *containers = tree_at(validation->object, containers_path);
+    const struct doc *containers = field_get(validation->object, spec_field);
     struct places names =
         places_of_member(&validation->tree, statuses == NULL ? NULL : containers, "name");
     struct location list = location_field(at, field_key(field));
@@ -416,9 +413,9 @@ void checked_pod_status(
             GET_TEXT(condition, PodCondition.type), &type);
     }
     check_container_statuses(
-        validation, value, at, FIELD(PodStatus.containerStatuses), "spec.containers");
-    check_container_statuses(
-        validation, value, at, FIELD(PodStatus.initContainerStatuses), "spec.initContainers");
+        validation, value, at, FIELD(PodStatus.containerStatuses), FIELD(Pod.spec.containers));
+    check_container_statuses(validation, value, at, FIELD(PodStatus.initContainerStatuses),
+        FIELD(Pod.spec.initContainers));
     check_addresses(validation, value, at, FIELD(PodStatus.podIPs));
     check_addresses(validation, value, at, FIELD(PodStatus.hostIPs));
     if (host != NULL && !bytes_are_equal(doc_bytes(host), GET_TEXT(value, PodStatus.hostIP))) {

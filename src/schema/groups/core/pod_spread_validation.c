@@ -5,6 +5,7 @@
 #include "schema/checked.h"
 #include "schema/field/field.h"
 #include "schema/places.h"
+#include "schema/validation/validate.h"
 
 static void check_domains(
     struct validation *validation, const struct doc *constraint, const struct location *at)
@@ -14,9 +15,7 @@ static void check_domains(
     const struct location *below = PATH_TO(at, TopologySpreadConstraint.minDomains);
     char detail[96];
 
-    if (domains != NULL && domains->integer <= 0) {
-        issues_invalid(validation->issues, below, domains, "must be greater than zero");
-    }
+    validate_minimum(validation, domains, below, 1, "must be greater than zero");
     if (domains != NULL && !tree_is_word(action, "DoNotSchedule")) {
         (void)snprintf(detail, sizeof detail,
             "can only use minDomains if whenUnsatisfiable=DoNotSchedule, not %.*s",
@@ -25,7 +24,7 @@ static void check_domains(
     }
 }
 
-/* What a constraint is about: the same places, as strictly. */
+/* Two constraints with the same key are duplicates. */
 static struct bytes key_of(struct validation *validation, const struct doc *constraint)
 {
     static const char *const members[] = {"topologyKey", "whenUnsatisfiable", NULL};

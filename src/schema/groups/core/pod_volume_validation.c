@@ -20,14 +20,13 @@ void checked_downward_file(
     FOR_EACH (file, value) {
         bool has_field = HAS(file, DownwardAPIVolumeFile.fieldRef);
         bool has_resource = HAS(file, DownwardAPIVolumeFile.resourceFieldRef);
-        int64_t mode = GET_INT(file, DownwardAPIVolumeFile.mode);
 
         validate_required(validation, file, at->above, FIELD(DownwardAPIVolumeFile.path), "");
         validate_format_if_set(validation, file, at->above, FIELD(DownwardAPIVolumeFile.path),
             SCHEMA_FORMAT_file_path);
-        if (has_field && GET_TEXT(file, DownwardAPIVolumeFile.fieldRef.fieldPath).size == 0) {
-            validate_fail_required(
-                validation, at->above, FIELD(DownwardAPIVolumeFile.fieldRef.fieldPath), "");
+        if (has_field) {
+            validate_required(
+                validation, file, at->above, FIELD(DownwardAPIVolumeFile.fieldRef.fieldPath), "");
         }
         checked_downward_source(validation, file, at->above, true);
         if (has_field && has_resource) {
@@ -37,10 +36,8 @@ void checked_downward_file(
             issues_required(
                 validation->issues, at->above, "one of fieldRef and resourceFieldRef is required");
         }
-        if (mode < 0 || mode > 0777) {
-            validate_fail(validation, file, at->above, FIELD(DownwardAPIVolumeFile.mode),
-                "must be a number between 0 and 0777 (octal), both inclusive");
-        }
+        validate_range(validation, file, at->above, FIELD(DownwardAPIVolumeFile.mode), 0, 0777,
+            "must be a number between 0 and 0777 (octal), both inclusive");
     }
 }
 
@@ -58,16 +55,15 @@ void checked_projected_volume(
     struct places paths;
 
     FOR_EACH_IN (source, element, value, at, ProjectedVolumeSource.sources) {
+        const struct doc *token = GET(source, VolumeProjection.serviceAccountToken);
+
         add_paths(&validation->tree, GET(source, VolumeProjection.secret.items), &files);
         add_paths(&validation->tree, GET(source, VolumeProjection.configMap.items), &files);
         add_paths(&validation->tree, GET(source, VolumeProjection.downwardAPI.items), &files);
-        if (HAS(source, VolumeProjection.serviceAccountToken)) {
-            if (GET_TEXT(source, VolumeProjection.serviceAccountToken.path).size == 0) {
-                validate_fail_required(
-                    validation, at, FIELD(ServiceAccountTokenProjection.path), "");
-            }
-            validate_format_if_set(validation, GET(source, VolumeProjection.serviceAccountToken),
-                at, FIELD(ServiceAccountTokenProjection.path), SCHEMA_FORMAT_file_path);
+        if (token != NULL) {
+            validate_required(validation, token, at, FIELD(ServiceAccountTokenProjection.path), "");
+            validate_format_if_set(validation, token, at, FIELD(ServiceAccountTokenProjection.path),
+                SCHEMA_FORMAT_file_path);
         }
         if (source->count > 1) {
             issues_forbidden(
@@ -134,10 +130,7 @@ void checked_volumes(
         }
     }
     FOR_EACH_AT (volume, element, value, at) {
-        if (places_first(&validation->volumes, GET_TEXT(volume, Volume.name)) < element.index) {
-            issues_duplicate(
-                validation->issues, PATH_TO(&element, Volume.name), GET(volume, Volume.name));
-        }
+        validate_unique(validation, volume, &element, FIELD(Volume.name), &validation->volumes);
     }
 }
 
@@ -165,19 +158,16 @@ static void check_mount_options(struct validation *validation, const struct doc 
     static const char *const modes[] = {"Disabled", "Enabled", "IfPossible", NULL};
     const struct doc *propagation = GET(mount, VolumeMount.mountPropagation);
     const struct doc *mode = GET(mount, VolumeMount.recursiveReadOnly);
-    const struct location *at_propagation = PATH_TO(at, VolumeMount.mountPropagation);
     const struct location *at_mode = PATH_TO(at, VolumeMount.recursiveReadOnly);
 
     validate_format_if_set(
         validation, mount, at, FIELD(VolumeMount.subPath), SCHEMA_FORMAT_relative_path);
     validate_format_if_set(
         validation, mount, at, FIELD(VolumeMount.subPathExpr), SCHEMA_FORMAT_relative_path);
-    if (propagation != NULL && !schema_list_has(propagations, doc_bytes(propagation))) {
-        issues_unsupported(
-            validation->issues, at_propagation, doc_bytes(propagation), propagations);
-    } else if (propagation != NULL && text_is(doc_bytes(propagation), "Bidirectional") &&
-               !GET_BOOL(container, Container.securityContext.privileged)) {
-        issues_forbidden(validation->issues, at_propagation,
+    validate_enum_if_set(validation, mount, at, FIELD(VolumeMount.mountPropagation), propagations);
+    if (propagation != NULL && text_is(doc_bytes(propagation), "Bidirectional") &&
+        !GET_BOOL(container, Container.securityContext.privileged)) {
+        validate_fail_forbidden(validation, at, FIELD(VolumeMount.mountPropagation),
             "Bidirectional mount propagation is available only to privileged containers");
     }
     if (mode == NULL || text_is(doc_bytes(mode), "Disabled")) {
@@ -246,10 +236,9 @@ void checked_mounts(
     const struct doc *container = validation->parent;
     struct uses mounts = uses_of(&validation->tree, container, "volumeMounts", "mountPath");
     struct uses devices = uses_of(&validation->tree, container, "volumeDevices", "devicePath");
-    const struct doc *mounted = mounts.list, *attached = value;
     const struct location *at_mounts = PATH_TO(at->above, Container.volumeMounts);
 
-    FOR_EACH_AT (mount, element, mounted, at_mounts) {
+    FOR_EACH_AT (mount, element, mounts.list, at_mounts) {
         (void)check_use(validation, &mounts, &devices, &element);
         if (HAS(mount, VolumeMount.subPath) && HAS(mount, VolumeMount.subPathExpr)) {
             validate_fail(validation, mount, &element, FIELD(VolumeMount.subPathExpr),
@@ -257,7 +246,7 @@ void checked_mounts(
         }
         check_mount_options(validation, container, mount, at_mounts);
     }
-    FOR_EACH_AT (device, element, attached, at) {
+    FOR_EACH_AT (device, element, value, at) {
         const struct doc *volume = check_use(validation, &devices, &mounts, &element);
 
         if (volume != NULL && !HAS(volume, Volume.persistentVolumeClaim) &&

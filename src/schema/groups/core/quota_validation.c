@@ -228,16 +228,11 @@ void checked_limit_range(
 {
     const struct doc *limits = GET(value, LimitRange.spec.limits);
     struct places types = places_of_member(&validation->tree, limits, "type");
-    const struct location *spec = PATH_TO(at, LimitRange.spec);
 
-    FOR_EACH_AT (limit, below, limits, PATH_TO(spec, LimitRangeSpec.limits)) {
-        const struct location *at_type = PATH_TO(&below, LimitRangeItem.type);
-        struct bytes type = GET_TEXT(limit, LimitRangeItem.type);
-
-        check_limit_type(validation, type, at_type);
-        if (places_first(&types, type) < below.index) {
-            issues_duplicate(validation->issues, at_type, GET(limit, LimitRangeItem.type));
-        }
+    FOR_EACH_AT (limit, below, limits, NESTED_PATH(at, LimitRange.spec.limits)) {
+        check_limit_type(
+            validation, GET_TEXT(limit, LimitRangeItem.type), PATH_TO(&below, LimitRangeItem.type));
+        validate_unique(validation, limit, &below, FIELD(LimitRangeItem.type), &types);
         check_item(validation, limit, &below);
     }
 }
@@ -267,27 +262,25 @@ struct scope_check {
     /* Scopes already checked, so that repeated ones do not take quadratic time. */
     struct bytes done[SCOPES_MAX];
     uint32_t done_count;
-    bool has_best_effort, has_not_best_effort, has_terminating, has_not_terminating;
 };
 
-/* Record a valid scope, and return whether this is its first occurrence. */
-static bool is_new_scope(struct scope_check *check, struct bytes scope)
+static bool has_scope(const struct scope_check *check, struct bytes scope)
 {
     for (uint32_t i = 0; i < check->done_count; i++) {
         if (bytes_are_equal(check->done[i], scope)) {
-            return false;
+            return true;
         }
     }
-    CHECK(check->done_count < SCOPES_MAX);
-    check->done[check->done_count++] = scope;
-    return true;
+    return false;
 }
 
 static void check_scope(struct scope_check *check, struct bytes scope)
 {
-    if (!quota_has_scope(scope) || !is_new_scope(check, scope)) {
+    if (!quota_has_scope(scope) || has_scope(check, scope)) {
         return;
     }
+    CHECK(check->done_count < SCOPES_MAX);
+    check->done[check->done_count++] = scope;
     for (uint32_t i = 0; i < tree_count(check->hard); i++) {
         struct bytes name = doc_key(&check->hard->members[i]);
 
@@ -297,18 +290,16 @@ static void check_scope(struct scope_check *check, struct bytes scope)
             break;
         }
     }
-    check->has_best_effort = check->has_best_effort || text_is(scope, "BestEffort");
-    check->has_not_best_effort = check->has_not_best_effort || text_is(scope, "NotBestEffort");
-    check->has_terminating = check->has_terminating || text_is(scope, "Terminating");
-    check->has_not_terminating = check->has_not_terminating || text_is(scope, "NotTerminating");
 }
 
 static void check_conflicts(const struct scope_check *check)
 {
-    if (check->has_best_effort && check->has_not_best_effort) {
+    if (has_scope(check, bytes_of_string("BestEffort")) &&
+        has_scope(check, bytes_of_string("NotBestEffort"))) {
         issues_invalid(check->validation->issues, check->at, check->shown, "conflicting scopes");
     }
-    if (check->has_terminating && check->has_not_terminating) {
+    if (has_scope(check, bytes_of_string("Terminating")) &&
+        has_scope(check, bytes_of_string("NotTerminating"))) {
         issues_invalid(check->validation->issues, check->at, check->shown, "conflicting scopes");
     }
 }
@@ -371,8 +362,8 @@ static void check_scope_selector(
     struct validation *validation, const struct doc *spec, const struct location *at)
 {
     const struct doc *requirements = GET(spec, ResourceQuotaSpec.scopeSelector.matchExpressions);
-    const struct location *above = PATH_TO(at, ResourceQuotaSpec.scopeSelector);
-    const struct location *below = PATH_TO(above, ScopeSelector.matchExpressions);
+    const struct location *below =
+        NESTED_PATH(at, ResourceQuotaSpec.scopeSelector.matchExpressions);
     struct scope_check check = {.validation = validation,
         .hard = GET(spec, ResourceQuotaSpec.hard),
         .shown = requirements,
@@ -405,7 +396,6 @@ void checked_resource_quota(
     const struct doc *scopes = GET(spec, ResourceQuotaSpec.scopes);
     const struct doc *before = GET(validation->old, ResourceQuota.spec.scopes);
     const struct location *at_spec = PATH_TO(at, ResourceQuota.spec);
-    const struct location *at_status = PATH_TO(at, ResourceQuota.status);
 
     check_amounts(
         validation, GET(spec, ResourceQuotaSpec.hard), PATH_TO(at_spec, ResourceQuotaSpec.hard));
@@ -413,11 +403,10 @@ void checked_resource_quota(
     check_scope_selector(validation, spec, at_spec);
     if (validation->old != NULL && (!has_all(&validation->tree, before, scopes) ||
                                        !has_all(&validation->tree, scopes, before))) {
-        validate_fail(
-            validation, spec, at_spec, FIELD(ResourceQuotaSpec.scopes), "field is immutable");
+        validate_immutable(validation, FIELD(ResourceQuota.spec.scopes));
     }
     check_amounts(validation, GET(value, ResourceQuota.status.hard),
-        PATH_TO(at_status, ResourceQuotaStatus.hard));
+        NESTED_PATH(at, ResourceQuota.status.hard));
     check_amounts(validation, GET(value, ResourceQuota.status.used),
-        PATH_TO(at_status, ResourceQuotaStatus.used));
+        NESTED_PATH(at, ResourceQuota.status.used));
 }

@@ -53,7 +53,7 @@ static void add_address(
     struct tree *tree, struct column_list *list, struct bytes address, const struct doc *port)
 {
     bool is_v6 = address.size > 0 && memchr(address.base, ':', address.size) != NULL;
-    struct doc text = doc_null();
+    struct doc text;
 
     if (port == NULL || list->count >= COLUMN_LIST_MAX) {
         column_list_add(list, address);

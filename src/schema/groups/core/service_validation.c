@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdio.h>
-
 #include "base/text.h"
 #include "schema/network/service_needs.h"
 #include "schema/places.h"
@@ -93,18 +91,14 @@ static void check_kind_of_service(struct service_check *check)
 /* -- Ports ------------------------------------------------------------------------------------- */
 
 static void check_port(struct service_check *check, const struct doc *port, struct places *names,
-    uint32_t position, const struct location *at)
+    const struct location *at)
 {
-    const struct doc *name = GET(port, ServicePort.name);
-    const struct location *at_name = PATH_TO(at, ServicePort.name);
-
-    if (name != NULL && name->count > 0) {
-        checked_syntax(check->validation, SCHEMA_FORMAT_dns_label, doc_bytes(name), at_name);
-        if (places_first(names, doc_bytes(name)) < position) {
-            issues_duplicate(check->issues, at_name, name);
-        }
+    if (GET_TEXT(port, ServicePort.name).size > 0) {
+        validate_format(
+            check->validation, port, at, FIELD(ServicePort.name), SCHEMA_FORMAT_dns_label);
+        validate_unique(check->validation, port, at, FIELD(ServicePort.name), names);
     } else if (names->count > 1) {
-        issues_required(check->issues, at_name, "");
+        validate_fail_required(check->validation, at, FIELD(ServicePort.name), "");
     }
     checked_port(check->validation, GET(port, ServicePort.port), PATH_TO(at, ServicePort.port));
     validate_enum(check->validation, port, at, FIELD(ServicePort.protocol), protocols);
@@ -120,7 +114,7 @@ static void check_ports(struct service_check *check)
     struct places names = places_of_member(&check->validation->tree, ports, "name");
 
     FOR_EACH_IN (port, at, check->spec, &check->at, ServiceSpec.ports) {
-        check_port(check, port, &names, at.index, &at);
+        check_port(check, port, &names, &at);
     }
 }
 
@@ -146,12 +140,10 @@ static void check_node_ports(struct service_check *check)
     const struct location *list = PATH_TO(&check->at, ServiceSpec.ports);
     bool is_inside = TEXT_IS(check->spec, ServiceSpec.type, "ClusterIP");
 
-    for (uint32_t i = 0; is_inside && i < tree_count(ports); i++) {
-        struct location port = location_index(list, i);
-        const struct location *at = PATH_TO(&port, ServicePort.nodePort);
-
-        if (GET_INT(&ports->elements[i], ServicePort.nodePort) != 0) {
-            issues_forbidden(check->issues, at, "may not be used when `type` is 'ClusterIP'");
+    FOR_EACH_AT (item, port, ports, list) {
+        if (is_inside && GET_INT(item, ServicePort.nodePort) != 0) {
+            validate_fail_forbidden(check->validation, &port, FIELD(ServicePort.nodePort),
+                "may not be used when `type` is 'ClusterIP'");
         }
     }
     FOR_EACH_AT (item, port, ports, list) {
@@ -186,21 +178,18 @@ static void check_same_ports(struct service_check *check)
 static void check_affinity(struct service_check *check)
 {
     static const char *const values[] = {"ClientIP", "None", NULL};
-    const struct doc *affinity = GET(check->spec, ServiceSpec.sessionAffinity);
-    const struct doc *config = GET(check->spec, ServiceSpec.sessionAffinityConfig);
-    const struct doc *timeout = GET(config, SessionAffinityConfig.clientIP.timeoutSeconds);
-    const struct location *at = PATH_TO(&check->at, ServiceSpec.sessionAffinityConfig);
-    const struct location *client = PATH_TO(at, SessionAffinityConfig.clientIP);
-    const struct location *below = PATH_TO(client, ClientIPConfig.timeoutSeconds);
+    field_id timeout = FIELD(ServiceSpec.sessionAffinityConfig.clientIP.timeoutSeconds);
 
     check_enum(check, FIELD(ServiceSpec.sessionAffinity), values);
-    if (affinity == NULL || !tree_is_word(doc_bytes(affinity), "ClientIP")) {
+    if (!TEXT_IS(check->spec, ServiceSpec.sessionAffinity, "ClientIP")) {
         return;
     }
-    if (timeout == NULL) {
-        issues_required(check->issues, below, "when session affinity type is ClientIP");
-    } else if (timeout->integer <= 0 || timeout->integer > AFFINITY_MAX_S) {
-        issues_invalid(check->issues, below, timeout, "must be greater than 0 and less than 86400");
+    if (field_get(check->spec, timeout) == NULL) {
+        validate_fail_required(
+            check->validation, &check->at, timeout, "when session affinity type is ClientIP");
+    } else {
+        validate_range(check->validation, check->spec, &check->at, timeout, 1, AFFINITY_MAX_S,
+            "must be greater than 0 and less than 86400");
     }
 }
 
@@ -219,12 +208,8 @@ static void check_families(struct service_check *check)
     struct places places = places_of_strings(&check->validation->tree, given);
 
     FOR_EACH_IN (item, at, check->spec, &check->at, ServiceSpec.ipFamilies) {
-        struct bytes family = doc_bytes(item);
-
-        validate_choice(check->validation, family, &at, families);
-        if (places_first(&places, family) < at.index) {
-            issues_duplicate(check->issues, &at, item);
-        }
+        validate_choice(check->validation, doc_bytes(item), &at, families);
+        validate_unique_text(check->validation, item, &at, &places);
     }
     check_enum(check, FIELD(ServiceSpec.ipFamilyPolicy), values);
 }
@@ -270,11 +255,8 @@ static void check_family_of_addresses(struct service_check *check, const struct 
         struct location at = location_index(list, i);
 
         if (tree_is_word(doc_bytes(&given->elements[i]), family)) {
-            char detail[72];
-
-            (void)snprintf(detail, sizeof detail,
+            issues_add(check->issues, ISSUE_INVALID, &at, &addresses->elements[i],
                 "expected an %s value as indicated by `ipFamilies[%u]`", family, i);
-            issues_invalid(check->issues, &at, &addresses->elements[i], detail);
         }
     }
 }
@@ -345,19 +327,15 @@ static void check_sources(struct service_check *check)
 
 static void check_load_balancer(struct service_check *check)
 {
-    const struct doc *class = GET(check->spec, ServiceSpec.loadBalancerClass);
-    const struct doc *gets_ports = GET(check->spec, ServiceSpec.allocateLoadBalancerNodePorts);
-    const struct location *at = PATH_TO(&check->at, ServiceSpec.loadBalancerClass);
-
-    if (gets_ports != NULL && !check->needs.is_balanced) {
-        validate_fail_forbidden(check->validation, &check->at,
-            FIELD(ServiceSpec.allocateLoadBalancerNodePorts), BALANCED_ONLY);
+    if (check->needs.is_balanced) {
+        validate_format_if_set(check->validation, check->spec, &check->at,
+            FIELD(ServiceSpec.loadBalancerClass), SCHEMA_FORMAT_qualified_name);
+        return;
     }
-    if (class != NULL && !check->needs.is_balanced) {
-        issues_forbidden(check->issues, at, BALANCED_ONLY);
-    } else if (class != NULL) {
-        checked_syntax(check->validation, SCHEMA_FORMAT_qualified_name, doc_bytes(class), at);
-    }
+    validate_unset(check->validation, check->spec, &check->at,
+        FIELD(ServiceSpec.allocateLoadBalancerNodePorts), BALANCED_ONLY);
+    validate_unset(check->validation, check->spec, &check->at, FIELD(ServiceSpec.loadBalancerClass),
+        BALANCED_ONLY);
 }
 
 static void check_traffic(struct service_check *check)
@@ -415,8 +393,6 @@ static void check_list_change(struct service_check *check, const struct doc *old
 static void check_change(struct service_check *check, const struct doc *old)
 {
     struct service_needs before = service_needs_of(old);
-    const struct doc *class = GET(check->spec, ServiceSpec.loadBalancerClass);
-    const struct doc *class_before = GET(old, ServiceSpec.loadBalancerClass);
     const struct doc *health = GET(check->spec, ServiceSpec.healthCheckNodePort);
     const struct doc *health_before = GET(old, ServiceSpec.healthCheckNodePort);
 
@@ -432,8 +408,7 @@ static void check_change(struct service_check *check, const struct doc *old)
         }
     }
     if (check->needs.is_balanced && before.is_balanced &&
-        ((class == NULL) != (class_before == NULL) ||
-            (class != NULL && !doc_is_equal(class, class_before)))) {
+        validate_is_changed(check->validation, FIELD(Service.spec.loadBalancerClass))) {
         refuse(check, FIELD(ServiceSpec.loadBalancerClass), "may not change once set");
     }
     if (check->needs.has_health_port && before.has_health_port && health != NULL &&
@@ -446,32 +421,27 @@ static void check_change(struct service_check *check, const struct doc *old)
 /* -- Status ------------------------------------------------------------------------------------ */
 
 static void check_ingress(
-    struct service_check *check, const struct doc *ingress, const struct location *at)
+    struct validation *validation, const struct doc *ingress, const struct location *at)
 {
     static const char *const modes[] = {"Proxy", "VIP", NULL};
-    const struct doc *address = GET(ingress, LoadBalancerIngress.ip);
-    const struct doc *mode = GET(ingress, LoadBalancerIngress.ipMode);
-    const struct location *at_mode = PATH_TO(at, LoadBalancerIngress.ipMode);
-    const struct location *at_ip = PATH_TO(at, LoadBalancerIngress.ip);
+    field_id mode = FIELD(LoadBalancerIngress.ipMode);
 
-    if (address != NULL && address->count > 0) {
-        checked_syntax(check->validation, SCHEMA_FORMAT_ip, doc_bytes(address), at_ip);
-        if (mode == NULL) {
-            issues_required(check->issues, at_mode, "must be specified when `ip` is set");
-        } else if (!schema_list_has(modes, doc_bytes(mode))) {
-            issues_unsupported(check->issues, at_mode, doc_bytes(mode), modes);
-        }
-    } else if (mode != NULL) {
-        issues_forbidden(check->issues, at_mode, "may not be specified when `ip` is not set");
+    validate_format_or_empty(
+        validation, ingress, at, FIELD(LoadBalancerIngress.ip), SCHEMA_FORMAT_ip);
+    if (GET_TEXT(ingress, LoadBalancerIngress.ip).size == 0) {
+        validate_unset(validation, ingress, at, mode, "may not be specified when `ip` is not set");
+    } else if (field_get(ingress, mode) == NULL) {
+        validate_fail_required(validation, at, mode, "must be specified when `ip` is set");
+    } else {
+        validate_enum(validation, ingress, at, mode, modes);
     }
-    checked_balancer_name(check->validation, GET(ingress, LoadBalancerIngress.hostname), at);
+    checked_balancer_name(validation, GET(ingress, LoadBalancerIngress.hostname), at);
 }
 
 static void check_status(struct service_check *check)
 {
     const struct doc *ingress = GET(check->validation->object, Service.status.loadBalancer.ingress);
-    struct location status = location_field(NULL, "status.loadBalancer");
-    const struct location *list = PATH_TO(&status, LoadBalancerStatus.ingress);
+    const struct location *list = NESTED_PATH(NULL, Service.status.loadBalancer.ingress);
 
     if (tree_count(ingress) > 0 && !check->needs.is_balanced) {
         issues_forbidden(
@@ -479,7 +449,7 @@ static void check_status(struct service_check *check)
         return;
     }
     FOR_EACH_AT (item, at, ingress, list) {
-        check_ingress(check, item, &at);
+        check_ingress(check->validation, item, &at);
     }
 }
 

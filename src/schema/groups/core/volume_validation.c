@@ -180,8 +180,8 @@ void checked_claim_spec(
     if (source != NULL && reference != NULL && !doc_is_equal(source, reference)) {
         issues_invalid(validation->issues, at, source, "must match dataSourceRef");
     }
-    checked_class_name(validation, GET(value, PersistentVolumeClaimSpec.volumeAttributesClassName),
-        PATH_TO(at, PersistentVolumeClaimSpec.volumeAttributesClassName));
+    validate_format_or_empty(validation, value, at,
+        FIELD(PersistentVolumeClaimSpec.volumeAttributesClassName), SCHEMA_FORMAT_dns_subdomain);
 }
 
 static void check_allocated_names(struct validation *validation, const struct doc *status,
@@ -214,11 +214,8 @@ void checked_claim_status(
     check_allocated_names(
         validation, value, at, FIELD(PersistentVolumeClaimStatus.allocatedResourceStatuses));
     for (uint32_t i = 0; i < tree_count(statuses); i++) {
-        if (!schema_list_has(field->values, doc_bytes(&statuses->members[i].value))) {
-            issues_unsupported(validation->issues,
-                PATH_TO(at, PersistentVolumeClaimStatus.allocatedResourceStatuses),
-                doc_bytes(&statuses->members[i].value), field->values);
-        }
+        validate_choice(validation, doc_bytes(&statuses->members[i].value),
+            PATH_TO(at, PersistentVolumeClaimStatus.allocatedResourceStatuses), field->values);
     }
 }
 
@@ -229,7 +226,7 @@ void checked_volume_capacity(
 {
     static const char *const known[] = {"storage", NULL};
     struct location below = location_key(at, bytes_of_string("storage"));
-    const struct doc *size = GET(value, CustomResourceDefinitionVersion.storage);
+    const struct doc *size = tree_at(value, "storage");
     struct doc nothing = doc_null();
 
     validate_has_items(validation, value, at, "");
@@ -260,8 +257,9 @@ static void check_attributes_class(
     }
     if (name->count == 0) {
         issues_required(validation->issues, below, "an empty string is disallowed");
+    } else {
+        checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain, doc_bytes(name), below);
     }
-    checked_class_name(validation, name, below);
     if (!HAS(spec, PersistentVolumeSpec.csi)) {
         validate_fail_required(validation, at, FIELD(PersistentVolumeSpec.csi),
             "has to be specified when using volumeAttributesClassName");
@@ -271,42 +269,36 @@ static void check_attributes_class(
 void checked_volume_source(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    const struct location *host = PATH_TO(at, PersistentVolumeSpec.hostPath);
-    const struct location *host_path = PATH_TO(host, HostPathVolumeSource.path);
-    const struct location *local = PATH_TO(at, PersistentVolumeSpec.local);
-    const struct location *local_path = PATH_TO(local, LocalVolumeSource.path);
     const struct location *affinity = PATH_TO(at, PersistentVolumeSpec.nodeAffinity);
-    const struct location *policy = PATH_TO(at, PersistentVolumeSpec.persistentVolumeReclaimPolicy);
-    const struct location *class = PATH_TO(at, PersistentVolumeSpec.storageClassName);
     uint32_t count =
         checked_one_of(validation, value, at, sources, "may not specify more than 1 volume type");
 
     if (count == 0) {
         issues_required(validation->issues, at, "must specify a volume type");
     }
-    if (HAS(value, PersistentVolumeSpec.hostPath)) {
-        checked_no_steps_back(
-            validation, GET(value, PersistentVolumeSpec.hostPath.path), host_path);
-    }
+    checked_no_steps_back(validation, GET(value, PersistentVolumeSpec.hostPath.path),
+        NESTED_PATH(at, PersistentVolumeSpec.hostPath.path));
     if (HAS(value, PersistentVolumeSpec.local) &&
         count == 1U + (HAS(value, PersistentVolumeSpec.storageos)) +
                      (HAS(value, PersistentVolumeSpec.csi))) {
-        checked_no_steps_back(validation, GET(value, PersistentVolumeSpec.local.path), local_path);
+        checked_no_steps_back(validation, GET(value, PersistentVolumeSpec.local.path),
+            NESTED_PATH(at, PersistentVolumeSpec.local.path));
         if (!HAS(value, PersistentVolumeSpec.nodeAffinity)) {
             issues_required(validation->issues, affinity, "Local volume requires node affinity");
         }
     }
     if (TEXT_IS(value, PersistentVolumeSpec.hostPath.path, "/") &&
         TEXT_IS(value, PersistentVolumeSpec.persistentVolumeReclaimPolicy, "Recycle")) {
-        issues_forbidden(
-            validation->issues, policy, "may not be 'recycle' for a hostPath mount of '/'");
+        validate_fail_forbidden(validation, at,
+            FIELD(PersistentVolumeSpec.persistentVolumeReclaimPolicy),
+            "may not be 'recycle' for a hostPath mount of '/'");
     }
-    checked_class_name(validation, GET(value, PersistentVolumeSpec.storageClassName), class);
+    validate_format_or_empty(validation, value, at, FIELD(PersistentVolumeSpec.storageClassName),
+        SCHEMA_FORMAT_dns_subdomain);
     check_attributes_class(validation, value, at);
-    if (HAS(value, PersistentVolumeSpec.azureFile.secretNamespace) &&
-        GET(value, PersistentVolumeSpec.azureFile.secretNamespace)->count == 0) {
-        validate_fail_required(
-            validation, at, FIELD(PersistentVolumeSpec.azureFile.secretNamespace), "");
+    if (HAS(value, PersistentVolumeSpec.azureFile.secretNamespace)) {
+        validate_required(
+            validation, value, at, FIELD(PersistentVolumeSpec.azureFile.secretNamespace), "");
     }
 }
 
@@ -381,12 +373,10 @@ static bool is_same_affinity(const struct doc *old_volume, const struct doc *vol
 void checked_persistent_volume(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    const struct location *spec = PATH_TO(NULL, Object.spec);
-    struct location below = location_field(spec, "persistentvolumesource");
+    struct location below = location_field(at, "spec.persistentvolumesource");
     struct tree *tree = &validation->tree;
     struct doc now, before;
 
-    (void)at;
     if (validation->old == NULL) {
         return;
     }

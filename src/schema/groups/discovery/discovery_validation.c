@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdio.h>
-
 #include "base/ip.h"
+#include "base/text.h"
 #include "schema/places.h"
 #include "schema/validation/validate.h"
 
@@ -20,14 +19,9 @@ static void check_slice_ports(
     }
     names = places_of_member(&validation->tree, ports, "name");
     FOR_EACH_AT (port, at, ports, list) {
-        struct bytes name = GET_TEXT(port, DiscoveryEndpointPort.name);
-        const struct location *at_name = PATH_TO(&at, DiscoveryEndpointPort.name);
-
         validate_format_or_empty(
             validation, port, &at, FIELD(DiscoveryEndpointPort.name), SCHEMA_FORMAT_dns_label);
-        if (places_first(&names, name) < at.index) {
-            issues_duplicate(validation->issues, at_name, GET(port, DiscoveryEndpointPort.name));
-        }
+        validate_unique(validation, port, &at, FIELD(DiscoveryEndpointPort.name), &names);
         validate_enum(validation, port, &at, FIELD(DiscoveryEndpointPort.protocol), protocols);
         validate_format_if_set(validation, port, &at, FIELD(DiscoveryEndpointPort.appProtocol),
             SCHEMA_FORMAT_qualified_name);
@@ -37,31 +31,28 @@ static void check_slice_ports(
 /* As in Kubernetes, an address of the wrong family is reported at the list and not at its
  * element. */
 static void check_slice_address(struct validation *validation, const struct doc *address,
-    struct bytes type, const struct location *list, uint32_t position)
+    struct bytes type, const struct location *at)
 {
-    struct location at = location_index(list, position);
+    char canonical[IP_TEXT_MAX];
     struct ip ip;
+    size_t size = ip_read(doc_bytes(address), &ip) ? ip.size : 0;
 
-    if (tree_is_word(type, "FQDN")) {
-        checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain, doc_bytes(address), &at);
+    if (text_is(type, "FQDN")) {
+        checked_syntax(validation, SCHEMA_FORMAT_dns_subdomain, doc_bytes(address), at);
         return;
     }
-    if (ip_read(doc_bytes(address), &ip) && tree_is_word(type, "IPv4") && ip.size != IP_V4_SIZE) {
-        issues_invalid(validation->issues, list, address, "must be an IPv4 address");
-    } else if (ip_read(doc_bytes(address), &ip) && tree_is_word(type, "IPv6") &&
-               ip.size != IP_V6_SIZE) {
-        issues_invalid(validation->issues, list, address, "must be an IPv6 address");
-    }
-    if (tree_is_word(type, "IPv6") && ip_read(doc_bytes(address), &ip) && ip.size == IP_V6_SIZE) {
-        char canonical[IP_TEXT_MAX], detail[IP_TEXT_MAX + 32];
-
+    if (text_is(type, "IPv4") && size == IP_V6_SIZE) {
+        issues_invalid(validation->issues, at->above, address, "must be an IPv4 address");
+    } else if (text_is(type, "IPv6") && size == IP_V4_SIZE) {
+        issues_invalid(validation->issues, at->above, address, "must be an IPv6 address");
+    } else if (text_is(type, "IPv6") && size == IP_V6_SIZE) {
         ip_write(&ip, canonical);
-        (void)snprintf(detail, sizeof detail, "must be in canonical form (\"%s\")", canonical);
-        if (!tree_is_word(doc_bytes(address), canonical)) {
-            issues_invalid(validation->issues, &at, address, detail);
+        if (!text_is(doc_bytes(address), canonical)) {
+            issues_add(validation->issues, ISSUE_INVALID, at, address,
+                "must be in canonical form (\"%s\")", canonical);
         }
     }
-    checked_address(validation, address, &at);
+    checked_address(validation, address, at);
 }
 
 static void check_hints(struct validation *validation, const struct doc *endpoint,
@@ -80,13 +71,10 @@ static void check_endpoint(struct validation *validation, const struct doc *endp
     const struct doc *addresses = GET(endpoint, Endpoint.addresses);
     const struct location *list = PATH_TO(at, Endpoint.addresses);
 
-    if (tree_count(addresses) == 0) {
-        issues_required(validation->issues, list, "must contain at least 1 address");
-    } else if (addresses->count > ADDRESSES_MAX) {
-        issues_too_many(validation->issues, list, addresses->count, ADDRESSES_MAX);
-    }
-    for (uint32_t i = 0; i < tree_count(addresses); i++) {
-        check_slice_address(validation, &addresses->elements[i], type, list, i);
+    validate_has_items(validation, addresses, list, "must contain at least 1 address");
+    validate_max_items(validation, addresses, list, ADDRESSES_MAX);
+    FOR_EACH_AT (address, element, addresses, list) {
+        check_slice_address(validation, address, type, &element);
     }
     validate_format_if_set(
         validation, endpoint, at, FIELD(Endpoint.hostname), SCHEMA_FORMAT_dns_label);
@@ -100,18 +88,11 @@ void checked_endpoint_slice(
     static const char *const types[] = {"FQDN", "IPv4", "IPv6", NULL};
     const struct doc *endpoints = GET(value, EndpointSlice.endpoints);
     struct bytes type = GET_TEXT(value, EndpointSlice.addressType);
-    const struct location *at_type = PATH_TO(at, EndpointSlice.addressType);
     const struct location *list = PATH_TO(at, EndpointSlice.endpoints);
 
-    if (type.size == 0) {
-        issues_required(validation->issues, at_type, "");
-    } else if (!schema_list_has(types, type)) {
-        issues_unsupported(validation->issues, at_type, type, types);
-    }
-    if (validation->old != NULL && !doc_is_equal(GET(value, EndpointSlice.addressType),
-                                       GET(validation->old, EndpointSlice.addressType))) {
-        validate_fail(
-            validation, value, at, FIELD(EndpointSlice.addressType), "field is immutable");
+    validate_required_choice(validation, type, PATH_TO(at, EndpointSlice.addressType), types);
+    if (validate_is_changed(validation, FIELD(EndpointSlice.addressType))) {
+        validate_immutable(validation, FIELD(EndpointSlice.addressType));
         return; /* Further errors would only be consequences of the changed type. */
     }
     check_slice_ports(

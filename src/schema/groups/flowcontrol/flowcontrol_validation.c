@@ -6,26 +6,6 @@
 
 enum { PRECEDENCE_MAX = 10000, QUEUES_MAX = 10000000, HASH_BITS_MAX = 60, PERCENT = 100 };
 
-/* An integer field, and its location. */
-struct number {
-    struct doc value;
-    struct location at;
-};
-
-static struct number number_of(const struct doc *object, field_id field, const struct location *at)
-{
-    return (struct number){
-        doc_int(field_get_int(object, field)), location_field(at, field_key(field))};
-}
-
-static void refuse_if(
-    struct validation *validation, bool is_wrong, const struct number *number, const char *detail)
-{
-    if (is_wrong) {
-        issues_invalid(validation->issues, &number->at, &number->value, detail);
-    }
-}
-
 static struct bytes object_name(const struct validation *validation)
 {
     return GET_TEXT(validation->object, Object.metadata.name);
@@ -54,19 +34,11 @@ static void check_fixed_spec(struct validation *validation, enum builtin kind,
 void checked_flow_conditions(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    struct doc seen = doc_object();
+    struct places seen = places_of_member(&validation->tree, value, KEY_OF(Condition.type));
 
     FOR_EACH_AT (entry, item, value, at) {
-        struct doc type = doc_string(GET_TEXT(entry, Condition.type));
-        const struct location *field = PATH_TO(&item, Condition.type);
-
-        if (doc_get(&seen, doc_bytes(&type)) != NULL) {
-            issues_duplicate(validation->issues, field, &type);
-        }
-        if (type.count == 0) {
-            issues_required(validation->issues, field, "must not be empty");
-        }
-        tree_set_bytes(&validation->tree, &seen, doc_bytes(&type), doc_bool(true));
+        validate_unique(validation, entry, &item, FIELD(Condition.type), &seen);
+        validate_required(validation, entry, &item, FIELD(Condition.type), "must not be empty");
     }
 }
 
@@ -77,14 +49,16 @@ void checked_flow_schema(
 {
     static const char *const methods[] = {"ByNamespace", "ByUser", NULL};
     const struct doc *method = GET(value, FlowSchemaSpec.distinguisherMethod);
-    struct number rank = number_of(value, FIELD(FlowSchemaSpec.matchingPrecedence), at);
+    field_id rank = FIELD(FlowSchemaSpec.matchingPrecedence);
     const struct location *below = PATH_TO(at, FlowSchemaSpec.distinguisherMethod);
 
-    refuse_if(validation, rank.value.integer <= 0, &rank, "must be a positive value");
-    refuse_if(
-        validation, rank.value.integer > PRECEDENCE_MAX, &rank, "must not be greater than 10000");
-    refuse_if(validation, rank.value.integer == 1 && !text_is(object_name(validation), "exempt"),
-        &rank, "only the schema named 'exempt' may have matchingPrecedence 1");
+    validate_range(validation, value, at, rank, 1, INT64_MAX, "must be a positive value");
+    validate_range(
+        validation, value, at, rank, INT64_MIN, PRECEDENCE_MAX, "must not be greater than 10000");
+    if (field_get_int(value, rank) == 1 && !text_is(object_name(validation), "exempt")) {
+        validate_fail(validation, value, at, rank,
+            "only the schema named 'exempt' may have matchingPrecedence 1");
+    }
     if (method != NULL &&
         !schema_list_has(methods, GET_TEXT(method, FlowDistinguisherMethod.type))) {
         struct doc shown = doc_object();
@@ -271,24 +245,24 @@ static bool has_too_many_hands(int64_t queues, int64_t hand_size)
 static void check_queuing(
     struct validation *validation, const struct doc *queuing, const struct location *at)
 {
-    struct number length = number_of(queuing, FIELD(QueuingConfiguration.queueLengthLimit), at);
-    struct number queues = number_of(queuing, FIELD(QueuingConfiguration.queues), at);
-    struct number hand = number_of(queuing, FIELD(QueuingConfiguration.handSize), at);
+    int64_t queues = GET_INT(queuing, QueuingConfiguration.queues);
+    struct doc hand = doc_int(GET_INT(queuing, QueuingConfiguration.handSize));
+    const struct location *at_hand = PATH_TO(at, QueuingConfiguration.handSize);
 
-    refuse_if(validation, length.value.integer <= 0, &length, "must be positive");
-    refuse_if(validation, queues.value.integer <= 0, &queues, "must be positive");
-    refuse_if(validation, queues.value.integer > QUEUES_MAX, &queues,
-        "must not be greater than 10000000");
-    if (hand.value.integer <= 0) {
-        issues_invalid(validation->issues, &hand.at, &hand.value, "must be positive");
-    } else if (hand.value.integer > queues.value.integer) {
-        issues_add(validation->issues, ISSUE_INVALID, &hand.at, &hand.value,
-            "should not be greater than queues (%lld)", (long long)queues.value.integer);
-    } else if (has_too_many_hands(queues.value.integer, hand.value.integer)) {
-        issues_add(validation->issues, ISSUE_INVALID, &hand.at, &hand.value,
+    validate_range(validation, queuing, at, FIELD(QueuingConfiguration.queueLengthLimit), 1,
+        INT64_MAX, "must be positive");
+    validate_range(validation, queuing, at, FIELD(QueuingConfiguration.queues), 1, QUEUES_MAX,
+        queues <= 0 ? "must be positive" : "must not be greater than 10000000");
+    if (hand.integer <= 0) {
+        issues_invalid(validation->issues, at_hand, &hand, "must be positive");
+    } else if (hand.integer > queues) {
+        issues_add(validation->issues, ISSUE_INVALID, at_hand, &hand,
+            "should not be greater than queues (%lld)", (long long)queues);
+    } else if (has_too_many_hands(queues, hand.integer)) {
+        issues_add(validation->issues, ISSUE_INVALID, at_hand, &hand,
             "required entropy bits of deckSize %lld and handSize %lld should not be greater than "
             "%d",
-            (long long)queues.value.integer, (long long)hand.value.integer, HASH_BITS_MAX);
+            (long long)queues, (long long)hand.integer, HASH_BITS_MAX);
     }
 }
 
@@ -317,21 +291,17 @@ static void check_response(
 static void check_shares(struct validation *validation, const struct doc *limits, bool is_limited,
     const struct location *at)
 {
-    struct number shares =
-        number_of(limits, FIELD(LimitedPriorityLevelConfiguration.nominalConcurrencyShares), at);
-    struct number lendable =
-        number_of(limits, FIELD(LimitedPriorityLevelConfiguration.lendablePercent), at);
-    struct number borrowing =
-        number_of(limits, FIELD(LimitedPriorityLevelConfiguration.borrowingLimitPercent), at);
-
-    refuse_if(validation, shares.value.integer < 0, &shares, "must be a non-negative integer");
+    validate_range(validation, limits, at,
+        FIELD(LimitedPriorityLevelConfiguration.nominalConcurrencyShares), 0, INT64_MAX,
+        "must be a non-negative integer");
     if (is_limited) {
         check_response(validation, GET(limits, LimitedPriorityLevelConfiguration.limitResponse),
             PATH_TO(at, LimitedPriorityLevelConfiguration.limitResponse));
     }
-    refuse_if(validation, lendable.value.integer < 0 || lendable.value.integer > PERCENT, &lendable,
-        "must be between 0 and 100, inclusive");
-    refuse_if(validation, borrowing.value.integer < 0, &borrowing,
+    validate_range(validation, limits, at, FIELD(LimitedPriorityLevelConfiguration.lendablePercent),
+        0, PERCENT, "must be between 0 and 100, inclusive");
+    validate_range(validation, limits, at,
+        FIELD(LimitedPriorityLevelConfiguration.borrowingLimitPercent), 0, INT64_MAX,
         "if specified, must be a non-negative integer");
 }
 

@@ -22,16 +22,12 @@ void checked_conditions(
 {
     checked_unique(validation, value, at, "type", false);
     FOR_EACH_AT (condition, element, value, at) {
-        struct bytes reason = GET_TEXT(condition, Condition.reason);
-        const struct location *at_reason = PATH_TO(&element, Condition.reason);
-
         if (!HAS(condition, Condition.lastTransitionTime)) {
             validate_fail_required(validation, &element, FIELD(Condition.lastTransitionTime), "");
         }
-        if (reason.size == 0) {
-            issues_required(validation->issues, at_reason, "");
-        } else if (!is_reason(reason)) {
-            issues_invalid_text(validation->issues, at_reason, reason,
+        validate_required(validation, condition, &element, FIELD(Condition.reason), "");
+        if (!is_reason(GET_TEXT(condition, Condition.reason))) {
+            validate_fail(validation, condition, &element, FIELD(Condition.reason),
                 "a condition reason must start with alphabetic character, optionally followed by a "
                 "string of alphanumeric characters or '_,:', and must end with an alphanumeric "
                 "character or '_'");

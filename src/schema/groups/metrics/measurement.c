@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/groups/metrics/measurement.h"
 
-#include "base/text.h"
-
 enum { VALUES_MAX = 64, WHOLE_VALUES = 3, USE_VALUES = 3, POD_VALUES = 2, CONTAINER_VALUES = 4 };
 
 /* Start reading an array of at least `values` elements, and return the number of extra ones. */

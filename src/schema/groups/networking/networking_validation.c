@@ -46,8 +46,7 @@ void checked_service_cidr(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     const struct doc *networks = GET(value, ServiceCIDR.spec.cidrs);
-    const struct location *spec = PATH_TO(at, ServiceCIDR.spec);
-    const struct location *list = PATH_TO(spec, ServiceCIDRSpec.cidrs);
+    const struct location *list = NESTED_PATH(at, ServiceCIDR.spec.cidrs);
 
     if (!check_networks_change(validation, networks, list)) {
         return;
@@ -61,11 +60,7 @@ void checked_service_cidr(
             validation->issues, list, GET(value, ServiceCIDR.spec), "may only hold up to 2 values");
         return;
     }
-    for (uint32_t i = 0; i < networks->count; i++) {
-        struct location below = location_index(list, i);
-
-        checked_syntax(validation, SCHEMA_FORMAT_cidr, doc_bytes(&networks->elements[i]), &below);
-    }
+    validate_each_format(validation, value, at, FIELD(ServiceCIDR.spec.cidrs), SCHEMA_FORMAT_cidr);
     if (are_of_one_family(networks)) {
         issues_invalid(validation->issues, list, networks,
             "may specify no more than one IP for each IP family, i.e 192.168.0.0/24 and "
@@ -76,7 +71,6 @@ void checked_service_cidr(
 /* The name must be canonical, or the same address could be allocated under two names. */
 static void check_address_name(struct validation *validation)
 {
-    struct location at = location_field(NULL, "metadata.name");
     struct bytes name = GET_TEXT(validation->object, Object.metadata.name);
     char text[IP_TEXT_MAX], detail[IP_TEXT_MAX + 40];
     struct ip ip;
@@ -87,7 +81,8 @@ static void check_address_name(struct validation *validation)
     ip_write(&ip, text);
     if (!text_is(name, text)) {
         (void)snprintf(detail, sizeof detail, "must be in canonical form (\"%s\")", text);
-        issues_invalid_text(validation->issues, &at, name, detail);
+        validate_fail_text(
+            validation, validation->object, NULL, FIELD(Object.metadata.name), detail);
     }
 }
 
@@ -95,8 +90,7 @@ void checked_ip_address(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
     const struct doc *parent = GET(value, IPAddress.spec.parentRef);
-    const struct location *spec = PATH_TO(at, IPAddress.spec);
-    const struct location *below = PATH_TO(spec, IPAddressSpec.parentRef);
+    const struct location *below = NESTED_PATH(at, IPAddress.spec.parentRef);
 
     check_address_name(validation);
     if (parent == NULL) {
@@ -186,18 +180,18 @@ static void check_exact_path(
 {
     static const char *const parts[] = {"//", "/./", "/../", "%2f", "%2F"};
     static const char *const ends[] = {"/..", "/."};
-    char detail[40];
+    struct doc shown = doc_string(path);
 
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         if (has_part(path, parts[i])) {
-            (void)snprintf(detail, sizeof detail, "must not contain '%s'", parts[i]);
-            issues_invalid_text(validation->issues, at, path, detail);
+            issues_add(
+                validation->issues, ISSUE_INVALID, at, &shown, "must not contain '%s'", parts[i]);
         }
     }
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++) {
         if (ends_with(path, ends[i])) {
-            (void)snprintf(detail, sizeof detail, "cannot end with '%s'", ends[i]);
-            issues_invalid_text(validation->issues, at, path, detail);
+            issues_add(
+                validation->issues, ISSUE_INVALID, at, &shown, "cannot end with '%s'", ends[i]);
         }
     }
 }
@@ -235,14 +229,12 @@ static void check_rule(
     struct bytes host = GET_TEXT(rule, IngressRule.host);
     const struct doc *http = GET(rule, IngressRule.http);
     const struct doc *paths = GET(http, HTTPIngressRuleValue.paths);
-    const struct location *at_host = PATH_TO(at, IngressRule.host);
-    const struct location *at_http = PATH_TO(at, IngressRule.http);
-    const struct location *list = PATH_TO(at_http, HTTPIngressRuleValue.paths);
+    const struct location *list = NESTED_PATH(at, IngressRule.http.paths);
     struct ip ip;
 
     if (ip_read(host, &ip)) {
-        issues_invalid_text(
-            validation->issues, at_host, host, "must be a DNS name, not an IP address");
+        validate_fail_text(
+            validation, rule, at, FIELD(IngressRule.host), "must be a DNS name, not an IP address");
     }
     validate_format_or_empty(
         validation, rule, at, FIELD(IngressRule.host), SCHEMA_FORMAT_host_name);
@@ -252,16 +244,6 @@ static void check_rule(
     FOR_EACH_AT (path, below, paths, list) {
         check_path(validation, path, &below);
     }
-}
-
-static void check_certificate(
-    struct validation *validation, const struct doc *tls, const struct location *at)
-{
-    FOR_EACH_IN (host, below, tls, at, IngressTLS.hosts) {
-        checked_syntax(validation, SCHEMA_FORMAT_host_name, doc_bytes(host), &below);
-    }
-    validate_format_or_empty(
-        validation, tls, at, FIELD(IngressTLS.secretName), SCHEMA_FORMAT_dns_subdomain);
 }
 
 /* On creation, the legacy class annotation must agree with spec.ingressClassName. */
@@ -284,9 +266,8 @@ static void check_class_annotation(struct validation *validation)
 static void check_ingress_status(struct validation *validation, const struct doc *value)
 {
     const struct doc *ingress = GET(value, Ingress.status.loadBalancer.ingress);
-    struct location above = location_field(NULL, "status.loadBalancer");
 
-    FOR_EACH_AT (one, at, ingress, PATH_TO(&above, IngressLoadBalancerStatus.ingress)) {
+    FOR_EACH_AT (one, at, ingress, NESTED_PATH(NULL, Ingress.status.loadBalancer.ingress)) {
         validate_format_or_empty(
             validation, one, &at, FIELD(IngressLoadBalancerIngress.ip), SCHEMA_FORMAT_ip);
         checked_balancer_name(validation, GET(one, IngressLoadBalancerIngress.hostname), &at);
@@ -312,7 +293,10 @@ void checked_ingress(
         check_rule(validation, rule, &below);
     }
     FOR_EACH_AT (item, below, tls, PATH_TO(at_spec, IngressSpec.tls)) {
-        check_certificate(validation, item, &below);
+        validate_each_format(
+            validation, item, &below, FIELD(IngressTLS.hosts), SCHEMA_FORMAT_host_name);
+        validate_format_or_empty(
+            validation, item, &below, FIELD(IngressTLS.secretName), SCHEMA_FORMAT_dns_subdomain);
     }
     validate_format_if_set(validation, spec, at_spec, FIELD(IngressSpec.ingressClassName),
         SCHEMA_FORMAT_dns_subdomain);

@@ -6,13 +6,7 @@ void checked_runtime_class(
 {
     static const char *const identity[] = {"key", "operator", "value", "effect", NULL};
     const struct doc *tolerations = GET(value, RuntimeClass.scheduling.tolerations);
-    struct places known = places_of_members(&validation->tree, tolerations, identity);
-    struct location list = location_field(at, "scheduling.tolerations");
 
-    FOR_EACH_AT (toleration, element, tolerations, &list) {
-        if (places_first(&known, places_key_of(&validation->tree, toleration, identity)) <
-            element.index) {
-            issues_duplicate(validation->issues, &element, toleration);
-        }
-    }
+    validate_unique_by(
+        validation, tolerations, NESTED_PATH(at, RuntimeClass.scheduling.tolerations), identity);
 }

@@ -22,41 +22,27 @@ enum {
     HARDWARE_ADDRESS_SIZE_MAX = 128
 };
 
-/* A list in an object, and its location. */
-struct list {
-    const struct doc *items;
-    uint32_t count;
-    struct location at;
-};
-
-/* A list beyond `count_max` is reported, and returned as empty. */
-static struct list bounded_list(struct validation *validation, const struct doc *object,
+/* Return the list field. A list beyond `count_max` is reported, and returned as NULL. */
+static const struct doc *bounded_list(struct validation *validation, const struct doc *object,
     const struct location *at, field_id field, uint32_t count_max)
 {
-    const struct doc *value = field_get(object, field);
-    struct list list = {.count = tree_count(value), .at = location_field(at, field_key(field))};
+    const struct doc *list = field_get(object, field);
+    struct location path = location_field(at, field_key(field));
 
-    if (list.count > count_max) {
-        issues_too_many(validation->issues, &list.at, list.count, count_max);
-        list.count = 0;
-    }
-    list.items = list.count > 0 ? value->elements : NULL;
-    return list;
+    validate_max_items(validation, list, &path, count_max);
+    return tree_count(list) > count_max ? NULL : list;
 }
 
-/* Quadratic time is acceptable here, because bounded_list() has limited the length. */
-static void check_unique(struct validation *validation, const struct list *list, field_id field)
+/* Unlike checked_unique(), this also reports repeated empty values. */
+static void check_unique(struct validation *validation, const struct doc *list,
+    const struct location *at, field_id field)
 {
-    for (uint32_t i = 1; i < list->count; i++) {
-        struct location item = location_index(&list->at, i);
-        struct doc name = doc_string(field_get_text(&list->items[i], field));
+    struct places seen = places_of_member(&validation->tree, list, field_key(field));
 
-        for (uint32_t k = 0; k < i; k++) {
-            if (bytes_are_equal(doc_bytes(&name), field_get_text(&list->items[k], field))) {
-                issues_duplicate(validation->issues, &item, &name);
-                break;
-            }
-        }
+    FOR_EACH_AT (item, element, list, at) {
+        struct doc name = doc_string(field_get_text(item, field));
+
+        validate_unique_text(validation, &name, &element, &seen);
     }
 }
 
@@ -128,9 +114,7 @@ static void check_identifier(
     } else if (name.size > IDENTIFIER_SIZE_MAX) {
         issues_too_long(validation->issues, at, IDENTIFIER_SIZE_MAX);
     } else if (!is_valid) {
-        struct doc text = doc_string(name);
-
-        issues_add(validation->issues, ISSUE_INVALID, at, &text,
+        issues_invalid_text(validation->issues, at, name,
             "a valid C identifier must start with alphabetic character or '_', followed by a "
             "string of alphanumeric characters or '_'");
     }
@@ -173,16 +157,15 @@ void checked_device_class(
 void checked_device_request(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    const struct location *count_at = PATH_TO(at, ExactDeviceRequest.count);
-    struct doc count = doc_int(GET_INT(value, ExactDeviceRequest.count));
     struct bytes mode = GET_TEXT(value, ExactDeviceRequest.allocationMode);
 
     (void)bounded_list(validation, value, at, FIELD(ExactDeviceRequest.selectors), DEVICE_LIST_MAX);
-    if (text_is(mode, "All") && count.integer != 0) {
-        issues_invalid(validation->issues, count_at, &count,
+    if (text_is(mode, "All")) {
+        validate_range(validation, value, at, FIELD(ExactDeviceRequest.count), 0, 0,
             "must not be specified when allocationMode is 'All'");
-    } else if (text_is(mode, "ExactCount") && count.integer <= 0) {
-        issues_invalid(validation->issues, count_at, &count, "must be greater than zero");
+    } else if (text_is(mode, "ExactCount")) {
+        validate_range(validation, value, at, FIELD(ExactDeviceRequest.count), 1, INT64_MAX,
+            "must be greater than zero");
     }
 }
 
@@ -218,25 +201,17 @@ static void check_reference(struct validation *validation, const struct doc *cla
 }
 
 /* Check the request names that each constraint or configuration in `list` refers to. */
-static void check_references(
-    struct validation *validation, const struct doc *claim, const struct list *list)
+static void check_references(struct validation *validation, const struct doc *claim,
+    const struct doc *list, const struct location *at)
 {
-    for (uint32_t i = 0; i < list->count; i++) {
-        struct location item = location_index(&list->at, i);
-        struct list names = bounded_list(
-            validation, &list->items[i], &item, FIELD(DeviceConstraint.requests), DEVICE_LIST_MAX);
+    FOR_EACH_AT (item, element, list, at) {
+        const struct doc *names = bounded_list(
+            validation, item, &element, FIELD(DeviceConstraint.requests), DEVICE_LIST_MAX);
+        struct places seen = places_of_strings(&validation->tree, names);
 
-        for (uint32_t k = 0; k < names.count; k++) {
-            struct location name = location_index(&names.at, k);
-            uint32_t first = 0;
-
-            while (!doc_is_equal(&names.items[first], &names.items[k])) {
-                first++;
-            }
-            check_reference(validation, claim, doc_bytes(&names.items[k]), &name);
-            if (first < k) {
-                issues_duplicate(validation->issues, &name, &names.items[k]);
-            }
+        FOR_EACH_AT (name, path, names, PATH_TO(&element, DeviceConstraint.requests)) {
+            check_reference(validation, claim, doc_bytes(name), &path);
+            validate_unique_text(validation, name, &path, &seen);
         }
     }
 }
@@ -246,7 +221,7 @@ static void check_request(
 {
     bool is_exact = HAS(request, DeviceRequest.exactly);
     bool has_alternatives = GET_COUNT(request, DeviceRequest.firstAvailable) > 0;
-    struct list alternatives = bounded_list(
+    const struct doc *alternatives = bounded_list(
         validation, request, at, FIELD(DeviceRequest.firstAvailable), DEVICE_ALTERNATIVES_MAX);
 
     validate_format(validation, request, at, FIELD(DeviceRequest.name), SCHEMA_FORMAT_dns_label);
@@ -256,13 +231,12 @@ static void check_request(
         issues_invalid(
             validation->issues, at, NULL, ONE_REQUEST_FIELD ", but multiple fields are set");
     }
-    for (uint32_t i = 0; i < alternatives.count; i++) {
-        struct location item = location_index(&alternatives.at, i);
-
-        validate_format(validation, &alternatives.items[i], &item, FIELD(DeviceSubRequest.name),
-            SCHEMA_FORMAT_dns_label);
+    FOR_EACH_AT (alternative, item, alternatives, PATH_TO(at, DeviceRequest.firstAvailable)) {
+        validate_format(
+            validation, alternative, &item, FIELD(DeviceSubRequest.name), SCHEMA_FORMAT_dns_label);
     }
-    check_unique(validation, &alternatives, FIELD(DeviceSubRequest.name));
+    check_unique(validation, alternatives, PATH_TO(at, DeviceRequest.firstAvailable),
+        FIELD(DeviceSubRequest.name));
 }
 
 static void check_constraint(
@@ -286,45 +260,43 @@ static void check_constraint(
 void checked_device_claim(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
-    struct list requests =
+    const struct doc *requests =
         bounded_list(validation, value, at, FIELD(DeviceClaim.requests), DEVICE_LIST_MAX);
-    struct list constraints =
+    const struct doc *constraints =
         bounded_list(validation, value, at, FIELD(DeviceClaim.constraints), DEVICE_LIST_MAX);
-    struct list config =
+    const struct doc *config =
         bounded_list(validation, value, at, FIELD(DeviceClaim.config), DEVICE_LIST_MAX);
 
-    for (uint32_t i = 0; i < requests.count; i++) {
-        struct location item = location_index(&requests.at, i);
-
-        check_request(validation, &requests.items[i], &item);
+    FOR_EACH_AT (request, item, requests, PATH_TO(at, DeviceClaim.requests)) {
+        check_request(validation, request, &item);
     }
-    check_unique(validation, &requests, FIELD(DeviceRequest.name));
-    check_references(validation, value, &constraints);
-    for (uint32_t i = 0; i < constraints.count; i++) {
-        struct location item = location_index(&constraints.at, i);
-
-        check_constraint(validation, &constraints.items[i], &item);
+    check_unique(
+        validation, requests, PATH_TO(at, DeviceClaim.requests), FIELD(DeviceRequest.name));
+    check_references(validation, value, constraints, PATH_TO(at, DeviceClaim.constraints));
+    FOR_EACH_AT (constraint, item, constraints, PATH_TO(at, DeviceClaim.constraints)) {
+        check_constraint(validation, constraint, &item);
     }
-    check_references(validation, value, &config);
+    check_references(validation, value, config, PATH_TO(at, DeviceClaim.config));
 }
 
 static void check_consumers(
     struct validation *validation, const struct doc *status, const struct location *at)
 {
-    struct list list = bounded_list(
+    const struct doc *list = bounded_list(
         validation, status, at, FIELD(ResourceClaimStatus.reservedFor), DEVICE_CONSUMERS_MAX);
+    const struct location *path = PATH_TO(at, ResourceClaimStatus.reservedFor);
     const struct doc *before = GET(validation->old, ResourceResourceClaim.status.reservedFor);
     bool is_deleted = HAS(validation->old, ResourceResourceClaim.metadata.deletionTimestamp);
 
-    check_unique(validation, &list, FIELD(ResourceClaimConsumerReference.uid));
-    if (list.count > 0 && !HAS(status, ResourceClaimStatus.allocation)) {
+    check_unique(validation, list, path, FIELD(ResourceClaimConsumerReference.uid));
+    if (tree_count(list) > 0 && !HAS(status, ResourceClaimStatus.allocation)) {
         issues_forbidden(
-            validation->issues, &list.at, "may not be specified when `allocated` is not set");
+            validation->issues, path, "may not be specified when `allocated` is not set");
         return;
     }
-    for (uint32_t i = 0; i < list.count && is_deleted; i++) {
-        if (!tree_has(before, &list.items[i])) {
-            issues_forbidden(validation->issues, &list.at,
+    FOR_EACH (consumer, list) {
+        if (is_deleted && !tree_has(before, consumer)) {
+            issues_forbidden(validation->issues, path,
                 "new entries may not be added while `deallocationRequested` or "
                 "`deletionTimestamp` are set");
             return;
@@ -356,38 +328,30 @@ static bool has_device(const struct doc *items, uint32_t count, const struct doc
 static void check_interface_addresses(
     struct validation *validation, const struct doc *network, const struct location *at)
 {
-    struct list list =
+    const struct doc *list =
         bounded_list(validation, network, at, FIELD(NetworkDeviceData.ips), ADDRESSES_MAX);
+    struct places seen = places_of_strings(&validation->tree, list);
+    struct ip_network range;
 
-    for (uint32_t i = 0; i < list.count; i++) {
-        struct location item = location_index(&list.at, i);
-        struct ip_network range;
-
-        if (!ip_network_read(doc_bytes(&list.items[i]), &range)) {
-            checked_syntax(validation, SCHEMA_FORMAT_cidr, doc_bytes(&list.items[i]), &item);
+    FOR_EACH_AT (address, item, list, PATH_TO(at, NetworkDeviceData.ips)) {
+        if (!ip_network_read(doc_bytes(address), &range)) {
+            checked_syntax(validation, SCHEMA_FORMAT_cidr, doc_bytes(address), &item);
         }
-        for (uint32_t k = 0; k < i; k++) {
-            if (bytes_are_equal(doc_bytes(&list.items[k]), doc_bytes(&list.items[i]))) {
-                issues_duplicate(validation->issues, &item, &list.items[i]);
-                break;
-            }
-        }
+        validate_unique_text(validation, address, &item, &seen);
     }
 }
 
 static void check_device_statuses(
     struct validation *validation, const struct doc *status, const struct location *at)
 {
-    struct list list =
+    const struct doc *list =
         bounded_list(validation, status, at, FIELD(ResourceClaimStatus.devices), DEVICE_LIST_MAX);
     const struct doc *results = GET(status, ResourceClaimStatus.allocation.devices.results);
 
-    for (uint32_t i = 0; i < list.count; i++) {
-        const struct doc *device = &list.items[i];
+    FOR_EACH_AT (device, item, list, PATH_TO(at, ResourceClaimStatus.devices)) {
         const struct doc *network = GET(device, AllocatedDeviceStatus.networkData);
-        struct location item = location_index(&list.at, i);
         const struct location *network_at = PATH_TO(&item, AllocatedDeviceStatus.networkData);
-        struct list conditions = bounded_list(
+        const struct doc *conditions = bounded_list(
             validation, device, &item, FIELD(AllocatedDeviceStatus.conditions), CONDITIONS_MAX);
 
         validate_format(validation, device, &item, FIELD(AllocatedDeviceStatus.device),
@@ -396,12 +360,11 @@ static void check_device_statuses(
             issues_invalid(validation->issues, &item, GET(device, AllocatedDeviceStatus.device),
                 "must be an allocated device in the claim");
         }
-        if (has_device(list.items, i, device)) {
+        if (has_device(list->elements, item.index, device)) {
             issues_duplicate(validation->issues, &item, GET(device, AllocatedDeviceStatus.device));
         }
-        checked_conditions(validation,
-            conditions.count > 0 ? GET(device, AllocatedDeviceStatus.conditions) : NULL,
-            &conditions.at);
+        checked_conditions(
+            validation, conditions, PATH_TO(&item, AllocatedDeviceStatus.conditions));
         validate_length(validation, network, network_at, FIELD(NetworkDeviceData.interfaceName),
             INTERFACE_SIZE_MAX);
         validate_length(validation, network, network_at, FIELD(NetworkDeviceData.hardwareAddress),
@@ -415,23 +378,20 @@ static void check_allocation(
 {
     const struct doc *devices = GET(claim, ResourceResourceClaim.status.allocation.devices);
     const struct doc *requests = GET(claim, ResourceResourceClaim.spec.devices);
-    const struct location *allocation = PATH_TO(status, ResourceClaimStatus.allocation);
-    const struct location *at = PATH_TO(allocation, AllocationResult.devices);
-    struct list results = bounded_list(
+    const struct location *at = NESTED_PATH(status, ResourceClaimStatus.allocation.devices);
+    const struct doc *results = bounded_list(
         validation, devices, at, FIELD(DeviceAllocationResult.results), DEVICE_LIST_MAX);
-    struct list config = bounded_list(
+    const struct doc *config = bounded_list(
         validation, devices, at, FIELD(DeviceAllocationResult.config), 2 * DEVICE_LIST_MAX);
 
-    for (uint32_t i = 0; i < results.count; i++) {
-        struct location item = location_index(&results.at, i);
-
+    FOR_EACH_AT (result, item, results, PATH_TO(at, DeviceAllocationResult.results)) {
         check_reference(validation, requests,
-            GET_TEXT(&results.items[i], DeviceRequestAllocationResult.request),
+            GET_TEXT(result, DeviceRequestAllocationResult.request),
             PATH_TO(&item, DeviceRequestAllocationResult.request));
-        validate_format(validation, &results.items[i], &item,
-            FIELD(DeviceRequestAllocationResult.device), SCHEMA_FORMAT_dns_label);
+        validate_format(validation, result, &item, FIELD(DeviceRequestAllocationResult.device),
+            SCHEMA_FORMAT_dns_label);
     }
-    check_references(validation, requests, &config);
+    check_references(validation, requests, config, PATH_TO(at, DeviceAllocationResult.config));
 }
 
 void checked_resource_claim(
@@ -512,7 +472,6 @@ static void check_slice_nodes(
     const struct doc *name = GET(spec, ResourceSliceSpec.nodeName);
     const struct doc *all = GET(spec, ResourceSliceSpec.allNodes);
     const struct doc *selector = GET(spec, ResourceSliceSpec.nodeSelector);
-    const struct location *selector_at = PATH_TO(at, ResourceSliceSpec.nodeSelector);
     int count = (GET_TEXT(spec, ResourceSliceSpec.nodeName).size > 0) + (selector != NULL) +
                 GET_BOOL(spec, ResourceSliceSpec.allNodes);
 
@@ -521,7 +480,7 @@ static void check_slice_nodes(
             "must be either unset or set to a non-empty string");
     }
     if (selector != NULL && GET_COUNT(selector, NodeSelector.nodeSelectorTerms) != 1) {
-        validate_fail(validation, selector, selector_at, FIELD(NodeSelector.nodeSelectorTerms),
+        validate_fail(validation, spec, at, FIELD(ResourceSliceSpec.nodeSelector.nodeSelectorTerms),
             "must have exactly one node selector term");
     }
     if (all != NULL && !all->boolean) {
@@ -541,18 +500,15 @@ void checked_resource_slice(
 {
     const struct doc *spec = GET(value, ResourceSlice.spec);
     const struct location *spec_at = PATH_TO(at, ResourceSlice.spec);
-    const struct location *pool = PATH_TO(spec_at, ResourceSliceSpec.pool);
-    struct doc count = doc_int(GET_INT(spec, ResourceSliceSpec.pool.resourceSliceCount));
-    struct list devices = bounded_list(
+    const struct doc *devices = bounded_list(
         validation, spec, spec_at, FIELD(ResourceSliceSpec.devices), DEVICE_SLICE_DEVICES_MAX);
 
-    if (count.integer <= 0) {
-        issues_invalid(validation->issues, PATH_TO(pool, ResourcePool.resourceSliceCount), &count,
-            "must be greater than zero");
-    }
+    validate_range(validation, spec, spec_at, FIELD(ResourceSliceSpec.pool.resourceSliceCount), 1,
+        INT64_MAX, "must be greater than zero");
     validate_immutable(validation, FIELD(ResourceSlice.spec.pool.name));
     validate_immutable(validation, FIELD(ResourceSlice.spec.driver));
     validate_immutable(validation, FIELD(ResourceSlice.spec.nodeName));
     check_slice_nodes(validation, spec, spec_at);
-    check_unique(validation, &devices, FIELD(Device.name));
+    check_unique(
+        validation, devices, PATH_TO(spec_at, ResourceSliceSpec.devices), FIELD(Device.name));
 }

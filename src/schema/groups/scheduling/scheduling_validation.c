@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdio.h>
-
 #include "base/text.h"
 #include "schema/groups/scheduling/priority_class.h"
 #include "schema/validation/validate.h"
@@ -9,8 +7,6 @@
 static void check_system_class(struct validation *validation, struct bytes name)
 {
     const struct priority_class *class = priority_class_find(name);
-    const struct location *metadata = PATH_TO(NULL, Object.metadata);
-    struct location at = location_field(metadata, "name");
     struct arena *arena = validation->issues->arena;
     struct bytes why, detail;
 
@@ -28,7 +24,8 @@ static void check_system_class(struct validation *validation, struct bytes name)
         "priority class names with '" PRIORITY_CLASS_SYSTEM_PREFIX
         "' prefix are reserved for system use only. error: %.*s",
         TEXT_OF(why));
-    issues_forbidden(validation->issues, &at, detail.base == NULL ? "" : (const char *)detail.base);
+    validate_fail_forbidden(validation, NULL, FIELD(Object.metadata.name),
+        detail.base == NULL ? "" : (const char *)detail.base);
 }
 
 void checked_priority_value(
@@ -36,7 +33,6 @@ void checked_priority_value(
 {
     struct bytes name = GET_TEXT(validation->object, Object.metadata.name);
     int64_t number = value == NULL ? 0 : value->integer;
-    char detail[80];
 
     if (validation->old != NULL) {
         if (number != GET_INT(validation->old, PriorityClass.value)) {
@@ -45,9 +41,8 @@ void checked_priority_value(
     } else if (text_begins(name, PRIORITY_CLASS_SYSTEM_PREFIX)) {
         check_system_class(validation, name);
     } else if (number > PRIORITY_CLASS_VALUE_MAX) {
-        (void)snprintf(detail, sizeof detail,
+        issues_add(validation->issues, ISSUE_FORBIDDEN, at, NULL,
             "maximum allowed value of a user defined priority is %d", PRIORITY_CLASS_VALUE_MAX);
-        issues_forbidden(validation->issues, at, detail);
     }
 }
 

@@ -93,13 +93,11 @@ void checked_storage_class(
 {
     static const char *const policies[] = {"Delete", "Retain", NULL};
     static const char *const modes[] = {"Immediate", "WaitForFirstConsumer", NULL};
-    struct bytes policy = GET_TEXT(value, StorageClass.reclaimPolicy);
 
     check_parameters(
         validation, GET(value, StorageClass.parameters), PATH_TO(at, StorageClass.parameters));
-    if (policy.size > 0 && !schema_list_has(policies, policy)) {
-        issues_unsupported(
-            validation->issues, PATH_TO(at, StorageClass.reclaimPolicy), policy, policies);
+    if (GET_TEXT(value, StorageClass.reclaimPolicy).size > 0) {
+        validate_enum(validation, value, at, FIELD(StorageClass.reclaimPolicy), policies);
     }
     validate_enum_if_set(validation, value, at, FIELD(StorageClass.volumeBindingMode), modes);
 }
@@ -156,9 +154,8 @@ void checked_volume_attachment(
     } else if (has_name && has_inline) {
         issues_forbidden(validation->issues, below,
             "must specify exactly one of inlineVolumeSpec and persistentVolumeName");
-    } else if (has_name &&
-               GET_TEXT(source, VolumeAttachmentSource.persistentVolumeName).size == 0) {
-        validate_fail_required(validation, below,
+    } else if (has_name) {
+        validate_required(validation, source, below,
             FIELD(VolumeAttachmentSource.persistentVolumeName),
             "must specify non empty persistentVolumeName");
     }
@@ -179,19 +176,11 @@ static void check_tokens(
     struct places audiences = places_of_member(&validation->tree, tokens, "audience");
 
     FOR_EACH_AT (token, element, tokens, at) {
-        const struct doc *seconds = GET(token, StorageTokenRequest.expirationSeconds);
-        const struct location *audience = PATH_TO(&element, StorageTokenRequest.audience);
-
-        if (places_first(&audiences, GET_TEXT(token, StorageTokenRequest.audience)) <
-            element.index) {
-            struct doc shown = doc_string(GET_TEXT(token, StorageTokenRequest.audience));
-
-            issues_duplicate(validation->issues, audience, &shown);
-        }
-        if (seconds != NULL && seconds->integer < TOKEN_SECONDS_MIN) {
-            validate_fail(validation, token, &element, FIELD(StorageTokenRequest.expirationSeconds),
-                "may not specify a duration less than 10 minutes");
-        }
+        validate_unique(
+            validation, token, &element, FIELD(StorageTokenRequest.audience), &audiences);
+        validate_minimum(validation, GET(token, StorageTokenRequest.expirationSeconds),
+            PATH_TO(&element, StorageTokenRequest.expirationSeconds), TOKEN_SECONDS_MIN,
+            "may not specify a duration less than 10 minutes");
     }
 }
 
