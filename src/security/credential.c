@@ -25,11 +25,10 @@ void credential_name_token(const uint8_t hash[SHA256_SIZE], char out_id[CREDENTI
 
 void credential_name_bearer(struct bytes token, char out_id[CREDENTIAL_ID_MAX + 1])
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     uint8_t hash[SHA256_SIZE];
     struct jws jws;
 
-    arena_init(&arena, ARENA_MAX);
     if (jws_parse(token, &arena, &jws, NULL) == ERR_OK) {
         if (credential_read(tree_text(&jws.claims, "jti"), out_id) == ERR_OK) {
             return;

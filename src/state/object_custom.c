@@ -64,9 +64,8 @@ enum err object_custom_write(const struct schema_kind *kind, const struct doc *d
     const struct schema_kind *storage =
         kind->custom->has_conversion_webhook ? kind : kind->custom->storage;
     struct doc stored = *doc, metadata;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     if (storage->custom->stamp != kind->custom->stamp) {
         tree.err = prune(storage, arena, &stored);
     }

@@ -6,7 +6,6 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/doc_msgpack.h"
-#include "base/pack.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/resize/pod_size.h"
@@ -219,13 +218,12 @@ static void count_class(
 
 static void classify_pod(const struct update *update, struct arena *arena)
 {
-    AUTO(buffer_deinit) struct buffer packed = {0};
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = OBJECT_BODY_MAX};
     uint8_t id[OCCUPANCY_KIN_SIZE] = {0};
     struct object_owner controller;
     struct doc seen;
     enum err err = pick_read(object_body(update->pod->pod), pick_class, arena, &seen);
 
-    buffer_init(&packed, OBJECT_BODY_MAX);
     if (err == ERR_OK) {
         err = doc_msgpack_encode(&seen, DOC_WALK_AS_IS, &packed);
     }

@@ -15,13 +15,12 @@ struct object_key view_config_key(void)
 
 struct cluster_config view_config(const struct view *view)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct object_key key = view_config_key();
     const struct object *object = view_get(view, &key);
     struct cluster_config config = cluster_config_default;
     struct doc doc;
 
-    arena_init(&arena, ARENA_MAX);
     if (object != NULL &&
         object_doc_of(object, builtin_kind(KIND_CLUSTER_CONFIG), 0, &arena, &doc) == ERR_OK) {
         (void)!cluster_config_read(GET(&doc, ClusterConfig.spec), &config, NULL);

@@ -96,26 +96,27 @@ static enum err write_text(struct bytes value, struct buffer *out)
 
 static void encrypt_value(struct visit *visit, struct bytes place, struct doc *value)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
-    AUTO(buffer_deinit) struct buffer sealed = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = VALUE_MAX};
+    AUTO(buffer_deinit) struct buffer sealed = {.size_max = VALUE_MAX};
     uint8_t *copy;
-    enum err err;
 
     if (value->type != DOC_STRING) {
         return;
     }
-    buffer_init(&text, VALUE_MAX);
-    buffer_init(&sealed, VALUE_MAX);
-    err = write_text(doc_bytes(value), &text);
-    if (err == ERR_OK) {
-        err = seal_encrypt(visit->key, place, buffer_bytes(&text), &sealed);
+    visit->tree.err = write_text(doc_bytes(value), &text);
+    if (visit->tree.err != ERR_OK) {
+        return;
     }
-    if (err == ERR_OK) {
-        copy = arena_copy(visit->tree.arena, buffer_bytes(&sealed));
-        err = copy != NULL ? ERR_OK : ERR_NO_MEMORY;
-        *value = copy != NULL ? doc_binary(bytes_of(copy, sealed.size)) : *value;
+    visit->tree.err = seal_encrypt(visit->key, place, buffer_bytes(&text), &sealed);
+    if (visit->tree.err != ERR_OK) {
+        return;
     }
-    visit->tree.err = err;
+    copy = arena_copy(visit->tree.arena, buffer_bytes(&sealed));
+    if (copy == NULL) {
+        visit->tree.err = ERR_NO_MEMORY;
+        return;
+    }
+    *value = doc_binary(bytes_of(copy, sealed.size));
 }
 
 enum err secret_close(const struct seal_key *key, const uint8_t uid[OBJECT_UID_SIZE],
@@ -150,7 +151,7 @@ static enum err read_text(struct tree *tree, struct bytes text, struct doc *out_
 
 static void decrypt_value(struct visit *visit, struct bytes place, struct doc *value)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = VALUE_MAX};
     const uint8_t *id = value->type == DOC_BINARY ? seal_id_of(doc_bytes(value)) : NULL;
     const struct seal_key *key;
     enum err err = ERR_UNAVAILABLE;
@@ -158,7 +159,6 @@ static void decrypt_value(struct visit *visit, struct bytes place, struct doc *v
     if (id == NULL) {
         return;
     }
-    buffer_init(&text, VALUE_MAX);
     key = visit->keys->find(visit->keys->data, id);
     if (key != NULL) {
         err = seal_decrypt(key, place, doc_bytes(value), &text);

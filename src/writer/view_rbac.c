@@ -2,6 +2,7 @@
 #include "writer/view_rbac.h"
 
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 #define GROUP "rbac.authorization.k8s.io"
 
@@ -10,15 +11,11 @@ static enum err add_kind(const struct view *view, struct arena *arena, struct rb
 {
     const struct schema_kind *kind = schema_resource_find(
         bytes_of_string(GROUP), bytes_of_string("v1"), bytes_of_string(resource));
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(GROUP), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+    enum err err = view_list_resource(
+        &list, view, bytes_of_string(GROUP), bytes_of_string(resource), VIEW_ALL_NAMESPACES);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc *doc = arena_alloc(arena, sizeof *doc);
         struct object_key key;

@@ -531,15 +531,11 @@ enum err writing_change(
     CHECK(writing->operations[first].expected_revision == object_revision(change.before));
     writing->is_heartbeat =
         object_heartbeat_is(&writing->tree, &writing->operations[first].key, object, &old);
-    err = writing->tree.err;
-    if (err != ERR_OK) {
-        return err;
+    if (writing->tree.err != ERR_OK || writing->is_heartbeat) {
+        return writing->tree.err;
     }
-    if (!writing->is_heartbeat) {
-        err = admission_quota_charge(writing, change.kind, &old, object,
-            !change.is_whole && (change.part == NULL || part_is_of_spec(change.part)));
-    }
-    return err;
+    return admission_quota_charge(writing, change.kind, &old, object,
+        !change.is_whole && (change.part == NULL || part_is_of_spec(change.part)));
 }
 
 enum err writing_remove(struct writing *writing, const struct schema_kind *kind,

@@ -90,13 +90,12 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
 {
     struct arena *arena = writing->source.arena;
     struct arena_mark mark = arena_mark(arena);
-    AUTO(buffer_deinit) struct buffer payload = {0};
+    AUTO(buffer_deinit) struct buffer payload = {.size_max = OBJECT_BODY_MAX};
     bool is_delta = false;
     struct doc stored;
     uint8_t *copy;
     enum err err = to_stored(writing, kind, object, &stored);
 
-    buffer_init(&payload, OBJECT_BODY_MAX);
     if (err != ERR_OK) {
         return err;
     }

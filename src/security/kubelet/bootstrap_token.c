@@ -91,12 +91,11 @@ enum err bootstrap_token_decode(const struct doc *secret, uint64_t wall_ms, stru
     struct bootstrap_token *out_token)
 {
     struct bootstrap_token token = {0};
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
     if (!text_is(GET_TEXT(secret, Secret.type), "bootstrap.kubernetes.io/token")) {
         return ERR_INVALID;
     }
-    tree_init(&tree, arena);
     token.id = read_value(&tree, secret, "token-id");
     token.secret = read_value(&tree, secret, "token-secret");
     token.is_expired = is_expired(read_value(&tree, secret, "expiration"), wall_ms);

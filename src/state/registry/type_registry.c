@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "state/object_custom.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 /* -- CRDs by name ------------------------------------------------------------------------------ */
 
@@ -50,12 +51,8 @@ struct object *registry_definition_or_tombstone(
 static void begin_walk(
     struct registry_walk *walk, const struct view *view, const char *group, const char *resource)
 {
-    struct object_key_range range;
-
-    if (view == NULL ||
-        object_key_range_of(bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0),
-            &range) != ERR_OK ||
-        view_list_init(&walk->list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view == NULL || view_list_resource(&walk->list, view, bytes_of_string(group),
+                            bytes_of_string(resource), VIEW_ALL_NAMESPACES) != ERR_OK) {
         walk->list.left = 0;
     }
     walk->object = NULL;

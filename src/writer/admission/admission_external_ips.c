@@ -7,10 +7,11 @@
 #include "base/ip.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/network/system_ports.h"
 #include "state/view_config.h"
-#include "writer/metadata.h"
+#include "state/view_resource.h"
 
 /* The external IPs and ports of one version of a Service. */
 struct exposure {
@@ -62,8 +63,7 @@ static enum err read_exposure(const struct doc *service, struct arena *arena, st
         out->count += ip_read(doc_bytes(item), &out->ips[out->count]);
     }
     qsort(out->ips, out->count, sizeof *out->ips, compare_ips);
-    for (uint32_t i = 0; i < tree_count(out->ports); i++) {
-        const struct doc *port = &out->ports->elements[i];
+    FOR_EACH (port, out->ports) {
         uint16_t number = (uint16_t)GET_INT(port, ServicePort.port);
 
         out->has_port[!is_tcp(port)][number / 8] |= (uint8_t)(1 << number % 8);
@@ -106,8 +106,7 @@ static void check_machine(struct check *check, struct bytes address, int64_t own
         return;
     }
     node_ports = view_config(check->admission->writing->source.view).node_ports;
-    for (uint32_t i = 0; i < tree_count(check->now.ports); i++) {
-        const struct doc *port = &check->now.ports->elements[i];
+    FOR_EACH (port, check->now.ports) {
         int64_t number = GET_INT(port, ServicePort.port);
         bool is_system = is_tcp(port) && (system_ports_is_reserved(number) || number == own_port ||
                                              number == peer_port);
@@ -170,19 +169,13 @@ static enum err check_object(struct check *check, const struct object *object, c
     return err;
 }
 
-static enum err check_all(
-    struct check *check, const char *group, const char *resource, check_fn on_read)
+static enum err check_all(struct check *check, enum builtin kind, check_fn on_read)
 {
     const struct view *view = check->admission->writing->source.view;
-    struct object_key_range range;
     struct view_list list;
     const struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+    enum err err = view_list_kind(&list, view, builtin_kind(kind), VIEW_ALL_NAMESPACES);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && check->why[0] == '\0' && (object = view_list_next(&list)) != NULL) {
         err = check_object(check, object, on_read);
     }
@@ -203,10 +196,11 @@ static enum err find_conflict(struct check *check)
             return ERR_OK;
         }
     }
-    err = check_all(check, "networking.k8s.io", "servicecidrs", check_service_cidr);
-    if (err == ERR_OK) {
-        err = check_all(check, "", "nodes", check_node);
+    err = check_all(check, KIND_SERVICE_CIDR, check_service_cidr);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = check_all(check, KIND_NODE, check_node);
     return err != ERR_OK || servers == NULL ? err : check_object(check, servers, check_servers);
 }
 
@@ -220,17 +214,16 @@ enum err admission_external_ips_check(const struct admission *admission)
         return ERR_OK;
     }
     err = read_exposure(admission->old, check.arena, &check.old);
-    if (err == ERR_OK) {
-        err = read_exposure(admission->object, check.arena, &check.now);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = find_conflict(&check);
+    err = read_exposure(admission->object, check.arena, &check.now);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = find_conflict(&check);
     if (err != ERR_OK || check.why[0] == '\0') {
         return err;
     }
-    writing->failure =
-        failure_forbidden(check.arena, admission->kind, metadata_told_name(admission->object),
-            text_format(check.arena, "spec.externalIPs: %s", check.why));
-    return ERR_FORBIDDEN;
+    return admission_forbid(admission, text_format(check.arena, "spec.externalIPs: %s", check.why));
 }

@@ -12,6 +12,7 @@
 #include "schema/field/field.h"
 #include "schema/pod/pod_resources.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 #define ANNOTATION "kubernetes.io/limit-ranger"
 
@@ -24,16 +25,11 @@ enum err admission_limits_read(
     const struct view *view, struct bytes namespace, struct tree *tree, struct doc *out_limits)
 {
     const struct schema_kind *kind = builtin_kind(KIND_LIMIT_RANGE);
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), namespace, &range);
+    enum err err = view_list_kind(&list, view, kind, namespace);
 
     *out_limits = doc_array();
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc doc;
 
@@ -161,7 +157,7 @@ struct amounts {
 
 /* A comma-separated list of violations. */
 struct violations {
-    struct buffer text;
+    struct buffer *text;
     uint32_t count;
 };
 
@@ -178,18 +174,13 @@ static struct formatted as_text(const struct quantity *quantity)
     return formatted;
 }
 
-static void violations_deinit(struct violations *violations)
-{
-    buffer_deinit(&violations->text);
-}
-
 /* Start another violation, and return the buffer for its text. */
 static struct buffer *begin(struct violations *violations)
 {
     if (violations->count++ > 0) {
-        append(&violations->text, ", ");
+        append(violations->text, ", ");
     }
-    return &violations->text;
+    return violations->text;
 }
 
 static void check_min(
@@ -352,15 +343,15 @@ static void check_spec(
 static struct bytes check_limits(
     struct tree *tree, const struct doc *limits, const struct doc *object, bool is_claim)
 {
-    AUTO(violations_deinit) struct violations violations = {0};
+    AUTO(buffer_deinit) struct buffer buffer = {.size_max = TEXT_MAX};
+    struct violations violations = {.text = &buffer};
     struct bytes text;
 
-    buffer_init(&violations.text, TEXT_MAX);
     for (uint32_t i = 0; i < tree_count(limits) && violations.count == 0; i++) {
         check_spec(&violations, GET(&limits->elements[i], LimitRange.spec.limits),
             GET(object, Object.spec), is_claim);
     }
-    text = buffer_bytes(&violations.text);
+    text = buffer_bytes(&buffer);
     return violations.count > 1 ? text_format(tree->arena, "[%.*s]", TEXT_OF(text))
                                 : text_format(tree->arena, "%.*s", TEXT_OF(text));
 }

@@ -12,6 +12,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/view_config.h"
+#include "state/view_resource.h"
 #include "writer/admission/admission_limits.h"
 #include "writer/admission/admission_priority.h"
 #include "writer/admission/admission_runtime.h"
@@ -31,15 +32,6 @@ static struct failure forbid(struct tree *tree, const struct doc *pod, struct by
 }
 
 /* -- The service account ----------------------------------------------------------------------- */
-
-static struct object *find_account(
-    const struct view *view, struct bytes namespace, struct bytes name)
-{
-    struct object_key key = {
-        .resource = bytes_of_string("serviceaccounts"), .namespace = namespace, .name = name};
-
-    return view_get(view, &key);
-}
 
 static struct bytes account_of(const struct doc *pod)
 {
@@ -192,7 +184,8 @@ static enum err fill_account(struct tree *tree, const struct admission_pod *admi
     struct doc *pod, struct doc *spec, struct failure *out_failure)
 {
     struct bytes name = account_of(pod);
-    struct object *object = find_account(admission->view, admission->namespace, name);
+    struct object *object =
+        view_get_named(admission->view, "", "serviceaccounts", admission->namespace, name);
     const struct schema_kind *kind = builtin_kind(KIND_SERVICE_ACCOUNT);
     struct doc account = doc_object();
     const struct doc *secrets;
@@ -382,20 +375,6 @@ enum err admission_pod_check_security(struct tree *tree, const struct admission_
     return tree->err;
 }
 
-/* -- LimitRanges ------------------------------------------------------------------------------- */
-
-static enum err check_limits(
-    struct tree *tree, const struct doc *limits, const struct doc *pod, struct failure *out_failure)
-{
-    struct bytes why = admission_limits_check_pod(tree, limits, pod);
-
-    if (tree->err == ERR_OK && why.size > 0) {
-        *out_failure = forbid(tree, pod, why);
-        return ERR_FORBIDDEN;
-    }
-    return tree->err;
-}
-
 /* -- Initial status ---------------------------------------------------------------------------- */
 
 static struct doc gated_condition(struct tree *tree, struct bytes now)
@@ -480,14 +459,19 @@ enum err admission_pod_check(struct tree *tree, const struct admission_pod *admi
     const struct doc *pod, struct failure *out_failure)
 {
     struct doc limits;
+    struct bytes why;
     enum err err = admission_limits_read(admission->view, admission->namespace, tree, &limits);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = check_limits(tree, &limits, pod, out_failure);
-    if (err != ERR_OK) {
-        return err;
+    why = admission_limits_check_pod(tree, &limits, pod);
+    if (tree->err != ERR_OK) {
+        return tree->err;
+    }
+    if (why.size > 0) {
+        *out_failure = forbid(tree, pod, why);
+        return ERR_FORBIDDEN;
     }
     return admission_pod_check_security(tree, admission, pod, out_failure);
 }

@@ -7,27 +7,27 @@
 #include "writer/admission/admission_pod.h"
 
 static void keep_if_unset(
-    struct tree *tree, struct doc *object, const struct doc *old, const char *name)
+    struct tree *tree, struct doc *object, const struct doc *old, field_id field)
 {
-    if (tree_at(object, name) == NULL && tree_at(old, name) != NULL) {
-        tree_set(tree, object, name, *tree_at(old, name));
+    if (field_get(object, field) == NULL && field_get(old, field) != NULL) {
+        field_put(tree, object, field, *field_get(old, field));
     }
 }
 
 /* An update may omit fields that admission set at creation, so restore them. */
 static void prepare_pod(struct tree *tree, const char *part, const struct doc *old, struct doc *pod)
 {
-    const char *name = part == NULL ? "spec" : "status";
-    struct doc half = tree_shallow(tree, tree_at(pod, name));
+    field_id field = part == NULL ? FIELD(Pod.spec) : FIELD(Pod.status);
+    struct doc half = tree_shallow(tree, field_get(pod, field));
 
     if (part == NULL) {
-        keep_if_unset(tree, &half, tree_at(old, name), "priority");
-        keep_if_unset(tree, &half, tree_at(old, name), "preemptionPolicy");
+        keep_if_unset(tree, &half, GET(old, Pod.spec), FIELD(PodSpec.priority));
+        keep_if_unset(tree, &half, GET(old, Pod.spec), FIELD(PodSpec.preemptionPolicy));
         admission_pod_tolerate(tree, &half);
     } else {
-        keep_if_unset(tree, &half, tree_at(old, name), "qosClass");
+        keep_if_unset(tree, &half, GET(old, Pod.status), FIELD(PodStatus.qosClass));
     }
-    tree_set(tree, pod, name, half);
+    field_put(tree, pod, field, half);
 }
 
 /* Only the finalize subresource changes a namespace's finalizers. */

@@ -6,6 +6,7 @@
 #include "schema/field/field.h"
 #include "schema/groups/scheduling/priority_class.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 
 static const char *const group = "scheduling.k8s.io", *const resource = "priorityclasses";
 
@@ -15,14 +16,6 @@ struct resolved {
     int64_t priority;
     struct bytes policy;
 };
-
-static struct object *find_class(const struct view *view, struct bytes name)
-{
-    struct object_key key = object_key_of(group, resource, "", "");
-
-    key.name = name;
-    return view_get(view, &key);
-}
 
 static enum err read_class(struct tree *tree, const struct object *object, bool *out_is_default,
     struct resolved *out_resolved)
@@ -52,16 +45,12 @@ static enum err read_class(struct tree *tree, const struct object *object, bool 
 static enum err find_default(
     struct tree *tree, const struct view *view, struct resolved *out_resolved)
 {
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
     bool is_found = false;
-    enum err err = object_key_range_of(
-        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+    enum err err = view_list_resource(
+        &list, view, bytes_of_string(group), bytes_of_string(resource), VIEW_ALL_NAMESPACES);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct resolved resolved;
         bool is_default = false;
@@ -95,7 +84,7 @@ static enum err resolve_class(struct tree *tree, const struct view *view, struct
         out_resolved->priority = system->value;
         return ERR_OK;
     }
-    object = find_class(view, name);
+    object = view_get_named(view, group, resource, VIEW_NO_NAMESPACE, name);
     if (object == NULL) {
         *out_why =
             text_format(tree->arena, "no PriorityClass with name %.*s was found", TEXT_OF(name));

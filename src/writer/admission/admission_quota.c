@@ -9,6 +9,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 #include "writer/writing.h"
 
 enum { MS_PER_S = 1000 };
@@ -16,12 +17,7 @@ enum { MS_PER_S = 1000 };
 static enum err find_quotas(
     const struct view *view, struct bytes namespace, struct view_list *out_list)
 {
-    const struct schema_kind *kind = builtin_kind(KIND_RESOURCE_QUOTA);
-    struct object_key_range range;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), namespace, &range);
-
-    return err == ERR_OK ? view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0) : err;
+    return view_list_kind(out_list, view, builtin_kind(KIND_RESOURCE_QUOTA), namespace);
 }
 
 bool admission_quota_is_kept(const struct view *view, struct bytes namespace)
@@ -145,16 +141,10 @@ static enum err count_kind(const struct view *view, struct tree *tree, int64_t n
     const struct schema_kind *kind, struct admission_quota_item *quota, int64_t *end)
 {
     struct bytes namespace = GET_TEXT(&quota->doc, ResourceQuota.metadata.namespace);
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->stored_group), bytes_of_string(kind->plural), namespace, &range);
+    enum err err = view_list_kind(&list, view, kind, namespace);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     if (err != ERR_OK) {
         return err;
     }
@@ -407,10 +397,10 @@ static enum err charge_quota(struct writing *writing, struct admission_quota_ite
     struct arena_mark mark = arena_mark(writing->source.arena);
     struct admission_quota_line *before =
         arena_alloc_array(writing->source.arena, quota->lines_count, sizeof *before);
-    enum err err = before == NULL ? ERR_NO_MEMORY : ERR_OK;
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (before == NULL) {
+        return ERR_NO_MEMORY;
     }
     CHECK(old != NULL || now != NULL);
     CHECK(!is_asked || now != NULL); /* A deletion is never denied. */
@@ -424,11 +414,12 @@ static enum err charge_quota(struct writing *writing, struct admission_quota_ite
     if (err == ERR_OK && is_asked) {
         err = check_left(writing, kind, quota, before, now);
     }
-    if (err != ERR_OK || !is_changed(quota, before) || quota->place != 0) {
-        if (err == ERR_OK) {
-            arena_release(writing->source.arena, mark);
-        }
+    if (err != ERR_OK) {
         return err;
+    }
+    if (!is_changed(quota, before) || quota->place != 0) {
+        arena_release(writing->source.arena, mark);
+        return ERR_OK;
     }
     err = writing_put(writing, builtin_kind(KIND_RESOURCE_QUOTA), quota->before, NULL, &quota->doc);
     if (err != ERR_OK) {

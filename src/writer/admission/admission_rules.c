@@ -45,11 +45,9 @@ static enum err check_containers(const struct admission *admission)
     if (count <= POD_LIMITS_CONTAINERS_MAX || count <= count_containers(admission->old)) {
         return ERR_OK;
     }
-    writing->failure = failure_forbidden(writing->source.arena, admission->kind,
-        metadata_told_name(admission->object),
-        text_format(writing->source.arena, "too many containers: %u, the limit is %d", count,
-            POD_LIMITS_CONTAINERS_MAX));
-    return ERR_FORBIDDEN;
+    return admission_forbid(
+        admission, text_format(writing->source.arena, "too many containers: %u, the limit is %d",
+                       count, POD_LIMITS_CONTAINERS_MAX));
 }
 
 static enum err fill_pod(const struct admission *admission)
@@ -120,18 +118,17 @@ static enum err check_claim(const struct admission *admission)
     struct writing *writing = admission->writing;
     struct bytes namespace = GET_TEXT(admission->object, Object.metadata.namespace), why;
     struct doc limits;
-    enum err err = ERR_OK;
+    enum err err;
 
-    if (admission->old == NULL || !is_same(admission, FIELD(Object.spec))) {
-        err = admission_limits_read(writing->source.view, namespace, &writing->tree, &limits);
-        why = admission_limits_check_claim(&writing->tree, &limits, admission->object);
-        if (err == ERR_OK && why.size > 0) {
-            writing->failure = failure_forbidden(
-                writing->source.arena, admission->kind, metadata_told_name(admission->object), why);
-            err = ERR_FORBIDDEN;
-        }
+    if (admission->old != NULL && is_same(admission, FIELD(Object.spec))) {
+        return writing->tree.err;
     }
-    return err != ERR_OK ? err : writing->tree.err;
+    err = admission_limits_read(writing->source.view, namespace, &writing->tree, &limits);
+    if (err != ERR_OK) {
+        return err;
+    }
+    why = admission_limits_check_claim(&writing->tree, &limits, admission->object);
+    return why.size > 0 ? admission_forbid(admission, why) : writing->tree.err;
 }
 
 /* Expanding a claim requires a StorageClass that allows it. */
@@ -176,7 +173,7 @@ static enum err admit_node(const struct admission *admission)
     static const char *const key = "node.kubernetes.io/not-ready";
     struct tree *tree = &admission->writing->tree;
     struct doc *spec = tree_object_in(tree, admission->object, "spec");
-    const struct doc *given = spec == NULL ? NULL : GET(spec, NodeSpec.taints);
+    const struct doc *given = GET(spec, NodeSpec.taints);
     struct doc taints = doc_array();
     struct doc taint = doc_object();
 
@@ -224,12 +221,11 @@ static enum err check_priority_class(const struct admission *admission)
 static enum err admit_service(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
-    const struct doc *metadata = doc_get(admission->object, bytes_of_string("metadata"));
     struct service_alloc alloc = {.view = writing->source.view,
         .made = writing->operations,
         .made_count = writing->count,
-        .namespace = GET_TEXT(metadata, ObjectMeta.namespace),
-        .name = GET_TEXT(metadata, ObjectMeta.name),
+        .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
+        .name = GET_TEXT(admission->object, Object.metadata.name),
         .old = admission->old,
         .now = writing->now};
     enum err err;

@@ -12,6 +12,7 @@
 #ifndef WRITER_ADMISSION_ADMISSION_RULES_H
 #define WRITER_ADMISSION_ADMISSION_RULES_H
 
+#include "writer/metadata.h"
 #include "writer/writing.h"
 
 struct admission {
@@ -21,6 +22,16 @@ struct admission {
     struct doc *object;    /* Has its defaults; to be changed in place. */
     struct bytes suffix;   /* A random suffix for generated names, set by admission_rules_fill(). */
 };
+
+/* Deny the write with 403 and the reason `why`. Returns ERR_FORBIDDEN. */
+static inline enum err admission_forbid(const struct admission *admission, struct bytes why)
+{
+    struct writing *writing = admission->writing;
+
+    writing->failure = failure_forbidden(
+        writing->source.arena, admission->kind, metadata_told_name(admission->object), why);
+    return ERR_FORBIDDEN;
+}
 
 /* Apply the built-in mutations that precede policies and webhooks. A repeated call draws no random
  * bytes, which would change later objects of the command and invalidate their webhook results.

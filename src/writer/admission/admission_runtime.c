@@ -6,15 +6,7 @@
 #include "schema/field/field.h"
 #include "schema/quantity.h"
 #include "state/object_doc.h"
-
-static struct object *find_class(const struct view *view, struct bytes name)
-{
-    struct object_key key = {.group = bytes_of_string("node.k8s.io"),
-        .resource = bytes_of_string("runtimeclasses"),
-        .name = name};
-
-    return view_get(view, &key);
-}
+#include "state/view_resource.h"
 
 static enum err forbid(struct tree *tree, struct bytes why, struct bytes *out_why)
 {
@@ -104,7 +96,9 @@ enum err admission_runtime_fill(
     struct tree *tree, const struct view *view, struct doc *spec, struct bytes *out_why)
 {
     struct bytes name = GET_TEXT(spec, PodSpec.runtimeClassName);
-    struct object *object = name.size == 0 ? NULL : find_class(view, name);
+    struct object *object = name.size == 0 ? NULL
+                                           : view_get_named(view, "node.k8s.io", "runtimeclasses",
+                                                 VIEW_NO_NAMESPACE, name);
     struct doc class = doc_object();
     enum err err;
 

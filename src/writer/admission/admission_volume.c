@@ -2,18 +2,18 @@
 #include "writer/admission/admission_volume.h"
 
 #include "base/pick.h"
-#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
 #include "schema/storage/claim_source.h"
+#include "state/view_resource.h"
 #include "writer/admission/class/admission_class.h"
 
 /* Add the finalizer unless the object has it. */
 static void add_finalizer(struct tree *tree, struct doc *object, const char *finalizer)
 {
     struct doc *metadata = tree_object_in(tree, object, "metadata");
-    const struct doc *before = metadata == NULL ? NULL : GET(metadata, ObjectMeta.finalizers);
+    const struct doc *before = GET(metadata, ObjectMeta.finalizers);
     struct doc finalizers = before == NULL ? doc_array() : tree_shallow(tree, before);
     struct doc name = doc_text(finalizer);
 
@@ -64,8 +64,8 @@ enum err admission_volume_check_expansion(const struct view *view, const struct 
     const struct doc *claim, struct arena *arena, const char **out_refusal)
 {
     static const struct pick wanted[] = {{"allowVolumeExpansion", NULL}, {NULL, NULL}};
-    struct object_key key = object_key_of("storage.k8s.io", "storageclasses", "", "");
-    const struct object *class;
+    const struct doc *name = claim_source_class(claim);
+    const struct object *class = NULL;
     struct doc doc = doc_null();
     enum err err = ERR_OK;
 
@@ -77,9 +77,10 @@ enum err admission_volume_check_expansion(const struct view *view, const struct 
         *out_refusal = "Only bound persistent volume claims can be expanded";
         return ERR_OK;
     }
-    key.name = claim_source_class(claim) == NULL ? bytes_of(NULL, 0)
-                                                 : doc_bytes(claim_source_class(claim));
-    class = key.name.size == 0 ? NULL : view_get(view, &key);
+    if (name != NULL && name->count > 0) {
+        class = view_get_named(
+            view, "storage.k8s.io", "storageclasses", VIEW_NO_NAMESPACE, doc_bytes(name));
+    }
     if (class != NULL) {
         err = pick_read(object_body(class), wanted, arena, &doc);
     }

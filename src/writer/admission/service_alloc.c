@@ -3,7 +3,6 @@
 
 #include "base/check.h"
 #include "base/sha256.h"
-#include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -54,13 +53,12 @@ void service_alloc_put(struct allocation *allocation, const struct object_key *k
 {
     struct arena *arena = allocation->tree->arena;
     struct operation *operation = add_operation(allocation);
-    struct buffer body;
+    struct buffer body = {.size_max = OBJECT_BODY_MAX};
     uint8_t *copy;
 
     if (operation == NULL) {
         return;
     }
-    buffer_init(&body, OBJECT_BODY_MAX);
     allocation->err = object_doc_pack(doc, arena, &body);
     copy = allocation->err == ERR_OK ? arena_copy(arena, buffer_bytes(&body)) : NULL;
     *operation = (struct operation){.kind = OPERATION_PUT,
@@ -124,24 +122,26 @@ enum err service_alloc_holder(const struct view *view, struct bytes namespace, s
 
 /* -- Values that an update keeps --------------------------------------------------------------- */
 
-static bool is_same(const struct doc *a, const struct doc *b, const char *name)
+static bool is_empty(const struct doc *value)
 {
-    const struct doc *left = tree_at(a, name), *right = tree_at(b, name);
-    bool has_left =
-        left != NULL && !(left->type != DOC_BOOL && left->type != DOC_INT && left->count == 0);
-    bool has_right =
-        right != NULL && !(right->type != DOC_BOOL && right->type != DOC_INT && right->count == 0);
-
-    return has_left && has_right ? doc_is_equal(left, right) : has_left == has_right;
+    return value == NULL ||
+           (value->type != DOC_BOOL && value->type != DOC_INT && value->count == 0);
 }
 
-static void copy_member(
-    struct allocation *allocation, struct doc *to, const struct doc *from, const char *name)
+static bool is_same(const struct allocation *allocation, field_id field)
 {
-    const struct doc *value = tree_at(from, name);
+    const struct doc *left = field_get(allocation->spec, field);
+    const struct doc *right = field_get(allocation->before, field);
+
+    return (is_empty(left) && is_empty(right)) || doc_is_equal(left, right);
+}
+
+static void keep(struct allocation *allocation, field_id field)
+{
+    const struct doc *value = field_get(allocation->before, field);
 
     if (value != NULL) {
-        tree_set(allocation->tree, to, name, *value);
+        field_put(allocation->tree, allocation->spec, field, *value);
     }
 }
 
@@ -192,11 +192,11 @@ static void keep_given(struct allocation *allocation)
 
     if (allocation->needs.has_address && allocation->needed.has_address) {
         if (GET_TEXT(spec, ServiceSpec.clusterIP).size == 0) {
-            copy_member(allocation, spec, allocation->before, "clusterIP");
+            keep(allocation, FIELD(ServiceSpec.clusterIP));
         }
         if (GET_COUNT(spec, ServiceSpec.clusterIPs) == 0 &&
-            is_same(spec, allocation->before, "clusterIP")) {
-            copy_member(allocation, spec, allocation->before, "clusterIPs");
+            is_same(allocation, FIELD(ServiceSpec.clusterIP))) {
+            keep(allocation, FIELD(ServiceSpec.clusterIPs));
         }
     }
     if (allocation->needs.has_node_ports && allocation->needed.has_node_ports) {
@@ -204,7 +204,7 @@ static void keep_given(struct allocation *allocation)
     }
     if (allocation->needs.has_health_port && allocation->needed.has_health_port &&
         GET_INT(spec, ServiceSpec.healthCheckNodePort) == 0) {
-        copy_member(allocation, spec, allocation->before, "healthCheckNodePort");
+        keep(allocation, FIELD(ServiceSpec.healthCheckNodePort));
     }
 }
 
@@ -214,8 +214,8 @@ static void follow_first_address(struct allocation *allocation)
     struct bytes first = GET_TEXT(allocation->spec, ServiceSpec.clusterIP);
     bool has_list = GET_COUNT(allocation->spec, ServiceSpec.clusterIPs) > 0;
     bool is_changed = allocation->before != NULL &&
-                      !is_same(allocation->spec, allocation->before, "clusterIP") &&
-                      is_same(allocation->spec, allocation->before, "clusterIPs");
+                      !is_same(allocation, FIELD(ServiceSpec.clusterIP)) &&
+                      is_same(allocation, FIELD(ServiceSpec.clusterIPs));
     struct doc list = doc_array();
 
     if (first.size > 0 && (!has_list || is_changed)) {
@@ -229,10 +229,10 @@ static void follow_first_address(struct allocation *allocation)
 /* -- Fields that a change of type clears ------------------------------------------------------- */
 
 /* Remove the field, unless the client also changed it; validation then rejects the update. */
-static void drop(struct allocation *allocation, const char *name)
+static void drop(struct allocation *allocation, field_id field)
 {
-    if (is_same(allocation->spec, allocation->before, name)) {
-        (void)doc_object_remove(allocation->spec, bytes_of_string(name));
+    if (is_same(allocation, field)) {
+        (void)doc_object_remove(allocation->spec, bytes_of_string(field_key(field)));
     }
 }
 
@@ -241,8 +241,8 @@ static void drop_node_ports(struct allocation *allocation)
     const struct doc *before = GET(allocation->before, ServiceSpec.ports);
     struct doc *ports = tree_member(allocation->spec, "ports");
 
-    for (uint32_t i = 0; i < tree_count(ports); i++) {
-        int64_t number = GET_INT(&ports->elements[i], ServicePort.nodePort);
+    FOR_EACH (port, ports) {
+        int64_t number = GET_INT(port, ServicePort.nodePort);
 
         if (number != 0 && !has_node_port(before, number)) {
             return;
@@ -255,27 +255,27 @@ static void drop_node_ports(struct allocation *allocation)
 
 static void drop_others(struct allocation *allocation)
 {
-    static const char *const of_address[] = {
-        "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"};
     const struct service_needs *now = &allocation->needs, *before = &allocation->needed;
 
-    for (size_t i = 0;
-         before->has_address && !now->has_address && i < sizeof of_address / sizeof *of_address;
-         i++) {
-        drop(allocation, of_address[i]);
+    if (before->has_address && !now->has_address) {
+        drop(allocation, FIELD(ServiceSpec.clusterIP));
+        drop(allocation, FIELD(ServiceSpec.clusterIPs));
+        drop(allocation, FIELD(ServiceSpec.ipFamilies));
+        drop(allocation, FIELD(ServiceSpec.ipFamilyPolicy));
+        drop(allocation, FIELD(ServiceSpec.internalTrafficPolicy));
     }
     if (before->has_node_ports && !now->has_node_ports) {
         drop_node_ports(allocation);
     }
     if (before->has_health_port && !now->has_health_port) {
-        drop(allocation, "healthCheckNodePort");
+        drop(allocation, FIELD(ServiceSpec.healthCheckNodePort));
     }
     if (before->is_balanced && !now->is_balanced) {
-        drop(allocation, "allocateLoadBalancerNodePorts");
-        drop(allocation, "loadBalancerClass");
+        drop(allocation, FIELD(ServiceSpec.allocateLoadBalancerNodePorts));
+        drop(allocation, FIELD(ServiceSpec.loadBalancerClass));
     }
     if (before->is_outside && !now->is_outside) {
-        drop(allocation, "externalTrafficPolicy");
+        drop(allocation, FIELD(ServiceSpec.externalTrafficPolicy));
     }
 }
 

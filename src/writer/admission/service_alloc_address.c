@@ -12,7 +12,9 @@
 #include "base/ip.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/validation/validate.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 #define GROUP "networking.k8s.io"
 #define MANAGED_BY "ipaddress.kubernetes.io/managed-by"
@@ -108,15 +110,11 @@ static enum err read_ranges(const struct allocation *allocation, struct ranges *
 {
     struct arena *arena = allocation->tree->arena;
     uint32_t pending = count_pending(allocation->grant);
-    struct object_key_range range;
     struct view_list list;
     const struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(GROUP), bytes_of_string("servicecidrs"), bytes_of(NULL, 0), &range);
+    enum err err = view_list_resource(&list, allocation->grant->view, bytes_of_string(GROUP),
+        bytes_of_string("servicecidrs"), VIEW_ALL_NAMESPACES);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, allocation->grant->view, &range, bytes_of(NULL, 0), 0);
-    }
     if (err != ERR_OK) {
         return err;
     }
@@ -169,7 +167,7 @@ struct doc service_alloc_address(
 enum err service_alloc_is_stale(
     const struct view *view, const struct object *address, struct arena *arena, bool *out_is_stale)
 {
-    const struct doc *labels, *manager, *parent, *addresses;
+    const struct doc *parent;
     struct object_key key;
     struct doc doc, spec;
     enum err err = object_doc_of(address, builtin_kind(KIND_IP_ADDRESS), 0, arena, &doc);
@@ -178,17 +176,14 @@ enum err service_alloc_is_stale(
     if (err != ERR_OK || object_key_decode(object_key_encoded(address), &key) != ERR_OK) {
         return err;
     }
-    labels = GET(&doc, IPAddress.metadata.labels);
-    manager = labels == NULL ? NULL : doc_get(labels, bytes_of_string(MANAGED_BY));
     parent = GET(&doc, IPAddress.spec.parentRef);
-    if (manager == NULL || !tree_is_word(doc_bytes(manager), MANAGER)) {
+    if (!tree_is_word(tree_text(GET(&doc, IPAddress.metadata.labels), MANAGED_BY), MANAGER)) {
         return ERR_OK;
     }
     err = service_alloc_holder(view, GET_TEXT(parent, ParentReference.namespace),
         GET_TEXT(parent, ParentReference.name), arena, &spec);
-    addresses = GET(&spec, ServiceSpec.clusterIPs);
     *out_is_stale = err == ERR_OK;
-    FOR_EACH (item, addresses) {
+    FOR_EACH (item, GET_LIST(&spec, ServiceSpec.clusterIPs)) {
         if (bytes_are_equal(doc_bytes(item), key.name)) {
             *out_is_stale = false;
         }
@@ -269,13 +264,12 @@ static bool pick_in(
 
 static void refuse(struct allocation *allocation, struct bytes address, const char *why)
 {
-    struct location spec = location_field(NULL, KEY_OF(Object.spec)),
-                    at = location_field(&spec, KEY_OF(ServiceSpec.clusterIPs));
     char detail[200];
 
     (void)snprintf(detail, sizeof detail, "failed to allocate IP %.*s: %s", (int)address.size,
         address.base, why);
-    issues_invalid(allocation->issues, &at, GET(allocation->spec, ServiceSpec.clusterIPs), detail);
+    issues_invalid(allocation->issues, NESTED_PATH(NULL, Service.spec.clusterIPs),
+        GET(allocation->spec, ServiceSpec.clusterIPs), detail);
 }
 
 /* Allocate the address that the client requested. */
@@ -324,9 +318,7 @@ static struct bytes policy_of(const struct allocation *allocation)
 
 static void refuse_policy(struct allocation *allocation, const char *why)
 {
-    const struct location *spec = PATH_TO(NULL, Object.spec);
-
-    issues_invalid(allocation->issues, PATH_TO(spec, ServiceSpec.ipFamilyPolicy),
+    issues_invalid(allocation->issues, NESTED_PATH(NULL, Service.spec.ipFamilyPolicy),
         GET(allocation->spec, ServiceSpec.ipFamilyPolicy), why);
 }
 
@@ -370,39 +362,39 @@ static void set_policy(struct allocation *allocation)
 }
 
 /* On a switch to SingleStack, cut a list that the client left unchanged to its first element. */
-static void keep_first(struct allocation *allocation, const char *name)
+static void keep_first(struct allocation *allocation, field_id field)
 {
-    const struct doc *now = tree_at(allocation->spec, name);
-    const struct doc *before = tree_at(allocation->before, name);
+    const struct doc *now = field_get(allocation->spec, field);
+    const struct doc *before = field_get(allocation->before, field);
     struct doc list = doc_array();
 
     if (tree_count(now) > 1 && before != NULL && doc_is_equal(now, before)) {
         tree_append(allocation->tree, &list, now->elements[0]);
-        tree_set(allocation->tree, allocation->spec, name, list);
+        field_put(allocation->tree, allocation->spec, field, list);
     }
 }
 
-static bool is_reduced(const struct allocation *allocation, const char *name)
+static bool is_reduced(const struct allocation *allocation, field_id field)
 {
-    uint32_t now = tree_count(tree_at(allocation->spec, name));
+    uint32_t now = tree_count(field_get(allocation->spec, field));
 
-    return now > 0 && now < tree_count(tree_at(allocation->before, name));
+    return now > 0 && now < tree_count(field_get(allocation->before, field));
 }
 
 /* Check that ipFamilyPolicy fits the number of addresses and families. */
 static void check_policy(struct allocation *allocation)
 {
     if (!tree_is_word(policy_of(allocation), "SingleStack")) {
-        if (is_reduced(allocation, "clusterIPs")) {
+        if (is_reduced(allocation, FIELD(ServiceSpec.clusterIPs))) {
             refuse_policy(allocation, "must be 'SingleStack' to release the secondary cluster IP");
         }
-        if (is_reduced(allocation, "ipFamilies")) {
+        if (is_reduced(allocation, FIELD(ServiceSpec.ipFamilies))) {
             refuse_policy(allocation, "must be 'SingleStack' to release the secondary IP family");
         }
         return;
     }
-    keep_first(allocation, "clusterIPs");
-    keep_first(allocation, "ipFamilies");
+    keep_first(allocation, FIELD(ServiceSpec.clusterIPs));
+    keep_first(allocation, FIELD(ServiceSpec.ipFamilies));
     if (GET_COUNT(allocation->spec, ServiceSpec.clusterIPs) == 2) {
         refuse_policy(allocation, "must be 'RequireDualStack' or 'PreferDualStack' when multiple "
                                   "cluster IPs are specified");
@@ -425,13 +417,11 @@ static void infer_families(
     struct allocation *allocation, const struct ranges *ranges, struct doc *list)
 {
     const struct doc *addresses = GET(allocation->spec, ServiceSpec.clusterIPs);
-    const struct location *spec = PATH_TO(NULL, Object.spec);
-    const struct location *at_list = PATH_TO(spec, ServiceSpec.clusterIPs);
+    const struct location *at_list = NESTED_PATH(NULL, Service.spec.clusterIPs);
 
     for (uint32_t i = list->count; !allocation->needs.is_headless && i < tree_count(addresses);
          i++) {
         struct location at = location_index(at_list, i);
-        char detail[48];
         struct ip ip;
 
         if (!ip_read(doc_bytes(&addresses->elements[i]), &ip)) {
@@ -441,28 +431,23 @@ static void infer_families(
             add_family(allocation, list, family_of(&ip));
             continue;
         }
-        (void)snprintf(detail, sizeof detail, "%s is not configured on this cluster",
-            families[family_of(&ip)]);
-        issues_invalid(allocation->issues, &at, addresses, detail);
+        issues_add(allocation->issues, ISSUE_INVALID, &at, addresses,
+            "%s is not configured on this cluster", families[family_of(&ip)]);
     }
 }
 
 static void check_families(
     struct allocation *allocation, const struct ranges *ranges, const struct doc *list)
 {
-    const struct location *spec = PATH_TO(NULL, Object.spec);
-    const struct location *at_list = PATH_TO(spec, ServiceSpec.ipFamilies);
+    const struct location *at_list = NESTED_PATH(NULL, Service.spec.ipFamilies);
 
     if (tree_is_word(policy_of(allocation), "RequireDualStack") &&
         !(ranges->has[0] && ranges->has[1])) {
         refuse_policy(allocation, "this cluster is not configured for dual-stack services");
     }
-    for (uint32_t i = 0; i < list->count; i++) {
-        struct location at = location_index(at_list, i);
-
-        if (!ranges->has[family_named(doc_bytes(&list->elements[i]))]) {
-            issues_invalid(
-                allocation->issues, &at, &list->elements[i], "not configured on this cluster");
+    FOR_EACH_AT (family, at, list, at_list) {
+        if (!ranges->has[family_named(doc_bytes(family))]) {
+            issues_invalid(allocation->issues, &at, family, "not configured on this cluster");
         }
     }
 }

@@ -5,7 +5,6 @@
  */
 #include "writer/admission/service_alloc_impl.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -147,13 +146,11 @@ static void take_requested(
     struct allocation *allocation, struct claims *claims, int64_t number, const struct location *at)
 {
     struct doc value = doc_int(number);
-    char detail[120];
 
     if (!port_range_has(claims->range, number) && !is_in(&claims->had, number)) {
-        (void)snprintf(detail, sizeof detail,
+        issues_add(allocation->issues, ISSUE_INVALID, at, &value,
             "provided port is not in the valid range. The range of valid ports is %d-%d",
             claims->range.first, claims->range.last);
-        issues_invalid(allocation->issues, at, &value, detail);
     } else if (is_reserved(number)) {
         issues_invalid(allocation->issues, at, &value, "provided port is reserved for the cluster");
     } else if (!take(allocation, claims, number) && allocation->err == ERR_OK) {

@@ -7,6 +7,7 @@
 #include "schema/field/field.h"
 #include "state/object_custom.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 
 #define APPROVAL "api-approved.kubernetes.io"
 
@@ -208,15 +209,13 @@ static const struct doc *find_version(const struct doc *object, const struct doc
 static bool is_in_use(const struct admission *admission, struct bytes version)
 {
     const struct doc *spec = GET(admission->object, CustomResourceDefinition.spec);
-    struct object_key_range range;
     const struct object *object;
     struct view_list list;
 
-    if (object_key_range_of(GET_TEXT(spec, CustomResourceDefinitionSpec.group),
-            GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural), bytes_of(NULL, 0),
-            &range) != ERR_OK ||
-        view_list_init(&list, admission->writing->source.view, &range, bytes_of(NULL, 0), 0) !=
-            ERR_OK) {
+    if (view_list_resource(&list, admission->writing->source.view,
+            GET_TEXT(spec, CustomResourceDefinitionSpec.group),
+            GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural),
+            VIEW_ALL_NAMESPACES) != ERR_OK) {
         return true;
     }
     while ((object = view_list_next(&list)) != NULL) {

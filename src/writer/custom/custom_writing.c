@@ -8,23 +8,8 @@
 #include "state/level.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 #include "writer/metadata.h"
-
-static enum err refuse(const struct admission *admission, struct bytes why)
-{
-    admission->writing->failure = failure_forbidden(admission->writing->source.arena,
-        admission->kind, metadata_told_name(admission->object), why);
-    return ERR_FORBIDDEN;
-}
-
-static enum err list_resource(
-    struct view_list *list, const struct view *view, struct bytes group, struct bytes resource)
-{
-    struct object_key_range range;
-    enum err err = object_key_range_of(group, resource, bytes_of(NULL, 0), &range);
-
-    return err == ERR_OK ? view_list_init(list, view, &range, bytes_of(NULL, 0), 0) : err;
-}
 
 /* -- The cluster level ------------------------------------------------------------------------- */
 
@@ -40,8 +25,8 @@ enum err custom_writing_check_level(const struct admission *admission)
     if (admission->old != NULL || view_level(source->view) >= level) {
         return ERR_OK;
     }
-    err = list_resource(
-        &list, source->view, bytes_of_string(LEVEL_GROUP), bytes_of_string(LEVEL_RESOURCE));
+    err = view_list_resource(&list, source->view, bytes_of_string(LEVEL_GROUP),
+        bytes_of_string(LEVEL_RESOURCE), VIEW_ALL_NAMESPACES);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct level_record record = level_of(object);
         struct object_key key;
@@ -52,10 +37,11 @@ enum err custom_writing_check_level(const struct admission *admission)
                 TEXT_OF(key.name), TEXT_OF(record.version));
         }
     }
-    return err != ERR_OK ? err
-                         : refuse(admission, text_format(source->arena,
-                                                 "all servers must run reckon %s or newer%.*s",
-                                                 level_version(level), TEXT_OF(lagging)));
+    return err != ERR_OK
+               ? err
+               : admission_forbid(admission,
+                     text_format(source->arena, "all servers must run reckon %s or newer%.*s",
+                         level_version(level), TEXT_OF(lagging)));
 }
 
 /* -- Custom resources -------------------------------------------------------------------------- */
@@ -101,12 +87,12 @@ enum err custom_writing_admit(const struct admission *admission)
     if (definition == NULL) {
         return writes_definition(writing, name)
                    ? ERR_OK
-                   : refuse(admission,
+                   : admission_forbid(admission,
                          bytes_of_string("its custom resource definition does not exist"));
     }
     if (admission->old == NULL && object_peek_has(definition, "metadata", "deletionTimestamp") &&
         !writes_definition(writing, name)) {
-        return refuse(admission,
+        return admission_forbid(admission,
             bytes_of_string("create not allowed while custom resource definition is terminating"));
     }
     return custom_writing_guard(writing, kind);
@@ -119,9 +105,9 @@ static enum err drop_objects(struct writing *writing, const struct doc *spec)
 {
     const struct object *object;
     struct view_list list;
-    enum err err = list_resource(&list, writing->source.view,
+    enum err err = view_list_resource(&list, writing->source.view,
         GET_TEXT(spec, CustomResourceDefinitionSpec.group),
-        GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural));
+        GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural), VIEW_ALL_NAMESPACES);
 
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct operation operation = {.kind = OPERATION_DELETE,
@@ -138,19 +124,18 @@ static enum err drop_objects(struct writing *writing, const struct doc *spec)
 /* Build the tombstone of a deleted CRD: its names and versions, without schemas. */
 static struct doc tombstone_of(struct tree *tree, const struct doc *doc)
 {
-    const struct doc *from = GET(doc, CustomResourceDefinition.spec),
-                     *given = GET(from, CustomResourceDefinitionSpec.versions);
+    const struct doc *from = GET(doc, CustomResourceDefinition.spec);
     struct doc names = tree_shallow(tree, GET(doc, CustomResourceDefinition.status.acceptedNames));
     struct doc result = doc_object(), spec = doc_object(), status = doc_object();
     struct doc versions = doc_array(), conditions = doc_array(), established = doc_object();
 
-    for (uint32_t i = 0; i < tree_count(given); i++) {
+    FOR_EACH (given, GET_LIST(from, CustomResourceDefinitionSpec.versions)) {
         struct doc version = doc_object();
 
-        tree_set_some(tree, &version, "name",
-            GET_TEXT(&given->elements[i], CustomResourceDefinitionVersion.name));
+        tree_set_some(
+            tree, &version, "name", GET_TEXT(given, CustomResourceDefinitionVersion.name));
         SET_FIELD(tree, &version, CustomResourceDefinitionVersion.storage,
-            doc_bool(GET_BOOL(&given->elements[i], CustomResourceDefinitionVersion.storage)));
+            doc_bool(GET_BOOL(given, CustomResourceDefinitionVersion.storage)));
         tree_append(tree, &versions, version);
     }
     tree_set_some(tree, &spec, "group", GET_TEXT(from, CustomResourceDefinitionSpec.group));

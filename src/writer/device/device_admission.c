@@ -9,8 +9,10 @@
 #include "schema/builtin.h"
 #include "schema/device/device_limits.h"
 #include "schema/field/field.h"
+#include "schema/validation/validate.h"
 #include "state/level.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 #include "writer/device/device_selector.h"
 #include "writer/metadata.h"
 
@@ -43,9 +45,9 @@ static void check_expression(
 }
 
 /* Skip oversized lists, which schema validation rejects. */
-static uint32_t count_within(const struct doc *list, uint32_t count_max)
+static const struct doc *bounded(const struct doc *list, uint32_t count_max)
 {
-    return tree_count(list) <= count_max ? tree_count(list) : 0;
+    return tree_count(list) <= count_max ? list : NULL;
 }
 
 static void check_selectors(
@@ -54,9 +56,8 @@ static void check_selectors(
     const struct doc *selectors = GET(owner, DeviceClassSpec.selectors);
     const struct location *at = PATH_TO(owner_at, DeviceClassSpec.selectors);
 
-    for (uint32_t i = 0; i < count_within(selectors, DEVICE_LIST_MAX); i++) {
-        const struct doc *cel = GET(&selectors->elements[i], DeviceSelector.cel);
-        struct location item = location_index(at, i);
+    FOR_EACH_AT (selector, item, bounded(selectors, DEVICE_LIST_MAX), at) {
+        const struct doc *cel = GET(selector, DeviceSelector.cel);
         struct location field = location_field(&item, "cel.expression");
 
         if (cel != NULL) {
@@ -67,9 +68,8 @@ static void check_selectors(
 
 static bool allows_admin_access(const struct admission *admission)
 {
-    const struct object_key key = {.resource = bytes_of_string("namespaces"),
-        .name = GET_TEXT(admission->object, Object.metadata.namespace)};
-    const struct object *namespace = view_get(admission->writing->source.view, &key);
+    const struct object *namespace = view_get_named(admission->writing->source.view, "",
+        "namespaces", VIEW_NO_NAMESPACE, GET_TEXT(admission->object, Object.metadata.namespace));
     struct bytes value;
 
     return namespace != NULL &&
@@ -85,18 +85,15 @@ static void check_requests(const struct admission *admission, const char *path)
     /* Kubernetes reports admin access at the path of a claim, also for a template. */
     struct location claim_at = location_field(NULL, "spec.devices.requests");
 
-    for (uint32_t i = 0; i < count_within(requests, DEVICE_LIST_MAX); i++) {
-        const struct doc *exactly = GET(&requests->elements[i], DeviceRequest.exactly);
-        const struct doc *alternatives = GET(&requests->elements[i], DeviceRequest.firstAvailable);
-        struct location item = location_index(&at, i);
+    FOR_EACH_AT (request, item, bounded(requests, DEVICE_LIST_MAX), &at) {
+        const struct doc *exactly = GET(request, DeviceRequest.exactly);
+        const struct doc *alternatives = GET(request, DeviceRequest.firstAvailable);
         const struct location *list_at = PATH_TO(&item, DeviceRequest.firstAvailable);
-        struct location claim_item = location_index(&claim_at, i);
+        struct location claim_item = location_index(&claim_at, item.index);
 
         check_selectors(exactly, PATH_TO(&item, DeviceRequest.exactly), issues);
-        for (uint32_t k = 0; k < count_within(alternatives, DEVICE_ALTERNATIVES_MAX); k++) {
-            struct location alternative = location_index(list_at, k);
-
-            check_selectors(&alternatives->elements[k], &alternative, issues);
+        FOR_EACH_AT (alternative, one, bounded(alternatives, DEVICE_ALTERNATIVES_MAX), list_at) {
+            check_selectors(alternative, &one, issues);
         }
         if (admission->old == NULL && GET_BOOL(exactly, ExactDeviceRequest.adminAccess) &&
             !allows_admin_access(admission)) {
@@ -111,12 +108,11 @@ static void check_versions(const struct doc *slice, struct issues *issues)
     const struct doc *devices = GET(slice, ResourceSlice.spec.devices);
     struct location at = location_field(NULL, "spec.devices");
 
-    for (uint32_t i = 0; i < count_within(devices, DEVICE_SLICE_DEVICES_MAX); i++) {
-        const struct doc *attributes = GET(&devices->elements[i], Device.attributes);
-        struct location item = location_index(&at, i),
-                        map = location_field(&item, KEY_OF(Device.attributes));
+    FOR_EACH_AT (device, item, bounded(devices, DEVICE_SLICE_DEVICES_MAX), &at) {
+        const struct doc *attributes = bounded(GET(device, Device.attributes), DEVICE_LIST_MAX);
+        struct location map = location_field(&item, KEY_OF(Device.attributes));
 
-        for (uint32_t k = 0; k < count_within(attributes, DEVICE_LIST_MAX); k++) {
+        for (uint32_t k = 0; k < tree_count(attributes); k++) {
             const struct doc *version = GET(&attributes->members[k].value, DeviceAttribute.version);
             struct location key = location_key(&map, doc_key(&attributes->members[k]));
 
@@ -208,35 +204,22 @@ static enum err find_held(
     return err;
 }
 
-static enum err refuse(const struct admission *admission, struct bytes why)
-{
-    struct writing *writing = admission->writing;
-
-    writing->failure = failure_forbidden(
-        writing->source.arena, admission->kind, metadata_told_name(admission->object), why);
-    return ERR_FORBIDDEN;
-}
-
 static enum err check_free(const struct admission *admission, const struct doc *results)
 {
     const struct writing_source *source = &admission->writing->source;
     const struct doc *held = NULL;
     const struct object *claim;
-    struct object_key_range range;
     struct view_list list;
-    enum err err = object_key_range_of(bytes_of_string(DEVICE_GROUP),
-        bytes_of_string("resourceclaims"), bytes_of(NULL, 0), &range);
+    enum err err = view_list_resource(&list, source->view, bytes_of_string(DEVICE_GROUP),
+        bytes_of_string("resourceclaims"), VIEW_ALL_NAMESPACES);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, source->view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && held == NULL && (claim = view_list_next(&list)) != NULL) {
         err = names_a_pool(claim, results) ? find_held(claim, results, &held) : ERR_OK;
     }
     if (held == NULL) {
         return err;
     }
-    return refuse(
+    return admission_forbid(
         admission, text_format(source->arena, "device %.*s/%.*s/%.*s is allocated to another claim",
                        TEXT_OF(GET_TEXT(held, DeviceRequestAllocationResult.driver)),
                        TEXT_OF(GET_TEXT(held, DeviceRequestAllocationResult.pool)),
@@ -293,7 +276,7 @@ enum err device_admission_allocate(const struct admission *admission)
         if (!GET_BOOL(&results->elements[i], DeviceRequestAllocationResult.adminAccess)) {
             err = advance_epoch(admission->writing, &results->elements[i]);
         } else if (!allows_admin_access(admission)) {
-            err = refuse(admission, bytes_of_string(ADMIN_ACCESS_DETAIL));
+            err = admission_forbid(admission, bytes_of_string(ADMIN_ACCESS_DETAIL));
         }
     }
     return err;

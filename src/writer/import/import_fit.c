@@ -6,6 +6,7 @@
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 
 static const char *const default_marks[] = {"storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
@@ -13,11 +14,7 @@ static const char *const default_marks[] = {"storageclass.kubernetes.io/is-defau
 
 static bool list_all(const struct view *view, const struct schema_kind *kind, struct view_list *out)
 {
-    struct object_key_range range;
-
-    return object_key_range_of(bytes_of_string(kind->group), bytes_of_string(kind->plural),
-               bytes_of(NULL, 0), &range) == ERR_OK &&
-           view_list_init(out, view, &range, bytes_of(NULL, 0), 0) == ERR_OK;
+    return view_list_kind(out, view, kind, VIEW_ALL_NAMESPACES) == ERR_OK;
 }
 
 static bool is_default(const struct doc *class)

@@ -6,23 +6,24 @@
 #include "schema/pod/pod_resources.h"
 #include "schema/resize/pod_size.h"
 
-static const char *const lists[] = {"containers", "initContainers"};
+static const field_id lists[] = {FIELD(PodSpec.containers), FIELD(PodSpec.initContainers)};
 
 enum { REGULAR, INIT, LISTS };
 
 static struct doc merge_container(
     struct tree *tree, const struct doc *old, const struct doc *requested)
 {
-    static const char *const names[] = {"name", "resources", "resizePolicy"};
+    static const field_id fields[] = {
+        FIELD(Container.name), FIELD(Container.resources), FIELD(Container.resizePolicy)};
     struct doc container = tree_shallow(tree, old);
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0] && tree->err == ERR_OK; i++) {
-        const struct doc *value = tree_at(requested, names[i]);
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0] && tree->err == ERR_OK; i++) {
+        const struct doc *value = field_get(requested, fields[i]);
 
         if (value != NULL) {
-            tree_set(tree, &container, names[i], *value);
+            field_put(tree, &container, fields[i], *value);
         } else {
-            (void)doc_object_remove(&container, bytes_of_string(names[i]));
+            (void)doc_object_remove(&container, bytes_of_string(field_key(fields[i])));
         }
     }
     return container;
@@ -31,7 +32,7 @@ static struct doc merge_container(
 void resize_request_merge(struct tree *tree, struct doc *spec, const struct doc *requested)
 {
     for (unsigned k = 0; k < LISTS; k++) {
-        const struct doc *old = tree_at(spec, lists[k]), *from = tree_at(requested, lists[k]);
+        const struct doc *old = field_get(spec, lists[k]), *from = field_get(requested, lists[k]);
         struct doc containers = doc_array();
 
         for (uint32_t i = 0; i < tree_count(from); i++) {
@@ -41,7 +42,7 @@ void resize_request_merge(struct tree *tree, struct doc *spec, const struct doc 
                     : from->elements[i]);
         }
         if (tree_count(old) > 0 || containers.count > 0) {
-            tree_set(tree, spec, lists[k], containers);
+            field_put(tree, spec, lists[k], containers);
         }
     }
 }
@@ -80,18 +81,19 @@ static bool can_be_resized(const struct doc *pod)
 static void check_removals(const struct doc *before, const struct doc *now,
     const struct location *container, struct issues *issues)
 {
-    static const char *const parts[] = {"requests", "limits"};
+    static const field_id parts[] = {
+        FIELD(ResourceRequirements.requests), FIELD(ResourceRequirements.limits)};
     const struct location *resources = PATH_TO(container, Container.resources);
 
     for (size_t k = 0; k < sizeof parts / sizeof parts[0]; k++) {
-        const struct doc *old = tree_at(GET(before, Container.resources), parts[k]);
-        const struct doc *kept = tree_at(GET(now, Container.resources), parts[k]);
-        struct location at = location_field(resources, parts[k]);
+        const struct doc *old = field_get(GET(before, Container.resources), parts[k]);
+        const struct doc *kept = field_get(GET(now, Container.resources), parts[k]);
+        struct location at = location_field(resources, field_key(parts[k]));
 
         for (uint32_t i = 0; i < tree_count(old); i++) {
             if (doc_get(kept, doc_key(&old->members[i])) == NULL) {
-                issues_add(
-                    issues, ISSUE_FORBIDDEN, &at, NULL, "resource %s cannot be removed", parts[k]);
+                issues_add(issues, ISSUE_FORBIDDEN, &at, NULL, "resource %s cannot be removed",
+                    field_key(parts[k]));
                 break;
             }
         }
@@ -164,9 +166,9 @@ void resize_request_check(const struct doc *old, const struct doc *pod, struct i
         return;
     }
     for (unsigned k = 0; k < LISTS; k++) {
-        struct location at = location_field(spec, lists[k]);
+        struct location at = location_field(spec, field_key(lists[k]));
 
-        check_order(tree_at(before, lists[k]), tree_at(now, lists[k]), &at, issues);
+        check_order(field_get(before, lists[k]), field_get(now, lists[k]), &at, issues);
     }
     if (issues->count > count) {
         return;
@@ -179,8 +181,8 @@ void resize_request_check(const struct doc *old, const struct doc *pod, struct i
         issues_forbidden(issues, spec, "Pod running on node without support for resize");
     }
     for (unsigned k = 0; k < LISTS; k++) {
-        const struct doc *old_list = tree_at(before, lists[k]), *list = tree_at(now, lists[k]);
-        struct location at = location_field(spec, lists[k]);
+        const struct doc *old_list = field_get(before, lists[k]), *list = field_get(now, lists[k]);
+        struct location at = location_field(spec, field_key(lists[k]));
 
         for (uint32_t i = 0; i < tree_count(list); i++) {
             struct location item = location_index(&at, i);

@@ -542,9 +542,7 @@ static bool has_pod_rule(const struct view *view, enum webhook_type type)
 
     begin_walk(&walk, view, type);
     while ((webhook = next_webhook(&walk)) != NULL) {
-        for (uint32_t i = 0; i < tree_count(webhook->match.rules); i++) {
-            const struct doc *rule = &webhook->match.rules->elements[i];
-
+        FOR_EACH (rule, webhook->match.rules) {
             if (names(rule, "operations", "CREATE") && names(rule, "apiGroups", "") &&
                 (names(rule, "resources", "pods") || names(rule, "resources", "pods/*") ||
                     names(rule, "resources", "*/*"))) {

@@ -144,7 +144,7 @@ static enum err take_object(
     struct bytes why = compare_identity(conversion, object, &returned);
     struct error error = {0};
     struct doc pruned;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     bool is_changed;
     enum err err;
 
@@ -152,7 +152,6 @@ static enum err take_object(
         return fail(conversion, object,
             text_format(arena, "returned invalid object at index %u: %.*s", index, TEXT_OF(why)));
     }
-    tree_init(&tree, arena);
     is_changed = restore_metadata(&tree, object, &returned);
     err = tree.err != ERR_OK
               ? tree.err
@@ -184,10 +183,9 @@ static enum err convert(struct webhook_conversion *conversion, struct doc *objec
     const struct webhook_request request = {
         .target = &target, .content = &content, .operation = ""};
     const struct webhook_call *call;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err = read_target(conversion, &target);
 
-    tree_init(&tree, arena);
     tree_set_some(&tree, &content, "desiredAPIVersion", object_doc_version(conversion->to, arena));
     tree_set(&tree, &content, "objects", *objects);
     if (err != ERR_OK || tree.err != ERR_OK) {
@@ -263,12 +261,16 @@ static enum err keep_converted(
     struct doc stored;
     enum err err = object_custom_write(conversion->to, doc, conversion->arena, &stored);
 
-    if (err == ERR_OK) {
-        err = object_doc_pack(&stored, conversion->arena, &body);
+    if (err != ERR_OK) {
+        return err;
     }
-    converted = err == ERR_OK ? calloc(1, sizeof *converted) : NULL;
+    err = object_doc_pack(&stored, conversion->arena, &body);
+    if (err != ERR_OK) {
+        return err;
+    }
+    converted = calloc(1, sizeof *converted);
     if (converted == NULL) {
-        return err == ERR_OK ? ERR_NO_MEMORY : err;
+        return ERR_NO_MEMORY;
     }
     converted->definition_revision = object_revision(conversion->definition);
     converted->object = object_create(&(struct object_parts){.key = object_key_encoded(object),

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/view_resource.h"
 
 /* Get the creation time of a class that is marked as the default; empty for other classes. */
 static enum err read_default(
@@ -13,7 +14,6 @@ static enum err read_default(
     static const struct pick metadata[] = {
         {"annotations", NULL}, {"creationTimestamp", NULL}, {NULL, NULL}};
     static const struct pick fields[] = {{"metadata", metadata}, {NULL, NULL}};
-    const struct doc *annotations, *value;
     struct doc doc;
     enum err err = pick_read(object_body(class), fields, arena, &doc);
 
@@ -21,9 +21,7 @@ static enum err read_default(
     if (err != ERR_OK) {
         return err;
     }
-    annotations = GET(&doc, Object.metadata.annotations);
-    value = annotations == NULL ? NULL : doc_get(annotations, bytes_of_string(key));
-    if (value != NULL && value->type == DOC_STRING && text_is(doc_bytes(value), "true")) {
+    if (text_is(tree_text(GET(&doc, Object.metadata.annotations), key), "true")) {
         *out = GET_TEXT(&doc, Object.metadata.creationTimestamp);
     }
     return ERR_OK;
@@ -32,17 +30,12 @@ static enum err read_default(
 enum err admission_class_find_default(const struct view *view, const struct schema_kind *kind,
     const char *annotation, struct arena *arena, struct bytes *out_name)
 {
-    struct object_key_range range;
     struct view_list list;
     const struct object *class;
     struct bytes newest = bytes_of(NULL, 0);
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+    enum err err = view_list_kind(&list, view, kind, VIEW_ALL_NAMESPACES);
 
     *out_name = bytes_of(NULL, 0);
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (class = view_list_next(&list)) != NULL) {
         struct bytes created;
         struct object_key key;

@@ -8,6 +8,7 @@
 #include "schema/field/field.h"
 #include "state/level.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 #include "writer/admission/dynamic/admission_suspension.h"
 
 struct admission_invocation {
@@ -33,12 +34,9 @@ bool admission_chain_has_rules(const struct view *view)
 static void list_resource(
     const struct view *view, const char *group, const char *resource, struct view_list *out_list)
 {
-    struct object_key_range range;
-    enum err err = object_key_range_of(
-        bytes_of_string(group), bytes_of_string(resource), bytes_of(NULL, 0), &range);
+    enum err err = view_list_resource(
+        out_list, view, bytes_of_string(group), bytes_of_string(resource), VIEW_ALL_NAMESPACES);
 
-    CHECK(err == ERR_OK);
-    err = view_list_init(out_list, view, &range, bytes_of(NULL, 0), 0);
     CHECK(err == ERR_OK);
 }
 

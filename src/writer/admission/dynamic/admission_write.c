@@ -5,6 +5,7 @@
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/groups/autoscaling/scale.h"
 #include "state/object_heartbeat.h"
 #include "writer/metadata.h"
 
@@ -170,11 +171,6 @@ static struct doc reference_to(struct tree *tree, const struct doc *object)
     return reference;
 }
 
-static const char *replicas_path(const struct schema_kind *kind)
-{
-    return kind->custom != NULL ? kind->custom->spec_replicas_path : "spec.replicas";
-}
-
 static struct doc scale_of(struct tree *tree, const char *path, const struct doc *object)
 {
     const struct doc *desired = tree_at(object, path);
@@ -201,8 +197,8 @@ void admission_write_present(struct tree *tree, struct admission_request *reques
         return;
     }
     if (text_is(part, "scale")) {
-        stand_in->old = scale_of(tree, replicas_path(kind), request->old);
-        stand_in->object = scale_of(tree, replicas_path(kind), request->object);
+        stand_in->old = scale_of(tree, scale_desired_path(kind), request->old);
+        stand_in->object = scale_of(tree, scale_desired_path(kind), request->object);
         request->old = &stand_in->old;
     } else if (text_is(part, "binding") || text_is(part, "eviction")) {
         stand_in->object = reference_to(tree, request->old);
@@ -239,7 +235,7 @@ static void take_binding(struct tree *tree, const struct doc *binding, struct do
 static void take_scale(
     struct tree *tree, const struct doc *scale, const struct admission *admission)
 {
-    struct bytes rest = bytes_of_string(replicas_path(admission->kind)), name;
+    struct bytes rest = bytes_of_string(scale_desired_path(admission->kind)), name;
     struct doc copy, *field = &copy;
 
     if (tree->err == ERR_OK) {

@@ -81,14 +81,15 @@ static enum err compile(struct admission_policy *policy, const struct cel_type *
     err = admission_match_read(
         match != NULL ? match : GET(spec, MutatingAdmissionPolicyBindingSpec.matchResources), false,
         &policy->arena, &policy->match);
-    if (err == ERR_OK) {
-        err =
-            admission_conditions_init(&policy->conditions, conditions, has_params, &policy->arena);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK) {
-        err = admission_environment_init(&environment, object_type, has_params ? params_type : NULL,
-            GET_COUNT(spec, MutatingAdmissionPolicySpec.variables), &policy->arena);
+    err = admission_conditions_init(&policy->conditions, conditions, has_params, &policy->arena);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = admission_environment_init(&environment, object_type, has_params ? params_type : NULL,
+        GET_COUNT(spec, MutatingAdmissionPolicySpec.variables), &policy->arena);
     environment.has_initializers = HAS(spec, MutatingAdmissionPolicySpec.mutations);
     for (enum policy_part part = 0; part < POLICY_PARTS && err == ERR_OK; part++) {
         err = compile_part(policy, part, &environment);

@@ -9,6 +9,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 #include "writer/metadata.h"
 
 enum { DOC_MEMORY_MAX = 256 << 20 };
@@ -142,16 +143,14 @@ static enum err run_selected(struct policy_call *call, const struct schema_kind 
 {
     const struct writing_source *source = &call->chain->writing->source;
     struct label_selector selector;
-    struct object_key_range range;
     const struct object *object;
     struct view_list list;
     enum err result = label_selector_read(
         GET(call->binding->spec, ValidatingAdmissionPolicyBindingSpec.paramRef.selector),
         source->arena, &selector);
 
-    if (result != ERR_OK ||
-        object_key_range_of(key->group, key->resource, key->namespace, &range) != ERR_OK ||
-        view_list_init(&list, source->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (result != ERR_OK || view_list_resource(&list, source->view, key->group, key->resource,
+                                key->namespace) != ERR_OK) {
         return result;
     }
     while ((object = view_list_next(&list)) != NULL) {

@@ -86,10 +86,11 @@ static enum err run_mutation(const struct policy_call *call, uint32_t index, str
     struct doc patch, patched;
     enum err err = admission_chain_subject(call->chain, call->resource, &subject);
 
-    if (err == ERR_OK) {
-        err = admission_expression_evaluate_doc(
-            &call->policy->expressions[POLICY_MUTATIONS][index], &scope, &patch, out_why);
+    if (err != ERR_OK) {
+        return err;
     }
+    err = admission_expression_evaluate_doc(
+        &call->policy->expressions[POLICY_MUTATIONS][index], &scope, &patch, out_why);
     if (err != ERR_OK) {
         return err;
     }
