@@ -2,6 +2,7 @@
 /* Determines the field manager of a request and updates managedFields. */
 #include "api/exchange_write_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "schema/managed_fields.h"
@@ -73,16 +74,12 @@ bool exchange_read_author(struct exchange *exchange, struct field_manager *out_f
 bool exchange_track_fields(struct exchange *exchange, const struct doc *old)
 {
     struct field_manager field_manager;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     enum err err;
 
     if (!exchange_read_author(exchange, &field_manager)) {
         return false;
     }
-    tree_init(&tree, &exchange->arena);
     err = field_manager_update(&tree, exchange->route.kind, &field_manager, old, &exchange->doc);
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-    }
-    return err == ERR_OK;
+    return exchange_check(exchange, err);
 }

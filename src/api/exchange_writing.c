@@ -4,6 +4,7 @@
 
 #include "api/admission/exchange_admission.h"
 #include "api/apply/exchange_stage.h"
+#include "api/errors/exchange_errors.h"
 #include "writer/metadata.h"
 
 enum { SALT_SIZE = 16, HTTP_TOO_LARGE = 413 };
@@ -33,8 +34,7 @@ bool exchange_begin_writing(struct exchange *exchange, struct writing *out_writi
         .meter = exchange_meter_renew(exchange)};
     enum err err = exchange_find_encryption_key(exchange, &source.seal);
 
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return false;
     }
     writing_init(out_writing, &source);
@@ -76,8 +76,7 @@ void exchange_write_all(
 
     buffer_clear(&exchange->command);
     err = writing_encode(writing, &exchange->command);
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
     if (exchange->stage != NULL) {
@@ -91,9 +90,8 @@ void exchange_write_all(
 
 bool exchange_set_revision(struct exchange *exchange)
 {
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     metadata_set_revision(&tree, &exchange->doc, exchange->write.revision);
     if (tree.err != ERR_OK) {
         /* ERR_TOO_BIG would wrongly suggest that the write was rejected. */

@@ -7,6 +7,7 @@
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 enum { RETRY_S = 10 };
 
@@ -35,15 +36,10 @@ static enum err find(
 {
     const struct schema_kind *kind = builtin_kind(KIND_POD_DISRUPTION_BUDGET);
     struct bytes namespace = GET_TEXT(pod, Pod.metadata.namespace);
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), namespace, &range);
+    enum err err = view_list_kind(&list, view, kind, namespace);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct label_selector selector;
         struct doc doc;

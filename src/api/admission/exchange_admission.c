@@ -66,14 +66,13 @@ void exchange_admission_note_pruned(struct exchange *exchange, const struct issu
     struct doc *annotations = &exchange->admission.annotations;
     struct bytes text = bytes_of_string("");
     uint32_t named = 0;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     while (named < unknown->count && text.size + unknown->items[named].field.size < PRUNED_MAX) {
         text = text_format(&exchange->arena, "%.*s%s%.*s", TEXT_OF(text), named > 0 ? ", " : "",
             TEXT_OF(unknown->items[named].field));
         named++;
     }
-    tree_init(&tree, &exchange->arena);
     *annotations = annotations->type == DOC_OBJECT ? *annotations : doc_object();
     tree_set(&tree, annotations, ORIGIN_PRUNED,
         named == unknown->count ? doc_string(text)

@@ -55,9 +55,8 @@ bool exchange_admit_proxy(struct exchange *exchange)
 {
     struct bytes rest = exchange->proxied, path = {0};
     struct doc options = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     (void)text_next(&rest, '?', &path);
     tree_set_some(&tree, &options, "path", path);
     if (tree.err != ERR_OK) {

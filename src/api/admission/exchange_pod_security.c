@@ -33,9 +33,8 @@ void exchange_advise_security(struct exchange *exchange)
     struct pod_security security;
     struct doc namespace;
     struct bytes text;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     if (pod == NULL || exchange->view == NULL ||
         admission_pod_namespace(exchange->view, exchange->route.namespace, &tree, &namespace) !=
             ERR_OK) {

@@ -4,7 +4,7 @@
  * write, which the authorizer (node_rights.h) does not see. For example, a node cannot change its
  * taints or protected labels to attract pods.
  */
-#include "api/answer.h"
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
 #include "api/node_rights.h"
@@ -18,17 +18,8 @@ enum { LABELS_SHOWN_MAX = 32 };
 
 static bool forbid(struct exchange *exchange, struct bytes name, struct bytes why)
 {
-    const struct schema_kind *kind = exchange->route.kind;
-    struct failure failure =
-        failure_make(&exchange->arena, 403, "Forbidden", "%.*s \"%.*s\" is forbidden: %.*s",
-            TEXT_OF(failure_resource(&exchange->arena, kind)), TEXT_OF(name), TEXT_OF(why));
-
-    failure.has_details = true;
-    failure.name = name;
-    failure.group = bytes_of_string(kind->group);
-    failure.kind = bytes_of_string(kind->plural);
-    exchange_fail(exchange, failure);
-    return false;
+    return exchange_fail_with(
+        exchange, failure_forbidden(&exchange->arena, exchange->route.kind, name, why));
 }
 
 /* -- Labels ------------------------------------------------------------------------------------ */
@@ -62,9 +53,8 @@ static void add_forbidden(
         if (node_label_is_self_assignable(key)) {
             continue;
         }
-        other = others == NULL ? NULL : doc_get(others, key);
-        if ((other == NULL || !doc_is_equal(other, &labels->members[i].value)) &&
-            !tree_has(out_keys, &text)) {
+        other = doc_get(others, key);
+        if (!doc_is_equal(other, &labels->members[i].value) && !tree_has(out_keys, &text)) {
             add_key(tree, out_keys, key);
         }
     }
@@ -76,13 +66,11 @@ static bool check_labels(struct exchange *exchange, struct bytes node, const str
     const struct doc *now = GET(&exchange->doc, Node.metadata.labels);
     struct doc keys = doc_array();
     struct bytes list = bytes_of(NULL, 0);
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     add_forbidden(&tree, now, before, &keys);
     add_forbidden(&tree, before, now, &keys);
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
+    if (!exchange_check(exchange, tree.err)) {
         return false;
     }
     if (keys.count == 0) {
@@ -104,8 +92,7 @@ static bool check_labels(struct exchange *exchange, struct bytes node, const str
 /* An empty list equals a missing one. */
 static bool is_same_list(const struct doc *one, const struct doc *other)
 {
-    return tree_count(one) == 0 ? tree_count(other) == 0
-                                : other != NULL && doc_is_equal(one, other);
+    return tree_count(one) == 0 ? tree_count(other) == 0 : doc_is_equal(one, other);
 }
 
 static bool check_own_node(struct exchange *exchange, struct bytes node, const struct doc *old)
@@ -134,8 +121,7 @@ static struct doc without_resize_fields(struct tree *tree, const struct doc *cla
 {
     static const char *const resize_fields[] = {
         "allocatedResourceStatuses", "allocatedResources", "capacity", "conditions"};
-    const struct doc *status = GET(claim, PersistentVolumeClaim.status);
-    struct doc left = status == NULL ? doc_object() : tree_shallow(tree, status);
+    struct doc left = tree_shallow(tree, GET(claim, PersistentVolumeClaim.status));
 
     for (size_t i = 0; i < sizeof resize_fields / sizeof resize_fields[0]; i++) {
         (void)doc_object_remove(&left, bytes_of_string(resize_fields[i]));
@@ -148,13 +134,11 @@ static bool check_claim(struct exchange *exchange, struct bytes node, const stru
 {
     struct bytes name = GET_TEXT(&exchange->doc, Object.metadata.name);
     struct doc before, now;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     before = without_resize_fields(&tree, old);
     now = without_resize_fields(&tree, &exchange->doc);
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
+    if (!exchange_check(exchange, tree.err)) {
         return false;
     }
     return doc_is_equal(&before, &now) ||

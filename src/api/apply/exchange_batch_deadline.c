@@ -4,8 +4,6 @@
 #include "api/apply/exchange_batch_impl.h"
 
 #include "api/apply/exchange_deadline.h"
-#include "api/exchange_access.h"
-#include "base/text.h"
 #include "history/rollback/rollback_deadline.h"
 #include "history/rollback/rollback_health.h"
 #include "schema/builtin.h"

@@ -2,6 +2,7 @@
 /* Limits on the number of RollbackDeadlines, per user and per namespace. */
 #include "api/apply/exchange_batch_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/text.h"
@@ -84,14 +85,12 @@ static bool check_namespaces(struct exchange *exchange, const struct map *counts
         const struct namespace_count *count = value;
 
         if (count->pending >= NAMESPACE_PENDING_MAX || count->total >= NAMESPACE_TOTAL_MAX) {
-            exchange_fail(
-                exchange, failure_make(&exchange->arena, 403, "Forbidden",
-                              "nothing was changed: namespace %.*s has %u pending and %u ended "
-                              "RollbackDeadlines; a namespace can have at most %d pending ones, "
-                              "and %d in all",
-                              TEXT_OF(name), count->pending, count->total - count->pending,
-                              NAMESPACE_PENDING_MAX, NAMESPACE_TOTAL_MAX));
-            return false;
+            return exchange_reject(exchange, 403, "Forbidden",
+                "nothing was changed: namespace %.*s has %u pending and %u ended "
+                "RollbackDeadlines; a namespace can have at most %d pending ones, "
+                "and %d in all",
+                TEXT_OF(name), count->pending, count->total - count->pending, NAMESPACE_PENDING_MAX,
+                NAMESPACE_TOTAL_MAX);
         }
     }
     return true;
@@ -120,11 +119,9 @@ bool exchange_batch_check_limits(struct exchange *exchange)
         count_deadline(object, &counts);
     }
     if (own >= USER_PENDING_MAX) {
-        exchange_fail(exchange,
-            failure_make(&exchange->arena, 403, "Forbidden",
-                "nothing was changed: a user can have at most %d pending RollbackDeadlines",
-                USER_PENDING_MAX));
-        return false;
+        return exchange_reject(exchange, 403, "Forbidden",
+            "nothing was changed: a user can have at most %d pending RollbackDeadlines",
+            USER_PENDING_MAX);
     }
     return check_namespaces(exchange, &counts);
 }

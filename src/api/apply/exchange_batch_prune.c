@@ -6,6 +6,7 @@
 #include "api/apply/exchange_batch_impl.h"
 
 #include "api/apply/exchange_deadline.h"
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/sha256.h"
@@ -15,6 +16,7 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 
 #define PART_OF "applyset.kubernetes.io/part-of"
 #define SET_ID "applyset.kubernetes.io/id"
@@ -44,10 +46,8 @@ struct pruning {
 
 static bool refuse(struct exchange *exchange, const char *why)
 {
-    exchange_fail(
-        exchange, failure_bad(&exchange->arena, "nothing was changed: ApplySet \"%.*s\": %s",
-                      TEXT_OF(exchange_batch_of(exchange)->set.name), why));
-    return false;
+    return exchange_bad_request(exchange, "nothing was changed: ApplySet \"%.*s\": %s",
+        TEXT_OF(exchange_batch_of(exchange)->set.name), why);
 }
 
 static bool check(struct exchange *exchange, enum err err)
@@ -142,7 +142,7 @@ bool exchange_batch_join_set(struct exchange *exchange, struct bytes parent, str
     const struct view *view = exchange->shared->window.view;
     struct bytes type = bytes_of_string("secrets");
     const struct schema_kind *kind;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (parent.size > 0 && memchr(parent.base, '/', parent.size) != NULL) {
         (void)text_next(&parent, '/', &type);
@@ -156,7 +156,6 @@ bool exchange_batch_join_set(struct exchange *exchange, struct bytes parent, str
         return refuse(exchange, "expected [TYPE/]NAME of a Secret, a ConfigMap, or a custom "
                                 "resource whose CRD has the label " PARENT_TYPE "=true");
     }
-    tree_init(&tree, &exchange->arena);
     batch->set.version = object_doc_version(kind, tree.arena);
     batch->set.kind = text_format(tree.arena, "%s", kind->kind);
     batch->set.id = make_id(&tree, kind, batch->namespace, parent);
@@ -359,15 +358,13 @@ static bool prune_list(
 {
     const struct object_key key =
         rollback_scope_key(&(struct rollback_scope){.kind = kind, .namespace = namespace});
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
 
     if (!exchange_deadline_authorize(pruning->exchange, "list", &key)) {
         return false;
     }
-    if (object_key_range_of(key.group, key.resource, namespace, &range) != ERR_OK ||
-        view_list_init(&list, pruning->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(&list, pruning->view, key.group, key.resource, namespace) != ERR_OK) {
         return refuse(pruning->exchange, "the annotation " NAMESPACES " is invalid");
     }
     while ((object = view_list_next(&list)) != NULL) {

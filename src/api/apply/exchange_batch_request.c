@@ -2,6 +2,7 @@
 /* Parses the body of a request to /record/apply. */
 #include "api/apply/exchange_batch_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/compression.h"
 #include "base/doc_json.h"
@@ -12,19 +13,11 @@
 
 enum { ZSTD_FIRST_BYTE = 0x28, MANAGER_MAX = 128 };
 
-static bool fail_request(struct exchange *exchange, const char *field, const char *expected)
-{
-    exchange_fail(exchange, failure_bad(&exchange->arena, "%s: %s", field, expected));
-    return false;
-}
-
 static bool fail_limit(struct exchange *exchange)
 {
-    exchange_fail(exchange,
-        failure_make(&exchange->arena, 413, "RequestEntityTooLarge",
-            "nothing was changed: one apply takes at most %u documents and %u MiB of JSON",
-            BATCH_DOCUMENTS_MAX, BATCH_TEXT_MAX >> 20));
-    return false;
+    return exchange_reject(exchange, 413, "RequestEntityTooLarge",
+        "nothing was changed: one apply takes at most %u documents and %u MiB of JSON",
+        BATCH_DOCUMENTS_MAX, BATCH_TEXT_MAX >> 20);
 }
 
 static bool decode_body(struct exchange *exchange, struct doc *out_request)
@@ -46,7 +39,7 @@ static bool decode_body(struct exchange *exchange, struct doc *out_request)
         return fail_limit(exchange);
     }
     return (err == ERR_OK && out_request->type == DOC_OBJECT) ||
-           fail_request(exchange, "the body", "a JSON object is expected");
+           exchange_bad_request(exchange, "the body: a JSON object is expected");
 }
 
 /* -- The order --------------------------------------------------------------------------------- */
@@ -124,13 +117,13 @@ static bool read_documents(struct exchange *exchange, const struct doc *request)
     bool prunes = tree_at(request, "applySet") != NULL;
 
     if (tree_count(items) == 0 || items->type != DOC_ARRAY) {
-        return fail_request(exchange, "items", "expected a list of at least one object");
+        return exchange_bad_request(exchange, "items: expected a list of at least one object");
     }
     if (items->count > BATCH_DOCUMENTS_MAX) {
         return fail_limit(exchange);
     }
     if (sources != NULL && (sources->type != DOC_ARRAY || sources->count != items->count)) {
-        return fail_request(exchange, "sources", "expected one text for each of the items");
+        return exchange_bad_request(exchange, "sources: expected one text for each of the items");
     }
     batch->count = batch->sent = items->count;
     batch->documents = arena_alloc_array(
@@ -156,7 +149,7 @@ static bool read_seconds(
     *out_seconds = tree_int(request, field);
     return tree_at(request, field) == NULL ||
            (*out_seconds > 0 && *out_seconds <= ROLLBACK_DEADLINE_SECONDS_MAX) ||
-           fail_request(exchange, field, "expected 1 to 86400 seconds");
+           exchange_bad_request(exchange, "%s: expected 1 to 86400 seconds", field);
 }
 
 static bool make_query(struct exchange *exchange, const struct doc *request)
@@ -167,7 +160,7 @@ static bool make_query(struct exchange *exchange, const struct doc *request)
 
     if (manager.size > MANAGER_MAX ||
         url_escape(manager.size > 0 ? manager : bytes_of_string("kubectl"), &escaped) != ERR_OK) {
-        return fail_request(exchange, "fieldManager", "expected at most 128 bytes");
+        return exchange_bad_request(exchange, "fieldManager: expected at most 128 bytes");
     }
     batch->query = text_format(&exchange->arena, "?fieldManager=%.*s&fieldValidation=Strict%s%s",
         TEXT_OF(buffer_bytes(&escaped)), tree_is_true(request, "force") ? "&force=true" : "",
@@ -195,14 +188,12 @@ static bool check_members(struct exchange *exchange, const struct doc *request)
                 text_is(doc_key(member), known[j].name) && member->value.type == known[j].type;
         }
         if (!is_known) {
-            exchange_fail(exchange,
-                failure_bad(&exchange->arena, "%.*s: unknown member, or a value of the wrong type",
-                    TEXT_OF(doc_key(member))));
-            return false;
+            return exchange_bad_request(exchange,
+                "%.*s: unknown member, or a value of the wrong type", TEXT_OF(doc_key(member)));
         }
     }
     return exchange->url.parameters_count == 0 ||
-           fail_request(exchange, "the query", "all options belong in the body");
+           exchange_bad_request(exchange, "the query: all options belong in the body");
 }
 
 bool exchange_batch_read_request(struct exchange *exchange)

@@ -197,9 +197,8 @@ static void start_if_due(struct exchange_shared *shared, struct object *object)
     AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     struct rollback_deadline deadline = {0};
     struct exchange_deadline_job *job;
-    struct tree tree;
+    struct tree tree = {.arena = &scratch};
 
-    tree_init(&tree, &scratch);
     if (rollback_deadline_decide(&tree, shared->window.view, object,
             exchange_deadline_now_s(shared), &deadline) == ROLLBACK_DEADLINE_WAIT ||
         !has_room(shared, object, GET_TEXT(&deadline.doc, RollbackDeadline.spec.author.username))) {

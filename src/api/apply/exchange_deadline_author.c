@@ -191,7 +191,7 @@ static bool set_actor(struct exchange *exchange, const struct exchange_user *use
     const struct exchange_user *impersonator)
 {
     struct doc details, other;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (!exchange_set_groups(exchange, user->groups, user->groups_count)) {
         return false;
@@ -200,7 +200,6 @@ static bool set_actor(struct exchange *exchange, const struct exchange_user *use
     exchange->actor.details = bytes_of(NULL, 0);
     exchange->user_uid = user->uid;
     exchange->user_extra = user->extra;
-    tree_init(&tree, &exchange->arena);
     details = exchange_user_details(&tree, user->uid, &user->extra);
     set_provider(&tree, user, &details);
     if (impersonator != NULL) {

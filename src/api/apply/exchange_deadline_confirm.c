@@ -2,6 +2,7 @@
 /* What clients can do with a RollbackDeadline: confirm it, and read their own. */
 #include "api/apply/exchange_deadline_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -27,11 +28,7 @@ bool exchange_deadline_authorize(
 {
     const struct rbac_action action = action_on(verb, key);
 
-    if (exchange_may(exchange, &action)) {
-        return true;
-    }
-    exchange_forbid(exchange, &action);
-    return false;
+    return exchange_check_access(exchange, &action);
 }
 
 bool exchange_deadline_begin_writing(struct exchange *exchange, struct writing *out_writing)
@@ -131,9 +128,8 @@ static void answer_ended(struct exchange *exchange, const struct object *object)
         answer(exchange, object);
         return;
     }
-    exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
-                                "it is too late to confirm %.*s: its phase is %.*s",
-                                TEXT_OF(exchange->route.name), TEXT_OF(phase)));
+    exchange_reject(exchange, 409, "Conflict", "it is too late to confirm %.*s: its phase is %.*s",
+        TEXT_OF(exchange->route.name), TEXT_OF(phase));
 }
 
 static void on_confirming(struct exchange *exchange)
@@ -148,8 +144,7 @@ static void on_confirming(struct exchange *exchange)
     }
     err = rollback_deadline_read(
         &writing.tree, object, exchange_deadline_now_s(exchange->shared), &deadline);
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
     if (!may_confirm(exchange, &deadline)) {
@@ -164,8 +159,7 @@ static void on_confirming(struct exchange *exchange)
         text_format(&exchange->arena, "confirmed by %.*s", TEXT_OF(exchange->actor.user)));
     err = rollback_deadline_write(&deadline, &writing);
     exchange->doc = deadline.doc;
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
     exchange_write_all(exchange, &writing, on_confirmed);
@@ -174,8 +168,7 @@ static void on_confirming(struct exchange *exchange)
 static bool check_request(struct exchange *exchange, const char *expected)
 {
     if (exchange->past.is_asked) {
-        exchange_fail(exchange, failure_no_method());
-        return false;
+        return exchange_fail_with(exchange, failure_no_method());
     }
     if (exchange->route.name.size == 0) {
         exchange_refuse(exchange, 400, "BadRequest", expected);
@@ -218,8 +211,7 @@ static void on_read(struct exchange *exchange)
     }
     err = object_doc_of(
         object, builtin_kind(KIND_ROLLBACK_DEADLINE), 0, &exchange->arena, &exchange->doc);
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
     answer(exchange, object);

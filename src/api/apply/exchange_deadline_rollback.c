@@ -6,6 +6,7 @@
  */
 #include "api/apply/exchange_deadline_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
@@ -123,10 +124,7 @@ static bool end_deadline(struct exchange *exchange)
         rollback_deadline_end(&deadline, "RolledBack", describe(exchange, job->reason));
         err = rollback_deadline_write(&deadline, writing);
     }
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-    }
-    return err == ERR_OK;
+    return exchange_check(exchange, err);
 }
 
 static bool on_planned(struct exchange *exchange)
@@ -205,8 +203,7 @@ static void on_seated(struct exchange *exchange)
     if (err == ERR_OK) {
         err = read_scopes(exchange, GET(&deadline, RollbackDeadline.spec.objects));
     }
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
     describe_request(exchange, &deadline);

@@ -8,7 +8,6 @@
 #include "base/map.h"
 #include "base/pack.h"
 #include "base/sha256.h"
-#include "base/text.h"
 #include "base/trace.h"
 #include "base/utf8.h"
 

@@ -8,6 +8,7 @@
 #include "schema/field/field.h"
 #include "schema/syntax.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 enum { CAPACITY_MIN = 4 };
 
@@ -16,10 +17,9 @@ static enum err read_object(const struct view *view, enum builtin builtin, struc
     struct arena *arena, struct doc *out_doc)
 {
     const struct schema_kind *kind = builtin_kind(builtin);
-    const struct object *object;
+    const struct object *object =
+        view_get_named(view, kind->group, kind->plural, key.namespace, key.name);
 
-    key.resource = bytes_of_string(kind->plural);
-    object = view_get(view, &key);
     *out_doc = doc_null();
     return object == NULL ? ERR_OK : object_doc_of(object, kind, 0, arena, out_doc);
 }
@@ -139,15 +139,10 @@ static enum err add_slices(
     struct search *search, const struct view *view, const struct backend_service *service)
 {
     const struct schema_kind *kind = builtin_kind(KIND_ENDPOINT_SLICE);
-    struct object_key_range range;
     const struct object *object;
     struct view_list list;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), service->namespace, &range);
+    enum err err = view_list_kind(&list, view, kind, service->namespace);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, (struct bytes){0}, 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct arena_mark mark = arena_mark(search->arena);
         struct doc slice = doc_null();

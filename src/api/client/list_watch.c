@@ -80,9 +80,8 @@ static enum err read_reference(struct bytes text, struct arena *arena, struct do
     static const char *const keys[] = {"name", "namespace", "resourceVersion", "continue"};
     struct bytes given = json_slice_member(text, "metadata");
     struct doc metadata = doc_object(), value;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
-    tree_init(&tree, arena);
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         if (doc_json_decode(json_slice_member(given, keys[i]), arena, &value, NULL) == ERR_OK) {
             tree_set(&tree, &metadata, keys[i], value);
@@ -369,12 +368,12 @@ enum err list_watch_create(const struct list_watch_options *options, struct list
     if (options->revision.size > 0) {
         (void)snprintf(watch->exact, REVISION_MAX, "%.*s", TEXT_OF(options->revision));
     }
-    err = watch->path == NULL || watch->query == NULL ? ERR_NO_MEMORY : ERR_OK;
-    if (err == ERR_OK &&
-        strlen(watch->path) + strlen(watch->query) > API_CLIENT_TARGET_MAX - TOKEN_MAX - 256) {
+    if (watch->path == NULL || watch->query == NULL) {
+        err = ERR_NO_MEMORY;
+    } else if (strlen(watch->path) + strlen(watch->query) >
+               API_CLIENT_TARGET_MAX - TOKEN_MAX - 256) {
         err = ERR_TOO_BIG;
-    }
-    if (err == ERR_OK) {
+    } else {
         err = env_timer_create(options->env, on_timer_expired, watch, &watch->timer);
     }
     if (err != ERR_OK) {

@@ -5,7 +5,6 @@
 
 #include "api/exchange_impl.h"
 #include "base/check.h"
-#include "base/text.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 

@@ -215,14 +215,13 @@ static enum err write_fragment(const struct openapi_fragment *fragment, enum ope
 /* Only a lack of memory is an error: one CRD that cannot be rendered must not hide the others. */
 static enum err render(struct openapi_fragment *fragment, enum openapi_form form)
 {
-    AUTO(buffer_deinit) struct buffer buffer = {0};
+    AUTO(buffer_deinit) struct buffer buffer = {.size_max = OPENAPI_FRAGMENTS_WORK_MAX};
     struct text text = {0};
     enum err err;
 
     if (fragment->texts[form].base != NULL) {
         return ERR_OK;
     }
-    buffer_init(&buffer, OPENAPI_FRAGMENTS_WORK_MAX);
     err = write_fragment(fragment, form, &buffer, text.sizes);
     if (err == ERR_NO_MEMORY) {
         return err;

@@ -69,7 +69,7 @@ enum err exchange_open_secret(
 
 enum err exchange_expose(struct exchange *exchange, struct object *object)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     AUTO(buffer_deinit) struct buffer json = {0};
     AUTO(protobuf_writer_deinit) struct protobuf_writer message = {0};
     enum object_form form = exchange->media.is_protobuf ? OBJECT_PROTOBUF : OBJECT_JSON;
@@ -79,7 +79,6 @@ enum err exchange_expose(struct exchange *exchange, struct object *object)
     if (!secret_has(exchange->route.kind) || object_text(object, form).size > 0) {
         return ERR_OK;
     }
-    arena_init(&arena, SCRATCH_MAX);
     err = exchange_doc_of(exchange, object, 0, &arena, &doc);
     if (err != ERR_OK) {
         return err;

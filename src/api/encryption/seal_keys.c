@@ -187,11 +187,10 @@ static const struct seal_key *find_cached(
 static bool decrypt_copy(const struct seal_keys *keys, const struct seal_keys_record *record,
     struct bytes sealed, struct seal_key **out_key)
 {
-    AUTO(buffer_deinit) struct buffer secret = {0};
+    AUTO(buffer_deinit) struct buffer secret = {.size_max = SEAL_SECRET_SIZE};
     const uint8_t *id = seal_id_of(sealed);
     const struct seal_key *root = id == NULL ? NULL : find_cached(keys, id);
 
-    buffer_init(&secret, SEAL_SECRET_SIZE);
     return root != NULL &&
            seal_decrypt(root, bytes_of(record->id, SEAL_ID_SIZE), sealed, &secret) == ERR_OK &&
            secret.size == SEAL_SECRET_SIZE &&

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/groups/flowcontrol/flowcontrol_defaults.h"
+#include "state/view_resource.h"
 
 enum {
     OBJECTS_PER_SEAT = 100,
@@ -112,7 +113,6 @@ static bool reads_collection(const struct exchange *exchange)
 static uint32_t count_seats(const struct exchange *exchange, const struct rbac_action *action)
 {
     const struct route *route = &exchange->route;
-    struct object_key_range range;
     struct view_list list;
     uint64_t objects, limit = 0;
 
@@ -120,9 +120,7 @@ static uint32_t count_seats(const struct exchange *exchange, const struct rbac_a
         return 0;
     }
     if (route->place != ROUTE_OBJECTS || action->name.size > 0 || !reads_collection(exchange) ||
-        object_key_range_of(bytes_of_string(route->kind->stored_group),
-            bytes_of_string(route->kind->plural), route->namespace, &range) != ERR_OK ||
-        view_list_init(&list, exchange->shared->window.view, &range, bytes_of(NULL, 0), 0) !=
+        view_list_kind(&list, exchange->shared->window.view, route->kind, route->namespace) !=
             ERR_OK) {
         return 1;
     }

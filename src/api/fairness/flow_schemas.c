@@ -7,6 +7,7 @@
 #include "schema/field/field.h"
 #include "schema/groups/flowcontrol/flowcontrol_defaults.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 /* A subject of a rule, with what the rule matches. */
 struct flow_subject {
@@ -23,22 +24,18 @@ static void read_stored(
     struct tree *tree, const struct view *view, enum builtin builtin, struct doc *objects)
 {
     const struct schema_kind *kind = builtin_kind(builtin);
-    struct object_key_range range;
     const struct object *object;
     struct view_list list;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->group), bytes_of_string(kind->plural), bytes_of(NULL, 0), &range);
+    enum err err = view_list_kind(&list, view, kind, VIEW_ALL_NAMESPACES);
 
-    if (err == ERR_OK) {
-        err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    }
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct doc doc, copy;
 
         err = object_doc_of(object, kind, 0, tree->arena, &doc);
-        if (err == ERR_OK) {
-            err = doc_copy(&doc, tree->arena, &copy);
+        if (err != ERR_OK) {
+            break;
         }
+        err = doc_copy(&doc, tree->arena, &copy);
         if (err == ERR_OK) {
             tree_set_bytes(tree, objects, GET_TEXT(&copy, Object.metadata.name), copy);
         }

@@ -56,10 +56,9 @@ static struct doc make_list(struct exchange *exchange, struct tree *tree, enum e
 static void answer_health(struct exchange *exchange, enum err health)
 {
     const struct route *route = &exchange->route;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     struct doc doc;
 
-    tree_init(&tree, &exchange->arena);
     doc = route->verb == ROUTE_LIST ? make_list(exchange, &tree, health)
                                     : make_status(&tree, route->name, health);
     if (tree.err != ERR_OK) {

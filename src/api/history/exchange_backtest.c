@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/history/exchange_backtest.h"
 
-#include "api/exchange_access.h"
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -17,11 +17,7 @@ static bool may_list(struct exchange *exchange, const char *group, const char *r
         .group = bytes_of_string(group),
         .resource = bytes_of_string(resource)};
 
-    if (!exchange_may(exchange, &action)) {
-        exchange_forbid(exchange, &action);
-        return false;
-    }
-    return true;
+    return exchange_check_access(exchange, &action);
 }
 
 static bool may_read_params(struct exchange *exchange, const struct doc *object)
@@ -49,8 +45,7 @@ static bool may_test(struct exchange *exchange, const struct doc *object)
     AUTO(buffer_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
     enum err err = doc_json_encode(object, DOC_JSON_COMPACT, &json);
 
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return false;
     }
     if (!text_begins(GET_TEXT(object, ValidatingAdmissionPolicy.apiVersion), ADMISSION_GROUP)) {
@@ -76,14 +71,12 @@ void exchange_backtest(struct exchange *exchange)
 
     if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &exchange->doc, &error) !=
         ERR_OK) {
-        exchange_fail(
-            exchange, failure_bad(&exchange->arena, "the body is not JSON: %s", error.text));
+        exchange_bad_request(exchange, "the body is not JSON: %s", error.text);
         return;
     }
     items = GET(&exchange->doc, ObjectList.items);
     if (items == NULL || items->type != DOC_ARRAY) {
-        exchange_fail(
-            exchange, failure_bad(&exchange->arena, "the body must be a List with items"));
+        exchange_bad_request(exchange, "the body must be a List with items");
         return;
     }
     for (uint32_t i = 0; i < items->count; i++) {

@@ -6,7 +6,7 @@
 #include "api/exchange_impl.h"
 
 #include "api/audit/exchange_audit.h"
-#include "api/exchange_access.h"
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/fork/fork_stream.h"
@@ -79,11 +79,7 @@ static bool may_read_secrets(struct exchange *exchange)
     const struct rbac_action action = {
         .verb = bytes_of_string("list"), .resource = bytes_of_string("secrets")};
 
-    if (exchange_may(exchange, &action)) {
-        return true;
-    }
-    exchange_forbid(exchange, &action);
-    return false;
+    return exchange_check_access(exchange, &action);
 }
 
 void exchange_fork(struct exchange *exchange)
@@ -105,10 +101,10 @@ void exchange_fork(struct exchange *exchange)
     at = at.size > 0 ? at : bytes_of_string("-0s");
     if (cluster.size > FORK_CLUSTER_MAX ||
         when_parse(at, env_wall_ms(exchange->shared->env), &exchange->past.when) != ERR_OK) {
-        exchange_fail(exchange, failure_make(&exchange->arena, 400, "BadRequest",
-                                    "at=%.*s: expected a revision, a timestamp such as "
-                                    "2026-01-02T03:04:05Z, or a relative time such as -15m",
-                                    TEXT_OF(at)));
+        exchange_bad_request(exchange,
+            "at=%.*s: expected a revision, a timestamp such as "
+            "2026-01-02T03:04:05Z, or a relative time such as -15m",
+            TEXT_OF(at));
         return;
     }
     /* Selects the point-in-time error messages for expired history. */

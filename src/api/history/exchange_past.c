@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "api/encryption/seal_keys.h"
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/exchange_impl.h"
 #include "api/history/past_access.h"
@@ -59,12 +60,6 @@ static bool is_self_review(const struct route *route)
            route->kind->builtin == KIND_SELF_SUBJECT_REVIEW;
 }
 
-static bool refuse(struct exchange *exchange, unsigned code, const char *reason, struct bytes text)
-{
-    exchange_fail(exchange, failure_make(&exchange->arena, code, reason, "%.*s", TEXT_OF(text)));
-    return false;
-}
-
 bool exchange_past_allow(struct exchange *exchange)
 {
     struct exchange_past *past = &exchange->past;
@@ -73,8 +68,7 @@ bool exchange_past_allow(struct exchange *exchange)
     if (!past->is_asked || exchange->route.place != ROUTE_OBJECTS) {
         return true; /* exchange_past_has_own_types() authorizes discovery. */
     }
-    if (!exchange_may(exchange, &action)) {
-        exchange_forbid(exchange, &action);
+    if (!exchange_check_access(exchange, &action)) {
         return false;
     }
     if (is_self_review(&exchange->route)) {
@@ -82,20 +76,19 @@ bool exchange_past_allow(struct exchange *exchange)
         return true;
     }
     if (!text_is(exchange->head.method, "GET") && !exchange_is_head(exchange)) {
-        return refuse(exchange, 405, "MethodNotAllowed",
-            bytes_of_string("point-in-time views are read-only; use kubectl rollback to restore an "
-                            "earlier state"));
+        return exchange_reject(exchange, 405, "MethodNotAllowed",
+            "point-in-time views are read-only; use kubectl rollback to restore an "
+            "earlier state");
     }
     if (route_is_stream(&exchange->route)) {
-        return refuse(exchange, 405, "MethodNotAllowed",
-            bytes_of_string("containers cannot be accessed in a point-in-time view"));
+        return exchange_reject(exchange, 405, "MethodNotAllowed",
+            "containers cannot be accessed in a point-in-time view");
     }
     if (when_parse(past->moment, env_wall_ms(exchange->shared->env), &past->when) != ERR_OK) {
-        return refuse(exchange, 400, "BadRequest",
-            text_format(&exchange->arena,
-                "/at/%.*s: expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
-                "relative time such as -15m",
-                TEXT_OF(past->moment)));
+        return exchange_bad_request(exchange,
+            "/at/%.*s: expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
+            "relative time such as -15m",
+            TEXT_OF(past->moment));
     }
     return true;
 }
@@ -156,25 +149,22 @@ static struct bytes time_text(struct exchange *exchange)
 static void fail_past(struct exchange *exchange)
 {
     const struct core_read_past *past_read = exchange_past_result(exchange);
-    struct arena *arena = &exchange->arena;
 
     if (!exchange->past.is_asked && past_read->result != ERR_NO_MEMORY) {
-        exchange_fail(exchange, failure_make(arena, 410, "Expired",
-                                    "The resourceVersion for the provided list is too old."));
+        exchange_reject(
+            exchange, 410, "Expired", "The resourceVersion for the provided list is too old.");
     } else if (past_read->result == ERR_GONE) {
-        exchange_fail(
-            exchange, failure_make(arena, 410, "Expired", "%s: the oldest is revision %llu, %.*s",
-                          past_read->too_old != NULL ? past_read->too_old : "too old",
-                          (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange))));
+        exchange_reject(exchange, 410, "Expired", "%s: the oldest is revision %llu, %.*s",
+            past_read->too_old != NULL ? past_read->too_old : "too old",
+            (unsigned long long)past_read->revision, TEXT_OF(time_text(exchange)));
     } else if (past_read->result == ERR_NOT_FOUND && past_read->gone.size > 0) {
-        exchange_fail(exchange, failure_make(arena, 404, "NotFound",
-                                    "the retained history has no deletion of this object"));
+        exchange_reject(
+            exchange, 404, "NotFound", "the retained history has no deletion of this object");
     } else if (past_read->result == ERR_NOT_FOUND) {
-        exchange_fail(
-            exchange, failure_make(arena, 404, "NotFound", "revision %llu does not exist yet",
-                          (unsigned long long)past_read->when.revision));
+        exchange_reject(exchange, 404, "NotFound", "revision %llu does not exist yet",
+            (unsigned long long)past_read->when.revision);
     } else if (past_read->result == ERR_TOO_MANY) {
-        exchange_fail(exchange, limit_failure_history(arena));
+        exchange_fail(exchange, limit_failure_history(&exchange->arena));
     } else {
         exchange_fail_err(exchange, past_read->result);
     }

@@ -6,6 +6,7 @@
 #include "api/exchange_impl.h"
 
 #include "api/audit/exchange_audit.h"
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/history/past_access.h"
 #include "api/limits/limit_failure.h"
@@ -227,10 +228,8 @@ static bool check_plan_start(struct exchange *exchange, const struct query_quest
         (when_parse(question->from, 0, &when) == ERR_OK && when.revision == origin.revision)) {
         return true;
     }
-    exchange_fail(exchange,
-        failure_bad(&exchange->arena, "a plan must start at the fork's origin, revision %llu",
-            (unsigned long long)origin.revision));
-    return false;
+    return exchange_bad_request(exchange, "a plan must start at the fork's origin, revision %llu",
+        (unsigned long long)origin.revision);
 }
 
 void exchange_tell(struct exchange *exchange)
@@ -256,7 +255,7 @@ void exchange_tell(struct exchange *exchange)
     read_question(exchange, &inquiry->core.question);
     if (query_question_resolve(
             &inquiry->core.question, exchange->view, &inquiry->subject, &error) != ERR_OK) {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "%s", error.text));
+        exchange_bad_request(exchange, "%s", error.text);
         return;
     }
     if (!allow(exchange, inquiry) || !check_plan_start(exchange, &inquiry->core.question)) {
@@ -306,8 +305,7 @@ void exchange_prove(struct exchange *exchange)
     }
     /* Log entries reveal their authors and source addresses. */
     if ((text_begins(proof, "proof/") || text_begins(proof, "tile/entries/")) &&
-        !exchange_may(exchange, &actors)) {
-        exchange_forbid(exchange, &actors);
+        !exchange_check_access(exchange, &actors)) {
         return;
     }
     *core = (struct core_inquiry){.proof = proof};

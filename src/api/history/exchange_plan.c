@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/history/exchange_plan.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_write_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -56,10 +57,8 @@ struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, str
 static bool fail_item(
     struct exchange *exchange, const struct rollback_scope *scope, const char *why)
 {
-    exchange_fail(exchange,
-        failure_make(&exchange->arena, 409, "Conflict", "nothing was changed: %s/%.*s: %s",
-            scope->kind->singular, TEXT_OF(scope->name), why));
-    return false;
+    return exchange_reject(exchange, 409, "Conflict", "nothing was changed: %s/%.*s: %s",
+        scope->kind->singular, TEXT_OF(scope->name), why);
 }
 
 /* Drop the addresses that the fork allocated: this cluster allocates its own. */
@@ -91,35 +90,29 @@ static bool fill_secret(struct exchange *exchange, const struct rollback_scope *
         return fail_item(
             exchange, scope, "the fork did not have its values: create it with --with-secrets");
     }
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-    }
-    return err == ERR_OK;
+    return exchange_check(exchange, err);
 }
 
 static bool make_document(struct exchange *exchange, const struct rollback_scope *scope,
     const struct object *base, const struct doc *given, struct doc *out_document)
 {
     struct error error = {0};
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     enum err err =
         schema_decode(scope->kind->object, given, &exchange->arena, out_document, NULL, &error);
 
     if (err == ERR_MALFORMED) {
-        exchange_fail(exchange, failure_bad(&exchange->arena, "%s/%.*s: %s", scope->kind->singular,
-                                    TEXT_OF(scope->name), error.text));
+        return exchange_bad_request(
+            exchange, "%s/%.*s: %s", scope->kind->singular, TEXT_OF(scope->name), error.text);
+    }
+    if (!exchange_check(exchange, err)) {
         return false;
     }
-    tree_init(&tree, &exchange->arena);
-    tree.err = err;
-    if (err == ERR_OK) {
-        doc_path_set(&tree, out_document, "status", NULL);
-    }
-    if (err == ERR_OK && base == NULL) {
+    doc_path_set(&tree, out_document, "status", NULL);
+    if (base == NULL) {
         drop_allocated(&tree, scope->kind, out_document);
     }
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
+    if (!exchange_check(exchange, tree.err)) {
         return false;
     }
     return scope->kind->builtin != KIND_SECRET || fill_secret(exchange, scope, base, out_document);
@@ -151,7 +144,8 @@ static bool choose_uids(struct exchange *exchange, const struct doc *items,
         const struct object_key key = rollback_scope_key(&scopes[i]);
         const struct object *present = view_get(exchange->shared->window.view, &key);
 
-        identities[i].fork = tree_text(tree_at(&items->elements[i], "document.metadata"), "uid");
+        identities[i].fork =
+            GET_TEXT(tree_at(&items->elements[i], "document"), Object.metadata.uid);
         if (present != NULL) {
             memcpy(identities[i].uid, object_uid(present), UUID_SIZE);
         } else {
@@ -218,10 +212,9 @@ static enum err put(struct arena *arena, const struct object_key *key,
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     struct object_key_bytes encoded;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err;
 
-    tree_init(&tree, arena);
     translate_uids(&tree, identities, &document);
     err = tree.err == ERR_OK ? object_key_encode(key, &encoded) : tree.err;
     if (err == ERR_OK) {
@@ -346,11 +339,10 @@ static enum err is_in_conflict(struct exchange *exchange, const struct rollback 
 {
     const struct exchange_back *back = &exchange->past.back;
     struct doc desired, base, now;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     bool is_partial = false;
     enum err err;
 
-    tree_init(&tree, &exchange->arena);
     err = read_fields(exchange, &tree, back->then, kind, key, &desired);
     if (err != ERR_OK) {
         return err;
@@ -390,9 +382,8 @@ bool exchange_plan_check(
     const struct doc *items = tree_at(plan, "items");
 
     if (is_other_cluster(exchange, plan)) {
-        exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
-                                    "nothing was changed: the plan is for another cluster"));
-        return false;
+        return exchange_reject(
+            exchange, 409, "Conflict", "nothing was changed: the plan is for another cluster");
     }
     FOR_EACH (item, items) {
         const struct doc *object = tree_at(item, "object");
@@ -405,8 +396,7 @@ bool exchange_plan_check(
         bool is_conflict;
         enum err err = is_in_conflict(exchange, rollback, scope.kind, &key, &is_conflict);
 
-        if (err != ERR_OK) {
-            exchange_fail_err(exchange, err);
+        if (!exchange_check(exchange, err)) {
             return false;
         }
         if (is_conflict) {

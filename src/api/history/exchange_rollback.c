@@ -8,6 +8,7 @@
  */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/history/exchange_past.h"
 #include "api/history/exchange_plan.h"
 #include "api/history/past_access.h"
@@ -63,9 +64,8 @@ static void retry(struct exchange *exchange)
     end_simulation(exchange);
     if (++exchange->past.back.rollback->conflicts >= ROLLBACK_ATTEMPTS_MAX ||
         !exchange_try_again(exchange)) {
-        exchange_fail(exchange,
-            failure_make(&exchange->arena, 409, "Conflict",
-                "nothing was changed: the objects were modified concurrently on every attempt"));
+        exchange_reject(exchange, 409, "Conflict",
+            "nothing was changed: the objects were modified concurrently on every attempt");
     }
 }
 
@@ -117,10 +117,9 @@ static bool check_plan_id(struct exchange *exchange)
             bytes_are_equal(expected, found))) {
         return true;
     }
-    exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
-                                "nothing was changed: plan %.*s is out of date; repeat the dry run",
-                                TEXT_OF(rollback->plan_id)));
-    return false;
+    return exchange_reject(exchange, 409, "Conflict",
+        "nothing was changed: plan %.*s is out of date; repeat the dry run",
+        TEXT_OF(rollback->plan_id));
 }
 
 /* Answer a dry run, refuse the plan, or go on to commit it. */
@@ -242,16 +241,17 @@ static bool make_plan(struct exchange *exchange)
 
     rollback->plan.fork_changes = source.is_fork ? &rollback->changes : NULL;
     if (err == ERR_NOT_FOUND) {
-        exchange_fail(
-            exchange, failure_make(&exchange->arena, 404, "NotFound",
-                          "the object does not exist, and did not exist at that revision"));
-    } else if (err != ERR_OK) {
-        exchange_rollback_fail(exchange, err);
+        return exchange_reject(exchange, 404, "NotFound",
+            "the object does not exist, and did not exist at that revision");
     }
-    if (err == ERR_OK && rollback->on_planned != NULL) {
+    if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+        return false;
+    }
+    if (rollback->on_planned != NULL) {
         return rollback->on_planned(exchange);
     }
-    return err == ERR_OK && exchange_rollback_authorize_steps(exchange) &&
+    return exchange_rollback_authorize_steps(exchange) &&
            (!source.is_fork || exchange_plan_check(exchange, &rollback->changes, &rollback->plan));
 }
 
@@ -297,12 +297,10 @@ static bool check_time(struct exchange *exchange)
     if (read->other_revision == 0) {
         return true;
     }
-    exchange_fail(exchange,
-        failure_make(&exchange->arena, 409, "Conflict",
-            "nothing was changed: timestamps in the log are out of order, so that time could mean "
-            "revision %llu or %llu; give a revision instead",
-            (unsigned long long)read->revision, (unsigned long long)read->other_revision));
-    return false;
+    return exchange_reject(exchange, 409, "Conflict",
+        "nothing was changed: timestamps in the log are out of order, so that time could mean "
+        "revision %llu or %llu; give a revision instead",
+        (unsigned long long)read->revision, (unsigned long long)read->other_revision);
 }
 
 static void on_until_read(struct exchange *exchange)

@@ -5,6 +5,7 @@
  */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/history/past_access.h"
 #include "base/text.h"
@@ -107,11 +108,7 @@ static bool authorize(struct exchange *exchange, const struct rollback_step *ste
 {
     struct rbac_action action = action_of(exchange, step, verb);
 
-    if (exchange_may(exchange, &action)) {
-        return true;
-    }
-    exchange_forbid(exchange, &action);
-    return false;
+    return exchange_check_access(exchange, &action);
 }
 
 bool exchange_rollback_authorize_steps(struct exchange *exchange)
@@ -131,12 +128,10 @@ bool exchange_rollback_authorize_steps(struct exchange *exchange)
 
         if (!exchange_may(exchange, &action)) {
             exchange_forbid_guesses(exchange);
-            exchange_fail(exchange,
-                failure_make(&exchange->arena, 403, "Forbidden",
-                    "forbidden: the plan changes objects that User \"%.*s\" cannot get; name "
-                    "single objects instead",
-                    TEXT_OF(exchange->actor.user)));
-            return false;
+            return exchange_reject(exchange, 403, "Forbidden",
+                "forbidden: the plan changes objects that User \"%.*s\" cannot get; name "
+                "single objects instead",
+                TEXT_OF(exchange->actor.user));
         }
     }
     for (uint32_t i = 0; i < plan->count; i++) {

@@ -2,6 +2,7 @@
 /* The responses to a rollback request. They name only objects that the user may get. */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/timestamp.h"
@@ -40,13 +41,12 @@ static void show_key(struct tree *tree, const struct schema_kind *kind,
 /* The fields that a step changes, as a list and as one line of text. */
 static void show_fields(struct tree *tree, const struct rollback_step *step, struct doc *result)
 {
-    AUTO(buffer_deinit) struct buffer summary = {0};
+    AUTO(buffer_deinit) struct buffer summary = {.size_max = TEXT_MAX};
     struct diff diff = {0};
 
     if (step->verb != ROLLBACK_RESTORE && step->verb != ROLLBACK_RESTART) {
         return;
     }
-    buffer_init(&summary, TEXT_MAX);
     diff_find(tree, step->kind, &step->old, &step->wanted, 0, &diff);
     if (tree->err == ERR_OK) {
         tree->err = diff_write(&diff, DIFF_LIST, FIELDS_SHOWN, &summary);
@@ -208,10 +208,9 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     const struct rollback *plan = &rollback->plan;
     struct doc result = doc_object(), changes = doc_array();
     char time[TIMESTAMP_SIZE + 1];
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     exchange->arena.size_max += RESPONSE_MAX;
-    tree_init(&tree, &exchange->arena);
     timestamp_write(rollback->time_ms, time);
     for (uint32_t i = 0; i < plan->count; i++) {
         tree_append(&tree, &changes, show_step(exchange, &tree, &plan->steps[i]));
@@ -233,9 +232,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
         show_manifests(&tree, plan, &result);
         show_source(&tree, exchange->shared->window.view, plan, &result);
     }
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
-    } else {
+    if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &result);
     }
 }
@@ -267,13 +264,12 @@ void exchange_rollback_fail_refused(struct exchange *exchange)
             err = append_line(exchange, &lines, step->kind, &step->key, step->why);
         }
     }
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
-    exchange_fail(exchange, failure_make(&exchange->arena, 409, "Conflict",
-                                "nothing was changed: %u of %u objects cannot be restored:%.*s",
-                                plan->refused, plan->count, TEXT_OF(buffer_bytes(&lines))));
+    exchange_reject(exchange, 409, "Conflict",
+        "nothing was changed: %u of %u objects cannot be restored:%.*s", plan->refused, plan->count,
+        TEXT_OF(buffer_bytes(&lines)));
 }
 
 void exchange_rollback_fail_data_loss(struct exchange *exchange)
@@ -292,17 +288,14 @@ void exchange_rollback_fail_data_loss(struct exchange *exchange)
             err = append_line(exchange, &lines, loss->kind, &loss->key, loss->why);
         }
     }
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
+    if (!exchange_check(exchange, err)) {
         return;
     }
-    exchange_fail(exchange,
-        failure_make(&exchange->arena, 409, "Conflict",
-            "nothing was changed: the plan would destroy data; to confirm, use --delete-data "
-            "(deleteData in the API):%.*s%s%s",
-            TEXT_OF(buffer_bytes(&lines)),
-            visible > LOSSES_NAMED ? "\nand more: see a dry run" : "",
-            visible < plan->data_losses ? "\n" HIDDEN_LOSS : ""));
+    exchange_reject(exchange, 409, "Conflict",
+        "nothing was changed: the plan would destroy data; to confirm, use --delete-data "
+        "(deleteData in the API):%.*s%s%s",
+        TEXT_OF(buffer_bytes(&lines)), visible > LOSSES_NAMED ? "\nand more: see a dry run" : "",
+        visible < plan->data_losses ? "\n" HIDDEN_LOSS : "");
 }
 
 void exchange_rollback_fail(struct exchange *exchange, enum err err)
@@ -321,9 +314,8 @@ void exchange_rollback_fail(struct exchange *exchange, enum err err)
             "compression; apply a part at a time");
         return;
     }
-    exchange_fail(exchange,
-        failure_make(&exchange->arena, 413, "RequestEntityTooLarge",
-            "nothing was changed: one log entry holds about %s objects%s; roll back a part at a "
-            "time, such as a namespace",
-            is_packed ? "60,000" : "5,000", is_packed ? "" : " until all servers are upgraded"));
+    exchange_reject(exchange, 413, "RequestEntityTooLarge",
+        "nothing was changed: one log entry holds about %s objects%s; roll back a part at a "
+        "time, such as a namespace",
+        is_packed ? "60,000" : "5,000", is_packed ? "" : " until all servers are upgraded");
 }

@@ -2,19 +2,13 @@
 /* Parses the body of a rollback request. */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/history/exchange_plan.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
 enum { OBJECTS_MAX = 1024 };
-
-static bool fail_request(struct exchange *exchange, const char *field, const char *expected)
-{
-    exchange_fail(exchange, failure_bad(&exchange->arena, "%s: %s", field, expected));
-    return false;
-}
 
 static bool read_when(
     struct exchange *exchange, const struct doc *request, const char *field, struct when *out_when)
@@ -29,9 +23,10 @@ static bool read_when(
     return (given != NULL && given->type == DOC_STRING &&
                when_parse(doc_bytes(given), env_wall_ms(exchange->shared->env), out_when) ==
                    ERR_OK) ||
-           fail_request(exchange, field,
-               "expected a revision, a time such as 2026-01-02T03:04:05Z, or a relative time "
-               "such as -15m");
+           exchange_bad_request(exchange,
+               "%s: expected a revision, a time such as 2026-01-02T03:04:05Z, or a relative time "
+               "such as -15m",
+               field);
 }
 
 /* `type` is a resource as users type it. The namespace is ignored if that is cluster-scoped. */
@@ -40,9 +35,7 @@ static bool resolve_type(struct exchange *exchange, struct bytes type, struct ob
     const struct schema_kind *kind = registry_kind_named(exchange->shared->window.view, type);
 
     if (kind == NULL) {
-        exchange_fail(exchange,
-            failure_bad(&exchange->arena, "unknown resource type \"%.*s\"", TEXT_OF(type)));
-        return false;
+        return exchange_bad_request(exchange, "unknown resource type \"%.*s\"", TEXT_OF(type));
     }
     key->group = bytes_of_string(kind->stored_group);
     key->resource = bytes_of_string(kind->plural);
@@ -65,8 +58,8 @@ static bool read_object(
     }
     scope->kind = object_key_validate(&key) == ERR_OK ? registry_kind_of(view, &key) : NULL;
     if (scope->kind == NULL || scope->kind->is_namespaced != (key.namespace.size > 0)) {
-        return fail_request(exchange, "objects",
-            "each needs a group, resource and name, and a namespace if it is namespaced");
+        return exchange_bad_request(exchange,
+            "objects: each needs a group, resource and name, and a namespace if it is namespaced");
     }
     if (scope->kind->custom != NULL) {
         exchange_custom_hold(
@@ -83,8 +76,8 @@ static bool read_objects(struct exchange *exchange, const struct doc *given)
     uint32_t count = tree_count(given);
 
     if (given != NULL && (given->type != DOC_ARRAY || count == 0 || count > OBJECTS_MAX)) {
-        return fail_request(
-            exchange, "objects", "expected 1 to 1024 objects; omit it for the whole cluster");
+        return exchange_bad_request(
+            exchange, "objects: expected 1 to 1024 objects; omit it for the whole cluster");
     }
     rollback->scopes =
         arena_alloc_array(&exchange->arena, count == 0 ? 1 : count, sizeof *rollback->scopes);
@@ -126,21 +119,20 @@ static bool read_changes(struct exchange *exchange, const struct doc *request)
         "to", "until", "objects", "keepNew", "onlyGone", "replace"};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = tree_at(request, "changes");
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     struct doc objects;
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         const struct doc *given = tree_at(request, others[i]);
 
         if (given != NULL && (given->type != DOC_BOOL || tree_is_true(request, others[i]))) {
-            return fail_request(exchange, others[i], "cannot be combined with changes");
+            return exchange_bad_request(exchange, "%s: cannot be combined with changes", others[i]);
         }
     }
-    tree_init(&tree, &exchange->arena);
     objects = exchange_plan_objects(&tree, changes, &rollback->changes);
     if (tree.err != ERR_OK || objects.type == DOC_NULL) {
-        return fail_request(
-            exchange, "changes", "a plan is expected, as written by reckon diff -o plan");
+        return exchange_bad_request(
+            exchange, "changes: a plan is expected, as written by reckon diff -o plan");
     }
     return read_objects(exchange, &objects) && read_when(exchange, changes, "from", &rollback->to);
 }
@@ -154,7 +146,7 @@ bool exchange_rollback_read_request(struct exchange *exchange)
     if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &request, &error) !=
             ERR_OK ||
         request.type != DOC_OBJECT) {
-        return fail_request(exchange, "the body", "a JSON object is expected");
+        return exchange_bad_request(exchange, "the body: a JSON object is expected");
     }
     exchange->is_dry_run = tree_is_true(&request, "dryRun");
     rollback->plan_id = tree_text(&request, "plan");

@@ -20,7 +20,7 @@ enum { PAGES_MAX = 64, SCRATCH_MAX = 64 << 20 };
 
 static enum err record_if_finished(struct exchange *exchange, struct object *object)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     const struct schema_kind *kind;
     const struct object *then;
     struct object_key key;
@@ -33,7 +33,6 @@ static enum err record_if_finished(struct exchange *exchange, struct object *obj
         object_peek_has(object, "metadata", "deletionTimestamp")) {
         return err;
     }
-    arena_init(&scratch, SCRATCH_MAX);
     kind = object_doc_kind(&key);
     err = object_doc_of(object, kind, 0, &scratch, &doc);
     if (err == ERR_OK && rollback_is_finished(kind, &doc)) {

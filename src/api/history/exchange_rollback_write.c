@@ -2,9 +2,7 @@
 /* Turns the steps of a rollback plan into the operations of one log entry. */
 #include "api/history/exchange_rollback_impl.h"
 
-#include "api/answer.h"
 #include "api/identity/exchange_account.h"
-#include "base/text.h"
 #include "base/uuid.h"
 #include "history/rollback/doc_path.h"
 #include "schema/builtin.h"

@@ -4,6 +4,7 @@
 #include "api/exchange_access.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "state/view_resource.h"
 
 #define SERVICE_ACCOUNT_PREFIX "system:serviceaccount:"
 
@@ -19,19 +20,12 @@ static bool may_everywhere(
     return exchange_may(exchange, &action);
 }
 
-static const struct object *find_namespace(const struct view *view, struct bytes name)
-{
-    struct object_key key = object_key_of("", "namespaces", "", "");
-
-    key.name = name;
-    return view_get(view, &key);
-}
-
 bool past_access_is_former_namespace(
     const struct exchange *exchange, const struct view *then, struct bytes name)
 {
-    const struct object *former = find_namespace(then, name);
-    const struct object *current = find_namespace(exchange->shared->window.view, name);
+    const struct object *former = view_get_named(then, "", "namespaces", VIEW_NO_NAMESPACE, name);
+    const struct object *current =
+        view_get_named(exchange->shared->window.view, "", "namespaces", VIEW_NO_NAMESPACE, name);
 
     return former != NULL && (current == NULL || memcmp(object_uid(former), object_uid(current),
                                                      OBJECT_UID_SIZE) != 0);
@@ -40,7 +34,7 @@ bool past_access_is_former_namespace(
 /* The oldest revision that belongs to the namespace's current tenant. */
 static uint64_t tenant_floor(const struct view *now, struct bytes name)
 {
-    const struct object *current = find_namespace(now, name);
+    const struct object *current = view_get_named(now, "", "namespaces", VIEW_NO_NAMESPACE, name);
 
     return current != NULL ? object_created_revision(current) : view_stat(now)->revision;
 }

@@ -115,10 +115,9 @@ enum err account_keys_encode(const struct account_keys *keys, struct buffer *out
 {
     AUTO(arena_deinit) struct arena arena = {0};
     struct doc object = doc_object(), list = doc_array();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     arena_init(&arena, ARENA_MAX);
-    tree_init(&tree, &arena);
     for (unsigned i = 0; i < keys->count; i++) {
         const struct account_key *item = &keys->items[i];
         struct doc stored = doc_object();

@@ -2,7 +2,7 @@
 #include "api/identity/exchange_account.h"
 
 #include "api/answer.h"
-#include "api/encryption/exchange_secret.h"
+#include "api/errors/exchange_errors.h"
 #include "api/identity/exchange_identity.h"
 #include "base/auto.h"
 #include "base/base64.h"
@@ -121,10 +121,7 @@ bool exchange_fill_secret_of(struct exchange *exchange, struct writing *writing,
     if (answer_text_at(&exchange->doc, "data", "token").size == 0) {
         set_token(exchange, tree, &token);
     }
-    if (tree->err != ERR_OK) {
-        exchange_fail_err(exchange, tree->err);
-    }
-    return tree->err == ERR_OK;
+    return exchange_check(exchange, tree->err);
 }
 
 bool exchange_fill_account_secret(struct exchange *exchange, struct writing *writing)

@@ -136,7 +136,7 @@ static struct doc spec_of(
 static enum exchange_verdict decide(struct exchange *exchange, const struct rbac_action *action,
     exchange_step_fn on_retry, struct bytes *out_reason)
 {
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     struct doc spec;
 
     if (exchange_may(exchange, action)) {
@@ -145,7 +145,6 @@ static enum exchange_verdict decide(struct exchange *exchange, const struct rbac
     if (!exchange_has_authorizer(exchange)) {
         return EXCHANGE_NO_OPINION;
     }
-    tree_init(&tree, &exchange->arena);
     spec = spec_of(exchange, &tree, action);
     if (tree.err != ERR_OK) {
         exchange_fail_err(exchange, tree.err);

@@ -99,13 +99,12 @@ static void call_webhook(struct exchange *exchange)
 {
     struct exchange_login *login = exchange->login;
     struct doc spec = doc_object(), audiences;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (!has_webhook(exchange) || !utf8_is_valid(login->request.token)) {
         login->on_step(exchange);
         return;
     }
-    tree_init(&tree, &exchange->arena);
     tree.err =
         doc_copy(tree_count(login->audiences) > 0 ? login->audiences
                                                   : &exchange_account_keys(exchange)->audiences,

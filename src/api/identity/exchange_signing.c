@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "api/answer.h"
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/exchange_write_impl.h"
 #include "api/identity/exchange_authorizer.h"
@@ -157,7 +158,7 @@ static bool issue_certificate(struct exchange *exchange)
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * CERTIFICATE_MAX};
     struct bytes signer = GET_TEXT(&exchange->doc, CertificateSigningRequest.spec.signerName);
     struct error error = {0};
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     enum err err;
 
     if ((!text_is(signer, SIGNER_CLIENT) && !text_is(signer, SIGNER_NODE) &&
@@ -168,7 +169,6 @@ static bool issue_certificate(struct exchange *exchange)
         exchange->shared->signer == NULL || exchange->is_dry_run) {
         return true;
     }
-    tree_init(&tree, &exchange->arena);
     err = sign(exchange, &exchange->doc, &certificate, &error);
     if (err == ERR_OK) {
         err = exchange_repeat_signature(exchange,
@@ -186,10 +186,7 @@ static bool issue_certificate(struct exchange *exchange)
         answer_set_deep(&tree, &exchange->doc, "status", "certificate",
             tree_copy_text(&tree, buffer_bytes(&encoded)));
     }
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
-    }
-    return tree.err == ERR_OK;
+    return exchange_check(exchange, tree.err);
 }
 
 /* -- A new request ----------------------------------------------------------------------------- */
@@ -241,12 +238,11 @@ bool exchange_begin_signing(struct exchange *exchange)
     const struct core_actor *actor = &exchange->actor;
     struct doc groups = doc_array();
     struct doc *spec;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (!is_signing_request(exchange)) {
         return true;
     }
-    tree_init(&tree, &exchange->arena);
     for (unsigned i = 0; i < actor->groups_count; i++) {
         tree_append(&tree, &groups, doc_string(actor->groups[i]));
     }
@@ -274,8 +270,7 @@ bool exchange_begin_signing(struct exchange *exchange)
         add_condition(exchange, &tree, "Approved", "AutoApproved",
             bytes_of_string("The requester may create client certificates for nodes."));
     }
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
+    if (!exchange_check(exchange, tree.err)) {
         return false;
     }
     return issue_certificate(exchange);
@@ -313,8 +308,7 @@ static bool may(struct exchange *exchange, const char *verb, const struct doc *o
     failure.name = exchange->route.name;
     failure.group = action.group;
     failure.kind = bytes_of_string(exchange->route.kind->plural);
-    exchange_fail(exchange, failure);
-    return false;
+    return exchange_fail_with(exchange, failure);
 }
 
 /* Fill in missing condition timestamps. An existing condition keeps its lastTransitionTime. */
@@ -397,17 +391,15 @@ static void restore_immutable(
 bool exchange_check_signing(struct exchange *exchange, const struct doc *old)
 {
     bool is_approval;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (!is_signing_request(exchange) || exchange->route.subresource == NULL) {
         return true;
     }
     is_approval = text_is(bytes_of_string(exchange->route.subresource->name), "approval");
-    tree_init(&tree, &exchange->arena);
     restore_immutable(exchange, &tree, old, is_approval);
     stamp_conditions(exchange, &tree, old);
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
+    if (!exchange_check(exchange, tree.err)) {
         return false;
     }
     return check_conditions(exchange, old) &&

@@ -40,10 +40,9 @@ static bool is_revoked(void *data, struct bytes id)
 
 bool revocation_covers(const struct object *server)
 {
-    AUTO(arena_deinit) struct arena arena = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct doc body;
 
-    arena_init(&arena, SCRATCH_MAX);
     return doc_msgpack_decode(object_body(server), &arena, &body, NULL) == ERR_OK &&
            tree_is_true(&body, "removed");
 }
@@ -89,10 +88,9 @@ enum err revocation_encode(uint64_t wall_ms, const char *reason, struct buffer *
     char now[TIMESTAMP_SIZE + 1];
     struct doc metadata = doc_object();
     struct doc object = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
     arena_init(&arena, SCRATCH_MAX);
-    tree_init(&tree, &arena);
     timestamp_write(wall_ms, now);
     SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(now));
     SET_FIELD(&tree, &object, Revocation.metadata, metadata);

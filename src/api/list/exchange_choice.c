@@ -76,7 +76,7 @@ enum exchange_choice exchange_choose_stored(const struct exchange *exchange,
 {
     const struct schema_kind *kind = exchange->route.kind;
     struct object_key key;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     struct doc doc;
 
     if (exchange->media.form == MEDIA_NEIGHBOURS || exchange_has_metrics(exchange) ||
@@ -90,7 +90,6 @@ enum exchange_choice exchange_choose_stored(const struct exchange *exchange,
     if (selector->fields.count == 0) {
         return EXCHANGE_WANTED;
     }
-    tree_init(&tree, arena);
     if (form_is_other(kind) || kind->custom != NULL ||
         !read_fields(&selector->fields, object, &key, &tree, &doc) || tree.err != ERR_OK) {
         return EXCHANGE_UNDECIDED;

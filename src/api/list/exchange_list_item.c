@@ -163,11 +163,10 @@ static enum err write_message(
 
 static void on_arrived(struct env_job *job)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     struct list_item *list_item = LIST_ITEM(job, struct list_item, job);
     struct exchange *exchange = &list_item->copy;
 
-    arena_init(&scratch, SCRATCH_MAX);
     list_item->err =
         exchange->media.is_protobuf
             ? write_message(exchange, list_item->object, &scratch, &list_item->text)

@@ -6,7 +6,6 @@
 #include "api/metrics/exchange_metrics.h"
 #include "api/node_rights.h"
 #include "base/pick.h"
-#include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -52,12 +51,11 @@ static enum err reduce_node(struct exchange *exchange, struct arena *arena, stru
     struct rbac_user user = exchange_rbac_user(exchange);
     struct doc metadata = doc_object();
     struct doc reduced = doc_object();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
     if (bytes_are_equal(GET_TEXT(node, Node.metadata.name), node_rights_name(&user))) {
         return ERR_OK;
     }
-    tree_init(&tree, arena);
     tree_set_some(&tree, &metadata, "name", GET_TEXT(node, Node.metadata.name));
     tree_set_some(&tree, &metadata, "uid", GET_TEXT(node, Node.metadata.uid));
     tree_set_some(
@@ -109,7 +107,7 @@ static enum err reduce_pod(const struct object *object, struct arena *arena, str
         {"metadata", metadata}, {"spec", spec}, {"status", status}, {NULL, NULL}};
     char uid[UUID_TEXT_SIZE + 1];
     struct object_key key;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
     if (err == ERR_OK) {
@@ -118,7 +116,6 @@ static enum err reduce_pod(const struct object *object, struct arena *arena, str
     if (err != ERR_OK) {
         return err;
     }
-    tree_init(&tree, arena);
     uuid_write(object_uid(object), uid);
     SET_FIELD(&tree, out_pod, Pod.kind, doc_text("Pod"));
     SET_FIELD(&tree, out_pod, Pod.apiVersion, doc_text("v1"));

@@ -2,7 +2,6 @@
 #include "api/metrics/exchange_metrics.h"
 
 #include "base/auto.h"
-#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/metrics/measurement.h"
@@ -121,7 +120,7 @@ enum err exchange_metrics_doc(struct exchange *exchange, const struct object *ob
     struct measurement_pod pod;
     struct object_key key;
     uint64_t window_ms;
-    struct tree tree;
+    struct tree tree = {.arena = arena};
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
     if (err != ERR_OK) {
@@ -144,7 +143,6 @@ enum err exchange_metrics_doc(struct exchange *exchange, const struct object *ob
     if (err != ERR_OK) {
         return err;
     }
-    tree_init(&tree, arena);
     window_ms = is_pod ? add_containers(&tree, &pod, &containers) : measurement.node.window_ms;
     if (tree.err == ERR_OK && window_ms == 0) {
         return ERR_NOT_FOUND;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/mirror/exchange_mirror.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/mirror/source_audit.h"
 #include "base/doc_json.h"
@@ -10,6 +11,7 @@
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 
 /* Reviews use POST but store nothing, so they do not count as writes. */
 static bool is_write(const struct exchange *exchange)
@@ -34,10 +36,9 @@ bool exchange_mirror_allow(struct exchange *exchange)
         return true;
     }
     if (is_write(exchange)) {
-        exchange_fail(exchange, failure_make(&exchange->arena, 405, "MethodNotAllowed",
-                                    "this is a read-only mirror of %.*s",
-                                    TEXT_OF(object_peek_text(mirror, "status", "server"))));
-        return false;
+        return exchange_reject(exchange, 405, "MethodNotAllowed",
+            "this is a read-only mirror of %.*s",
+            TEXT_OF(object_peek_text(mirror, "status", "server")));
     }
     since = object_peek_text(mirror, "status", "staleSince");
     if (since.size > 0 && !exchange->past.is_asked &&
@@ -73,10 +74,7 @@ void exchange_mirror_warn_of_gap(struct exchange *exchange)
 static bool list_resource(
     struct view_list *list, const struct view *view, struct bytes group, struct bytes resource)
 {
-    struct object_key_range range;
-
-    return object_key_range_of(group, resource, bytes_of(NULL, 0), &range) == ERR_OK &&
-           view_list_init(list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK;
+    return view_list_resource(list, view, group, resource, VIEW_ALL_NAMESPACES) == ERR_OK;
 }
 
 /* Report CRDs that do not compile. The stored status lacks them, because only API threads compile
@@ -111,12 +109,11 @@ void exchange_mirror_status(struct exchange *exchange)
 {
     const struct view *view = exchange->shared->window.view;
     struct doc status, problems;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (!exchange_choose_media(exchange, MEDIA_CAN_CODES)) {
         return;
     }
-    tree_init(&tree, &exchange->arena);
     tree.err = mirror_read(view, &exchange->arena, &status);
     if (tree.err == ERR_NOT_FOUND) {
         exchange_refuse(exchange, 404, "NotFound", "this cluster is not a mirror");
@@ -127,9 +124,7 @@ void exchange_mirror_status(struct exchange *exchange)
         add_unserved(&tree, view, &problems);
         tree_set(&tree, &status, "problems", problems);
     }
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
-    } else {
+    if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &status);
     }
 }
@@ -150,9 +145,7 @@ static void on_taken(struct core_write *write)
     if (!exchange_stop_waiting(exchange)) {
         return;
     }
-    if (write->result != ERR_OK) {
-        exchange_fail_err(exchange, write->result);
-    } else {
+    if (exchange_check(exchange, write->result)) {
         exchange_answer(exchange, 200, &nothing);
     }
 }
@@ -196,9 +189,7 @@ void exchange_mirror_take_audit(struct exchange *exchange)
     if (err == ERR_MALFORMED) {
         exchange_refuse(
             exchange, 400, "BadRequest", "expected an EventList of audit.k8s.io/v1 in JSON");
-    } else if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-    } else {
+    } else if (exchange_check(exchange, err)) {
         exchange_wait(exchange, pass_on);
     }
 }

@@ -133,13 +133,12 @@ enum err source_audit_decode(struct bytes text, struct arena *arena, struct doc 
 {
     struct bytes items = json_slice_member(text, "items"), item;
     struct doc records = doc_array();
-    struct tree tree;
+    struct tree tree = {.arena = arena};
 
     if (!text_is(json_slice_member(text, "kind"), "\"EventList\"") ||
         !text_is(json_slice_member(text, "apiVersion"), "\"audit.k8s.io/v1\"")) {
         return ERR_MALFORMED;
     }
-    tree_init(&tree, arena);
     while (tree.err == ERR_OK && json_slice_next(&items, &item)) {
         struct doc event = source_audit_read_event(&tree, item);
 

@@ -123,9 +123,8 @@ static enum err take_entry(struct source_audit_export *log, struct bytes entry)
     AUTO(arena_deinit) struct arena arena = {.size_max = EVENT_ARENA_MAX};
     struct bytes gke_payload = json_slice_member(entry, "protoPayload");
     struct doc event, records = doc_array();
-    struct tree tree;
+    struct tree tree = {.arena = &arena};
 
-    tree_init(&tree, &arena);
     if (gke_payload.size > 0) {
         event = gke_event(&tree, entry, gke_payload);
     } else if (json_slice_member(entry, "StageReceivedTime").size > 0) {

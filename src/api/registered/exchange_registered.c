@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/registered/exchange_registered.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_node.h"
 #include "api/registered/registered_discovery.h"
 #include "base/auto.h"
@@ -12,6 +13,7 @@
 #include "schema/field/field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 #define GROUP "apiregistration.k8s.io"
 #define RESOURCE "apiservices"
@@ -22,12 +24,8 @@ enum { GROUPS_MAX = 256, BUNDLE_MAX = 1 << 20 };
 
 static bool list_all(const struct exchange *exchange, struct view_list *list)
 {
-    struct object_key_range range;
-
-    return object_key_range_of(bytes_of_string(GROUP), bytes_of_string(RESOURCE), bytes_of(NULL, 0),
-               &range) == ERR_OK &&
-           view_list_init(list, exchange->shared->window.view, &range, bytes_of(NULL, 0), 0) ==
-               ERR_OK;
+    return view_list_resource(list, exchange->shared->window.view, bytes_of_string(GROUP),
+               bytes_of_string(RESOURCE), VIEW_ALL_NAMESPACES) == ERR_OK;
 }
 
 static bool has_any(const struct exchange *exchange)
@@ -169,9 +167,8 @@ enum err exchange_add_aggregated(struct exchange *exchange, struct doc *list)
 {
     struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     for (uint32_t i = 0; i < count; i++) {
         struct doc *group = aggregated_group(&tree, tree_member(list, "items"), versions[i].group);
         struct doc version = registered_discovery_describe(
@@ -208,10 +205,9 @@ enum err exchange_add_registered(struct exchange *exchange, struct doc *list)
     struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct doc *groups = tree_member(list, "groups");
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
     struct doc group;
 
-    tree_init(&tree, &exchange->arena);
     for (uint32_t i = 0; groups != NULL && i < count; i++) {
         bool is_first = true;
 
@@ -232,12 +228,11 @@ enum err exchange_add_openapi_paths(struct exchange *exchange, struct buffer *in
                           : NULL;
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct doc doc, paths;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
     if (count == 0) {
         return ERR_OK;
     }
-    tree_init(&tree, &exchange->arena);
     tree.err = doc_json_decode(buffer_bytes(index), tree.arena, &doc, NULL);
     if (tree.err != ERR_OK) {
         return tree.err;
@@ -289,18 +284,15 @@ static void answer_group(struct exchange *exchange, struct bytes name)
     struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct doc group;
-    struct tree tree;
+    struct tree tree = {.arena = &exchange->arena};
 
-    tree_init(&tree, &exchange->arena);
     if (!make_group(&tree, versions, count, name, &group)) {
         exchange_answer_nowhere(exchange);
         return;
     }
     SET_FIELD(&tree, &group, APIGroup.kind, doc_text("APIGroup"));
     SET_FIELD(&tree, &group, APIGroup.apiVersion, doc_text("v1"));
-    if (tree.err != ERR_OK) {
-        exchange_fail_err(exchange, tree.err);
-    } else {
+    if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &group);
     }
 }

@@ -12,17 +12,17 @@
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 
 enum { RETRY_MS = 5000, SCRATCH_MAX = 32 << 20 };
 
 static void on_ended(void *data)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     struct extension *extension = data;
     const struct exchange_reply *reply = exchange_reply(extension->request);
     struct doc list;
 
-    arena_init(&scratch, SCRATCH_MAX);
     extension->is_known = true;
     extension->is_fresh = reply->code == 200 && !reply->is_cut &&
                           extension_resources(&extension->received, &scratch, &list) != NULL;
@@ -95,10 +95,9 @@ static void send_request(struct extension *extension)
 
 static bool is_available(const struct view *view, const struct object *service)
 {
-    AUTO(arena_deinit) struct arena scratch = {0};
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     struct doc doc;
 
-    arena_init(&scratch, SCRATCH_MAX);
     return object_doc_of(service, builtin_kind(KIND_API_SERVICE), 0, &scratch, &doc) == ERR_OK &&
            HAS(&doc, APIService.spec.service) && condition_is_true(&doc, "Available") &&
            !registered_discovery_is_local(view, GET(&doc, APIService.spec));
@@ -165,13 +164,10 @@ static void drop_unlisted(struct exchange_shared *shared)
 void registered_discovery_tick(struct exchange_shared *shared)
 {
     const struct schema_kind *kind = builtin_kind(KIND_API_SERVICE);
-    struct object_key_range range;
     struct object *service;
     struct view_list list;
 
-    if (object_key_range_of(bytes_of_string(kind->group), bytes_of_string(kind->plural),
-            bytes_of(NULL, 0), &range) == ERR_OK &&
-        view_list_init(&list, shared->window.view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+    if (view_list_kind(&list, shared->window.view, kind, VIEW_ALL_NAMESPACES) == ERR_OK) {
         while ((service = view_list_next(&list)) != NULL) {
             follow(shared, service);
         }

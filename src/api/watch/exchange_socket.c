@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/watch/exchange_socket.h"
 
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_impl.h"
 #include "base/auto.h"
 #include "base/base64.h"
@@ -44,13 +45,12 @@ static struct bytes next_event(struct bytes *rest, bool is_protobuf)
 
 static void send_piece(struct exchange_socket *socket, struct bytes piece)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = OUTPUT_MAX};
 
     if (!socket->is_base64) {
         add_message(socket, false, piece);
         return;
     }
-    buffer_init(&text, OUTPUT_MAX);
     socket->is_broken = socket->is_broken || base64_encode(piece, &text) != ERR_OK;
     add_message(socket, true, buffer_bytes(&text));
 }
@@ -79,12 +79,11 @@ static enum err switch_protocol(struct exchange *exchange)
 {
     static const struct web_socket_hooks hooks = {
         .on_piece = on_received, .on_message_ended = on_message_ended};
-    AUTO(buffer_deinit) struct buffer accept = {0};
+    AUTO(buffer_deinit) struct buffer accept = {.size_max = WEB_SOCKET_FRAME_MAX};
     struct exchange_socket *socket = &exchange->socket;
     struct exchange_reply *reply = &exchange->reply;
     enum err err;
 
-    buffer_init(&accept, WEB_SOCKET_FRAME_MAX);
     buffer_init(&socket->output, OUTPUT_MAX);
     err = web_socket_accept(http_head_value(&exchange->head, "sec-websocket-key"), &accept);
     if (err == ERR_OK) {
@@ -194,13 +193,12 @@ struct bytes exchange_socket_protocols(
 
 struct bytes exchange_socket_token(struct exchange *exchange)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = HTTP_HEAD_SIZE_MAX};
     struct bytes token;
     uint8_t *copy;
 
     (void)exchange_socket_protocols(
         &exchange->arena, http_head_value(&exchange->head, PROTOCOLS), &token);
-    buffer_init(&text, HTTP_HEAD_SIZE_MAX);
     if (token.size == 0 || base64_decode_url(token, &text) != ERR_OK) {
         return token;
     }
@@ -242,15 +240,12 @@ bool exchange_socket_begin(struct exchange *exchange, enum exchange_socket_conte
     socket->content = content;
     if (http_head_value(head, "sec-websocket-key").size != WEB_SOCKET_KEY_SIZE ||
         !text_is(http_head_value(head, "sec-websocket-version"), "13")) {
-        exchange_fail(exchange, failure_bad(&exchange->arena,
-                                    "unable to upgrade: not a valid WebSocket version 13 request"));
-        return false;
+        return exchange_bad_request(
+            exchange, "unable to upgrade: not a valid WebSocket version 13 request");
     }
     if (!choose_protocol(exchange)) {
-        exchange_fail(exchange,
-            failure_make(&exchange->arena, 403, "Forbidden",
-                "unable to upgrade: none of the protocols in Sec-WebSocket-Protocol is supported"));
-        return false;
+        return exchange_reject(exchange, 403, "Forbidden",
+            "unable to upgrade: none of the protocols in Sec-WebSocket-Protocol is supported");
     }
     socket->sink = exchange->sink;
     socket->sink_data = exchange->sink_data;
