@@ -334,7 +334,7 @@ static void add_header(struct text *text, const struct entry_header *header)
             (const char *)header->causes.reactor.base);
     }
     for (uint32_t i = 0; i < header->causes.count; i++) {
-        add(text, "%s %" PRIu64, i == 0 ? " because of" : ",", header->causes.indices[i]);
+        add(text, "%s %" PRIu64, i == 0 ? " caused by" : ",", header->causes.indices[i]);
     }
 }
 

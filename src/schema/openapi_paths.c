@@ -409,8 +409,9 @@ static void set_path(struct tree *tree, const struct place *place, const char *w
     } all[] = {
         {{"name", "path", "string", "The name of the object."}, strstr(rest, "{name}") != NULL},
         {{"namespace", "path", "string", "The namespace of the object."}, place->has_namespace},
-        {{"path", "path", "string", "What to ask for."}, strstr(rest, "{path}") != NULL},
-        {{"pretty", "query", "string", "Whether the answer is to be indented."},
+        {{"path", "path", "string", "The URL path of the proxied request."},
+            strstr(rest, "{path}") != NULL},
+        {{"pretty", "query", "string", "Whether to pretty-print the response."},
             !is_connection(place)},
     };
     struct doc common = doc_array();

@@ -275,7 +275,7 @@ static struct doc int_or_string(struct tree *tree, const char *references)
 {
     struct doc either = doc_array(), whole = doc_object(), text = doc_object();
     struct doc made = plain_definition(
-        tree, is_v3(references) ? NULL : "string", "int-or-string", "A whole number or a text.");
+        tree, is_v3(references) ? NULL : "string", "int-or-string", "An integer or a string.");
 
     tree_set(tree, &whole, "type", doc_text("integer"));
     tree_set(tree, &text, "type", doc_text("string"));
@@ -296,8 +296,8 @@ void openapi_v3_add_named_type(
         [SCHEMA_TIME] = {"string", "date-time", "A time (RFC 3339), to the second."},
         [SCHEMA_MICRO_TIME] = {"string", "date-time", "A time (RFC 3339), to the microsecond."},
         [SCHEMA_QUANTITY] = {"string", NULL,
-            "An amount: a number with a unit such as m, k, M, G or Ki, Mi, Gi."},
-        [SCHEMA_ANY] = {"object", NULL, "An object of any form."},
+            "A quantity: a number with a suffix such as m, k, M, G or Ki, Mi, Gi."},
+        [SCHEMA_ANY] = {"object", NULL, "An arbitrary object."},
     };
     const char *name = named_type(type);
 

@@ -403,8 +403,7 @@ static enum err retain_keys(struct merger *merger, const struct doc *patch, stru
         return ERR_OK;
     }
     if (list->type != DOC_ARRAY) {
-        return error_set(
-            merger->error, ERR_INVALID, "$retainKeys is a list of the names of fields");
+        return error_set(merger->error, ERR_INVALID, "$retainKeys must be a list of field names");
     }
     names = places_make(&merger->tree, list->count);
     for (uint32_t i = 0; i < list->count; i++) {
@@ -434,7 +433,7 @@ static enum err delete_from(
     struct places deleted;
 
     if (values->type != DOC_ARRAY) {
-        return error_set(merger->error, ERR_INVALID, "a list of values to delete is no list");
+        return error_set(merger->error, ERR_INVALID, "$deleteFromPrimitiveList must be a list");
     }
     if (target == NULL || target->type != DOC_ARRAY) {
         return ERR_OK;
@@ -486,7 +485,7 @@ static enum err set_order(struct merger *merger, const struct schema_struct *str
     enum err err;
 
     if (member->value.type != DOC_ARRAY) {
-        return error_set(merger->error, ERR_INVALID, "an order of elements is no list");
+        return error_set(merger->error, ERR_INVALID, "$setElementOrder must be a list");
     }
     if (list == NULL || list->type != DOC_ARRAY || field == NULL ||
         (field->flags & SCHEMA_MERGE) == 0) {
@@ -565,7 +564,7 @@ enum err patch_strategic(const struct schema_struct *structure, const struct doc
     enum err err;
 
     if (patch->type != DOC_OBJECT || target->type != DOC_OBJECT) {
-        return error_set(error, ERR_INVALID, "a strategic merge patch is an object");
+        return error_set(error, ERR_INVALID, "a strategic merge patch must be an object");
     }
     tree_init(&merger.tree, arena);
     err = merge_struct(&merger, structure, target, patch, &result);

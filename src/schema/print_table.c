@@ -25,7 +25,7 @@ static const struct schema_column usual[] = {
     {.name = "Age",
         .type = "string",
         .format = "",
-        .doc = "How long ago it was made.",
+        .doc = "Time since the object was created.",
         .cell = SCHEMA_CELL_age},
 };
 

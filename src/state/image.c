@@ -193,7 +193,7 @@ static enum err refuse(
     struct image_reader *reader, enum err code, struct error *error, const char *what)
 {
     reader->err = code;
-    return error_set(error, code, "image: %s", what);
+    return error_set(error, code, "snapshot: %s", what);
 }
 
 /* After a record, or the header: another record or the checksum. */
@@ -205,17 +205,17 @@ static void expect_record(struct image_reader *reader)
 static enum err read_header(struct image_reader *reader, const uint8_t *header, struct error *error)
 {
     if (memcmp(header, magic, sizeof magic) != 0) {
-        return refuse(reader, ERR_MALFORMED, error, "it does not begin as one");
+        return refuse(reader, ERR_MALFORMED, error, "invalid magic number");
     }
     if (bytes_get_u32(header + FORMAT_AT) != FORMAT) {
-        return refuse(reader, ERR_VERSION, error, "its format is newer than this program");
+        return refuse(reader, ERR_VERSION, error, "unsupported format version");
     }
     reader->stat.index = bytes_get_u64(header + INDEX_AT);
     reader->stat.revision = bytes_get_u64(header + REVISION_AT);
     reader->stat.count = bytes_get_u64(header + COUNT_AT);
     digest_decode(&reader->stat.digest, header + DIGEST_AT);
     if (bytes_get_u32(header + RESERVED_AT) != 0 || reader->stat.count > OBJECT_MAP_COUNT_MAX) {
-        return refuse(reader, ERR_MALFORMED, error, "its header holds what none does");
+        return refuse(reader, ERR_MALFORMED, error, "invalid header");
     }
     sha256_of(bytes_of(header, HEADER_SIZE), reader->checksum);
     expect_record(reader);
@@ -226,7 +226,7 @@ static enum err read_head(struct image_reader *reader, const uint8_t *head, stru
 {
     if (object_record_decode(head, &reader->record) != ERR_OK ||
         reader->record.revision > reader->stat.revision) {
-        return refuse(reader, ERR_MALFORMED, error, "a record's head holds what none does");
+        return refuse(reader, ERR_MALFORMED, error, "invalid record header");
     }
     reader->part = PART_KEY;
     return ERR_OK;
@@ -252,13 +252,13 @@ static enum err read_object(struct image_reader *reader, const uint8_t *base, st
     struct object *object;
 
     if (object_key_decode(key, &parts) != ERR_OK) {
-        return refuse(reader, ERR_MALFORMED, error, "a record's key is none");
+        return refuse(reader, ERR_MALFORMED, error, "invalid record key");
     }
     if (reader->last != NULL && bytes_compare(object_key_encoded(reader->last), key) >= 0) {
-        return refuse(reader, ERR_MALFORMED, error, "its records are not in order");
+        return refuse(reader, ERR_MALFORMED, error, "the records are out of order");
     }
     if (!is_body(body)) {
-        return refuse(reader, ERR_MALFORMED, error, "a record's body is none");
+        return refuse(reader, ERR_MALFORMED, error, "invalid record body");
     }
     object = object_create(&(struct object_parts){
         .key = key,
@@ -281,10 +281,10 @@ static enum err read_checksum(
     struct image_reader *reader, const uint8_t *checksum, struct error *error)
 {
     if (memcmp(checksum, reader->checksum, CHECKSUM_SIZE) != 0) {
-        return refuse(reader, ERR_CORRUPT, error, "its checksum is wrong");
+        return refuse(reader, ERR_CORRUPT, error, "the checksum does not match");
     }
     if (!digest_is_equal(&reader->digest, &reader->stat.digest)) {
-        return refuse(reader, ERR_CORRUPT, error, "its objects have another digest than it says");
+        return refuse(reader, ERR_CORRUPT, error, "the objects do not match the digest");
     }
     reader->part = PART_END;
     return ERR_OK;
@@ -330,7 +330,7 @@ void image_reader_leave_index(struct image_reader *reader)
 enum err image_reader_feed(struct image_reader *reader, struct bytes chunk, struct error *error)
 {
     if (reader->err != ERR_OK) {
-        return error_set(error, reader->err, "image: an earlier part was refused");
+        return error_set(error, reader->err, "snapshot: an earlier chunk was rejected");
     }
     while (chunk.size > 0) {
         const uint8_t *base = chunk.base;
@@ -338,14 +338,14 @@ enum err image_reader_feed(struct image_reader *reader, struct bytes chunk, stru
         enum err err;
 
         if (reader->part == PART_END) {
-            return refuse(reader, ERR_MALFORMED, error, "bytes follow its end");
+            return refuse(reader, ERR_MALFORMED, error, "unexpected data after the end");
         }
         missing = part_size(reader) - reader->partial.size;
         if (missing > chunk.size || reader->partial.size > 0) {
             missing = missing < chunk.size ? missing : chunk.size;
             err = buffer_append(&reader->partial, chunk.base, missing);
             if (err != ERR_OK) {
-                return refuse(reader, err, error, "no memory for a record");
+                return refuse(reader, err, error, "out of memory for a record");
             }
             base = reader->partial.base;
         }
@@ -366,10 +366,10 @@ enum err image_reader_finish(struct image_reader *reader, struct object_map *out
     struct view_stat *out_stat, struct error *error)
 {
     if (reader->err != ERR_OK) {
-        return error_set(error, reader->err, "image: an earlier part was refused");
+        return error_set(error, reader->err, "snapshot: an earlier chunk was rejected");
     }
     if (reader->part != PART_END) {
-        return refuse(reader, ERR_MALFORMED, error, "it ends too early");
+        return refuse(reader, ERR_MALFORMED, error, "unexpected end of data");
     }
     *out_map = reader->map;
     *out_stat = reader->stat;

@@ -510,7 +510,7 @@ static enum err pull_from_any(struct pull *pull, const struct runtime_image_requ
         first = place == 0 ? *pull->error : first;
     }
     if (place > 1) {
-        error_prefix(pull->error, "%s; at last", first.text);
+        error_prefix(pull->error, "%s; last endpoint", first.text);
     }
     return pull->error->code;
 }

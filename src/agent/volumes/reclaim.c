@@ -66,7 +66,7 @@ static void report_removed(struct reclaim *reclaim)
 
     SET_FIELD(&tree, &status, PersistentVolumeStatus.reason, doc_text("FolderRemoved"));
     SET_FIELD(&tree, &status, PersistentVolumeStatus.message,
-        doc_text("the node has removed the folder"));
+        doc_text("the node has removed the volume's directory"));
     SET_FIELD(&tree, &body, PersistentVolume.status, status);
     if (tree.err != ERR_OK || !send_request(reclaim, "PATCH", "/status", &body, on_reported)) {
         check_next(reclaim);

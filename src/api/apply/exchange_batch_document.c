@@ -127,7 +127,8 @@ static struct bytes identify(struct exchange *exchange, struct exchange_batch_do
     scope->namespace = scope->namespace.size > 0 ? scope->namespace : batch->namespace;
     return batch->enforces_namespace && !document->is_pruned &&
                    !bytes_are_equal(scope->namespace, batch->namespace)
-               ? text_format(&exchange->arena, "the namespace is not \"%.*s\", which was asked for",
+               ? text_format(&exchange->arena,
+                     "the namespace does not match the requested \"%.*s\"",
                      TEXT_OF(truncate_utf8(batch->namespace, NAME_SHOWN_MAX)))
                : bytes_of(NULL, 0);
 }

@@ -123,7 +123,7 @@ static bool read_documents(struct exchange *exchange, const struct doc *request)
         return fail_limit(exchange);
     }
     if (sources != NULL && (sources->type != DOC_ARRAY || sources->count != items->count)) {
-        return exchange_bad_request(exchange, "sources: expected one text for each of the items");
+        return exchange_bad_request(exchange, "sources: expected one string for each item");
     }
     batch->count = batch->sent = items->count;
     batch->documents = arena_alloc_array(

@@ -265,7 +265,7 @@ bool exchange_begin_signing(struct exchange *exchange)
     SET_FIELD(&tree, &exchange->doc, CertificateSigningRequest.status, doc_object());
     if (tree.err == ERR_OK && is_own_node(exchange)) {
         add_condition(exchange, &tree, "Approved", "AutoApproved",
-            bytes_of_string("The node has a certificate and asks for its next one."));
+            bytes_of_string("The node is renewing its own certificate."));
     } else if (tree.err == ERR_OK && is_joining_node(exchange)) {
         add_condition(exchange, &tree, "Approved", "AutoApproved",
             bytes_of_string("The requester may create client certificates for nodes."));

@@ -62,10 +62,10 @@ void exchange_mirror_warn_of_gap(struct exchange *exchange)
     }
     gap = mirror_gap_at(&status, time_ms);
     if (gap != NULL) {
-        exchange_warn(exchange,
-            text_format(&exchange->arena,
-                "this lies in a gap of the mirror that began at %.*s: the source may have differed",
-                TEXT_OF(tree_text(gap, "from"))));
+        exchange_warn(exchange, text_format(&exchange->arena,
+                                    "this point is in a gap of the mirror that began at %.*s: the "
+                                    "source may have differed",
+                                    TEXT_OF(tree_text(gap, "from"))));
     }
 }
 

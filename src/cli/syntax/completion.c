@@ -142,7 +142,7 @@ static void write_zsh(struct script *script)
 
 static void write_fish(struct script *script)
 {
-    add(script, "# Whether exactly these words stand behind reckon, flags aside.\n"
+    add(script, "# Whether exactly these words follow reckon, ignoring flags.\n"
                 "function __reckon_typed\n"
                 "    set -l typed (commandline -opc | string match -v -- '-*')\n"
                 "    test \"$typed[2..-1]\" = \"$argv\"\nend\n"

@@ -511,7 +511,7 @@ static enum err serve(struct pass *pass, const struct object *object, struct rea
     }
     if (is_refused) {
         reaction_warn(reaction, arena, object, "PortNotAvailable",
-            "a port of the nodes that it asks for belongs to another Service, or to the node");
+            "a requested port is used by another Service or reserved for the node");
     }
     return err;
 }

@@ -251,7 +251,8 @@ static enum err create_member(struct pass *pass, int64_t number)
         return ERR_NO_MEMORY;
     }
     if (view_get(pass->input->view, &key) != NULL) {
-        record_event(pass, "FailedCreate", "create", name, bytes_of_string("the name is taken"));
+        record_event(
+            pass, "FailedCreate", "create", name, bytes_of_string("the pod already exists"));
         pass->reaction->again_ms = pass->input->now_ms + TAKEN_MS;
         return ERR_OK;
     }

@@ -84,16 +84,16 @@ bool volume_claim_is_local(const struct volume_claim *claim)
 const char *volume_claim_refusal(const struct volume_claim *claim)
 {
     return TEXT_IS(claim->spec, PersistentVolumeClaimSpec.volumeMode, "Block")
-               ? "nodes make folders, and no block devices"
+               ? "the local provisioner does not support volumeMode Block"
            : HAS(claim->spec, PersistentVolumeClaimSpec.selector)
-               ? "a claim with a selector gets a volume that is there, and none that is made"
+               ? "the local provisioner does not support claims with a selector"
            : HAS(claim->spec, PersistentVolumeClaimSpec.dataSource) ||
                    HAS(claim->spec, PersistentVolumeClaimSpec.dataSourceRef)
-               ? "folders of nodes begin empty: no dataSource can fill them"
+               ? "the local provisioner does not support dataSource or dataSourceRef"
            : GET_COUNT(&claim->of_class, StorageClass.parameters) > 0
-               ? "folders of nodes know no parameters, and the class has some"
+               ? "the local provisioner does not support StorageClass parameters"
            : GET_COUNT(&claim->of_class, StorageClass.mountOptions) > 0
-               ? "folders of nodes know no mountOptions, and the class has some"
+               ? "the local provisioner does not support mountOptions"
                : NULL;
 }
 

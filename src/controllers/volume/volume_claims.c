@@ -176,7 +176,7 @@ static enum err grow(struct pass *pass, const struct doc *volume)
     tree_set(tree, &capacity, "storage", *requested);
     SET_SPEC(tree, &of_volume, PersistentVolumeSpec.capacity, capacity);
     SET_STATUS(tree, &doc, PersistentVolumeClaimStatus.capacity, capacity);
-    record_text(pass, "FileSystemResizeSuccessful", false, "the folder may hold more now");
+    record_text(pass, "FileSystemResizeSuccessful", false, "the local volume was expanded");
     err = reaction_update(pass->reaction, tree, KIND_PERSISTENT_VOLUME, of_volume);
     return err == ERR_OK ? update(pass, doc) : err;
 }
@@ -259,11 +259,11 @@ static enum err request_provisioning(struct pass *pass)
                 TEXT_OF(pass->claim.class)));
     } else if (volume_claim_is_local(&pass->claim)) {
         record_text(pass, "ProvisioningFailed", true,
-            "a folder lies on the node of the claim's first pod: its class needs "
+            "the local provisioner requires a StorageClass with "
             "volumeBindingMode WaitForFirstConsumer");
     } else if (text_is(provisioner, "kubernetes.io/no-provisioner")) {
         record_text(pass, "FailedBinding", false,
-            "no persistent volumes available for this claim, and nobody makes those of its class");
+            "no persistent volumes available for this claim, and its class has no provisioner");
     } else {
         record_event(pass, "ExternalProvisioning", false,
             text_format(arena,

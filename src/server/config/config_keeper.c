@@ -71,7 +71,8 @@ static void keep_wider(const struct ip_network *present, struct ip_network *desi
 {
     if (desired->bits > present->bits && ip_network_contains(present, &desired->base)) {
         trace(TRACE_WARNING, "server",
-            "--cluster-cidr: the cluster's range is wider (/%u), and stays so", present->bits);
+            "--cluster-cidr: the cluster's range is wider (/%u) and cannot be narrowed",
+            present->bits);
         *desired = *present;
     }
 }

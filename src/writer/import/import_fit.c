@@ -44,7 +44,8 @@ static struct bytes fit_class(
             for (const char *const *mark = default_marks; *mark != NULL; mark++) {
                 (void)doc_object_remove(annotations, bytes_of_string(*mark));
             }
-            return text_format(tree->arena, "it is not the default class here; %.*s stays that",
+            return text_format(tree->arena,
+                "it is not the default class here; %.*s remains the default",
                 TEXT_OF(GET_TEXT(&other, Object.metadata.name)));
         }
     }

@@ -60,7 +60,7 @@ def config_map(name, data):
 
 def a_new_cluster_has_no_error_and_no_bookkeeping(view):
     view.wait_for("gets a lane here")
-    expect(view.text(), "No workloads", "Bookkeeping hidden")
+    expect(view.text(), "No workloads", "System objects hidden")
     for tab, header, content in (("Changes", "Revision", "Nobody has changed anything yet"),
                                  ("Cluster as of", "Last changed by", "node/node1")):
         view.click("nav a", tab)

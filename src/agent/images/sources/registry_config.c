@@ -136,8 +136,8 @@ static enum err rewrite(
         path = replace(reference->path, groups, doc_bytes(&rules->members[i].value), arena);
         if (reference_parse(text_format(arena, "a.b/%.*s", TEXT_OF(path)), &probe, NULL) !=
             ERR_OK) {
-            return error_set(error, ERR_INVALID, "a rewrite gives \"%.*s\", which is no repository",
-                TEXT_OF(path));
+            return error_set(error, ERR_INVALID,
+                "a rewrite gives \"%.*s\", which is not a valid repository", TEXT_OF(path));
         }
         memcpy(reference->path, probe.path, sizeof probe.path);
         break;

@@ -28,11 +28,11 @@ export function isBookkeeping({ object, who, fields = [] }) {
 export const visible = (items, way) => (way.bookkeeping === "true" ? items : items.filter((item) => !isBookkeeping(item)));
 
 // The status line's note about hidden items.
-export const hiddenNote = (count) => (count > 0 ? ` Bookkeeping hidden: ${count}.` : "");
+export const hiddenNote = (count) => (count > 0 ? ` System objects hidden: ${count}.` : "");
 
 export function bookkeepingBox(way) {
   return h("label", { title: "IPAddresses, and the default objects of the cluster and its namespaces" }, h("input", {
     type: "checkbox", name: "bookkeeping", checked: way.bookkeeping === "true",
     onchange: (event) => change({ bookkeeping: event.target.checked ? "true" : "" }),
-  }), "Show bookkeeping");
+  }), "Show system objects");
 }

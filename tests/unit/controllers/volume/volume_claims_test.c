@@ -55,7 +55,8 @@ TEST_WITH(a_local_block_volume_is_refused, setup, teardown)
         "{storage: 1Gi}}}}");
     volume_rig_pod(&rig, "p", "data", "");
     crew_rig_wait(&rig, 10000);
-    assert_true(volume_rig_is_told(&rig, "nodes make folders, and no block devices"));
+    assert_true(
+        volume_rig_is_told(&rig, "the local provisioner does not support volumeMode Block"));
     volume_rig_assert(&rig, "pods", "p", "spec.nodeName", "");
 }
 
