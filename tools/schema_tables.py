@@ -591,6 +591,9 @@ class Writer:
         rows = [self.kind(number, kind) for number, kind in enumerate(tables.kinds)]
         self.lines += ["const struct schema_kind schema_kind_table[] = {"] + rows + ["};"]
         self.lines.append("const size_t schema_kind_count = %d;" % len(rows))
+        self.lines += ["const struct schema_kind *const builtin_kind_table[KIND_END] = {"] + [
+            "    [KIND_%s] = &schema_kind_table[%d]," % row
+            for row in builtin_rows(tables)] + ["};"]
         names = sorted(tables.structs.values(), key=lambda s: s.full.encode())
         self.lines += ["const struct schema_struct *const schema_struct_table[] = {"] + [
             "    &%s," % struct.symbol for struct in names] + ["};"]
@@ -599,6 +602,19 @@ class Writer:
             "    {%s, %s, %s}," % tuple(map(quote, group)) for group in tables.groups] + ["};"]
         self.lines.append("const size_t schema_group_count = %d;" % len(tables.groups))
         return "\n".join(self.lines) + "\n"
+
+
+def builtin_rows(tables):
+    """Pair each built-in kind with the index of its first version in its storage group.
+
+    A kind that is derived from another kind's objects has none, and gets its last version."""
+    stored, derived = {}, {}
+    for number, kind in enumerate(tables.kinds):
+        if kind.group == kind.stored_group:
+            stored.setdefault(kind.builtin, number)
+        else:
+            derived[kind.builtin] = number
+    return sorted({**derived, **stored}.items())
 
 
 def builtin_list(tables):
