@@ -33,18 +33,29 @@ static enum err add_link(struct rtnetlink *rtnetlink, uint32_t *out_link, struct
     return err == ERR_OK ? rtnetlink_find(rtnetlink, DNS_LINK, out_link, error) : err;
 }
 
+/* Find the existing link. ERR_NOT_FOUND: there is none, or it was removed because the cluster DNS
+ * address changed. */
+static enum err reuse_link(
+    struct rtnetlink *rtnetlink, struct addresses *addresses, struct error *error)
+{
+    enum err err = rtnetlink_find(rtnetlink, DNS_LINK, &addresses->link, error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = rtnetlink_list_addresses(rtnetlink, on_address, addresses, error);
+    if (err != ERR_OK || !addresses->has_others) {
+        return err;
+    }
+    err = rtnetlink_remove(rtnetlink, addresses->link, error);
+    return err == ERR_OK ? ERR_NOT_FOUND : err;
+}
+
 static enum err set(struct rtnetlink *rtnetlink, const struct ip *address, struct error *error)
 {
     struct addresses addresses = {.wanted = *address};
-    enum err err = rtnetlink_find(rtnetlink, DNS_LINK, &addresses.link, error);
+    enum err err = reuse_link(rtnetlink, &addresses, error);
 
-    if (err == ERR_OK) {
-        err = rtnetlink_list_addresses(rtnetlink, on_address, &addresses, error);
-    }
-    if (err == ERR_OK && addresses.has_others) { /* The cluster DNS address changed. */
-        err = rtnetlink_remove(rtnetlink, addresses.link, error);
-        err = err == ERR_OK ? ERR_NOT_FOUND : err;
-    }
     if (err == ERR_NOT_FOUND) {
         err = add_link(rtnetlink, &addresses.link, error);
     }

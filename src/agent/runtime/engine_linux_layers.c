@@ -116,38 +116,47 @@ static bool mount_by_fds(const char *rootfs, unsigned long flags, const char *op
     return is_mounted;
 }
 
+static void close_layers(int (*fds)[MANIFEST_LAYERS_MAX])
+{
+    for (size_t i = 0; i < MANIFEST_LAYERS_MAX; i++) {
+        folder_close(&(*fds)[i]);
+    }
+}
+
 /* Mount the image on `dir`/rootfs, with `dir`/upper as the writable layer. */
 static enum err mount_overlay(struct engine *engine, const char *id, const char *dir,
     const struct image_config *image, unsigned long flags, bool by_fd, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer options = {.size_max = 1 << 20};
-    int fds[MANIFEST_LAYERS_MAX];
+    AUTO(close_layers) int fds[MANIFEST_LAYERS_MAX];
     char rootfs[FOLDER_PATH_MAX];
     char own[2 * FOLDER_PATH_MAX + 32];
-    enum err err = folder_path(rootfs, error, "%s/rootfs", dir);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
     for (size_t i = 0; i < MANIFEST_LAYERS_MAX; i++) {
         fds[i] = -1;
     }
-    (void)snprintf(own, sizeof own, ",upperdir=%s/upper,workdir=%s/work", dir, dir);
-    err = write_layers(engine, id, image, by_fd, fds, &options, error);
-    if (err == ERR_OK) {
-        err = buffer_append(&options, own, strlen(own) + 1);
+    err = folder_path(rootfs, error, "%s/rootfs", dir);
+    if (err != ERR_OK) {
+        return err;
     }
-    if (err == ERR_OK && options.size > MOUNT_OPTIONS_MAX && !by_fd) {
+    err = write_layers(engine, id, image, by_fd, fds, &options, error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    (void)snprintf(own, sizeof own, ",upperdir=%s/upper,workdir=%s/work", dir, dir);
+    err = buffer_append(&options, own, strlen(own) + 1);
+    if (err != ERR_OK) {
+        return err;
+    }
+    if (options.size > MOUNT_OPTIONS_MAX && !by_fd) {
         return mount_overlay(engine, id, dir, image, flags, true, error);
     }
-    if (err == ERR_OK && !(by_fd ? mount_by_fds(rootfs, flags, (const char *)options.base)
-                                 : mount("overlay", rootfs, "overlay", flags, options.base) == 0)) {
-        err = folder_fail(error, "mount overlay on", rootfs);
+    if (by_fd ? !mount_by_fds(rootfs, flags, (const char *)options.base)
+              : mount("overlay", rootfs, "overlay", flags, options.base) != 0) {
+        return folder_fail(error, "mount overlay on", rootfs);
     }
-    for (size_t i = 0; i < MANIFEST_LAYERS_MAX; i++) {
-        folder_close(&fds[i]);
-    }
-    return err;
+    return ERR_OK;
 }
 
 static bool is_overlay_mounted(const char *rootfs, const char *dir)

@@ -234,20 +234,27 @@ static const char *log_key(struct migration *migration, struct bytes name)
     return migration_format(migration, LOGS_PREFIX "%.*s", TEXT_OF(name));
 }
 
+static enum err publish_log_end(struct migration *migration, const char *end)
+{
+    enum err err = check_etcd(migration);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = migration_check_machines(migration, NULL);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return etcd_put(&migration->etcd, log_key(migration, bytes_of_string(migration->name)), end);
+}
+
 /* The newest of all logs has every committed entry. */
 static enum err find_newest_log(struct migration *migration)
 {
     const struct doc *machines = machines_of(migration);
     const char *newest = migration_get(migration, "logEnd");
-    enum err err = check_etcd(migration);
+    enum err err = publish_log_end(migration, newest);
 
-    if (err == ERR_OK) {
-        err = migration_check_machines(migration, NULL);
-    }
-    if (err == ERR_OK) {
-        err = etcd_put(
-            &migration->etcd, log_key(migration, bytes_of_string(migration->name)), newest);
-    }
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(machines); i++) {
         struct bytes name = doc_key(&machines->members[i]);
         const char *end = "";

@@ -355,29 +355,38 @@ static enum err walk_cached(
     return change_cache_walk(cache, walk, first != NULL ? first->index : 0);
 }
 
+/* Read recent changes from a cache if there is one, and older changes from the log. */
+static enum err walk_log_and_cache(struct incident_search *search, const struct past_walk *walk)
+{
+    uint64_t start = 0;
+    const struct change_cache *cache = find_cache(search, &walk->scope, walk->to, &start);
+    struct past_walk older = *walk;
+    enum err err;
+
+    if (cache == NULL) {
+        return past_changes(search->query->log, walk);
+    }
+    if (start <= walk->after) {
+        return walk_cached(search, cache, walk);
+    }
+    older.to = start;
+    if (walk->is_newest_first) {
+        err = walk_cached(search, cache, walk);
+        return err == ERR_OK ? past_changes(search->query->log, &older) : err;
+    }
+    err = past_changes(search->query->log, &older);
+    return err == ERR_OK ? walk_cached(search, cache, walk) : err;
+}
+
 void incidents_walk(struct incident_search *search, struct past_walk walk)
 {
-    const struct change_cache *cache;
-    struct past_walk older;
-    uint64_t start = 0;
-    enum err err = ERR_OK;
+    enum err err;
 
     walk.after = walk.after > search->oldest.revision ? walk.after : search->oldest.revision;
     if (search->tree.err != ERR_OK || walk.to <= walk.after) {
         return;
     }
-    cache = find_cache(search, &walk.scope, walk.to, &start);
-    older = walk;
-    older.to = cache != NULL ? start : walk.to;
-    if (cache != NULL && walk.is_newest_first) {
-        err = walk_cached(search, cache, &walk);
-    }
-    if (err == ERR_OK && older.after < older.to) {
-        err = past_changes(search->query->log, &older);
-    }
-    if (err == ERR_OK && cache != NULL && !walk.is_newest_first) {
-        err = walk_cached(search, cache, &walk);
-    }
+    err = walk_log_and_cache(search, &walk);
     incidents_fail(search, err == ERR_CANCELED ? ERR_OK : err);
 }
 

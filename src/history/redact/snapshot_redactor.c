@@ -135,6 +135,25 @@ static enum err rewrite_snapshot(struct snapshot_writer_draft *draft, const stru
     return err;
 }
 
+/* Find the first snapshot after index `seen`, and collect the tombstones that follow it. */
+static enum err find_tombstones(const struct past_log *log, uint64_t seen,
+    struct snapshot_header *out_head, struct tombstones *found)
+{
+    uint64_t last = 0;
+    enum err err = seen == 0 ? snapshot_store_first(log, out_head)
+                             : snapshot_store_next(log, seen + 1, out_head);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = past_log_last(log, &last);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return log_index_store_read(
+        log, LOG_INDEX_REDACTION, out_head->index + 1, last, collect, found);
+}
+
 enum err snapshot_redactor_draft(
     struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t *seen)
 {
@@ -143,16 +162,10 @@ enum err snapshot_redactor_draft(
         .items.size_max = TOMBSTONES_SIZE_MAX, .arena.size_max = TOMBSTONES_SIZE_MAX};
     const struct tombstone *tombstones;
     struct snapshot_header head;
-    uint64_t last = 0;
     size_t count;
-    enum err err =
-        *seen == 0 ? snapshot_store_first(log, &head) : snapshot_store_next(log, *seen + 1, &head);
+    enum err err = find_tombstones(log, *seen, &head, &found);
 
     *draft = (struct snapshot_writer_draft){0};
-    err = err == ERR_OK ? past_log_last(log, &last) : err;
-    if (err == ERR_OK) {
-        err = log_index_store_read(log, LOG_INDEX_REDACTION, head.index + 1, last, collect, &found);
-    }
     tombstones = (const struct tombstone *)(void *)found.items.base;
     count = found.items.size / sizeof *tombstones;
     while (err == ERR_OK && count > 0 && head.index < tombstones[count - 1].index) {

@@ -48,10 +48,23 @@ static bool can_continue(
                head.index <= entry_outcome->played.last + LOG_INDEX_ENTRIES);
 }
 
+static enum err replay_to(
+    struct entry_outcome *entry_outcome, const struct past_log *log, uint64_t index)
+{
+    AUTO(pass_deinit) struct pass pass = {.entry_outcome = entry_outcome, .log = log};
+    enum err err =
+        past_log_read_to(log, replay_index(entry_outcome->replay) + 1, index, replay_entry, &pass);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    /* The entry is missing only if recording its outcome failed. */
+    return effects_cover(&entry_outcome->played, index) ? ERR_OK : ERR_NO_MEMORY;
+}
+
 enum err entry_outcome_replay(
     struct entry_outcome *entry_outcome, const struct past_log *log, uint64_t first, uint64_t index)
 {
-    AUTO(pass_deinit) struct pass pass = {.entry_outcome = entry_outcome, .log = log};
     enum err err = ERR_OK;
 
     if (!can_continue(entry_outcome, log, first)) {
@@ -61,11 +74,7 @@ enum err entry_outcome_replay(
             &entry_outcome->played, err == ERR_OK ? replay_index(entry_outcome->replay) : 0);
     }
     if (err == ERR_OK) {
-        err = past_log_read_to(
-            log, replay_index(entry_outcome->replay) + 1, index, replay_entry, &pass);
-    }
-    if (err == ERR_OK && !effects_cover(&entry_outcome->played, index)) {
-        err = ERR_NO_MEMORY; /* Recording the outcome failed. */
+        err = replay_to(entry_outcome, log, index);
     }
     if (err != ERR_OK) {
         replay_destroy(&entry_outcome->replay);

@@ -194,6 +194,23 @@ static enum err on_name_expired(void *data, const char *name)
     return task->store->ops->remove(task->store, name, &task->error);
 }
 
+static enum err load_history(
+    struct backup_shipper *shipper, struct backup_catalog *catalog, struct backup_history *history)
+{
+    struct backup_task *task = &shipper->snapshots.task;
+    uint64_t timeline = shipper->timeline.timeline;
+    enum err err = backup_catalog_claim(catalog, task->store, &shipper->owner, &task->error);
+
+    if (err != ERR_OK) {
+        return err;
+    }
+    err = backup_fence_check(task->store, timeline, &task->error);
+    if (err != ERR_OK) {
+        return err;
+    }
+    return backup_history_init(history, catalog, timeline);
+}
+
 /* Nothing is deleted unless the newest entry can be restored. */
 static void clean_up(struct env_job *job)
 {
@@ -206,12 +223,8 @@ static void clean_up(struct env_job *job)
     uint64_t now_ms = env_wall_ms(shipper->options.env);
     uint64_t retention_ms = shipper->options.settings.retention_ms;
     struct backup_range range;
-    enum err err = backup_catalog_claim(&catalog, task->store, &shipper->owner, &task->error);
+    enum err err = load_history(shipper, &catalog, &history);
 
-    if (err == ERR_OK) {
-        err = backup_fence_check(task->store, timeline, &task->error);
-    }
-    err = err == ERR_OK ? backup_history_init(&history, &catalog, timeline) : err;
     snapshots->is_intact = err == ERR_OK && backup_history_find(&history, NULL, &range) &&
                            range.end.index >= snapshots->expected;
     if (snapshots->is_intact) {

@@ -85,7 +85,7 @@ static enum err read_choice(const struct doc *map, const char *for_claim,
     return ERR_OK;
 }
 
-static enum err read_mapping(
+static enum err read_mapping_fields(
     const struct doc *mappings, const char *name, struct oidc_term *term, struct error *error)
 {
     static const struct config_key keys[] = {
@@ -97,17 +97,31 @@ static enum err read_mapping(
         strcmp(name, "username") == 0 || expression.size + tree_text(map, "claim").size > 0;
     enum err err = check_shape(map, has_prefix ? keys : keys + 1, error);
 
-    if (err == ERR_OK && is_set) {
-        err = read_choice(map, "prefix", "message", term, error);
+    if (err != ERR_OK || !is_set) {
+        return err;
     }
-    if (err == ERR_OK && expression.size > 0) {
-        err = tree_at(map, "prefix") == NULL
-                  ? compile(term, expression, MAPPING, error)
-                  : error_set(
-                        error, ERR_INVALID, "prefix may not be specified when expression is set");
-    } else if (err == ERR_OK && is_set && has_prefix && tree_at(map, "prefix") == NULL) {
-        err = error_set(error, ERR_INVALID, "prefix is required when claim is set; it may be \"\"");
+    err = read_choice(map, "prefix", "message", term, error);
+    if (err != ERR_OK) {
+        return err;
     }
+    if (expression.size > 0) {
+        return tree_at(map, "prefix") == NULL
+                   ? compile(term, expression, MAPPING, error)
+                   : error_set(
+                         error, ERR_INVALID, "prefix may not be specified when expression is set");
+    }
+    if (has_prefix && tree_at(map, "prefix") == NULL) {
+        return error_set(
+            error, ERR_INVALID, "prefix is required when claim is set; it may be \"\"");
+    }
+    return ERR_OK;
+}
+
+static enum err read_mapping(
+    const struct doc *mappings, const char *name, struct oidc_term *term, struct error *error)
+{
+    enum err err = read_mapping_fields(mappings, name, term, error);
+
     error_prefix(error, "claimMappings.%s", name);
     return err;
 }

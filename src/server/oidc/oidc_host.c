@@ -320,12 +320,20 @@ static enum err adopt(struct oidc_host *host, struct oidc_config **config, struc
     return ERR_OK;
 }
 
+static enum err parse_and_adopt(struct oidc_host *host, struct bytes text, struct error *error)
+{
+    AUTO(oidc_config_destroy) struct oidc_config *config = NULL;
+    const char *path = host->flags.authentication_config;
+    enum err err = oidc_config_parse(text, &config, error);
+
+    error_prefix(error, "%s", path != NULL ? path : "the --oidc-* flags");
+    return err == ERR_OK ? adopt(host, &config, error) : err;
+}
+
 /* Returns ERR_EXISTS if the file is unchanged. */
 static enum err load(struct oidc_host *host, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = OIDC_CONFIG_SIZE_MAX};
-    AUTO(oidc_config_destroy) struct oidc_config *config = NULL;
-    const char *path = host->flags.authentication_config;
     uint8_t hash[SHA256_SIZE];
     enum err err = read_text(host, &text, error);
 
@@ -335,11 +343,7 @@ static enum err load(struct oidc_host *host, struct error *error)
     }
     memcpy(host->seen, hash, sizeof hash);
     if (err == ERR_OK) {
-        err = oidc_config_parse(buffer_bytes(&text), &config, error);
-        error_prefix(error, "%s", path != NULL ? path : "the --oidc-* flags");
-    }
-    if (err == ERR_OK) {
-        err = adopt(host, &config, error);
+        err = parse_and_adopt(host, buffer_bytes(&text), error);
     }
     host->is_file_valid = err == ERR_OK;
     return err;

@@ -134,10 +134,10 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
         {"as-user-extra", DOC_OBJECT}, {"extensions", DOC_ARRAY}, {0}};
     enum err err = config_shape_check(user, is_api ? keys : keys + 1, ITEMS_MAX, error);
 
-    /* Some tools write the key with an empty value. */
     if (err != ERR_OK) {
         return err;
     }
+    /* Some tools write the key with an empty value. */
     if (tree_count(tree_at(user, "as-user-extra")) > 0) {
         return error_set(error, ERR_INVALID, "the key \"as-user-extra\" is not supported");
     }
