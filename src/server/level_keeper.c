@@ -12,6 +12,7 @@
 #include "server/join_record.h"
 #include "server/record_writer.h"
 #include "state/view_config.h"
+#include "state/view_resource.h"
 
 enum { FIRST_TICK_MS = 20, TICK_MS = 500, BODY_MAX = 4096 };
 
@@ -67,14 +68,12 @@ static bool clean(struct level_keeper *keeper, const struct replica_status *stat
 {
     AUTO(view_release)
     struct view *view = state_view(state_machine_state(keeper->writer.machine));
-    struct object_key_range range;
     struct object_key key;
     struct view_list list;
     struct object *object;
 
-    CHECK(object_key_range_of(bytes_of_string(LEVEL_GROUP), bytes_of_string(LEVEL_RESOURCE),
-              bytes_of(NULL, 0), &range) == ERR_OK);
-    CHECK(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+    CHECK(view_list_resource(&list, view, bytes_of_string(LEVEL_GROUP),
+              bytes_of_string(LEVEL_RESOURCE), VIEW_ALL_NAMESPACES) == ERR_OK);
     while ((object = view_list_next(&list)) != NULL) {
         if (!level_is_cluster(object_key_encoded(object)) &&
             object_key_decode(object_key_encoded(object), &key) == ERR_OK &&

@@ -12,6 +12,7 @@
 #include "server/authority.h"
 #include "server/join_record.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 
 enum { SCRATCH_MAX = 64 << 10 };
 
@@ -54,7 +55,6 @@ static bool is_at(struct bytes address, const char *host)
 static bool is_server(
     const struct view *view, const struct replica_status *status, const char *host)
 {
-    struct object_key_range range;
     struct view_list list;
     struct object *object;
 
@@ -63,9 +63,8 @@ static bool is_server(
             return true;
         }
     }
-    if (object_key_range_of(bytes_of_string(JOIN_RECORD_GROUP),
-            bytes_of_string(JOIN_RECORD_API_SERVERS), bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(&list, view, bytes_of_string(JOIN_RECORD_GROUP),
+            bytes_of_string(JOIN_RECORD_API_SERVERS), VIEW_ALL_NAMESPACES) != ERR_OK) {
         return false;
     }
     while ((object = view_list_next(&list)) != NULL) {
@@ -101,14 +100,12 @@ static bool has_address(const struct object *node, const char *host, struct aren
 static struct bytes find_neighbour(const struct view *view, const char *name, const char *host)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
-    struct object_key_range range;
     struct object_key key;
     struct view_list list;
     struct object *node;
 
-    if (object_key_range_of(
-            bytes_of(NULL, 0), bytes_of_string("nodes"), bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(&list, view, bytes_of(NULL, 0), bytes_of_string("nodes"),
+            VIEW_ALL_NAMESPACES) != ERR_OK) {
         return bytes_of(NULL, 0);
     }
     while ((node = view_list_next(&list)) != NULL) {

@@ -7,6 +7,7 @@
 #include "api/exchange_access.h"
 #include "api/metrics/object_metrics.h"
 #include "base/text.h"
+#include "state/view_resource.h"
 
 enum { SCRATCH_MAX = 4 << 20, OBJECT_WORK = 4096 /* The work charged per object, in bytes. */ };
 
@@ -36,8 +37,6 @@ static enum err open_next(struct exchange *exchange, struct metric_text *text)
     struct exchange_telling *cursor = exchange->telling;
     struct rbac_action action = {.verb = bytes_of_string("list")};
     const char *group, *resource;
-    struct object_key_range range;
-    enum err err;
 
     object_metrics_kind(cursor->next, &group, &resource);
     action.group = bytes_of_string(group);
@@ -48,10 +47,8 @@ static enum err open_next(struct exchange *exchange, struct metric_text *text)
     if (!cursor->is_open) {
         return ERR_OK;
     }
-    err = object_key_range_of(action.group, action.resource, bytes_of(NULL, 0), &range);
-    return err == ERR_OK ? view_list_init(&exchange->flow.objects, exchange->view, &range,
-                               bytes_of(NULL, 0), 0)
-                         : err;
+    return view_list_resource(&exchange->flow.objects, exchange->view, action.group,
+        action.resource, VIEW_ALL_NAMESPACES);
 }
 
 static enum err write_samples(struct exchange *exchange, struct buffer *out)

@@ -11,6 +11,7 @@
 #include "log/client.h"
 #include "server/join_record.h"
 #include "server/recovery/incarnation.h"
+#include "state/view_resource.h"
 
 enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80 };
 
@@ -97,11 +98,8 @@ static enum err set_server(
 
 static void list_servers(const struct view *view, struct view_list *list)
 {
-    struct object_key_range range;
-
-    CHECK(object_key_range_of(bytes_of_string(JOIN_RECORD_GROUP),
-              bytes_of_string(JOIN_RECORD_SERVERS), bytes_of(NULL, 0), &range) == ERR_OK);
-    CHECK(view_list_init(list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+    CHECK(view_list_resource(list, view, bytes_of_string(JOIN_RECORD_GROUP),
+              bytes_of_string(JOIN_RECORD_SERVERS), VIEW_ALL_NAMESPACES) == ERR_OK);
 }
 
 static bool read_id(const struct object *object, uint64_t *out_id)

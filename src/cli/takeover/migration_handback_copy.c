@@ -16,6 +16,7 @@
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "server/seal_file.h"
+#include "state/view_resource.h"
 
 /* The new etcd's first revision is rounded up to a multiple of this, so that machines with slightly
  * different revisions agree on it. */
@@ -170,15 +171,13 @@ static struct doc find_machines(
 {
     const struct object_key first = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", "1");
     struct doc machines = doc_object();
-    struct object_key_range range;
     struct view_list list;
     const struct object *object;
 
     if (view_get(view, &first) == NULL) {
         add_server(migration, known, tree_text(&migration->progress, "firstServer"), &machines);
     }
-    CHECK(object_key_range_of(first.group, first.resource, first.namespace, &range) == ERR_OK);
-    CHECK(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK);
+    CHECK(view_list_resource(&list, view, first.group, first.resource, first.namespace) == ERR_OK);
     while ((object = view_list_next(&list)) != NULL) {
         struct join_server server;
 

@@ -4,15 +4,13 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 
 void lookup_list_resource(struct view_list *list, const struct view *view, const char *group,
     const char *resource, struct bytes namespace)
 {
-    struct object_key_range range;
-
-    if (object_key_range_of(bytes_of_string(group), bytes_of_string(resource), namespace, &range) !=
-            ERR_OK ||
-        view_list_init(list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(
+            list, view, bytes_of_string(group), bytes_of_string(resource), namespace) != ERR_OK) {
         *list = (struct view_list){0};
     }
 }
@@ -27,7 +25,7 @@ void lookup_list(
 
 void lookup_list_all(struct view_list *list, const struct view *view, enum builtin kind)
 {
-    lookup_list(list, view, kind, bytes_of(NULL, 0));
+    lookup_list(list, view, kind, VIEW_ALL_NAMESPACES);
 }
 
 void lookup_enqueue_list(
@@ -54,7 +52,7 @@ struct object_key lookup_key_in(enum builtin kind, struct bytes namespace, struc
 
 struct object_key lookup_cluster_key(enum builtin kind, struct bytes name)
 {
-    return lookup_key_in(kind, bytes_of(NULL, 0), name);
+    return lookup_key_in(kind, VIEW_NO_NAMESPACE, name);
 }
 
 enum err lookup_reconciled(const struct reactor_input *input, struct object_key *out_key,
@@ -68,9 +66,8 @@ enum err lookup_reconciled(const struct reactor_input *input, struct object_key 
 enum err lookup_fields(const struct view *view, const char *group, const char *resource,
     struct bytes name, const struct pick *fields, struct arena *arena, struct doc *out_doc)
 {
-    struct object_key key = {
-        .group = bytes_of_string(group), .resource = bytes_of_string(resource), .name = name};
-    const struct object *object = name.size == 0 ? NULL : view_get(view, &key);
+    const struct object *object =
+        name.size == 0 ? NULL : view_get_named(view, group, resource, VIEW_NO_NAMESPACE, name);
 
     *out_doc = doc_null();
     return object == NULL ? ERR_OK : pick_read(object_body(object), fields, arena, out_doc);

@@ -6,6 +6,7 @@
 #include "schema/builtin.h"
 #include "state/object_peek.h"
 #include "state/selector_index.h"
+#include "state/view_resource.h"
 
 /* Whether the encoded selector is not empty and matches the pod. */
 static bool is_selected(const struct object *pod, struct bytes selector)
@@ -53,8 +54,6 @@ enum err service_pods_init(
     uint8_t text[INDEX_LABEL_SIZE];
     bool finds_pods;
     struct bytes label = index_selector(service, text, &finds_pods);
-    struct object_key_range range;
-    enum err err;
 
     *pods = (struct service_pods){.view = view,
         .service = lookup_key(service),
@@ -65,9 +64,8 @@ enum err service_pods_init(
     if (finds_pods) {
         narrow(pods);
     }
-    err = object_key_range_of(
-        bytes_of(NULL, 0), bytes_of_string("pods"), pods->service.namespace, &range);
-    return err == ERR_OK ? view_list_init(&pods->all, view, &range, bytes_of(NULL, 0), 0) : err;
+    return view_list_resource(
+        &pods->all, view, bytes_of(NULL, 0), bytes_of_string("pods"), pods->service.namespace);
 }
 
 static const struct object *next(struct service_pods *pods)

@@ -9,6 +9,7 @@
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 
 enum { RANKS = 3 };
 
@@ -98,11 +99,10 @@ static bool is_stored(const struct schema_kind *kind)
 /* Used to avoid compiling the schemas of CRDs that have no objects. */
 static bool has_objects(const struct view *view, const struct object_key *key)
 {
-    struct object_key_range range;
     struct view_list list;
 
-    return object_key_range_of(key->group, key->resource, key->namespace, &range) == ERR_OK &&
-           view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) == ERR_OK && list.left > 0;
+    return view_list_resource(&list, view, key->group, key->resource, key->namespace) == ERR_OK &&
+           list.left > 0;
 }
 
 /* Plan the custom kinds that exist now, and then those that only the target state has. */

@@ -18,6 +18,7 @@
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
 #include "state/state.h"
+#include "state/view_resource.h"
 
 enum {
     SALT_SIZE = 16,
@@ -166,7 +167,6 @@ static void wake_below(struct rollback_simulation *simulation, const struct view
     const struct object *owner, struct change_list *out_woken)
 {
     struct object_key key = lookup_key(owner);
-    struct object_key_range range;
     struct index_walk dependents;
     struct view_list pods;
     struct object *object;
@@ -176,8 +176,7 @@ static void wake_below(struct rollback_simulation *simulation, const struct view
         wake(simulation, object, out_woken);
     }
     if (text_is(key.resource, "namespaces") && rollback_is_terminating(owner) &&
-        object_key_range_of(key.group, bytes_of_string("pods"), key.name, &range) == ERR_OK &&
-        view_list_init(&pods, view, &range, bytes_of(NULL, 0), 0) == ERR_OK) {
+        view_list_resource(&pods, view, key.group, bytes_of_string("pods"), key.name) == ERR_OK) {
         while ((object = view_list_next(&pods)) != NULL) {
             wake(simulation, object, out_woken);
         }

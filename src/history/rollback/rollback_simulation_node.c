@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "history/rollback/doc_path.h"
@@ -94,11 +95,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = object_key_decode(input->key, &key);
+    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err == ERR_OK) {
-        err = lookup_object(input, &key, &doc, &object);
-    }
     if (err != ERR_OK || object == NULL) {
         return err;
     }

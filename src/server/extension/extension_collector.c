@@ -8,6 +8,7 @@
 #include "schema/builtin.h"
 #include "server/extension/extension_collector_impl.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 
 enum { DISCOVERY_AGE_MAX_MS = 10000, ARENA_MAX = 64 << 20 };
 
@@ -16,13 +17,11 @@ static uint64_t sum_revisions(const struct view *view)
 {
     const struct schema_kind *kind = builtin_kind(KIND_API_SERVICE);
     const struct object *service;
-    struct object_key_range range;
     struct view_list list;
     uint64_t sum = 0;
 
-    if (object_key_range_of(bytes_of_string(kind->group), bytes_of_string(kind->plural),
-            bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(&list, view, bytes_of_string(kind->group), bytes_of_string(kind->plural),
+            VIEW_ALL_NAMESPACES) != ERR_OK) {
         return 0;
     }
     while ((service = view_list_next(&list)) != NULL) {

@@ -10,6 +10,7 @@
 #include "schema/field/field.h"
 #include "security/kubelet/bootstrap_token.h"
 #include "state/object_doc.h"
+#include "state/view_resource.h"
 #include "writer/secret.h"
 
 #define SIGNATURE_PREFIX "jws-kubeconfig-"
@@ -105,14 +106,12 @@ static void visit(struct pass *pass, const struct object *object)
 
 static void visit_tokens(struct pass *pass)
 {
-    struct object_key_range range;
     const struct object *object;
     struct object_key key;
     struct view_list list;
 
-    if (object_key_range_of(bytes_of(NULL, 0), bytes_of_string("secrets"),
-            bytes_of_string(BOOTSTRAP_TOKEN_NAMESPACE), &range) != ERR_OK ||
-        view_list_init(&list, pass->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(&list, pass->view, bytes_of(NULL, 0), bytes_of_string("secrets"),
+            bytes_of_string(BOOTSTRAP_TOKEN_NAMESPACE)) != ERR_OK) {
         return;
     }
     seal_keys_init(&pass->keys, pass->signer->roots);

@@ -13,6 +13,7 @@
 #include "base/uuid.h"
 #include "schema/field/field.h"
 #include "server/kubelet/resource_usage.h"
+#include "state/view_resource.h"
 
 #define MEASUREMENTS "/apis/reckon.dev/v1/measurements"
 
@@ -271,14 +272,12 @@ static void add_target(struct kubelet_scraper *scraper, struct bytes name)
 
 static void add_targets(struct kubelet_scraper *scraper, const struct view *view)
 {
-    struct object_key_range range;
     const struct object *node;
     struct object_key key;
     struct view_list list;
 
-    if (object_key_range_of(
-            bytes_of(NULL, 0), bytes_of_string("nodes"), bytes_of(NULL, 0), &range) != ERR_OK ||
-        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+    if (view_list_resource(&list, view, bytes_of(NULL, 0), bytes_of_string("nodes"),
+            VIEW_ALL_NAMESPACES) != ERR_OK) {
         return;
     }
     while ((node = view_list_next(&list)) != NULL) {

@@ -19,6 +19,7 @@
 #include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/object_heartbeat.h"
+#include "state/view_resource.h"
 #include "writer/custom/custom_writing.h"
 
 enum { RETRY_MS = 1000, STARTING_MS = 50, BATCH_SIZE_MAX = 8 << 20 };
@@ -363,13 +364,11 @@ static enum err queue_deletion(
 
 static enum err sweep(struct draft *draft, const struct mirror_change *change)
 {
-    struct object_key_range range;
     const struct object *object;
     struct view_list list;
-    enum err err =
-        object_key_range_of(draft->key.group, draft->key.resource, bytes_of(NULL, 0), &range);
+    enum err err = view_list_resource(
+        &list, draft->view, draft->key.group, draft->key.resource, VIEW_ALL_NAMESPACES);
 
-    err = err == ERR_OK ? view_list_init(&list, draft->view, &range, bytes_of(NULL, 0), 0) : err;
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         if (map_get(&change->keys->map, object_key_encoded(object)) == NULL) {
             err = queue_deletion(draft->host, change, object);
