@@ -24,7 +24,7 @@ void front_streams_read_field(struct http_head *head, struct bytes name, struct 
         return;
     }
     if (text_is(name, "content-length")) {
-        (void)!text_read_uint(value, &head->content_length); /* nghttp2 has looked at it. */
+        (void)!text_read_uint(value, &head->content_length); /* nghttp2 has validated the value. */
     }
     head->expects_continue =
         head->expects_continue || (text_is(name, "expect") && text_is_alike(value, "100-continue"));
@@ -49,7 +49,7 @@ static void add_field(
         (nghttp2_nv){.name = lower, .namelen = strlen(name), .value = kept, .valuelen = value.size};
 }
 
-/* The further lines of the answer's head, "Name: value" each. */
+/* Add the response's extra headers, which `lines` holds as "Name: value" lines. */
 static void add_lines(nghttp2_nv *fields, size_t *count, struct bytes lines, struct arena *arena)
 {
     struct bytes line;

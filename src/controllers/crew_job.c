@@ -25,7 +25,7 @@ enum { SALT_SIZE = 16, BODY_MAX = COMMAND_SIZE_MAX + SALT_SIZE };
 struct output {
     struct list link; /* In crew_job.outputs. */
     enum err result;
-    struct note *warning; /* Of a failure; may be NULL. */
+    struct note *warning; /* The Warning event for a failure; may be NULL. */
     uint32_t first_place, place;
     struct crew_origin origin;
     struct buffer body;
@@ -52,7 +52,8 @@ static void begin_look(struct crew_job *job, enum origin_trigger trigger, struct
     crew->ops->random(crew->data, job->look.seed, sizeof job->look.seed);
 }
 
-/* Reconcile with the newest view. After a conflict a frozen run has a seed and time to keep. */
+/* Prepare a reconcile with the newest view. A run that was suspended for webhooks keeps its seed
+ * and time after a conflict. */
 static void begin_anew(struct crew_job *job)
 {
     struct task *task = job->task;
@@ -72,7 +73,7 @@ static void begin_anew(struct crew_job *job)
         input->now_ms = job->look.now_ms = job->run->look.now_ms;
     }
     job->look.silent_ms = input->silent_ms;
-    task->index = 0; /* The view has reached it. */
+    task->index = 0; /* The view has reached this log index. */
     task->is_touched = task->is_failed = task->is_conflict = task->is_partial = false;
 }
 
@@ -149,7 +150,7 @@ static struct output *add_output(struct crew_job *job, uint32_t place, enum err 
     return output;
 }
 
-/* Takes the bytes of `body`. */
+/* Store a command in the job, taking ownership of the bytes of `body`. */
 static enum err keep_command(struct crew_job *job, uint32_t place, struct buffer *body)
 {
     const struct decision *decisions = job->reconcile.reaction->decisions;
@@ -172,7 +173,8 @@ static enum err keep_command(struct crew_job *job, uint32_t place, struct buffer
     return ERR_OK;
 }
 
-/* The other objects of this key must not wait out the back-off of a failure. */
+/* Record the failure of one decision without failing the task, so that its back-off does not delay
+ * the other objects of this key. */
 static enum err keep_failure(struct crew_job *job, uint32_t place, enum err result)
 {
     struct output *output = add_output(job, place, result);
@@ -224,7 +226,8 @@ static void hold_notes(struct task *task, const struct reaction *reaction)
     }
 }
 
-/* In a fork and with ops->on_event, this writes to shared state, so jobs then run one by one. */
+/* This callback writes shared state in a fork or if ops->on_event is set. Jobs run sequentially in
+ * those cases. */
 static void on_decided(void *data, const struct reaction *reaction)
 {
     struct crew_job *job = data;
@@ -360,7 +363,7 @@ static enum err propose_output(struct crew_job *job, struct output *output)
     return err;
 }
 
-/* Takes `warning`, which may be NULL. */
+/* Takes ownership of `warning`, which may be NULL. */
 static void report(struct crew_job *job, enum err err, struct note *warning)
 {
     struct task *task = job->task;
@@ -376,7 +379,7 @@ static void report(struct crew_job *job, enum err err, struct note *warning)
     }
 }
 
-/* Takes `warning`, which may be NULL. */
+/* Takes ownership of `warning`, which may be NULL. */
 static void fail_task(struct crew_job *job, enum err err, struct note *warning)
 {
     if (job->task->is_failed) {

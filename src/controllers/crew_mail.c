@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "controllers/crew_impl.h"
 
-enum { PARALLEL_CHANGES_MIN = 64 }; /* Fewer are not worth waking a thread. */
+enum { PARALLEL_CHANGES_MIN = 64 }; /* Fewer changes do not justify waking a thread. */
 
 /* A queued log entry with its changes, or a heartbeat of one object at `at_ms`. */
 struct update {
@@ -178,7 +178,7 @@ struct delivery {
     const struct list *entries;
 };
 
-/* Each thread shows all entries, in order, to its share of the controllers. */
+/* Deliver all log entries, in order, to this thread's share of the controllers. */
 static void show_entries(void *data, uint32_t index, uint32_t thread)
 {
     const struct delivery *delivery = data;

@@ -42,8 +42,8 @@ void crew_mail_heard(struct crew_mail *mail, struct object *object, uint64_t at_
 void crew_mail_answered(struct crew_mail *mail, struct crew_proposal *proposal, enum err result,
     bool is_committed, uint64_t index, uint64_t now_ms);
 
-/* Deliver all queued messages to the controller manager. If it has several threads and there are
- * many changes, these come last, and reach different controllers in parallel. */
+/* Deliver all queued messages to the controller manager. With several threads and many changes, the
+ * changes are delivered last, to different controllers in parallel. */
 void crew_mail_deliver(struct crew_mail *mail, struct crew *crew);
 
 #endif

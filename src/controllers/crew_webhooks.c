@@ -166,7 +166,8 @@ enum err crew_end_run(struct crew_job *job)
     struct frozen_run *run = job->run;
     enum err err;
 
-    crew_evaluation_destroy(&run->evaluation); /* Webhook results would invalidate its memo. */
+    /* Webhook results would invalidate the recorded CEL results. */
+    crew_evaluation_destroy(&run->evaluation);
     if (!run->is_pending) {
         if (task->frozen == NULL) {
             webhook_cache_deinit(&run->cache);

@@ -18,7 +18,8 @@ static bool is_same(const struct doc *old, const struct doc *object, const char 
     return from == NULL || to == NULL ? from == to : doc_is_equal(from, to);
 }
 
-/* Whether a member that counts in a custom resource is in `a`, and missing or different in `b`. */
+/* Whether a top-level field of the custom resource `a` is missing or different in `b`. Fields that
+ * do not affect the generation are ignored. */
 static bool has_changed_member(
     const struct schema_kind *kind, const struct doc *a, const struct doc *b)
 {

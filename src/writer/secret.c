@@ -226,7 +226,7 @@ static void fill_value(struct visit *visit, struct bytes place, struct doc *valu
     if (value->type != DOC_STRING) {
         return;
     }
-    /* "{}" is the placeholder for the earlier annotation. */
+    /* "{}" is the placeholder for the last-applied annotation. */
     if (text_begins(name, "annotations/")) {
         known =
             doc_get(GET(visit->known, Object.metadata.annotations), bytes_of_string(LAST_APPLIED));

@@ -426,7 +426,7 @@ static void prepare_change(struct writing *writing, const struct writing_change 
     }
 }
 
-/* Policies and webhooks can change no more than the writer could. */
+/* Run mutating admission, then reset the fields that the request itself could not have changed. */
 static enum err mutate_change(struct admission_chain *chain, const struct admission *admission,
     const struct writing_change *change, const struct doc *held)
 {

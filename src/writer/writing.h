@@ -98,7 +98,7 @@ void writing_init(struct writing *writing, const struct writing_source *source);
 MUST_USE enum err writing_create(
     struct writing *writing, const struct schema_kind *kind, struct doc *object);
 
-/* What a recreated object keeps from its deleted predecessor. */
+/* The fields that a recreated object keeps from its deleted predecessor. */
 struct writing_past {
     const uint8_t *uid;   /* If NULL, a new UID is generated. */
     struct bytes created; /* RFC 3339; empty: now. */

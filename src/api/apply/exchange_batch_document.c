@@ -15,7 +15,7 @@ enum {
     TEXT_SHOWN_MAX = 8192, /* Bytes of one document's error. */
     NAME_SHOWN_MAX = 512,
     WARNINGS_MAX = 256,
-    ANNOTATIONS_MAX = 1024, /* More do not fit in ADMISSION_ANNOTATIONS_MAX. */
+    ANNOTATIONS_MAX = 1024, /* More annotations would not fit in ADMISSION_ANNOTATIONS_MAX bytes. */
     LINES_MAX = 8 << 20
 };
 

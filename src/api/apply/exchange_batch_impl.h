@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the parts of the handler of /record/apply share. A function that returns false has already
+ * Internals of the handler of /record/apply. A function that returns false has already
  * sent the error response.
  *
  * Owner    exchange_batch.c; only the files exchange_batch*.c include this.
@@ -81,7 +81,7 @@ struct bytes exchange_batch_resolve(
 bool exchange_batch_prepare(
     struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child);
 
-/* Take over the error, the warnings and the audit data of the answered `child`. */
+/* Collect the error, warnings and audit data of the completed `child` request. */
 void exchange_batch_collect(
     struct exchange *exchange, struct exchange_batch_document *document, struct exchange *child);
 

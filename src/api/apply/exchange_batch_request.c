@@ -46,9 +46,10 @@ static bool decode_body(struct exchange *exchange, struct doc *out_request)
 
 enum rank {
     RANK_CONTAINERS,
-    RANK_RULES,    /* Objects that built-in admission reads when it admits others. */
-    RANK_ACCOUNTS, /* Token Secrets and pods need them, and quotas count them. */
-    RANK_DATA,     /* ConfigMaps and Secrets, which may be policy parameters. */
+    RANK_RULES, /* Objects that built-in admission reads when it admits others. */
+    /* Token Secrets and pods need ServiceAccounts, and quotas count ServiceAccounts. */
+    RANK_ACCOUNTS,
+    RANK_DATA, /* ConfigMaps and Secrets, which may be policy parameters. */
     RANK_OTHER,
     RANK_POLICIES, /* Applied late, because a new webhook's server is not running yet. */
     RANK_POLICY_BINDINGS,

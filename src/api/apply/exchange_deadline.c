@@ -59,7 +59,7 @@ static void on_done(struct exchange *exchange)
 
 static void on_replied(void *data);
 
-/* None of the requests streams. */
+/* These internal requests never stream their response. */
 static const struct exchange_sink sink = {.on_replied = on_replied};
 
 static void renew_exchange(struct exchange_deadline_job *job)

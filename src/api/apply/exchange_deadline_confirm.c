@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What clients can do with a RollbackDeadline: confirm it, and read their own. */
+/* Handlers with which clients confirm a RollbackDeadline or read their own. */
 #include "api/apply/exchange_deadline_impl.h"
 
 #include "api/errors/exchange_errors.h"
@@ -37,7 +37,7 @@ bool exchange_deadline_begin_writing(struct exchange *exchange, struct writing *
     return exchange_begin_writing(exchange, out_writing);
 }
 
-/* The deadline that route.name names; NULL: 404 was sent. */
+/* Return the deadline named by route.name, or NULL after sending 404. */
 static const struct object *find(struct exchange *exchange)
 {
     const struct object_key key = rollback_deadline_key(exchange->route.name);

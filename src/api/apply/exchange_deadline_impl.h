@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the files exchange_deadline*.c share.
+ * Declarations shared by the files exchange_deadline*.c.
  *
  * Owner    exchange_deadline.c.
  * Thread   the API I/O thread.

@@ -134,7 +134,7 @@ static bool on_planned(struct exchange *exchange)
         object_map_get(view_map(exchange->view), object_key_encoded(job->object));
 
     if (found == NULL || object_revision(found) != object_revision(job->object)) {
-        exchange_fail_err(exchange, ERR_CONFLICT); /* It was confirmed just now. */
+        exchange_fail_err(exchange, ERR_CONFLICT); /* The deadline was just confirmed. */
         return false;
     }
     if (exchange->past.back.rollback->plan.refused > 0) {

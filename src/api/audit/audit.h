@@ -38,7 +38,7 @@ struct audit_observation {
 MUST_USE enum err audit_create(
     struct env *env, struct core *core, unsigned *waiting, struct audit **out_audit);
 
-/* No write may be in flight. Sets `*audit` to NULL, which it may already be. */
+/* Free the recorder, if any, and set `*audit` to NULL. No write may be in flight. */
 void audit_destroy(struct audit **audit);
 
 void audit_record(struct audit *audit, const struct audit_observation *event);

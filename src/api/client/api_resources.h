@@ -25,7 +25,8 @@ struct api_resource {
     const struct schema_kind *kind; /* NULL: it is not built into reckon in this version. */
     bool is_namespaced;
     bool can_delete;
-    struct bytes failure; /* If set, this stands for a group version that could not be read. */
+    /* If not empty, the entry is a group version whose discovery failed with this error. */
+    struct bytes failure;
 };
 
 /* `error` has ERR_OK if the groups could be listed. */
@@ -35,7 +36,7 @@ typedef void (*api_resources_fn)(void *data, const struct error *error);
 MUST_USE enum err api_resources_create(struct api_client *client, api_resources_fn on_done,
     void *data, struct api_resources **out_resources);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Free the discovery and its results, if any, and set the caller's pointer to NULL. */
 void api_resources_destroy(struct api_resources **resources);
 
 /* Returns NULL if the index is past the last resource. */

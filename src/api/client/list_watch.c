@@ -155,8 +155,7 @@ static void on_watch_ended(void *data, const struct api_outcome *outcome)
         watch->has_events ||
         (watch->begun_ms != 0 && env_now_ms(watch->options.env) - watch->begun_ms > SHORT_WATCH_MS);
     bool has_error = watch->error.code != ERR_OK;
-    /* Load balancers cut idle connections. The server is asked again before that counts as a
-     * failure. */
+    /* Load balancers close idle connections, so resume the watch before reporting a failure. */
     bool is_cut = watch->begun_ms != 0 && (has_lasted || !watch->was_cut) &&
                   (outcome->result == ERR_CONNECTION || outcome->result == ERR_CLOSED);
 

@@ -7,7 +7,7 @@
  *      ▲ └──▶ PAUSING ◀──┘
  *      └────────┘
  *
- * Owner    create/destroy. What a hook is given lives until it returns.
+ * Owner    create/destroy. A hook's arguments are valid until it returns.
  * Thread   loop thread.
  * Limit    LIST_WATCH_OBJECT_MAX bytes of memory for an object. Lists come in pages of at most
  *          LIST_WATCH_PAGE_MAX objects, fewer where they are large.
@@ -68,7 +68,7 @@ struct list_watch_options {
 MUST_USE enum err list_watch_create(
     const struct list_watch_options *options, struct list_watch **out_watch);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Stop and free the list_watch, if any, and set the caller's pointer to NULL. */
 void list_watch_destroy(struct list_watch **watch);
 
 #endif

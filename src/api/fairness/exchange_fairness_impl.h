@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the files exchange_fairness*.c share.
+ * Declarations shared by the files exchange_fairness*.c.
  *
  * Owner    exchange_fairness.c.
  * Thread   the API I/O thread.

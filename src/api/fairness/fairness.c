@@ -123,7 +123,7 @@ static int64_t percent_of(uint32_t seats, int64_t percent)
     return (seats * percent + PERCENT / 2) / PERCENT;
 }
 
-/* Idle seats that the other levels lend, less those that are borrowed already. */
+/* Return the idle seats that other levels can lend, minus the seats already borrowed. */
 static int64_t spare_seats(const struct fairness *fairness, const struct fairness_level *borrower)
 {
     int64_t spare = 0;
@@ -143,7 +143,8 @@ static int64_t spare_seats(const struct fairness *fairness, const struct fairnes
     return spare;
 }
 
-/* A level always gets its own seats. Those that it has lent return as their requests end. */
+/* A level can always use its nominal seats, even while they are lent. Borrowers return the seats as
+ * their requests end. */
 static bool has_seats(
     const struct fairness *fairness, const struct fairness_level *level, uint32_t seats)
 {

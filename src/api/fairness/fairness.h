@@ -38,7 +38,7 @@ struct fairness_level {
     uint32_t nominal;   /* The level's seats, without borrowing. */
     uint32_t occupied;  /* Seats of its running requests, borrowed ones included. */
     uint32_t tickets;   /* The number of tickets that refer to the level. */
-    bool is_removed;    /* It stays only until its requests have ended. */
+    bool is_removed;    /* The level was deleted, and is kept until its requests have ended. */
     struct map queues;  /* The non-empty queues, by number. */
     struct list active; /* The non-empty queues, in round-robin order. */
     struct list paused; /* Tickets that wait for their next time slice. */
@@ -102,8 +102,8 @@ void fairness_charge(
 /* Make the ticket wait for its next time slice. It must not be queued. */
 void fairness_pause(struct fairness *fairness, struct fairness_ticket *ticket);
 
-/* Take the first paused ticket of the level that has worked least for its shares; NULL if none is
- * paused. */
+/* Resume the first paused ticket of the level with the least work per share. Returns NULL if no
+ * ticket is paused. */
 struct fairness_ticket *fairness_resume(struct fairness *fairness);
 
 #endif

@@ -30,7 +30,7 @@ enum fairness_outcome {
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err fairness_metrics_create(struct fairness_metrics **out_metrics);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Free the metrics, if any, and set the caller's pointer to NULL. */
 void fairness_metrics_destroy(struct fairness_metrics **metrics);
 
 /* The counters of this pair; they live as long as `metrics`. */

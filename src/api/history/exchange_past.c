@@ -182,7 +182,7 @@ void exchange_past_read_done(struct exchange *exchange)
         (exchange->past.is_asked && !exchange_custom_refresh(exchange))) {
         return;
     }
-    /* Other responses name the revision. */
+    /* Report the revision in a warning. Non-resource responses already include it. */
     if (exchange->past.is_asked && exchange->route.kind != NULL) {
         exchange_warn(
             exchange, text_format(&exchange->arena, "as of revision %llu, %.*s",

@@ -17,8 +17,8 @@
 
 struct exchange;
 
-/* The request to the core thread, and later its result. It is too large for every exchange to have.
- */
+/* A point-in-time read request to the core thread, and its result. It is allocated on demand,
+ * because it is too large to embed in every exchange. */
 struct exchange_past_read {
     struct core_read_past request;
     struct exchange *exchange;

@@ -140,7 +140,8 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
             omitted++;
         }
     }
-    if (losses < plan->data_losses) { /* One item stands for all, so as not to reveal a count. */
+    /* Report all hidden losses as one item, so as not to reveal their number. */
+    if (losses < plan->data_losses) {
         tree_set(tree, &hidden, "effect", doc_text(rollback_effect_name(ROLLBACK_DELETES_DATA)));
         tree_set(tree, &hidden, "why", doc_text(HIDDEN_LOSS));
         tree_append(tree, &list, hidden);

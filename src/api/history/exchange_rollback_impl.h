@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the parts of the rollback handler share. A function that returns false has already sent the
+ * Internals of the rollback handler. A function that returns false has already sent the
  * error response.
  *
  * Owner    exchange_rollback.c; only the files exchange_rollback*.c and those of
@@ -62,7 +62,7 @@ struct exchange_rollback {
 
 /* -- exchange_rollback.c ----------------------------------------------------------------------- */
 
-/* Allocate exchange->past.back.rollback, and free what it holds. */
+/* Init allocates exchange->past.back.rollback, and deinit frees its contents. */
 bool exchange_rollback_init(struct exchange *exchange);
 void exchange_rollback_deinit(struct exchange *exchange);
 

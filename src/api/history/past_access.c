@@ -44,7 +44,7 @@ static bool has_history_permission(struct exchange *exchange)
     const struct rbac_action action = {
         .verb = bytes_of_string("get"), .path = bytes_of_string("/at/-5m")};
 
-    /* These routes have checked their own path. */
+    /* Requests for /at and /record were already authorized for their own path. */
     return exchange->past.is_asked || exchange->route.place == ROUTE_RECORD ||
            exchange_may(exchange, &action);
 }

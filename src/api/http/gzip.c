@@ -75,7 +75,7 @@ enum err gzip_writer_compress(struct gzip_writer *writer, struct buffer *buffer,
     do {
         stream->next_out = chunk;
         stream->avail_out = sizeof chunk;
-        CHECK(isal_deflate(stream) == COMP_OK); /* It fails only on wrong parameters. */
+        CHECK(isal_deflate(stream) == COMP_OK); /* Compression fails only on invalid parameters. */
         err = buffer_append(&out, chunk, sizeof chunk - stream->avail_out);
     } while (err == ERR_OK && (is_last ? stream->internal_state.state != ZSTATE_END
                                        : stream->avail_in > 0 || stream->avail_out == 0));

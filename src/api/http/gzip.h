@@ -18,7 +18,7 @@ bool gzip_is_accepted(struct bytes encodings);
 /* NULL if memory runs out. */
 struct gzip_writer *gzip_writer_create(void);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Free the writer, if any, and set the caller's pointer to NULL. */
 void gzip_writer_destroy(struct gzip_writer **writer);
 
 /* Replace the bytes of `buffer` by the next part of the compressed stream, which may be empty.

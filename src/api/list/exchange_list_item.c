@@ -15,7 +15,7 @@
 #include "state/object_message.h"
 
 enum {
-    LARGE_SIZE = 64 << 10, /* An object of more bytes takes milliseconds to encode. */
+    LARGE_SIZE = 64 << 10, /* A larger object takes milliseconds to encode. */
     SCRATCH_MAX = 64 << 20,
     TEXT_MAX = 32 << 20
 };

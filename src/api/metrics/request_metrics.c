@@ -230,7 +230,7 @@ static void add_terminations(struct metric_text *text, const struct found *found
     }
 }
 
-/* How many series from `first` on differ in their code alone. */
+/* Count the consecutive series, starting at `first`, that differ only in their status code. */
 static size_t count_alike(const struct found *found, size_t first)
 {
     struct request_metrics_key key = found->series[first]->key;

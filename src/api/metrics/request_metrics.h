@@ -30,7 +30,7 @@ struct request_metrics_key {
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err request_metrics_create(struct request_metrics **out_request_metrics);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Free the metrics, if any, and set the caller's pointer to NULL. */
 void request_metrics_destroy(struct request_metrics **request_metrics);
 
 /* Count one answered request. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reduces the audit events of a mirror's source to what tells who changed an object.
+ * Reduces the audit events of a mirror's source to records of who changed an object.
  *
  * A record has `key` ("GROUP/RESOURCE/NAMESPACE/NAME", with an empty name if the event has none),
  * `change` (create, update or delete), `time` in milliseconds, `revision` if the event has the

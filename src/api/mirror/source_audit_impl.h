@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the parts of source_audit share.
+ * Declarations shared by the files source_audit*.c.
  *
  * Owner    source_audit.c; only the files source_audit*.c include this.
  * Thread   any: pure functions.

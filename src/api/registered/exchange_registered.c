@@ -184,7 +184,7 @@ enum err exchange_add_aggregated(struct exchange *exchange, struct doc *list)
     return versions == NULL ? ERR_NO_MEMORY : tree.err;
 }
 
-/* This server may serve other versions of the group itself. */
+/* Add `group` to `groups`, or merge its versions if this server also serves the group locally. */
 static void merge_group(struct tree *tree, struct doc *groups, const struct doc *group)
 {
     for (uint32_t i = 0; i < groups->count; i++) {

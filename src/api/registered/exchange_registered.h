@@ -36,7 +36,7 @@ bool exchange_has_undescribed(struct exchange *exchange);
 MUST_USE enum err exchange_add_aggregated(struct exchange *exchange, struct doc *list);
 MUST_USE enum err exchange_add_registered(struct exchange *exchange, struct doc *list);
 
-/* Add the available ones to the text of the OpenAPI v3 index. Fails with ERR_NO_MEMORY or
+/* Add the available aggregated group versions to the OpenAPI v3 index. Fails with ERR_NO_MEMORY or
  * ERR_TOO_BIG. */
 MUST_USE enum err exchange_add_openapi_paths(struct exchange *exchange, struct buffer *index);
 

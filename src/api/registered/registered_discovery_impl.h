@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the files registered_discovery*.c share.
+ * Declarations shared by the files registered_discovery*.c.
  *
  * Owner    registered_discovery_fetch.c.
  * Thread   the API I/O thread.

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 
-enum { LARGE_SIZE = 64 << 10 /* An object of more bytes takes milliseconds to read or write. */ };
+enum { LARGE_SIZE = 64 << 10 /* A larger object takes milliseconds to read or write. */ };
 
 /* -- On the offload thread --------------------------------------------------------------------- */
 

@@ -17,7 +17,8 @@
 #define EXCHANGE_METER_FRONT_STEPS 200000
 #define EXCHANGE_METER_ASIDE_STEPS 1000000
 
-/* The parameter `timeout` can shorten these. The first is Kubernetes' limit for a write. */
+/* Default deadlines, which the `timeout` query parameter can shorten. The first is Kubernetes'
+ * limit for a write. */
 #define EXCHANGE_METER_OBJECT_MS 34000
 #define EXCHANGE_METER_RECORD_MS 300000
 

@@ -9,7 +9,7 @@ bool exchange_shared_events_apply(const struct exchange *exchange)
     struct feed_cursor cursor = watch->cursor;
     const struct change *next;
 
-    /* A watch skips the changes up to its start, which may lie ahead of this server. */
+    /* A watch skips changes up to its start revision, which this server may not have reached. */
     return exchange->shared->dispatch.is_serving && exchange->media.form == MEDIA_PLAIN &&
            exchange_selects_all(&watch->selector) && watch->selector.name.size == 0 &&
            exchange->route.kind->custom == NULL && !exchange->past.is_asked && !watch->is_telling &&

@@ -18,12 +18,12 @@ struct exchange;
 /* Whether the watch's next events depend only on its resource, namespace, format and cursor. */
 bool exchange_shared_events_apply(const struct exchange *exchange);
 
-/* Send the events of an equal watch and move the cursor to the end, if there are any and the client
- * has room for them. */
+/* If an equivalent watch has already encoded the next events and the client has room for them, send
+ * them and move the cursor to the end of the feed. */
 void exchange_shared_events_send(struct exchange *exchange);
 
-/* Take `events`, which is empty afterwards: the `count` events from `from` to the end of the feed.
- */
+/* Cache `events` for equivalent watches, leaving the buffer empty. It holds the `count` encoded
+ * events from `from` to the end of the feed. */
 void exchange_shared_events_keep(
     struct exchange *exchange, struct feed_cursor from, uint32_t count, struct buffer *events);
 

@@ -110,7 +110,7 @@ static void wake_node(struct watch_dispatch *dispatch, uint64_t resource, const 
     }
 }
 
-/* False if the change concerns all watches. */
+/* Wake the watches that `change` may affect. Returns false if the caller must wake all watches. */
 static bool wake_some(struct watch_dispatch *dispatch, const struct change *change)
 {
     struct object_key key;

@@ -60,7 +60,7 @@ struct watch_dispatch {
     struct env_timer *timer;  /* NULL except during a burst. */
     uint32_t count;           /* The number of subscriptions. */
     bool is_serving;          /* A round of on_due calls is running. */
-    struct watch_events last; /* Of that round. */
+    struct watch_events last; /* The events most recently encoded in the current round. */
 };
 
 void watch_dispatch_init(
@@ -83,7 +83,7 @@ void watch_dispatch_park(struct watch_dispatch *dispatch, struct watch_subscript
  * CustomResourceDefinition concern all, because they end watches of other resources. */
 void watch_dispatch_wake(struct watch_dispatch *dispatch, const struct change_list *changes);
 
-/* Call on_due for all that are awake: now, or soon during a burst. */
+/* Call on_due for every awake subscription. During a burst the calls are briefly delayed. */
 void watch_dispatch_run(struct watch_dispatch *dispatch);
 
 #endif

@@ -65,8 +65,8 @@ struct webhook_batch {
 MUST_USE enum err webhook_client_create(
     const struct webhook_client_options *options, struct webhook_client **out_client);
 
-/* Batches under way end with ERR_CANCELED. Sets the caller's pointer to NULL; does nothing if it
- * already is. */
+/* Free the client, if any, and set the caller's pointer to NULL. Pending batches end with
+ * ERR_CANCELED. */
 void webhook_client_destroy(struct webhook_client **client);
 
 /* Start the batch. After ERR_NO_MEMORY on_done is not called. */

@@ -20,7 +20,7 @@ struct webhook_client_metrics;
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err webhook_client_metrics_create(struct webhook_client_metrics **out_metrics);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Free the metrics, if any, and set the caller's pointer to NULL. */
 void webhook_client_metrics_destroy(struct webhook_client_metrics **metrics);
 
 /* Count a call that has its result. */

@@ -322,7 +322,7 @@ void webhook_pool_close(
     }
     destroy_connection(pool, connection);
     if (has_failed) {
-        close_idle(pool, NULL); /* They may lead to the same dead peer. */
+        close_idle(pool, NULL); /* Idle connections may lead to the same dead peer. */
         pool->backends.count = pool->service.name.size > 0 ? 0 : pool->backends.count;
     }
 }

@@ -8,7 +8,7 @@
  *
  * Owner    the caller's storage, which starts zeroed.
  * Thread   one at a time.
- * Limit    DEVICE_BACKOFF_NAMESPACES_MAX namespaces; a further one replaces the next to end.
+ * Limit    DEVICE_BACKOFF_NAMESPACES_MAX namespaces; when full, the earliest to expire is evicted.
  */
 #ifndef CONTROLLERS_DEVICE_DEVICE_BACKOFF_H
 #define CONTROLLERS_DEVICE_DEVICE_BACKOFF_H

@@ -257,7 +257,7 @@ enum err device_inventory_load(struct device_inventory *inventory)
 
 /* -- Queries ----------------------------------------------------------------------------------- */
 
-/* The first slice whose node is not before `node`. */
+/* Return the index of the first slice whose node name sorts at or after `node`. */
 static uint32_t find_node(const struct device_inventory *inventory, struct bytes node)
 {
     uint32_t low = 0, high = inventory->slices_count;

@@ -42,7 +42,7 @@ struct node_cache {
 /* Returns NULL if out of memory. */
 struct node_cache *node_cache_create(void);
 
-/* Sets `*cache` to NULL; it may be NULL already. */
+/* Free the cache, if any, and set `*cache` to NULL. */
 void node_cache_destroy(struct node_cache **cache);
 
 /* Update the cache from `view`. On ERR_CORRUPT, ERR_TOO_BIG or ERR_NO_MEMORY the cache is left

@@ -15,7 +15,7 @@
 enum {
     ARENA_MAX = 64 << 20,
     CANDIDATES_MIN = 100, /* Kubernetes' default minCandidateNodesAbsolute. */
-    CANDIDATES_PART = 10, /* A tenth of the nodes: its minCandidateNodesPercentage. */
+    CANDIDATES_PART = 10, /* Kubernetes' default minCandidateNodesPercentage: 1/10 of the nodes. */
     POD_WORK = 16         /* The cost of reading a pod, in node evaluations. */
 };
 

@@ -22,7 +22,7 @@ struct unschedulable_pods {
     struct map pods;
     uint32_t round;
     uint32_t pass;
-    bool is_behind; /* Some pods that may fit by now already had their turn in this round. */
+    bool is_behind; /* Some pods may fit now, but were already tried in this round. */
 };
 
 /* `chance` is a random seed. */

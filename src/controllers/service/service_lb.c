@@ -69,7 +69,7 @@ static bool is_balanced(const struct object *service)
     return service != NULL && text_is(object_peek_text(service, "spec", "type"), "LoadBalancer");
 }
 
-/* Whether a Service that this controller does not serve may still have its mark. */
+/* Whether the Service may still have this controller's condition or legacy annotation. */
 static bool may_be_marked(const struct object *service)
 {
     return service != NULL && (lookup_mentions(service, "status", "conditions", MARK) ||
@@ -432,7 +432,8 @@ static bool has_ingress(const struct doc *service, const struct doc *ingress)
            (ingress->count == 0 || doc_is_equal(list, ingress));
 }
 
-/* A Service of an earlier release may have lost OLD_MARK to `kubectl replace`. */
+/* Whether the Service's status lists only node addresses. This identifies a Service that an earlier
+ * release served, even if `kubectl replace` has removed OLD_MARK. */
 static bool lists_only_nodes(const struct pass *pass, const struct doc *service)
 {
     const struct doc *list = GET(service, Service.status.loadBalancer.ingress);

@@ -13,7 +13,7 @@
 #define SLICE_LABELS_CONTROLLER "endpointslice-controller.k8s.io"
 #define SLICE_LABELS_MIRROR "endpointslicemirroring-controller.k8s.io"
 
-/* The labels of `from`, which is the Service or has its name, plus the slice's `manager`. */
+/* Build a slice's labels from those of `from`, a Service or its Endpoints, and from `manager`. */
 struct doc slice_labels_make(struct tree *tree, const struct doc *from, const char *manager);
 
 bool slice_labels_is_managed_by(const struct doc *slice, const char *manager);

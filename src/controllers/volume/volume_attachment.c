@@ -520,7 +520,8 @@ static enum err sync_attachment(
         return err;
     }
     if (pass->doc.type == DOC_NULL) {
-        requeue_after(pass, RETRY_MS + force_detach_in_ms(pass)); /* Keeps the timer alive. */
+        /* Keep the force-detach timer running. */
+        requeue_after(pass, RETRY_MS + force_detach_in_ms(pass));
     }
     if (use == NULL && may_detach(pass, volume)) {
         return reaction_decide(pass->reaction, DECISION_DELETE, kind, doc);

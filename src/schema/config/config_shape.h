@@ -15,8 +15,8 @@ struct config_key {
     enum doc_type type;
 };
 
-/* NULL and null count as empty, also as values. A list or a map may have `count_max` entries.
- * ERR_INVALID names the key, and never shows a value. */
+/* Check `map` against `keys`. NULL and null count as empty, and so do null values. A list or map
+ * may have at most `count_max` entries. An ERR_INVALID message names the key, but never a value. */
 MUST_USE enum err config_shape_check(
     const struct doc *map, const struct config_key *keys, uint32_t count_max, struct error *error);
 

@@ -91,7 +91,7 @@ static const struct doc *find_named(const struct doc *list, struct bytes name)
     return NULL;
 }
 
-/* Change `size`, which is that of the container `name`. */
+/* A callback that modifies `size`, the requests and limits of the container `name`. */
 typedef void (*size_fn)(const struct doc *source, struct bytes name, struct pod_size *size);
 
 /* Whether `change` leaves the size of every container as it is. */

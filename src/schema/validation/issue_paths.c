@@ -5,8 +5,8 @@
 
 enum { ANY_TYPE = ISSUE_TYPE_COUNT };
 
-/* In a path that has `within`, `own` becomes `reported`. A `$` in `own` marks the end of the path.
- */
+/* In a path that contains `within`, the substring `own` is replaced by `reported`. A `$` in `own`
+ * matches the end of the path. */
 static const struct alias {
     int type; /* enum issue_type. */
     const char *within, *own, *reported;

@@ -103,7 +103,7 @@ void validate_each_format(struct validation *validation, const struct doc *objec
 void validate_unique(struct validation *validation, const struct doc *item,
     const struct location *at, field_id field, struct places *seen);
 
-/* The same for an element of a list of strings. */
+/* Like validate_unique(), for an element of a list of strings. */
 void validate_unique_text(struct validation *validation, const struct doc *item,
     const struct location *at, struct places *seen);
 
@@ -121,7 +121,7 @@ void validate_immutable(struct validation *validation, field_id field);
 void validate_choice(struct validation *validation, struct bytes text, const struct location *at,
     const char *const *values);
 
-/* The same, but an empty text is reported as required. */
+/* Like validate_choice(), but an empty text is reported as required. */
 void validate_required_choice(struct validation *validation, struct bytes text,
     const struct location *at, const char *const *values);
 

@@ -492,7 +492,7 @@ enum err admission_quota_close(struct writing *writing)
             if (quota->place != 0) {
                 struct doc doc = admission_quota_doc(&writing->tree, quota);
 
-                CHECK(!quota->is_gone); /* Otherwise the command would write it twice. */
+                CHECK(!quota->is_gone); /* Otherwise the command would write the quota twice. */
                 err = writing->tree.err != ERR_OK
                           ? writing->tree.err
                           : writing_put_again(writing, quota->place - 1,

@@ -140,7 +140,7 @@ static bool differ_in_suffixes(struct bytes a, struct bytes b)
 
 /* -- Creation ---------------------------------------------------------------------------------- */
 
-/* Whether one name is valid if the other is. */
+/* Whether the names differ only in a generated suffix, so that both are valid if one is. */
 static bool are_sibling_names(struct bytes a, struct bytes b)
 {
     size_t prefix = a.size - SUFFIX_SIZE;
@@ -149,7 +149,7 @@ static bool are_sibling_names(struct bytes a, struct bytes b)
            is_suffix(a.base + prefix) && is_suffix(b.base + prefix);
 }
 
-/* Containers that were made from one template are usually shared. */
+/* Compare pointers first, because pods built from one template usually share nested objects. */
 static bool is_equal(const struct doc *a, const struct doc *b)
 {
     return (a->type == DOC_OBJECT && b->type == DOC_OBJECT && a->count == b->count &&
@@ -196,7 +196,7 @@ static enum err copy_creation(
     if (uid == NULL || payload == NULL) {
         return ERR_NO_MEMORY;
     }
-    /* In the order of writing_create(), which decision replay relies on. */
+    /* Draw random bytes in the same order as writing_create(), which decision replay relies on. */
     writing->source.on_chance_wanted(writing->source.data, uid, UUID_SIZE);
     uuid_stamp(uid);
     suffix = writing_name(writing, bytes_of(NULL, 0));
@@ -254,8 +254,8 @@ enum err identical_pods_create(
 /* The start of a delta (state/delta.h) with two edits, of which the first sets spec.nodeName. */
 static const char node_edit[] = "\x82\xa4spec\x92\x02\x81\xa8nodeName\x92\x01";
 
-/* What follows the node in the delta of a binding. Empty if the binding changed more than the node
- * and the status, as it may if an earlier release stored the pod. */
+/* Return the status edit that follows the node name in a binding's delta. It is empty if the
+ * binding changed other fields too, which can happen if an earlier release stored the pod. */
 static struct bytes status_edit_of(const struct operation *operation)
 {
     struct bytes delta = operation->payload, rest;

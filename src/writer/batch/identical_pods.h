@@ -25,10 +25,11 @@ struct identical_pods {
     const struct doc *given; /* As it was passed in; NULL: there is none. */
     struct doc admitted;
     struct operation creation;
-    bool can_copy; /* Its payload differs from the previous one in the token volume alone. */
-    /* The same for a binding: */
+    /* `creation` differs from the previous pod's payload only in the token volume's name. */
+    bool can_copy;
+    /* The last pod that was bound by the whole write path: */
     const struct object *bound; /* NULL: there is none that can be copied. */
-    struct bytes status_edit;   /* The end of its delta. */
+    struct bytes status_edit;   /* The status edit at the end of the binding's delta. */
     bool has_read_rules, has_pod_rules;
 };
 

@@ -116,7 +116,7 @@ static enum err find_rivals(const struct admission *admission, struct buffer *ou
     return err;
 }
 
-/* Whether a rival uses `name` as a kind name (`is_kind`) or as a resource name. */
+/* Whether a CRD in `rivals` uses `name` as a kind name (`is_kind`) or as a resource name. */
 static bool is_taken(const struct buffer *rivals, struct bytes name, bool is_kind)
 {
     const struct schema_kind *const *others = (const void *)rivals->base;

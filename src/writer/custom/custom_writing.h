@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What ties a custom resource to its CustomResourceDefinition (CRD) in a command: no object is
+ * Ties a custom resource to its CustomResourceDefinition (CRD) in a command: no object is
  * written against an outdated CRD, and none outlives its CRD.
  *
  * Owner    operations belong to the arena of the writing.

@@ -22,7 +22,7 @@ struct device_selector;
 MUST_USE enum err device_selector_create(struct bytes expression, struct meter *meter,
     struct device_selector **out_selector, struct error *error);
 
-/* Sets `*selector` to NULL; it may be NULL already. */
+/* Free the selector, if any, and set `*selector` to NULL. */
 void device_selector_destroy(struct device_selector **selector);
 
 /* Evaluate it for `device`, an element of a ResourceSlice of `driver`. The error is that of the

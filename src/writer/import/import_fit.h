@@ -13,7 +13,7 @@
 #include "schema/tree.h"
 #include "state/view.h"
 
-/* Adapt `object`, which nobody shares, to the cluster. Returns a warning, or an empty text. */
+/* Adapt `object`, which must not be shared, to the cluster. Returns a warning or an empty text. */
 struct bytes import_fit(
     const struct view *view, const struct schema_kind *kind, struct tree *tree, struct doc *object);
 

@@ -106,7 +106,7 @@ static bool is_immutable(const struct doc_member *amount, void *context)
     return !text_is(doc_key(amount), "cpu") && !text_is(doc_key(amount), "memory");
 }
 
-/* All that a request can change in a container, apart from CPU and memory. */
+/* Return the container's resources and resize policy, without the CPU and memory amounts. */
 static struct doc immutable_part(struct tree *tree, const struct doc *container)
 {
     const struct doc *resources = GET(container, Container.resources);

@@ -92,7 +92,8 @@ static enum err fill(const struct schema_kind *kind, const struct doc *object, s
     return err == ERR_OK ? schema_default(kind->object, out_filled, arena) : err;
 }
 
-/* Custom resources ratchet by the rules of their schema. A full list may hide further issues. */
+/* Whether ratcheting applies. Custom resources are ratcheted by their own schema validation, and a
+ * full issue list may hide further errors. */
 static bool is_excusable(const struct schema_kind *kind, const struct issues *issues)
 {
     return kind->custom == NULL && issues->count > 0 && issues->count < ISSUES_MAX;

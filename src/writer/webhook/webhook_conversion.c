@@ -116,7 +116,7 @@ static bool restore_metadata(struct tree *tree, const struct doc *given, struct 
     return is_changed;
 }
 
-/* The first complaint about the labels or annotations of `object`; empty if there is none. */
+/* Return the first validation error in the labels or annotations of `object`, or empty. */
 static struct bytes check_metadata(struct arena *arena, const struct doc *object)
 {
     const struct location *at = PATH_TO(NULL, Object.metadata);
@@ -239,7 +239,8 @@ static void append_converted(struct object *object, struct converted *converted)
 {
     struct converted *last = (struct converted *)object_derived(object);
 
-    /* An empty head, because object_keep_derived() destroys the loser of a race. */
+    /* Start the list with an empty node, because object_keep_derived() destroys its argument if
+     * another thread has stored one first. */
     if (last == NULL && (last = calloc(1, sizeof *last)) != NULL) {
         last->derived.destroy = destroy_converted;
         last = (struct converted *)object_keep_derived(object, &last->derived);

@@ -84,7 +84,7 @@ static void write_results(struct pack_writer *writer, const struct used_call *ca
         while (end < count && compare_results(call, calls[end].call) == 0) {
             end++;
         }
-        CHECK(call->outcome != WEBHOOK_OPEN); /* The reader rejects it. */
+        CHECK(call->outcome != WEBHOOK_OPEN); /* The reader rejects calls without a result. */
         pack_write_array(writer, RESULT_VALUES);
         pack_write_str(writer, call->target.name);
         pack_write_uint(writer, call->outcome);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a log entry records about admission (origin.admitted): the fields that each webhook and
+ * The admission record of a log entry (origin.admitted): the fields that each webhook and
  * policy changed, and for a controller the webhook results with which its decision can be replayed.
  * The format is in docs/internals/formats/body.md.
  *

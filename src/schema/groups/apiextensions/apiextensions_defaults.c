@@ -42,7 +42,7 @@ static void fill_stored_versions(struct tree *tree, struct doc *object)
         if (GET_BOOL(version, CustomResourceDefinitionVersion.storage)) {
             tree_append(
                 tree, &stored, doc_string(GET_TEXT(version, CustomResourceDefinitionVersion.name)));
-            *status = tree_shallow(tree, status); /* The old object may share it. */
+            *status = tree_shallow(tree, status); /* The old object may share the status. */
             SET_FIELD(tree, status, CustomResourceDefinitionStatus.storedVersions, stored);
             return;
         }

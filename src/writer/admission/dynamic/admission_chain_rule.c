@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What policies and webhooks have in common: suspension, reinvocation, warnings, annotations. */
+/* Code shared by policies and webhooks: suspension, reinvocation, warnings and annotations. */
 #include "writer/admission/dynamic/admission_chain.h"
 
 #include "base/check.h"

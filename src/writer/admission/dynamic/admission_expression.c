@@ -235,7 +235,7 @@ static enum err run(const struct admission_expression *expression, struct admiss
     evaluation.work = err == ERR_QUOTA ? CEL_COST_MAX : evaluation.work;
     scope->chain->cost += evaluation.work;
     scope->spent += evaluation.work;
-    /* An interruption ends the scope in the same way; the chain discards the outcome. */
+    /* Treat an interruption like an exhausted budget. The admission chain discards the result. */
     scope->is_over_budget =
         scope->is_over_budget || scope->spent > scope->budget || err == ERR_CANCELED;
     return err;

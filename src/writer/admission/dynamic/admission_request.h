@@ -38,12 +38,13 @@ struct admission_caller {
     struct bytes field_validation;    /* The fieldValidation option; may be empty. */
     const struct doc *delete_options; /* May be NULL. */
     bool is_dry_run;
-    bool is_controller; /* Its updates are presented as the requests that Kubernetes would make. */
-    bool is_recorded;   /* A refusal is stored, so it must not quote a Secret. */
+    /* Admission sees a controller's updates as the requests that Kubernetes would make. */
+    bool is_controller;
+    bool is_recorded; /* A refusal is stored, so it must not quote a Secret. */
     /* The request has passed writing_admit(), so its writes skip policies and webhooks. */
     bool is_admitted;
-    /* Both get writing_source.data. NULL: the RBAC rules of the view decide; warnings are dropped.
-     */
+    /* Both callbacks receive writing_source.data. If is_allowed is NULL, the view's RBAC rules
+     * decide. If on_warning is NULL, warnings are dropped. */
     bool (*is_allowed)(void *data, const struct rbac_user *user, const struct rbac_action *action);
     void (*on_warning)(void *data, struct bytes text);
 };

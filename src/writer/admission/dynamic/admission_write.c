@@ -216,7 +216,7 @@ void admission_write_present(struct tree *tree, struct admission_request *reques
     request->object = &stand_in->object;
 }
 
-/* The annotations that rules give to a Binding go to the pod. */
+/* Copy to the pod the annotations that policies and webhooks added to its Binding. */
 static void take_binding(struct tree *tree, const struct doc *binding, struct doc *pod)
 {
     const struct doc *added = GET(binding, Object.metadata.annotations);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How the writes of writing.c appear to policies and webhooks: as the requests that Kubernetes'
+ * Presents the writes of writing.c to policies and webhooks as the requests that Kubernetes'
  * clients and controllers would make.
  *
  * Errors   as in admission_chain.h. The chain is initialized if the result is ERR_OK.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a policy or binding must satisfy to be stored, beyond its schema. */
+/* Validation of policies and bindings beyond their schema. */
 #include "writer/admission/policy/admission_policy_impl.h"
 
 #include "base/auto.h"

@@ -11,8 +11,8 @@ enum { KINDS_MAX = 10 /* As in Kubernetes. */, MEMORY_MAX = 64 << 20 };
 
 #define DYN cel_type_of(CEL_DYN)
 
-/* Types are made when an expression reaches them, and once for each structure: two objects have
- * the same type only if the addresses are equal. */
+/* A cache of CEL types, created on first use. Each schema structure gets one type, because object
+ * types are compared by address. */
 struct types {
     struct arena arena;
     struct object_type *first;
@@ -124,7 +124,8 @@ static void add_kind(struct kinds *kinds, const struct schema_kind *kind)
     }
 }
 
-/* Wildcards and subresources name no kind. Only the first elements of each list are looked at. */
+/* Add the kinds that `rule` names, ignoring wildcards and subresources. Only the first KINDS_MAX
+ * elements of each list are read. */
 static void add_rule(struct kinds *kinds, const struct view *view, const struct doc *rule)
 {
     const struct doc *groups = GET(rule, NamedRuleWithOperations.apiGroups),
