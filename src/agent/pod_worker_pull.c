@@ -139,10 +139,10 @@ static void on_secret(void *data, const struct error *error, const struct doc *d
         pod_worker_end_call(call);
         return;
     }
+    /* If the API is unreachable, fail the remaining Secrets too, without fetching them. */
     do {
         take_secret(call, error, doc);
-    } while (
-        is_unreachable(error->code) && next_name(call).size > 0); /* The rest would fail too. */
+    } while (is_unreachable(error->code) && next_name(call).size > 0);
     fetch_secret(call);
 }
 

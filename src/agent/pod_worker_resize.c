@@ -165,8 +165,8 @@ static enum step_needed step_of(const struct pod_worker *worker, uint32_t i)
                : IN_PLACE;
 }
 
-/* Containers that seem to have their size are included: an earlier attempt may have changed them.
- */
+/* Send the allocated sizes to the runtime. Containers that appear to have the right size are
+ * included, because an earlier attempt may have changed them. */
 static void apply(struct pod_worker *worker, bool only_grows)
 {
     const struct pod_spec *spec = &worker->copy->spec;

@@ -27,7 +27,7 @@ MUST_USE enum err ahead_apply(
 /* Fails with ERR_NO_MEMORY or ERR_TOO_MANY. */
 MUST_USE enum err ahead_create(struct env *env, struct ahead **out_ahead);
 
-/* Discards pending work. Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Discards pending work. Frees `*ahead` and sets it to NULL. It may already be NULL. */
 void ahead_destroy(struct ahead **ahead);
 
 /* Whether `entry`, the next one for `state`, is small or has been prepared by the worker. If not,

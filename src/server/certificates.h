@@ -34,7 +34,7 @@ struct certificates_options {
 MUST_USE enum err certificates_create(const struct certificates_options *options,
     struct certificates **out_certificates, struct error *error);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*certificates` and sets it to NULL. It may already be NULL. */
 void certificates_destroy(struct certificates **certificates);
 
 /* Start applying the CA rotation steps in the replicated state (ca_rotation.h). `machine` must

@@ -19,7 +19,7 @@ struct clearance;
 /* Fails with ERR_NO_MEMORY or ERR_TOO_MANY. */
 MUST_USE enum err clearance_create(struct env *env, struct clearance **out_clearance);
 
-/* Frees the remaining views. Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees the remaining views. Frees `*clearance` and sets it to NULL. It may already be NULL. */
 void clearance_destroy(struct clearance **clearance);
 
 /* Take over the caller's reference to `view`. Only short-lived readers should hold others. */

@@ -29,7 +29,7 @@ void level_keeper_close(struct level_keeper *keeper);
  * raise. */
 struct level_record level_keeper_needs(const struct level_keeper *keeper);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*keeper` and sets it to NULL. It may already be NULL. */
 void level_keeper_destroy(struct level_keeper **keeper);
 
 /* Like replica_bootstrap(), but start the new cluster at the newest level. `config` is the stored

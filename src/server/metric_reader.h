@@ -38,7 +38,7 @@ struct metric_reader_options {
 MUST_USE enum err metric_reader_create(
     const struct metric_reader_options *options, struct metric_reader **out_reader);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*reader` and sets it to NULL. It may already be NULL. */
 void metric_reader_destroy(struct metric_reader **reader);
 
 #endif

@@ -20,8 +20,8 @@ struct quota_alert {
     struct record_writer writer;
     bool is_raised;
     uint64_t raised_ms; /* Wall time. */
-    int64_t count;      /* Events written since then. */
-    uint64_t repeat_ms; /* When the next one is due. */
+    int64_t count;      /* Events written since the alert was raised. */
+    uint64_t repeat_ms; /* When the next Event is due. */
 };
 
 static void describe(const struct machine_usage *usage, char out[MESSAGE_MAX])

@@ -21,7 +21,7 @@ MUST_USE enum err quota_alert_create(struct env *env, struct replica *replica,
 /* Start nothing new. Accepts NULL. */
 void quota_alert_close(struct quota_alert *alert);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*alert` and sets it to NULL. It may already be NULL. */
 void quota_alert_destroy(struct quota_alert **alert);
 
 #endif

@@ -32,7 +32,7 @@ const struct seal_keys *seal_keeper_roots(const struct seal_keeper *keeper);
 /* Start no more work. Accepts NULL. */
 void seal_keeper_close(struct seal_keeper *keeper);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*keeper` and sets it to NULL. It may already be NULL. */
 void seal_keeper_destroy(struct seal_keeper **keeper);
 
 #endif

@@ -73,7 +73,7 @@ struct server {
     struct env_timer *timer; /* Drives the shutdown. */
     struct replica_change transfer;
     bool is_transferring;
-    struct error error; /* Why it stops. */
+    struct error error; /* Why the server is stopping. */
 };
 
 /* Stop because of `error`, unless the server is already stopping. */

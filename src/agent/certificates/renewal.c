@@ -98,7 +98,8 @@ static void on_ca_changed(
     (void)key;
     (void)before;
     (void)now;
-    env_timer_start(renewal->timer, 0, 0); /* By then the reflector's cache is updated. */
+    /* The timer fires after the reflector has updated its cache. */
+    env_timer_start(renewal->timer, 0, 0);
 }
 
 /* -- The response ------------------------------------------------------------------------------ */

@@ -38,7 +38,7 @@ MUST_USE enum err renewal_create(
 /* The number of failed renewal attempts. */
 uint64_t renewal_failures(const struct renewal *renewal);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*renewal` and sets it to NULL. It may already be NULL. */
 void renewal_destroy(struct renewal **renewal);
 
 #endif

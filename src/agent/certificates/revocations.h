@@ -19,7 +19,7 @@ struct revocations;
 MUST_USE enum err revocations_create(struct env *env, struct api_client *client,
     void (*on_revoked)(void *data), void *data, struct revocations **out_revocations);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*revocations` and sets it to NULL. It may already be NULL. */
 void revocations_destroy(struct revocations **revocations);
 
 /* Whether the certificate is revoked. `identity` is NULL if the client presented none, and

@@ -31,7 +31,8 @@ struct kubelet_flags {
 MUST_USE enum err kubelet_flags_apply(
     const struct kubelet_flags *flags, struct host_facts *host, struct error *error);
 
-/* The following take flags that were checked, or NULL. The results point into the flags. */
+/* The functions below take NULL or flags that kubelet_flags_apply() has checked. Their results
+ * point into the flags. */
 struct doc kubelet_flags_labels(struct tree *tree, const struct kubelet_flags *flags);
 struct doc kubelet_flags_taints(struct tree *tree, const struct kubelet_flags *flags);
 struct doc kubelet_flags_external_ips(struct tree *tree, const struct kubelet_flags *flags);

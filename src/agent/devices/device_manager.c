@@ -27,7 +27,7 @@ struct task {
     enum task_kind kind;
     char uid[UID_SIZE];
     const struct doc *subject; /* The pod or the container. */
-    device_manager_fn on_done; /* NULL: the manager's own task. */
+    device_manager_fn on_done; /* NULL for a housekeeping task. */
     void *data;
     struct arena arena;
     uint32_t fetched; /* Number of spec.resourceClaims handled so far. */
@@ -51,8 +51,8 @@ struct device_manager {
     struct task *running;
     struct task *state_owner; /* Its arena holds the state. */
     struct doc state;         /* Changes only between tasks. */
-    uint64_t retry_ms;        /* When the manager's own tasks may run again. */
-    uint32_t next_pod;        /* Where the search for pods that are gone continues. */
+    uint64_t retry_ms;        /* When housekeeping tasks may run again. */
+    uint32_t next_pod;        /* Where the scan for deleted pods resumes. */
     char slices_target[API_CLIENT_TARGET_MAX];
     uint64_t slices_ms; /* When to delete `slices_target`; 0 once done. */
     struct api_request *slices_request;

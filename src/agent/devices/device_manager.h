@@ -45,7 +45,7 @@ typedef void (*device_manager_fn)(void *data, const struct error *error);
 MUST_USE enum err device_manager_create(
     const struct device_manager_options *options, struct device_manager **out_manager);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*manager` and sets it to NULL. It may already be NULL. */
 void device_manager_destroy(struct device_manager **manager);
 
 /* -- These accept NULL for a node without devices ---------------------------------------------- */

@@ -218,7 +218,8 @@ void device_plugins_tick(struct device_plugins *self)
 
 /* -- Registration ------------------------------------------------------------------------------ */
 
-/* The slot of the resource, else a free one, else one whose plugin is long gone; NULL if none. */
+/* Returns the resource's slot, a free slot, or the slot of a disconnected plugin without devices,
+ * in that order of preference. Returns NULL if there is none. */
 static struct plugin *take_slot(struct device_plugins *self, struct bytes resource)
 {
     struct plugin *found = NULL;
@@ -328,7 +329,7 @@ static void run_accept(struct env_job *job)
 
     (void)poll(waits, 2, -1);
     self->accepted = accept4(self->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (self->accepted < 0) { /* Out of descriptors, perhaps. */
+    if (self->accepted < 0) { /* The process may be out of file descriptors. */
         (void)poll(waits, 1, ACCEPT_PAUSE_MS);
     }
 }

@@ -33,7 +33,7 @@ struct device_plugins_options {
 MUST_USE enum err device_plugins_create(
     const struct device_plugins_options *options, struct device_plugins **out_plugins);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*plugins` and sets it to NULL. It may already be NULL. */
 void device_plugins_destroy(struct device_plugins **plugins);
 
 /* Use the plugin at `socket`, which has registered in plugins_registry. May be repeated. */
@@ -43,7 +43,8 @@ void device_plugins_follow(
 /* Call every second: reconnects to lost plugins. */
 void device_plugins_tick(struct device_plugins *plugins);
 
-/* {RESOURCE: {capacity, allocatable}}. The address stays; the contents change before on_changed. */
+/* Returns {RESOURCE: {capacity, allocatable}}. The pointer stays valid, and the document is updated
+ * before on_changed is called. */
 const struct doc *device_plugins_counts(const struct device_plugins *plugins);
 
 /* A copy in the form of device_work.plugins. */

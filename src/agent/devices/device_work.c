@@ -72,7 +72,7 @@ static bool has_same(const struct doc *one, const struct doc *other, const char 
     return doc_is_equal(tree_at(one, key), tree_at(other, key));
 }
 
-/* A record has one part for each claim and driver. */
+/* Build the entry of a pod's record for one combination of claim and driver. */
 static struct doc part_of(
     struct tree *tree, struct bytes entry, const struct doc *claim, struct bytes driver)
 {

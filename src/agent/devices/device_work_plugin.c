@@ -25,8 +25,8 @@ static void put_ids(struct protobuf_writer *writer, unsigned number, const struc
     }
 }
 
-/* Remove from the free devices those in the array `key` of `owner`; with `is_taken`, choose them as
- * long as more are needed. */
+/* Remove the device IDs in the array `owner[key]` from the free set. With `is_taken`, move them to
+ * the chosen IDs instead, until there are enough. */
 static void use_ids(struct tree *tree, struct choice *choice, const struct doc *owner,
     const char *key, bool is_taken)
 {
@@ -45,7 +45,7 @@ static bool is_of_resource(const struct doc *assignment, const struct choice *ch
     return bytes_are_equal(tree_text(assignment, "resource"), choice->resource);
 }
 
-/* `assignments` holds those of the pod's earlier containers. */
+/* `assignments` holds the device assignments of the pod's earlier containers. */
 static void find_free(
     struct device_work *work, struct choice *choice, const struct doc *assignments)
 {
@@ -117,7 +117,7 @@ static enum err ask_preference(struct device_work *work, struct choice *choice, 
 
 /* -- The response to Allocate, as CDI edits ---------------------------------------------------- */
 
-/* The container's own variables win. */
+/* Returns the plugin's environment variables, except those that the container sets itself. */
 static struct doc env_of(struct tree *tree, const struct doc *response, const struct doc *container)
 {
     struct doc env = doc_array();

@@ -59,7 +59,7 @@ struct cluster_dns_options {
 MUST_USE enum err cluster_dns_create(
     const struct cluster_dns_options *options, struct cluster_dns **out_names);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*names` and sets it to NULL. It may already be NULL. */
 void cluster_dns_destroy(struct cluster_dns **names);
 
 /* Apply the ConfigMap described in dns_config.h, or the defaults if it is NULL. If it is invalid,

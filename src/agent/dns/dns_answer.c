@@ -40,7 +40,7 @@ static bool matches_type(uint16_t type, const struct dns_value *value)
     return type == value->type || type == DNS_ANY;
 }
 
-/* Add the records of that type, the one at `turn` first. */
+/* Add the entry's records of `type` to the answer, rotated by `turn` for round-robin DNS. */
 static void add_records(
     struct lookup *lookup, const struct dns_entry *entry, uint16_t type, uint32_t turn)
 {
@@ -83,7 +83,7 @@ static void add_extra(struct lookup *lookup)
     }
 }
 
-/* The part of `name` that is "pod." and the cluster's domain; NULL if it does not end so. */
+/* Returns the suffix "pod.CLUSTER_DOMAIN" of `name`, or NULL if it has no such suffix. */
 static const char *find_pods(const struct lookup *lookup, const char *name)
 {
     size_t size = strlen(name), suffix = strlen("pod.") + strlen(lookup->domain);

@@ -50,7 +50,7 @@ struct dns_answer {
     uint32_t count;         /* Number of answers. */
     uint32_t extra_count;
     struct dns_line authority; /* The SOA record for the authority section; zeroed: none. */
-    const char *left; /* The external target if the last answer is such a CNAME; or NULL. */
+    const char *left;          /* The target of a final CNAME to an external name, or NULL. */
 };
 
 /* Whether `name` is `domain` or a name below it. */

@@ -22,7 +22,7 @@ struct dns_cache;
 MUST_USE enum err dns_cache_create(
     const uint8_t seed[SIPHASH_KEY_SIZE], struct dns_cache **out_cache);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*cache` and sets it to NULL. It may already be NULL. */
 void dns_cache_destroy(struct dns_cache **cache);
 
 /*

@@ -164,7 +164,7 @@ static enum err read_hosts(struct reader *reader, struct bytes text)
     struct bytes line;
     enum err err = ERR_OK;
 
-    /* A name takes two bytes at least. */
+    /* Each name takes at least two bytes of the text, which bounds the number of hosts. */
     reader->config.hosts =
         arena_alloc_array(reader->arena, text.size / 2 + 1, sizeof *reader->config.hosts);
     if (reader->config.hosts == NULL) {

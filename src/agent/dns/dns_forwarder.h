@@ -44,7 +44,7 @@ struct dns_waiter {
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err dns_forwarder_create(struct env *env, struct dns_forwarder **out_forwarder);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*forwarder` and sets it to NULL. It may already be NULL. */
 void dns_forwarder_destroy(struct dns_forwarder **forwarder);
 
 /*

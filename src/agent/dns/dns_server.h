@@ -40,7 +40,7 @@ struct dns_server_options {
 MUST_USE enum err dns_server_create(
     const struct dns_server_options *options, struct dns_server **out_server, struct error *error);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*server` and sets it to NULL. It may already be NULL. */
 void dns_server_destroy(struct dns_server **server);
 
 /* The listening address with its actual port. Valid as long as the server. */

@@ -29,7 +29,7 @@ MUST_USE enum err dns_standby_save(
 MUST_USE enum err dns_standby_create(struct env *env, const char *data_dir, const char *address,
     const char *tcp_address, struct dns_standby **out_standby);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*standby` and sets it to NULL. It may already be NULL. */
 void dns_standby_destroy(struct dns_standby **standby);
 
 #endif

@@ -36,12 +36,11 @@ MUST_USE enum err dns_store_create(
 /* Only load the records. */
 MUST_USE enum err dns_store_load(struct env *env, const char *path, struct dns_table *table);
 
-/* Waits until all is written. Sets the pointer to NULL; does nothing if it already is. */
+/* Wait for pending writes, free the store and set the pointer to NULL. It may already be NULL. */
 void dns_store_destroy(struct dns_store **store);
 
-/*
- * Decode a file's bytes into an empty zone, up to the first corruption; returns how many were good.
- */
+/* Decode a file into an empty zone, up to the first corrupt block. Returns the number of valid
+ * bytes. */
 size_t dns_store_decode(struct bytes file, struct dns_zone *zone);
 
 #endif

@@ -34,7 +34,7 @@ struct dns_table;
 MUST_USE enum err dns_table_create(
     const uint8_t seed[SIPHASH_KEY_SIZE], const char *domain, struct dns_table **out_table);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*table` and sets it to NULL. It may already be NULL. */
 void dns_table_destroy(struct dns_table **table);
 
 /* Update the Service `key` ("namespace/name"), or remove it if `service` is NULL. After an error,

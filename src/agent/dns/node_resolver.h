@@ -36,7 +36,7 @@ struct node_resolver_options {
 MUST_USE enum err node_resolver_create(
     const struct node_resolver_options *options, struct node_resolver **out_resolver);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*resolver` and sets it to NULL. It may already be NULL. */
 void node_resolver_destroy(struct node_resolver **resolver);
 
 /* The current content; valid until the next on_changed() has returned. */

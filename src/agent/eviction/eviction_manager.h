@@ -45,7 +45,7 @@ MUST_USE enum err eviction_manager_create(
 void eviction_manager_expose(
     const struct eviction_manager *eviction_manager, struct metric_text *text);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*eviction_manager` and sets it to NULL. It may already be NULL. */
 void eviction_manager_destroy(struct eviction_manager **eviction_manager);
 
 #endif

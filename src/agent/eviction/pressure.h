@@ -23,7 +23,8 @@ struct pressure {
     bool is_short[PRESSURE_KINDS];
     uint64_t better_since_ms[PRESSURE_KINDS]; /* When the resource recovered (loop clock), or 0. */
     enum pressure_need needs[PRESSURE_KINDS];
-    uint64_t soft_since_ms[PRESSURE_KINDS + 1]; /* The last is for inodes; 0: not met. */
+    /* When each soft threshold was first met, or 0. The last element is for inodes. */
+    uint64_t soft_since_ms[PRESSURE_KINDS + 1];
 };
 
 /* The eviction threshold: with less of this resource available, the node is under pressure. */

@@ -59,7 +59,8 @@ static enum err set_all(struct bridge *bridge, struct rtnetlink *rtnetlink, stru
         if (err == ERR_OK) {
             err = rtnetlink_set_port(rtnetlink, index, bridge->are_ports_apart, error);
         }
-        /* Its pod is being set up or removed, or the link is yet to be attached again. */
+        /* Ignore a link that is missing or detached: its pod is being set up or removed, or the
+         * link awaits repair. */
         err = err == ERR_NOT_FOUND || err == ERR_UNSUPPORTED ? ERR_OK : err;
     }
     return err;

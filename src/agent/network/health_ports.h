@@ -22,7 +22,7 @@ struct health_ports;
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err health_ports_create(struct env *env, struct health_ports **out_ports);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*ports` and sets it to NULL. It may already be NULL. */
 void health_ports_destroy(struct health_ports **ports);
 
 /* Set the health check port (0 for none) and local endpoint count of the Service "namespace/name".

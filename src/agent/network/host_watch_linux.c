@@ -28,13 +28,13 @@ struct host_watch {
     host_watch_fn on_changed;
     void *data;
     unsigned changes;     /* The job's result. */
-    unsigned transaction; /* What the nftables transaction that is being read has changed. */
+    unsigned transaction; /* The changes so far in the current nftables transaction. */
     bool is_stopping;
 };
 
 /* -- On the worker ----------------------------------------------------------------------------- */
 
-/* Dynamic neighbors change all the time. */
+/* Record a link change. Updates of dynamic neighbor entries are frequent, and are ignored. */
 static void read_link_message(struct host_watch *watch, const struct nlmsghdr *head)
 {
     const struct ndmsg *neighbor = mnl_nlmsg_get_payload(head);

@@ -32,7 +32,7 @@ typedef void (*host_watch_fn)(void *data, unsigned changes);
 MUST_USE enum err host_watch_create(struct env *env, host_watch_fn on_changed, void *data,
     struct host_watch **out_watch, struct error *error);
 
-/* Sets the pointer to NULL; does nothing if it already is. Does not call back. */
+/* Frees `*watch` and sets it to NULL. It may already be NULL. Does not call back. */
 void host_watch_destroy(struct host_watch **watch);
 
 #endif

@@ -29,7 +29,7 @@ void namespace_budget_deinit(struct namespace_budget *budget);
 /* How many more entries the namespace may use. */
 uint32_t namespace_budget_room(const struct namespace_budget *budget, struct bytes name);
 
-/* Something that used `before` entries of the namespace now uses `now`. */
+/* Record that one object's usage in the namespace changed from `before` to `now` entries. */
 void namespace_budget_change(
     struct namespace_budget *budget, struct bytes name, uint32_t before, uint32_t now);
 

@@ -70,7 +70,8 @@ static int open_socket(int type, int protocol, const struct ip *source)
     return file;
 }
 
-/* Without a route there is no socket, which counts as no response. */
+/* Start a TCP connection. Returns -1 if that fails at once, for example without a route. This
+ * counts as no response. */
 static int begin_connecting(const struct ip *source, const struct ip *to, uint16_t port)
 {
     struct sockaddr_in address = socket_address(to, port);
@@ -164,7 +165,8 @@ static bool is_known(const struct peer_probe *probe, const struct peer_probe_pee
     return false;
 }
 
-/* A peer that may be unreachable keeps its slot. `misses` includes the first silent round. */
+/* Check a peer's responses to the last round. If it may be unreachable, probe it again; otherwise
+ * free its slot. `misses` also counts the first round without a response. */
 static void evaluate(struct peer_probe *probe, struct peer_probe_slot *slot)
 {
     int gateway = outcome_of(&slot->to_gateway), agent = outcome_of(&slot->to_agent);
@@ -202,7 +204,7 @@ bool peer_probe_round(struct peer_probe *probe, char out_names[PEER_PROBE_TEXT_M
                 size > 0 ? ", " : "", slot->peer.name);
         }
     }
-    /* The last slot is never kept for long, so that reachable peers are still found. */
+    /* Free the last slot after a miss, so that unreachable peers cannot occupy all slots. */
     if (probe->slots[PEER_PROBE_SLOTS - 1].misses > 0) {
         clear(&probe->slots[PEER_PROBE_SLOTS - 1]);
     }

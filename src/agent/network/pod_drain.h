@@ -46,7 +46,7 @@ struct pod_drain_options {
 MUST_USE enum err pod_drain_create(
     const struct pod_drain_options *options, struct pod_drain **out_pod_drain);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*pod_drain` and sets it to NULL. It may already be NULL. */
 void pod_drain_destroy(struct pod_drain **pod_drain);
 
 /*

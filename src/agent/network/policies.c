@@ -389,7 +389,8 @@ static void claim_peer(struct policies *policies, struct space *space, const str
             rule_list_init(&rules, &policies->arena);
             (void)table_sync_claim(policies->keepers[family], owner, bytes_of(NULL, 0), &rules);
             space->is_full = true;
-            set_due(policies, &policies->due_spaces, &space->due); /* To report it. */
+            /* Replanning the namespace reports the overflow. */
+            set_due(policies, &policies->due_spaces, &space->due);
         }
     }
 }
@@ -471,7 +472,8 @@ static void plan_pod(struct policies *policies, struct member *pod)
         return;
     }
     if (pod->space->doc == NULL) {
-        set_due(policies, &policies->due_spaces, &pod->space->due); /* It may be empty now. */
+        /* The deleted namespace may have lost its last member. */
+        set_due(policies, &policies->due_spaces, &pod->space->due);
     }
     remove_member(&policies->pods, pod);
 }

@@ -34,7 +34,7 @@ MUST_USE enum err policies_create(struct env *env,
 
 void policies_set_sink(struct policies *policies, struct warning_sink sink);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*policies` and sets it to NULL. It may already be NULL. */
 void policies_destroy(struct policies **policies);
 
 /* Update the object `key`, or remove it if `now` is NULL. `now` must stay valid until the next call

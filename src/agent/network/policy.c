@@ -496,7 +496,7 @@ struct writer {
     enum err err;
 };
 
-/* `left`, `right` and `value` with a space after each; nothing for an empty value. */
+/* Append `left`, `right` and `value`, each followed by a space, unless `value` is empty. */
 static void put_match(
     struct writer *writer, const char *left, const char *right, struct bytes value)
 {

@@ -34,7 +34,7 @@ struct policy_pod {
     const char *address;                       /* The pod's address in that family. */
 };
 
-/* What a policy costs a node that enforces it. */
+/* The cost of enforcing a policy on a node. */
 struct policy_cost {
     uint32_t sets;  /* Number of nftables sets. */
     uint32_t terms; /* Rules, selectors and values that every pod is matched against. */
@@ -48,14 +48,15 @@ enum err policy_failure(const struct policy *policy);
 
 struct policy_cost policy_cost(const struct policy *policy);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*policy` and sets it to NULL. It may already be NULL. */
 void policy_destroy(struct policy **policy);
 
 /* Whether the policy isolates the pod in this direction. */
 bool policy_isolates(
     const struct policy *policy, enum policy_direction direction, const struct policy_pod *pod);
 
-/* The first adds the policy's peer sets, the second a pod's elements in them. */
+/* policy_add_sets() adds the policy's peer sets to `rules`. policy_add_member() adds one pod's
+ * elements of those sets. */
 void policy_add_sets(const struct policy *policy, const struct service_rules_family *family,
     struct rule_list *rules);
 void policy_add_member(

@@ -23,7 +23,7 @@ MUST_USE enum err policy_source_create(struct env *env, struct api_client *clien
 
 void policy_source_set_sink(struct policy_source *source, struct warning_sink sink);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*source` and sets it to NULL. It may already be NULL. */
 void policy_source_destroy(struct policy_source **source);
 
 #endif

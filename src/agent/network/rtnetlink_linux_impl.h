@@ -34,7 +34,7 @@ MUST_USE enum err rtnetlink_ask_send(
 MUST_USE enum err rtnetlink_ask_list(
     struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, mnl_cb_t on_message, void *data);
 
-/* False if the attribute is no address of the family. */
+/* Returns false if the attribute is not an address of the family. */
 bool rtnetlink_read_ip(const struct nlattr *attribute, uint8_t family, struct ip *out_ip);
 
 #endif

@@ -33,7 +33,7 @@ struct service_follower {
 MUST_USE enum err service_feed_create(
     struct env *env, struct api_client *client, struct service_feed **out_feed);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*feed` and sets it to NULL. It may already be NULL. */
 void service_feed_destroy(struct service_feed **feed);
 
 /* Subscribe. All cached objects are delivered before this call returns. */

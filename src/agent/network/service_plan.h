@@ -22,7 +22,7 @@
 #define SERVICE_PLAN_ENDPOINTS_MAX 65536
 #define SERVICE_PLAN_WORK_MAX (8u << 20) /* Ports, endpoints and addresses that are looked at. */
 
-/* What a plan has left out. */
+/* The parts of a Service that its plan omits. */
 struct service_plan_omissions {
     char address[IP_TEXT_MAX]; /* An address that the cluster reserves, or "". */
     uint16_t port;             /* The reserved port of that address. */

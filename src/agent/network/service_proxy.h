@@ -40,7 +40,7 @@ void service_proxy_set_sink(struct service_proxy *balancer, struct warning_sink 
 void service_proxy_reserve(
     struct service_proxy *balancer, const struct cluster_addresses *reserved, struct bytes changed);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*balancer` and sets it to NULL. It may already be NULL. */
 void service_proxy_destroy(struct service_proxy **balancer);
 
 /* Update the Service "namespace/name", or remove it if `now` is NULL. `now` must stay valid until

@@ -83,7 +83,8 @@ static const char *const clients[] = {CLIENT("ip"), CLIENT6};
 
 #define SET_MARK(bit) "ct mark set ct mark | " bit "\n"
 
-/* A translation ends the evaluation, so only other connections come back from the chain. */
+/* Set the mark, jump to `chain`, and clear the mark on return. DNAT ends rule evaluation, so only
+ * translated connections keep the mark. */
 #define MARK_IF_TRANSLATED(chain)                                                                  \
     "  " SET_MARK(SERVICE_RULES_MARK_TRANSLATED)                                                   \
     "  jump " chain "\n"                                                                           \

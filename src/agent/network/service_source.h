@@ -30,14 +30,14 @@ struct service_source_options {
     uint16_t port;                         /* The agent's listening port. */
     bool leaves_services, leaves_policies; /* Leave these to another program. */
     const struct cluster_config *cluster;  /* NULL: the defaults. */
-    bool is_guarded;                       /* As in table_keeper_options. */
+    bool is_guarded;                       /* As in table_sync_options. */
 };
 
 /* Starts immediately. Fails with ERR_NO_MEMORY. */
 MUST_USE enum err service_source_create(
     const struct service_source_options *options, struct service_source **out_source);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*source` and sets it to NULL. It may already be NULL. */
 void service_source_destroy(struct service_source **source);
 
 /* Whether a Service leads to a ready pod of this node at that address. */
@@ -49,7 +49,7 @@ void service_source_set_routes(struct service_source *source, const struct refle
 /* Call table_sync_repair() for both tables. */
 void service_source_repair(struct service_source *source, bool is_certain);
 
-/* Our Node has changed. */
+/* Update the zone for topology hints. Call when this node's Node object changes. */
 void service_source_look(struct service_source *source, const struct doc *node);
 
 #endif

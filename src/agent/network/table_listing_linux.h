@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a table of the kernel holds: its chains, maps and sets with their elements, in the form
- * that nft(8) lists them in with numbers alone, but without rules and declarations. Asking for them
- * directly takes a small part of the time and memory that nftables needs for a large table.
+ * Lists the chains, maps and sets of an nftables table with their elements, in the numeric format
+ * of nft(8), but without rules and declarations. For a large table, querying the kernel directly
+ * takes far less time and memory than libnftables.
  *
  *   chain pick-tcp-3 {
  *   }

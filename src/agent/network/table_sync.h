@@ -37,7 +37,7 @@ struct table_sync_options {
 MUST_USE enum err table_sync_create(
     const struct table_sync_options *options, struct table_sync **out_keeper);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*keeper` and sets it to NULL. It may already be NULL. */
 void table_sync_destroy(struct table_sync **keeper);
 
 /* Like rule_table_claim(). A failure is logged, and leaves the owner's rules unchanged. */

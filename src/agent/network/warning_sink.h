@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Where the parts of a node's network report an object that they cannot program. The agent records
- * a Warning event on it.
+ * A callback through which the node's network components report an object that they cannot program.
+ * The agent records a Warning event on the object.
  *
  * Thread   loop thread.
  */

@@ -23,7 +23,7 @@ MUST_USE enum err orphans_create(struct runtime *runtime, struct network *networ
     struct volumes *volumes, void (*on_listed)(void *data), void *data,
     struct orphans **out_orphans);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*orphans` and sets it to NULL. It may already be NULL. */
 void orphans_destroy(struct orphans **orphans);
 
 bool orphans_are_listed(const struct orphans *orphans);

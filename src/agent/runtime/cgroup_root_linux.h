@@ -14,7 +14,7 @@
 #include "base/error.h"
 
 #define CGROUP_ROOT "/sys/fs/cgroup"
-#define CGROUP_ROOT_CONTROLLERS "+cpu +memory +pids" /* What pods need. */
+#define CGROUP_ROOT_CONTROLLERS "+cpu +memory +pids" /* The controllers that pods need. */
 
 /* Whether `root` is on a cgroup2 file system. */
 bool cgroup_root_is_v2(const char *root);

@@ -155,7 +155,8 @@ enum err user_namespace_release(const char *ranges, const char *pod_uid, struct 
 
 /* -- The sandbox ------------------------------------------------------------------------------- */
 
-/* The host's ID to which the file "uid_map" or "gid_map" maps 0; 0 if it is not written yet. */
+/* Returns the host ID that ID 0 maps to in "uid_map" or "gid_map", or 0 if the map is not written
+ * yet. */
 static uint32_t read_map(int pid, const char *name)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = MAP_SIZE_MAX};

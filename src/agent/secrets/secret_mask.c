@@ -48,7 +48,8 @@ static enum err keep_if_expanded(struct buffer *values, struct bytes base64, str
     if (base64_decode(base64, &value) != ERR_OK || buffer_append(&value, "", 1) != ERR_OK) {
         return ERR_MALFORMED;
     }
-    text = (const char *)value.base; /* A variable ends at its first zero byte too. */
+    /* Like an environment variable, the value ends at its first NUL. */
+    text = (const char *)value.base;
     return text != NULL && contains(expanded, text, strlen(text)) ? keep_value(values, text)
                                                                   : ERR_OK;
 }

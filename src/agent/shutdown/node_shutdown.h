@@ -32,7 +32,7 @@ struct node_shutdown_options {
 MUST_USE enum err node_shutdown_create(
     const struct node_shutdown_options *options, struct node_shutdown **out_shutdown);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*shutdown` and sets it to NULL. It may already be NULL. */
 void node_shutdown_destroy(struct node_shutdown **shutdown);
 
 #endif

@@ -34,7 +34,7 @@ struct stats_collector_options {
 MUST_USE enum err stats_collector_create(
     const struct stats_collector_options *options, struct stats_collector **out_stats_collector);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*stats_collector` and sets it to NULL. It may already be NULL. */
 void stats_collector_destroy(struct stats_collector **stats_collector);
 
 /*

@@ -29,7 +29,7 @@ struct volume_stats_options {
 MUST_USE enum err volume_stats_create(
     const struct volume_stats_options *options, struct volume_stats **out_stats_collector);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*stats` and sets it to NULL. It may already be NULL. */
 void volume_stats_destroy(struct volume_stats **stats);
 
 /*

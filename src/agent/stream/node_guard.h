@@ -40,7 +40,7 @@ typedef void (*node_guard_fn)(void *data, const struct error *outcome);
 MUST_USE enum err node_guard_create(
     struct api_client *client, const char *node, struct node_guard **out_guard);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*guard` and sets it to NULL. It may already be NULL. */
 void node_guard_destroy(struct node_guard **guard);
 
 /* Start a check. Unless it is cancelled, it is freed and `on_decided` is called once, after this
@@ -49,7 +49,7 @@ MUST_USE enum err node_guard_ask(struct node_guard *guard,
     const struct node_guard_question *question, node_guard_fn on_decided, void *data,
     struct node_plea **out_check);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Cancel and free the check, and set the pointer to NULL. It may already be NULL. */
 void node_guard_cancel(struct node_plea **check);
 
 #endif

@@ -126,7 +126,6 @@ static void on_drained(struct session *session)
     }
 }
 
-/* The connection ends with the container that serves it. */
 static void destroy(struct session *session)
 {
     struct tunnel_session *tunnel = tunnel_of(session);

@@ -29,7 +29,7 @@ typedef void (*content_changed_fn)(
 MUST_USE enum err content_watch_create(struct env *env, struct api_client *client,
     content_changed_fn on_changed, void *data, struct content_watch **out_watch);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*watch` and sets it to NULL. It may already be NULL. */
 void content_watch_destroy(struct content_watch **watch);
 
 /* Record the version of a fetched ConfigMap, Secret or claim; other kinds are ignored. `doc` is

@@ -41,7 +41,7 @@ static enum err fail(struct error *error, const char *path)
     return error_set(error, err_from_errno(code), "%.300s: %s", path, strerror(code));
 }
 
-/* Create `path`, and close its ancestor `root`/`shut` to other users of the host, because files in
+/* Create `path`, and deny other host users access to its ancestor `root`/`shut`, because files in
  * volumes may be world-accessible. */
 static enum err make_directories(
     const char *root, const char *shut, const char *path, struct error *error)
@@ -547,7 +547,7 @@ enum err csi_unpublish(const struct csi_driver_way *way, const char *name, const
     if (volumes == NULL || path == NULL || record == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    if (read_record(path, record)) { /* Otherwise it is already unpublished. */
+    if (read_record(path, record)) { /* Without a record, the volume is already unpublished. */
         const struct mounted mounted = {.way = way, .directory = directory, .record = record};
 
         err = unpublish_one(&mounted, arena, error);

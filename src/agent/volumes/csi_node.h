@@ -27,7 +27,7 @@ struct csi_node_options {
 MUST_USE enum err csi_node_create(
     const struct csi_node_options *options, struct csi_node **out_csi_node);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*csi_node` and sets it to NULL. It may already be NULL. */
 void csi_node_destroy(struct csi_node **csi_node);
 
 /* Record the Node as stored in the API, or NULL if it does not exist. */

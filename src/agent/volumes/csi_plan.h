@@ -25,7 +25,7 @@ struct csi_plan {
     const struct doc *volume; /* The PersistentVolume; synthesized for an inline volume. */
     bool is_inline;           /* An ephemeral inline volume. */
     bool is_registered;       /* Set by the caller if the driver has registered. */
-    enum csi_step step;       /* What to fetch next. */
+    enum csi_step step;       /* The next object to fetch. */
     uint32_t token;           /* Index into the driver's tokenRequests. */
     struct doc driver;        /* The CSIDriver; null: there is none. */
     struct doc attachment;    /* The attachment metadata, or null. */

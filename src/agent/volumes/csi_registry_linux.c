@@ -234,8 +234,8 @@ static enum err register_driver(
     if (err == ERR_OK && is_csi(&plugin->driver)) {
         err = read_node(registry, &plugin->driver, plugin->is_slow, error);
     }
-    /* The kubelet waits two minutes. The first try is short, so that other drivers register first;
-     * the registrar is not told of it, because it exits on a failure. */
+    /* The kubelet waits two minutes. Our first attempt has a short timeout, so that it does not
+     * delay other drivers. That timeout is not reported to the registrar, which would exit. */
     if (err == ERR_TIMEOUT && !plugin->is_slow) {
         plugin->is_slow = true;
         return err;

@@ -39,7 +39,7 @@ struct csi_registry;
 MUST_USE enum err csi_registry_create(
     const char *directory, const struct grpc_stop *stop, struct csi_registry **out_registry);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*registry` and sets it to NULL. It may already be NULL. */
 void csi_registry_destroy(struct csi_registry **registry);
 
 /* Scan the directory and register new drivers; failed ones are retried with back-off. Returns

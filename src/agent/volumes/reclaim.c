@@ -121,7 +121,8 @@ static void on_fetched(void *data, const struct api_outcome *outcome)
         return;
     }
     if (outcome->result == ERR_OK || outcome->result == ERR_NOT_FOUND) {
-        reclaim->is_unreported[reclaim->next - 1] = false; /* No volume waits for the report. */
+        /* There is no removal left to report for this volume. */
+        reclaim->is_unreported[reclaim->next - 1] = false;
     }
     check_next(reclaim);
 }
@@ -156,7 +157,8 @@ static void on_listed(void *data, const char *name)
     add_name(data, name, false);
 }
 
-/* Forget the last round's names, except those of unreported removals: no listing has them. */
+/* Drop the last round's names, except for unreported removals, whose directories can no longer be
+ * listed. */
 static void keep_unreported(struct reclaim *reclaim)
 {
     struct arena previous = reclaim->arena;

@@ -23,7 +23,7 @@ struct reclaim;
 MUST_USE enum err reclaim_create(
     struct env *env, struct api_client *client, const char *data_dir, struct reclaim **out_reclaim);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*reclaim` and sets it to NULL. It may already be NULL. */
 void reclaim_destroy(struct reclaim **reclaim);
 
 /* Whether this PersistentVolume's directory should be deleted. */

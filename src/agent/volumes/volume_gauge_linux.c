@@ -105,7 +105,7 @@ void volume_gauge_read_in_child(const char *path, int stop, struct volumes_gauge
 
 /* -- All volumes ------------------------------------------------------------------------------- */
 
-/* What is mounted at the volume's path. */
+/* The kind of file system that is mounted at a volume's path. */
 enum mount_kind { NOT_MOUNTED, LOCAL_MOUNT, REMOTE_MOUNT };
 
 /* Whether the file system may hang, as network and FUSE file systems can. */

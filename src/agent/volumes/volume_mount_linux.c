@@ -58,7 +58,8 @@ static enum err bind(const struct volume_mount *mount_, const char *source, stru
         return ERR_OK;
     }
     err = fail(error, mount_->path);
-    (void)umount2(mount_->path, MNT_DETACH); /* The next try would accept the writable mount. */
+    /* Unmount, or a retry would find the writable mount and accept it. */
+    (void)umount2(mount_->path, MNT_DETACH);
     return err;
 }
 

@@ -300,7 +300,8 @@ static enum err on_api_slice(void *data, const struct state_record *record, stru
     return ERR_OK;
 }
 
-/* The slice exists only while a server has an address that pods can use. */
+/* Check the EndpointSlice default/kubernetes, which exists only while a server has an address that
+ * pods can use. */
 static enum err check_api(struct console *console, struct report *report, struct error *error)
 {
     struct state_query query = {.kind = STATE_QUERY_GET,

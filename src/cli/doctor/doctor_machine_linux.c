@@ -97,7 +97,7 @@ static bool file_has(const char *path, const char *word)
     return is_found;
 }
 
-/* The kernel loads the module at the first mount. */
+/* Whether overlayfs is loaded or installed as a module, which the first mount would load. */
 static bool has_overlay(void)
 {
     struct utsname system;

@@ -31,7 +31,9 @@
 
 enum {
     ARENA_MAX = 512 << 20,
-    DISCARD_PORT = 9, /* RFC 863: a refusal proves the path, and disturbs no application. */
+    /* RFC 863. A refused connection shows that the pod is reachable, and disturbs no
+     * application. */
+    DISCARD_PORT = 9,
     DNS_PORT = 53,
     SERVICES_TRIED_MAX = 3,
     CONNECTS_MAX = 3, /* Attempts per Service, since some endpoints may be broken. */

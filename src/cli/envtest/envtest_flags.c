@@ -22,7 +22,7 @@ static const struct {
     {"--service-node-port-range", AT(node_port_range)}, {"--tls-cert-file", AT(tls_cert_file)},
     {"--tls-private-key-file", AT(tls_key_file)}, {"--token-auth-file", AT(token_auth_file)}};
 
-/* Flags that ask for what reckon does anyway; a NULL value stands for any. */
+/* Flags that match reckon's fixed behavior. A NULL value matches any value. */
 static const char *const implied[][2] = {{"--advertise-client-urls", NULL},
     {"--listen-peer-urls", NULL}, {"--service-account-key-file", NULL},
     {"--allow-privileged", "true"}, {"--insecure-port", "0"}, {"--authorization-mode", "RBAC"},

@@ -31,7 +31,7 @@ static void report_difference(const struct reporter *reporter, const char *text)
     add_line(reporter, &reporter->report->differences, bytes_of_string(text));
 }
 
-/* Report the difference "BEFORE NAME AFTER", unless `name` is empty. */
+/* Add a line made of `before`, `name` and `after` to the differences, unless `name` is empty. */
 static void report_name(
     const struct reporter *reporter, const char *before, struct bytes name, const char *after)
 {
@@ -201,7 +201,8 @@ static void report_item(const struct reporter *reporter)
         report_name(
             reporter, "the field", doc_bytes(&pruned->elements[i]), "is unknown, and is dropped");
     }
-    if (pod != NULL && is_first) { /* Not again for its ReplicaSets and pods. */
+    /* Report a workload's pod spec once, and not again for its ReplicaSets and pods. */
+    if (pod != NULL && is_first) {
         report_pod(reporter, pod);
     }
     if (tree_at(&item->result, "warning") != NULL) {

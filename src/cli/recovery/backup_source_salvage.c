@@ -32,7 +32,7 @@ enum err backup_source_report_gap(
             timeline = name->timeline;
         }
     }
-    /* The entries up to a branch are in the parent's files. */
+    /* Entries from before a timeline branched off are in its parent timeline's files. */
     for (const struct backup_name *start;
          (start = backup_catalog_last(&source->catalog, timeline, BACKUP_TIMELINE)) != NULL &&
          start->index >= first && start->link != 0 && start->link < timeline;) {

@@ -199,7 +199,8 @@ static enum err verify_snapshot(struct backup_source *source, const struct backu
     return backup_source_parts(source, name, image->size, NULL, NULL, error);
 }
 
-/* Verify a range of the backup, starting at its newest snapshot up to entry `skipped`, if any. */
+/* Verify a range of the backup. If it has snapshots at or before entry `skipped`, start at the
+ * newest of them. */
 static enum err verify_range(struct backup_source *source, const struct backup_range *range,
     uint64_t skipped, struct error *error)
 {

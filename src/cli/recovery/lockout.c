@@ -68,7 +68,8 @@ static enum err add_operation(struct lockout *lockout, struct object_key key, st
     return ERR_OK;
 }
 
-/* Write what `reckon member remove` writes, or with `is_removed` false undo it. */
+/* Mark a server as removed, as `reckon member remove` does, or undo that if `is_removed` is
+ * false. */
 static enum err set_server(
     struct lockout *lockout, uint64_t id, struct bytes address, bool is_removed)
 {

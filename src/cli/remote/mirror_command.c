@@ -26,7 +26,8 @@
 #include "server/oidc/oidc_config.h"
 
 #define API_DEFAULT "127.0.0.1:7443"
-#define JOURNAL_SIZE (UINT64_C(32) << 20) /* Each of its 14 files must hold an object of 2 MiB. */
+/* Each of the journal's 14 files must be able to hold an object of 2 MiB. */
+#define JOURNAL_SIZE (UINT64_C(32) << 20)
 
 enum { ARENA_MAX = 64 << 20 };
 

@@ -21,11 +21,12 @@ struct json_client {
     enum err result;
 };
 
-/* `tls` may be NULL. `error` outlives the client. Accepts close after a failure. */
+/* `tls` may be NULL. `error` must outlive the client. json_client_close() is safe after a
+ * failure. */
 MUST_USE enum err json_client_open(struct json_client *client, struct env *env, const char *address,
     const struct tls_options *tls, struct error *error);
 
-/* Leaves a zeroed struct, and accepts one. */
+/* Close the client and zero the struct. Accepts a zeroed struct. */
 void json_client_close(struct json_client *client);
 
 /* POST `body`, or GET if it is NULL. */

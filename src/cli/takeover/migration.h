@@ -39,7 +39,7 @@ struct migration_plan {
     const struct migration_step *steps; /* The first changes nothing in the cluster. */
     unsigned count;
     migration_fn open;        /* Runs first in every invocation. */
-    migration_fn allow_abort; /* Makes sure that undoing loses nothing, or fails. */
+    migration_fn allow_abort; /* Fails if an abort could lose data. */
     migration_fn undo;
 };
 

@@ -377,7 +377,9 @@ static enum err allow_abort(struct migration *migration)
     if (!migration_is(migration, "logEnd", "")) {
         return migration_wait(migration, record_abort);
     }
-    (void)record_abort(migration); /* No machine can copy without this one's log end. */
+    /* A failure is harmless: no machine can start the copy, because this one has not published its
+     * last log position. */
+    (void)record_abort(migration);
     return ERR_OK;
 }
 

@@ -359,7 +359,8 @@ enum err takeover_copy(struct migration *migration)
     if (err == ERR_OK) {
         err = migration_report(migration, FINDING_BLOCKER);
     }
-    if (err == ERR_OK && !migration_has_served(migration)) { /* Left by an interrupted run. */
+    /* Remove a data directory that an interrupted run may have left. */
+    if (err == ERR_OK && !migration_has_served(migration)) {
         err = data_dir_remove(migration->env, options.dir, &migration->error);
     }
     migration_set(migration, "etcdRevision",

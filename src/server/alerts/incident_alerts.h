@@ -26,7 +26,7 @@ struct incident_alerts {
     bool has_news;  /* An alert fired, was resolved or got another cause since the last delivery. */
 };
 
-/* Leaves a zeroed struct. */
+/* Free the alerts and zero the struct. */
 void incident_alerts_deinit(struct incident_alerts *alerts);
 
 /* Whether `labels` is empty or "NAME=VALUE,...", without the names that identify an incident. */

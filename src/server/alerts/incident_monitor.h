@@ -19,7 +19,7 @@
 struct incident_monitor;
 struct json_poster;
 
-/* What the operator has configured. It outlives the server. */
+/* The operator's settings, which must outlive the server. */
 struct incident_settings {
     uint64_t interval_ms;
     struct json_poster *webhook; /* NULL: there is none. */
@@ -48,7 +48,7 @@ MUST_USE enum err incident_monitor_write_metrics(
 /* Start no more work. Accepts NULL. */
 void incident_monitor_close(struct incident_monitor *monitor);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*monitor` and sets it to NULL. It may already be NULL. */
 void incident_monitor_destroy(struct incident_monitor **monitor);
 
 #endif

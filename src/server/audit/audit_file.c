@@ -162,7 +162,7 @@ static enum err append(struct env_file *handle, uint64_t used, struct bytes line
     return err;
 }
 
-/* Append what fits; if nothing does, rotate the file and give a size of 0. */
+/* Append the lines that fit. If none fits, rotate the file and set `*out_size` to 0. */
 static enum err append_or_rotate(
     struct audit_file *file, struct bytes lines, size_t *out_size, struct error *error)
 {

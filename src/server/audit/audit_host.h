@@ -16,7 +16,7 @@
 
 struct audit_host;
 
-/* What the operator has configured. It outlives the server. */
+/* The operator's settings, which must outlive the server. */
 struct audit_settings {
     struct audit_policy policy;
     struct audit_sink *sinks[AUDIT_SINKS_MAX]; /* At most one may be local to this server. */
@@ -38,7 +38,7 @@ MUST_USE enum err audit_host_write_metrics(const struct audit_host *host, struct
 /* Start no more work. Accepts NULL. */
 void audit_host_close(struct audit_host *host);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*host` and sets it to NULL. It may already be NULL. */
 void audit_host_destroy(struct audit_host **host);
 
 #endif

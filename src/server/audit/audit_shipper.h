@@ -58,8 +58,8 @@ struct audit_shipper_stat audit_shipper_stat(const struct audit_shipper *shipper
 /* Start no more work. */
 void audit_shipper_close(struct audit_shipper *shipper);
 
-/* Also saves the cursor of a local sink. Sets the caller's pointer to NULL; does nothing if it
- * already is. */
+/* Save the cursor of a local sink, free the shipper and set the pointer to NULL. It may already be
+ * NULL. */
 void audit_shipper_destroy(struct audit_shipper **shipper);
 
 #endif

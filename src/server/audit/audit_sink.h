@@ -31,7 +31,7 @@ struct audit_sink {
     const struct audit_sink_ops *ops;
 };
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*sink` and sets it to NULL. It may already be NULL. */
 static inline void audit_sink_destroy(struct audit_sink **sink)
 {
     if (*sink != NULL && (*sink)->ops->destroy != NULL) {

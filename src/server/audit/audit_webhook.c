@@ -81,7 +81,8 @@ static struct bytes take_lines(struct bytes lines, size_t size_max, unsigned *ou
     return taken;
 }
 
-/* Leaves `error` as it is if the event has no objects. */
+/* Post the event without its objects. If it has none, return ERR_TOO_BIG and leave `error`
+ * unchanged. */
 static enum err post_truncated(
     struct audit_webhook *webhook, struct bytes line, struct error *error)
 {

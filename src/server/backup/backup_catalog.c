@@ -118,7 +118,8 @@ enum err backup_catalog_load(
     return err;
 }
 
-/* The second listing shows a cluster that claimed the destination at the same time. */
+/* Lists the destination again after writing the claim, to detect another cluster's concurrent
+ * claim. */
 enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_store *store,
     const struct backup_owner *owner, struct error *error)
 {

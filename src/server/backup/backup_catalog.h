@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a backup destination holds, from the names of its objects: its owner, its timelines, the
- * ranges that can be restored, and what retention may delete.
+ * The catalog of a backup destination, derived from its object names: the owner, the timelines, the
+ * restorable ranges, and the objects that retention may delete.
  *
  * Owner    the caller's storage; deinit accepts a zeroed struct.
  * Thread   one at a time, any; only load and claim contact the destination.

@@ -51,8 +51,8 @@ static const struct backup_name *find_rival(
     return NULL;
 }
 
-/* The second listing shows a timeline that began at the same time. Both may then yield and retry.
- */
+/* Upload the timeline object, then list the destination again to detect a timeline that began
+ * concurrently. In that case both clusters may give up and retry. */
 static enum err announce(struct backup_catalog *catalog, struct backup_store *store,
     const struct seal_key *key, const struct backup_name *timeline, struct error *error)
 {

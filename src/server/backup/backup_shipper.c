@@ -53,7 +53,8 @@ static uint64_t behind_since_ms(const struct backup_shipper *shipper)
                : shipper->behind_ms;
 }
 
-/* A leader that cannot reach the destination learns the backup's age from the state. */
+/* Keep the backup's lag in the replicated state, so that a new leader knows it even if the
+ * destination is unreachable. */
 static void share_lag(struct backup_shipper *shipper)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = BACKUP_NAME_SIZE};

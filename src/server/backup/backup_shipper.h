@@ -47,7 +47,7 @@ struct status_backup backup_shipper_status(const struct backup_shipper *shipper)
 /* Start no more work. Accepts NULL. */
 void backup_shipper_close(struct backup_shipper *shipper);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*shipper` and sets it to NULL. It may already be NULL. */
 void backup_shipper_destroy(struct backup_shipper **shipper);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the parts of the backup shipper share. While a task is busy, its worker owns the task's
- * fields, and `timeline` does not change.
+ * Declarations shared by the backup shipper's source files. While a task is busy, its worker owns
+ * the task's fields, and `timeline` does not change.
  *
  * Owner    backup_shipper.c; only the files backup_shipper*.c include this.
  */

@@ -60,7 +60,7 @@ bool backup_store_is_s3(const char *url);
 MUST_USE enum err backup_store_open(struct env *env, const struct backup_store_options *options,
     const struct beacon *stop, struct backup_store **out_store, struct error *error);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*store` and sets it to NULL. It may already be NULL. */
 void backup_store_close(struct backup_store **store);
 
 /* backup_store_open() for S3: takes the common fields from `common`. */

@@ -82,7 +82,7 @@ static unsigned needed_level(const struct cluster_config *config)
     return config->disabled >= CLUSTER_COMPONENT_NODE_IPAM ? LEVEL_0_5 : LEVEL_PRODUCTION;
 }
 
-/* ERR_PENDING: compare again later. */
+/* Compare the flags with the cluster's settings. ERR_PENDING means that the caller must retry. */
 static enum err compare(struct config_keeper *keeper, struct error *error)
 {
     AUTO(view_release) struct view *view = state_view(state_machine_state(keeper->options.machine));

@@ -37,7 +37,7 @@ MUST_USE enum err config_keeper_create(
 /* Stop all callbacks. Accepts NULL. */
 void config_keeper_close(struct config_keeper *keeper);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*keeper` and sets it to NULL. It may already be NULL. */
 void config_keeper_destroy(struct config_keeper **keeper);
 
 /* Append the stored settings of a new cluster with these flags and Service ranges; nothing if they

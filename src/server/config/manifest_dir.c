@@ -266,7 +266,7 @@ static void begin_object(struct manifest_dir *dir)
     }
 }
 
-/* Load the objects of the present file, or go on to the next one. */
+/* Load the objects of the current file, or skip to the next file. */
 static void begin_file(struct manifest_dir *dir)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_YAML_SIZE_MAX};

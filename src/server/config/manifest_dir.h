@@ -31,7 +31,7 @@ struct manifest_dir;
 MUST_USE enum err manifest_dir_create(const char *path, const struct api_client_options *client,
     struct manifest_dir **out_dir, struct error *error);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*dir` and sets it to NULL. It may already be NULL. */
 void manifest_dir_destroy(struct manifest_dir **dir);
 
 #endif

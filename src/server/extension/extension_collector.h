@@ -36,7 +36,7 @@ struct extension_collector_options {
 MUST_USE enum err extension_collector_create(
     const struct extension_collector_options *options, struct extension_collector **out_collector);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*collector` and sets it to NULL. It may already be NULL. */
 void extension_collector_destroy(struct extension_collector **collector);
 
 #endif

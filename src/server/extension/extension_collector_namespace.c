@@ -122,7 +122,8 @@ static void report(struct cleanup *cleanup)
     }
 }
 
-/* A failure is reported rather than objects that merely remain. */
+/* Record why the namespace cannot be deleted yet. Failures take precedence over remaining
+ * objects. */
 static void record_obstacle(const struct collection *collection, bool is_failure, const char *text)
 {
     struct cleanup *cleanup = collection->cleanup;

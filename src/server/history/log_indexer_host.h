@@ -25,7 +25,7 @@ void log_indexer_host_invalidate(struct log_indexer_host *host);
 /* Start no more work. Accepts NULL. */
 void log_indexer_host_close(struct log_indexer_host *host);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*host` and sets it to NULL. It may already be NULL. */
 void log_indexer_host_destroy(struct log_indexer_host **host);
 
 #endif

@@ -72,8 +72,7 @@ uint64_t past_host_purges(const struct past_host *host);
 /* Cancel all jobs: they end soon with ERR_SHUTDOWN, and no new jobs are accepted. */
 void past_host_stop(struct past_host *host);
 
-/* Call after the store is closed. Sets the caller's pointer to NULL; does nothing if it already
- * is. */
+/* Call after the store is closed. Frees `*host` and sets it to NULL. It may already be NULL. */
 void past_host_destroy(struct past_host **host);
 
 #endif

@@ -42,7 +42,7 @@ MUST_USE enum err snapshot_fetcher_create(
 /* Send no more requests. Accepts NULL. */
 void snapshot_fetcher_close(struct snapshot_fetcher *fetcher);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*fetcher` and sets it to NULL. It may already be NULL. */
 void snapshot_fetcher_destroy(struct snapshot_fetcher **fetcher);
 
 #endif

@@ -46,7 +46,7 @@ uint64_t snapshot_writer_host_revision(const struct snapshot_writer_host *host);
 /* Start no more work. Accepts NULL. */
 void snapshot_writer_host_close(struct snapshot_writer_host *host);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*host` and sets it to NULL. It may already be NULL. */
 void snapshot_writer_host_destroy(struct snapshot_writer_host **host);
 
 #endif

@@ -62,7 +62,7 @@ static const struct seal_key *find_key(void *data, const uint8_t id[SEAL_ID_SIZE
     return seal_keys_find(&pass->keys, pass->view, id);
 }
 
-/* The precondition spares a token that was extended in the meantime. */
+/* The precondition prevents deleting a token whose expiry was extended in the meantime. */
 static void delete_token(struct pass *pass, const struct doc *metadata)
 {
     struct doc options = doc_object(), preconditions = doc_object();

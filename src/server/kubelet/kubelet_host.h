@@ -36,7 +36,7 @@ MUST_USE enum err kubelet_host_configure(struct env *env, const struct kubelet_o
 MUST_USE enum err kubelet_host_create(
     const struct kubelet_host_options *options, struct kubelet_host **out_host);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*host` and sets it to NULL. It may already be NULL. */
 void kubelet_host_destroy(struct kubelet_host **host);
 
 #endif

@@ -25,7 +25,7 @@ MUST_USE enum err kubelet_scraper_create(struct env *env, struct api_client *cli
  * closes all connections. */
 void kubelet_scraper_step(struct kubelet_scraper *scraper, const struct view *view);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*scraper` and sets it to NULL. It may already be NULL. */
 void kubelet_scraper_destroy(struct kubelet_scraper **scraper);
 
 #endif

@@ -49,7 +49,7 @@ static bool is_skipped(const struct mirror_host *host, const struct api_resource
     return host->options.settings->skips_secrets && resource->kind == builtin_kind(KIND_SECRET);
 }
 
-/* Custom resources are known once their CRDs are listed, so this follows a sync. */
+/* Call only after a sync, because custom resources are unknown until their CRDs are listed. */
 static void report_unknown(struct mirror_host *host)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};

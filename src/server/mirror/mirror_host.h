@@ -57,7 +57,7 @@ MUST_USE enum err mirror_host_take_audit(struct mirror_host *host, struct bytes 
 /* Stop following. Accepts NULL. */
 void mirror_host_close(struct mirror_host *host);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*host` and sets it to NULL. It may already be NULL. */
 void mirror_host_destroy(struct mirror_host **host);
 
 #endif

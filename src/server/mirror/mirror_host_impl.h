@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the parts of a mirror_host share.
+ * Declarations shared by the mirror_host source files.
  *
  * Owner    mirror_host.c; only the files mirror_host*.c include this.
  * Thread   loop thread.

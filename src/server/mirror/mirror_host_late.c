@@ -15,7 +15,8 @@
  * seen its change in either. */
 enum { OVERLAP_MS = 10000 };
 
-/* Field managers already name Kubernetes' own components, except for deletions. */
+/* Whether an audit record is worth storing. For Kubernetes' own components only deletions are,
+ * because managedFields identifies their other writes. */
 static bool is_useful(const struct doc *record)
 {
     struct bytes key = tree_text(record, "key"), user = tree_text(record, "user");

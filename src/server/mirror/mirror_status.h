@@ -26,7 +26,7 @@ struct mirror_status {
     bool is_changed;     /* Since the last mirror_status_doc(). */
 };
 
-/* What a problem is about. The namespace and the name may be empty. */
+/* The resource or object that a problem concerns. The namespace and the name may be empty. */
 struct mirror_subject {
     struct bytes resource, namespace, name;
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * From the claims of an ID token to a user, by the rules and mappings of its issuer.
+ * Maps the claims of an ID token to a user, by the rules and mappings of its issuer.
  *
  * Thread   any: pure functions.
  * Limit    a user has OIDC_GROUPS_MAX groups, and OIDC_USER_SIZE_MAX bytes in all.

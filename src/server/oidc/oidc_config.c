@@ -66,7 +66,8 @@ static enum err compile(
 
 /* -- Mappings and rules ------------------------------------------------------------------------ */
 
-/* `for_claim` and `for_expression` are the keys that go with only one of the two. */
+/* Read either "claim" or "expression". The key `for_claim` is allowed only with a claim, and
+ * `for_expression` only with an expression. */
 static enum err read_choice(const struct doc *map, const char *for_claim,
     const char *for_expression, struct oidc_term *term, struct error *error)
 {

@@ -58,7 +58,7 @@ struct oidc_flags {
 MUST_USE enum err oidc_config_parse(
     struct bytes text, struct oidc_config **out_config, struct error *error);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*config` and sets it to NULL. It may already be NULL. */
 void oidc_config_destroy(struct oidc_config **config);
 
 /* The issuer of a token with this claim `iss`; NULL if it is not configured. */

@@ -40,8 +40,7 @@ MUST_USE enum err oidc_host_write_metrics(struct oidc_host *host, struct buffer 
 /* Reject the waiting tokens and all later ones. Call this only once. Accepts NULL. */
 void oidc_host_close(struct oidc_host *host);
 
-/* Answers the requests that are left. Sets the caller's pointer to NULL; does nothing if it already
- * is. */
+/* Answers the requests that are left. Frees `*host` and sets it to NULL. It may already be NULL. */
 void oidc_host_destroy(struct oidc_host **host);
 
 #endif

@@ -39,16 +39,16 @@ struct oidc_provider {
     void *data;
 };
 
-/* Starts the first download; `on_finished` is called after each. NULL if memory runs out or
- * threads. */
+/* Starts the first download. `on_finished` is called after each download. Returns NULL if memory or
+ * threads run out. */
 struct oidc_provider *oidc_provider_create(struct env *env, const struct libcurl *lib,
     const struct oidc_issuer *issuer, void (*on_finished)(void *data), void *data);
 
 /* Abort the current download, and stop further downloads and callbacks. */
 void oidc_provider_stop(struct oidc_provider *provider);
 
-/* Blocks until a download has stopped. Not from a callback. Sets the caller's pointer to NULL; does
- * nothing if it already is. */
+/* Wait for the download to stop, free the provider and set the pointer to NULL. It may already be
+ * NULL. Must not be called from a callback. */
 void oidc_provider_destroy(struct oidc_provider **provider);
 
 /* Whether its keys are those of `issuer`: the URLs and the CA are the same. */

@@ -101,7 +101,8 @@ static void on_answered(struct past_job *job, enum err result)
     struct task *task = LIST_ITEM(job, struct task, job);
     const struct caller *caller = &task->caller;
 
-    /* A witness gets its next checkpoint long before the entries that prove its last one expire. */
+    /* Witness checkpoints need no retention: a witness gets a new one long before the entries that
+     * prove its previous one expire. */
     if (result == ERR_OK && !text_begins(task_path(task), "witness/")) {
         keep_checkpoint(task->host, job->log.last_index);
     }

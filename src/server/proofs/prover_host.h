@@ -54,7 +54,7 @@ const struct note_key *prover_host_key(const struct prover_host *host);
 /* Start no more work. Accepts NULL. */
 void prover_host_close(struct prover_host *host);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*host` and sets it to NULL. It may already be NULL. */
 void prover_host_destroy(struct prover_host **host);
 
 #endif

@@ -48,7 +48,7 @@ struct status_witness witness_keeper_stat(const struct witness_keeper *keeper);
 /* Start no more work. Accepts NULL. */
 void witness_keeper_close(struct witness_keeper *keeper);
 
-/* Sets the caller's pointer to NULL; does nothing if it already is. */
+/* Frees `*keeper` and sets it to NULL. It may already be NULL. */
 void witness_keeper_destroy(struct witness_keeper **keeper);
 
 #endif

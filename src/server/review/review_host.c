@@ -82,7 +82,7 @@ static bool read_cache(struct webhook *webhook, struct review_request *request)
                &request->status, NULL) == ERR_OK;
 }
 
-/* Only the status is kept: webhooks send the spec back, with the token. */
+/* Cache only the status, because the rest of a webhook's response may contain the token. */
 static void write_cache(struct webhook *webhook, struct review_request *request)
 {
     struct cached *slot = slot_of(webhook, request);
@@ -147,7 +147,8 @@ static struct caller *find_idle(struct webhook *webhook)
     return NULL;
 }
 
-/* False: the request needs no call, or cannot get one. */
+/* Start the webhook call. Returns false if the request was answered from the cache or has
+ * failed. */
 static bool start_call(struct caller *caller, struct review_request *request)
 {
     struct review_host *host = caller->webhook->host;

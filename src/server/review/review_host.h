@@ -27,7 +27,7 @@ struct review_settings {
 
 struct review_host;
 
-/* Leaves NULL if there is no webhook. Fails like json_poster_init(). */
+/* Does nothing if no webhook is configured. Fails like json_poster_init(). */
 MUST_USE enum err review_host_create(const struct review_settings settings[REVIEW_KINDS],
     struct review_host **out_host, struct error *error);
 
@@ -37,8 +37,8 @@ struct review_client *review_host_client(struct review_host *host);
 /* Fail all pending and future requests. Accepts NULL. */
 void review_host_close(struct review_host *host);
 
-/* The `home` event loops of pending requests must still exist. Sets the caller's pointer to NULL;
- * does nothing if it already is. */
+/* The `home` event loops of pending requests must still exist. Frees `*host` and sets it to NULL.
+ * It may already be NULL. */
 void review_host_destroy(struct review_host **host);
 
 #endif

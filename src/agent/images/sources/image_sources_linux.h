@@ -28,7 +28,7 @@ struct image_sources_options {
 MUST_USE enum err image_sources_create(const struct image_sources_options *options,
     struct image_sources **out_sources, struct error *error);
 
-/* Sets the pointer to NULL; does nothing if it already is. */
+/* Frees `*sources` and sets it to NULL. It may already be NULL. */
 void image_sources_destroy(struct image_sources **sources);
 
 /* Returns NULL if `sources` is NULL. */

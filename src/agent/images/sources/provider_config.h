@@ -26,7 +26,7 @@ struct provider_config {
     size_t count;
 };
 
-/* What a response is valid for. */
+/* The scope for which a plugin's response may be cached. */
 enum provider_scope { PROVIDER_IMAGE, PROVIDER_REGISTRY, PROVIDER_GLOBAL, PROVIDER_SCOPES };
 
 struct provider_response {

@@ -127,8 +127,8 @@ enum err cni_check(const struct cni *cni, struct error *error)
 
 /* -- Running a plugin -------------------------------------------------------------------------- */
 
-/* One command for one pod. `state` has network, path, args and capabilities, and then the result.
- */
+/* One CNI command for one pod. `state` has the members network, path, args and capabilities, and
+ * later the plugins' result. */
 struct run {
     struct tree tree;
     struct doc state;
